@@ -1,5 +1,5 @@
 import { serviceOf, servicePlace, type Carried, type Lab } from '../renderer.ts'
-import { settings, type Vpn } from './settings.ts'
+import { detoursByHand, settings, type Vpn } from './settings.ts'
 import type { TincService } from './schema.ts'
 
 /** Whether packets find their way round a broken line, as its settings have it, whoever wrote them. */
@@ -16,14 +16,12 @@ export function carried(lab: Lab): readonly Carried[] {
 
 function helpFor({ own, peers }: Vpn): string {
   if (peers.length < 2) return 'give a third node an address in it, and set  detours: true  there'
-  return own === true
-    ? 'set  Broadcast: mst, PingInterval: 2, PingTimeout: 2  under its options'
-    : 'set  detours: true  there'
+  return own === true ? `set  ${detoursByHand}  under its options` : 'set  detours: true  there'
 }
 
 /** tinc.conf(5): "mst" is what tinc does by itself, 60 and 5 its times. Ten seconds are more than a cluster waits for one of its nodes. */
 function findsWay({ detours, own, options }: Vpn): boolean {
-  const { Broadcast = 'mst', PingInterval = '60', PingTimeout = '5' } = options
+  const { Broadcast = 'mst', IndirectData = 'no', PingInterval = '60', PingTimeout = '5' } = options
   const isTold = own === true ? Broadcast === 'mst' : detours === true
-  return isTold && Number(PingInterval) + Number(PingTimeout) < 10
+  return isTold && IndirectData.toLowerCase() === 'yes' && Number(PingInterval) + Number(PingTimeout) < 10
 }

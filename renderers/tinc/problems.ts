@@ -13,7 +13,7 @@ import {
 import { nearest, remedyForName } from '../nearest.ts'
 import { unknownHost, unknownNetwork } from '../unknown-name.ts'
 import { overlap } from '../subnet.ts'
-import { hiddenNodes, nodesOf, type TincNetwork } from './settings.ts'
+import { detoursByHand, hiddenNodes, nodesOf, type TincNetwork } from './settings.ts'
 import { hostVariables, ownVariables, reserved, variables } from './variables.ts'
 import type { TincService } from './schema.ts'
 
@@ -159,7 +159,7 @@ function detours(
   const at = servicePlace('tinc', 'networks', name, 'detours')
   if (!additions) {
     const message = `"detours" does nothing in the VPN "${name}", whose tinc.conf has only what stands under "options" (additions: false)`
-    const help = 'remove it, and set  Broadcast: mst, PingInterval: 2, PingTimeout: 2  there'
+    const help = `remove it, and set  ${detoursByHand}  there`
     return [doubt('detours-unsaid', at, message, help)]
   }
   if (nodesOf(lab, name).length > 2) return []

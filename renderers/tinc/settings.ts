@@ -98,7 +98,7 @@ function vpnOnEach(lab: Lab, service: TincService, name: string): readonly Vpn[]
     // default. It still happens where a third host joins two that have not met yet, so at the first deployment on bare hosts: seen twice in some sixty.
     options: {
       ...(asked.additions === false ? {} : { MaxTimeout: '10', KeyExpire: '15' }),
-      ...(detours ? lookingOften : {}),
+      ...(detours ? forDetours : {}),
       ...texts(asked.options ?? {}),
     },
     self,
@@ -113,11 +113,20 @@ function vpnOnEach(lab: Lab, service: TincService, name: string): readonly Vpn[]
 }
 
 /**
- * A broken line is noticed after PingInterval and PingTimeout, for sessions and for packets alike (1.0.36, net.c and net_packet.c): here after some 5 s, and
+ * A broken line is noticed after PingInterval and PingTimeout (1.0.36, net.c): here after some 5 s, and
  * after minutes by tinc's default of 60 and 5. PingTimeout also limits the login, and cannot be longer than the interval. With a round trip of 0.1 s, 3 %
  * of the packets lost and a busy processor, 1 s kept 8 of 20 logins waiting for the next try, and 2 s none of 12.
+ *
+ * IndirectData has packets go where the sessions go. Without it they have a probe of their own, which rests while tinc measures the size of packets (up to
+ * 30 s after a start) and while it waits for a key that it asked for over the dead line (net_packet.c): then the line swallows them for 15 to 33 s.
+ * MaxTimeout: a host that restarts, and whose own connection is the broken one, is away until another one looks for it.
  */
-const lookingOften = { PingInterval: '2', PingTimeout: '2' }
+const forDetours = { IndirectData: 'yes', MaxTimeout: '1', PingInterval: '2', PingTimeout: '2' }
+
+/** The same as options of a VPN to which quorate adds nothing. */
+export const detoursByHand = Object.entries({ Broadcast: 'mst', ...forDetours })
+  .map((option) => option.join(': '))
+  .join(', ')
 
 function isSubnet(line: string): boolean {
   return line.startsWith('Subnet ')

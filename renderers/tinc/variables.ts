@@ -8,6 +8,7 @@ export const variables: readonly string[] = [
   'Forwarding',
   'Hostnames',
   'IffOneQueue',
+  'IndirectData',
   'KeyExpire',
   'LocalDiscovery',
   'MACExpire',

@@ -8,6 +8,7 @@ import { changed } from './changed.ts'
 import { withFilledFiles } from './filled-files.ts'
 import { labIn } from './lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
+import brokenLine from './tinc-broken-line.sh'
 
 /**
  * $1, $2: the configurations of two hosts; $3, $4: their addresses outside; $5, $6: those in the VPN; $7: node; $8: what to do to the first
@@ -61,7 +62,7 @@ kill $server $two $other 2>/dev/null
 exit 0
 `
 
-const why = missing('tincd', 'ip', 'nsenter')
+const why = missing('tincd', 'ip', 'nsenter', 'nft', 'ping')
 const it = (title: string, run: () => Promise<void>) =>
   why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
 
@@ -131,6 +132,14 @@ it('a host with another name is let in once its peers have a file of that name',
   await withFilledFiles(await labIn('example'), async (folder) => {
     const { stdout, stderr } = connect(join(folder, 'pve1'), join(folder, 'pve2'), ':', 20_000, '', 'first')
     assert.is(stdout, 'heard: heard\nby its new name: heard\n', stderr)
+  })
+})
+
+it('with detours packets go round a broken line as soon as its session is given up, also right after a start', async () => {
+  const lab = changed(await labIn('example'), ['services', 'tinc', 'networks', 'cluster', 'detours'], true)
+  await withFilledFiles(lab, async (folder) => {
+    const { stdout, stderr } = inNamespace(brokenLine.text, folder)
+    assert.is(stdout, 'the line is broken\npackets go round it\n', stderr)
   })
 })
 

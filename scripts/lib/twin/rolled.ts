@@ -46,11 +46,6 @@ export interface Left {
 
 /** How long a cut or a freeze lasts once the deployer has come to its end. Milliseconds. */
 const settleMs = 2000
-/**
- * Before something goes wrong after the rollout. For half a minute after a connection came up VPNs look for the size of packets that get through, and
- * that they are cut then is no ordinary day. Milliseconds.
- */
-const restMs = 40_000
 /** Until a killed run's lease has run out. Milliseconds. */
 const leaseMs = 12_000
 
@@ -104,7 +99,6 @@ export async function rollOut(
   const isUndisturbed = outcome?.exit === 0 && now.struck === null
   const shortened = await later(now.run?.shortened?.() ?? [], isUndisturbed ? care : null, rollout, times)
   if (fault?.step === 0 && outcome?.exit === 0) {
-    await sleep(restMs)
     now.struck = { fault, host: fault.host ?? '', at: Date.now(), unit: null }
     stage(`fault: ${faultText(fault)}`)
     now.damage = damage(theatre, now, now.struck)
