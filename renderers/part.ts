@@ -16,11 +16,20 @@ export interface Part {
   readonly onRemove: Effect
   /** What a person has to know of hosts that the part has left, in a few words: "nothing filters what comes in". */
   readonly afterwards?: string
+  readonly risk?: Risk
   readonly needs: Needs
   /** The daemon's own checkers, called as its unit calls the daemon, on the staged bytes at their real paths. */
   readonly check: readonly Probe[]
   /** Whether the part works after its units were told. */
   readonly probe: readonly Probe[]
+}
+
+/** What a lab takes on with a part. The first deployment with it is refused, unless a probe is healthy on all its hosts or `--accept-outage ID` is given. */
+export interface Risk {
+  readonly id: string
+  /** In a sentence. */
+  readonly what: string
+  readonly unless: Probe
 }
 
 /**

@@ -1,38 +1,33 @@
 /** `quorate deploy`: brings the hosts to the definition, or says how it would. */
-import { randomBytes } from 'node:crypto'
 import { fstatSync } from 'node:fs'
-import { hostname, networkInterfaces, userInfo } from 'node:os'
 import { resolve } from 'node:path'
-import type { PerHost } from '../renderers/renderer.ts'
 import { discreet, type Discreet } from './redacting-terminal.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { deployTarget } from './lib/bundle/deploy-target.ts'
 import { formerHosts } from './lib/bundle/former-hosts.ts'
 import { deployedRef, type Git } from './lib/bundle/git.ts'
-import type { Rendering, Way } from './lib/bundle/rendering.ts'
+import type { Rendering } from './lib/bundle/rendering.ts'
 import { renderRevision } from './lib/bundle/revision.ts'
 import { sinceDeployed } from './lib/bundle/since-deployed.ts'
-import { access, type AccessOptions } from './lib/deployment/trust/access.ts'
+import type { AccessOptions } from './lib/deployment/trust/access.ts'
 import { arrival, type Arrival } from './lib/deployment/run/arrival.ts'
-import type { Clock } from './lib/deployment/clock.ts'
 import { holdersIn, withDeparting } from './lib/deployment/state/departing.ts'
 import { deploy as rollOut } from './lib/deployment/deploy.ts'
 import type { Event } from './lib/deployment/event.ts'
 import { fixOf, type Fix } from './lib/deployment/run/fix.ts'
 import { fewFiles, heldBy, heldOutcome, settle, withHold } from './lib/deployment/run/hold.ts'
 import { inCells } from './lib/deployment/run/in-cells.ts'
-import type { Connect } from './lib/deployment/ssh/remote.ts'
 import type { Outcome } from './lib/deployment/outcome.ts'
 import { formsOf } from './lib/deployment/secrets/secret-forms.ts'
 import { sopsSecrets, type SopsSecrets } from './lib/deployment/secrets/secrets.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
-import { wallClock } from './lib/deployment/wall-clock.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { deploymentLines, outcomeText } from './lib/review/text/deployment-text.ts'
 import { rolloutText } from './lib/review/text/rollout-text.ts'
 import { journeyText } from './lib/review/text/since-deployed-text.ts'
-import { jumpHosts, ownHosts } from './lib/rollout/order.ts'
+import { jumpHosts } from './lib/rollout/order.ts'
 import { TamperedError } from './lib/secrets/refusals.ts'
+import { hostsBeneath, overSsh, thisRun, type Reach } from './reach.ts'
 import type { Terminal } from './terminal.ts'
 
 export interface DeployOptions {
@@ -51,6 +46,7 @@ export interface DeployOptions {
   readonly acceptKey: readonly string[]
   /** No guest is started anew now. Absent: as the plan says. */
   readonly postponeRestarts?: boolean
+  readonly backupFirst?: boolean
   readonly keep: boolean
   readonly reviewed?: string
   /** A node that the others count on until right before this is carried out (quorate replace); only for a run that looks. */
@@ -62,19 +58,8 @@ export interface DeployOptions {
   readonly json: boolean
 }
 
-/** What the hosts are reached by, and whose time it is. */
-export interface Reach {
-  connect(ways: PerHost<Way>, options: AccessOptions): Promise<Connect>
-  readonly clock: Clock
-}
-
-const real: Reach = {
-  connect: (ways, options) => access(ways, options, process.env['SSH_AUTH_SOCK']),
-  clock: wallClock,
-}
-
 /** Prints what happens as it happens, then the outcome. Throws a FailureError where it does not come to asking a host. */
-export async function deploy(options: DeployOptions, terminal: Terminal, reach: Reach = real): Promise<Exit> {
+export async function deploy(options: DeployOptions, terminal: Terminal, reach: Reach = overSsh): Promise<Exit> {
   const quiet = discreet(terminal)
   const lab = resolve(options.lab)
   const { rendering: wanted, git, commit, uncommitted, renderers, again } = await deployTarget(options, quiet)
@@ -152,9 +137,7 @@ export async function deploy(options: DeployOptions, terminal: Terminal, reach: 
       quiet.note(text.lines(event))
       plan(event)
     },
-    owner: `${userInfo().username}@${hostname()}`,
-    run: workflowRun(process.env) ?? 'by hand',
-    token: randomBytes(8).toString('hex'),
+    ...thisRun(),
   })
   const outcome = git === null || !options.apply ? ended : withHold(ended)
   quiet.note(text.close())
@@ -217,14 +200,6 @@ async function readableSecrets(lab: string, rendering: Rendering, apply: boolean
 
 /** The nodes that guests are reached through, and the hosts that this runs on or goes out through. */
 function lastHosts(rendering: Rendering) {
-  const addresses = Object.values(networkInterfaces()).flatMap((all) => all?.map(({ address }) => address) ?? [])
-  const own = ownHosts(rendering, { hostname: hostname(), addresses })
+  const own = hostsBeneath(rendering)
   return { last: [...new Set([...jumpHosts(rendering), ...own])].toSorted(), own }
-}
-
-function workflowRun(environment: NodeJS.ProcessEnv): string | null {
-  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: run } = environment
-  return server === undefined || repository === undefined || run === undefined
-    ? null
-    : `${server}/${repository}/actions/runs/${run}`
 }

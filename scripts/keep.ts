@@ -6,15 +6,13 @@ import { keepingOf } from './lib/definition/keeping.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { harmless } from './lib/definition/shown.ts'
 import { readSources } from './lib/definition/source.ts'
-import { wallClock } from './lib/deployment/wall-clock.ts'
-import { access } from './lib/deployment/trust/access.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { dueNodes, keepFile, keptFiles } from './lib/inventory/kept-files.ts'
 import { keptHost } from './lib/inventory/kept-host.ts'
 import { repoRootOf } from './lib/roots.ts'
 import { copiesRule, sealerFor } from './lib/secrets/seal.ts'
-import type { Reach } from './deploy.ts'
+import { overSsh, type Reach } from './reach.ts'
 import type { Terminal } from './terminal.ts'
 
 export interface KeepOptions {
@@ -29,13 +27,8 @@ export interface KeepOptions {
   readonly json: boolean
 }
 
-const real: Reach = {
-  connect: (ways, options) => access(ways, options, process.env['SSH_AUTH_SOCK']),
-  clock: wallClock,
-}
-
 /** 0: every node has a copy that is young enough. Throws a FailureError that names the nodes that gave none, after all were asked. */
-export async function keep(options: KeepOptions, terminal: Terminal, reach: Reach = real): Promise<Exit> {
+export async function keep(options: KeepOptions, terminal: Terminal, reach: Reach = overSsh): Promise<Exit> {
   const lab = resolve(options.lab)
   const repoRoot = repoRootOf(lab)
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }

@@ -2,17 +2,16 @@
 import { randomBytes } from 'node:crypto'
 import { hostname, userInfo } from 'node:os'
 import { resolve } from 'node:path'
-import { deploy, type DeployOptions, type Reach } from './deploy.ts'
+import { deploy, type DeployOptions } from './deploy.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { deployTarget } from './lib/bundle/deploy-target.ts'
-import { access } from './lib/deployment/trust/access.ts'
 import { findWay, makeWay, type Replaced } from './lib/deployment/replace.ts'
 import { refuseStrangers } from './lib/deployment/trust/refuse-unknown-names.ts'
-import { wallClock } from './lib/deployment/wall-clock.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import type { Exit } from './lib/failure.ts'
 import { deploymentLines } from './lib/review/text/deployment-text.ts'
 import { replacementDocument, replacementText } from './lib/review/text/replacement-text.ts'
+import { overSsh, type Reach } from './reach.ts'
 import type { Terminal } from './terminal.ts'
 
 type Shared = 'lab' | 'apply' | 'at' | 'without' | 'adopt' | 'acceptOutage' | 'identity' | 'knownHosts' | 'json'
@@ -24,13 +23,8 @@ export interface ReplaceOptions extends Pick<DeployOptions, Shared> {
   readonly words: readonly string[]
 }
 
-const real: Reach = {
-  connect: (ways, options) => access(ways, options, process.env['SSH_AUTH_SOCK']),
-  clock: wallClock,
-}
-
 /** Ends as the deployment does that brings the new server in. Throws a FailureError where it does not come to that. */
-export async function replace(options: ReplaceOptions, terminal: Terminal, reach: Reach = real): Promise<Exit> {
+export async function replace(options: ReplaceOptions, terminal: Terminal, reach: Reach = overSsh): Promise<Exit> {
   const lab = resolve(options.lab)
   const note = (text: string) => terminal.note(text)
   const { rendering: target, renderers } = await deployTarget({ ...options, lab }, terminal)

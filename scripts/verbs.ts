@@ -291,6 +291,7 @@ export function addHostVerbs(add: Add, onDeploy: () => void): void {
       [],
     )
     .option('--postpone-restarts', 'restart no guest; what then waits for its next start is listed', false)
+    .option('--backup-first', 'back up guests whose disks change, before the first step', false)
     .option('--keep', 'after a failed step, do not take the earlier steps back', false)
     .option('--reviewed <digest>', 'deploy only if the rollout has this digest, which "plan" shows')
     .option(
@@ -346,12 +347,22 @@ export function addHostVerbs(add: Add, onDeploy: () => void): void {
     .option('--apply', 'make the changes', false)
 
   addReplace(add, onDeploy)
+  addRestoreTest(add)
 
   const loadKeep = async () => (await import('./keep.ts')).keep
   const keepSummary = 'save an encrypted copy of what is needed to rebuild the nodes, outside the lab'
   withHosts(add('keep', keepSummary, 'keep --to /srv/kept', loadKeep))
     .requiredOption('--to <dir>', 'the folder for the copies, on a machine that is not in the lab')
     .option('--now', 'also copy nodes whose newest copy is young enough (lab.yaml, keep:)', false)
+}
+
+function addRestoreTest(add: Add): void {
+  const load = async () => (await import('./restore-test.ts')).testRestores
+  const summary =
+    "restore a guest's newest backup beside it, try it, and remove it; without --apply, only see that there is room"
+  withHosts(add('restore-test', summary, 'restore-test wiki --apply', load))
+    .argument('[guest...]', 'without any, all that have "backup" in their file')
+    .option('--apply', 'restore it', false)
 }
 
 function addReplace(add: Add, onDeploy: () => void): void {

@@ -41,6 +41,8 @@ export function alertsOf({ watched, jobs }: Pick<Server, 'watched' | 'jobs'>): r
     ...(watched.pairs.length > 0 ? [pairDown] : []),
     deployedHalfway,
     managedFilesChanged,
+    guestsAtRisk,
+    healthStale,
   ]
 }
 
@@ -58,6 +60,8 @@ export const alertNames: readonly string[] = [
   'VpnPairDown',
   'DeployedHalfway',
   'ManagedFilesChanged',
+  'QuorateGuestsAtRisk',
+  'QuorateHealthStale',
 ]
 
 const on = (host: string) => `{host="${host}",instance="${host}:9100",job="node"`
@@ -263,4 +267,33 @@ const managedFilesChanged: TestedAlert = {
     summary: '2 deployed files on a were changed: quorate drift',
   },
   holds: { [`quorate_managed_files_changed${on('a')}}`]: '0' },
+}
+
+/** Old copies, missing backups, failing disks: whatever a node has found out by itself. */
+const guestsAtRisk: TestedAlert = {
+  name: 'QuorateGuestsAtRisk',
+  expr: 'quorate_trouble > 0',
+  for: '10m',
+  severity: 'warning',
+  summary: '{{ $labels.host }} reports {{ $labels.kind }} for {{ $labels.subject }}: quorate status',
+  fires: {
+    series: { [`quorate_trouble${on('a')},kind="degraded",subject="rpool"}`]: '1' },
+    labels: { ...labelsOf('a'), kind: 'degraded', subject: 'rpool' },
+    summary: 'a reports degraded for rpool: quorate status',
+  },
+  holds: { [`up${on('a')}}`]: '1' },
+}
+
+const healthStale: TestedAlert = {
+  name: 'QuorateHealthStale',
+  expr: 'changes(quorate_health_time_seconds[20m]) == 0',
+  for: '15m',
+  severity: 'warning',
+  summary: '{{ $labels.host }} has stopped looking after its disks: systemctl status quorate-health.service',
+  fires: {
+    series: { [`quorate_health_time_seconds${on('a')}}`]: '1' },
+    labels: labelsOf('a'),
+    summary: 'a has stopped looking after its disks: systemctl status quorate-health.service',
+  },
+  holds: { [`quorate_health_time_seconds${on('a')}}`]: '0+60' },
 }

@@ -27,3 +27,20 @@ export function backupProblems(lab: Lab): readonly Finding[] {
   const message = `each node keeps the backups of its guests itself, on "${backups.storage}", and takes them along when it dies`
   return [doubt('backups-on-the-node', at, message, 'use a storage on another machine:  pbs:  or  nfs:')]
 }
+
+/** A backup of every guest that is to live on, and its key in another place than on the nodes. */
+export function backupAdvice(lab: Lab): readonly Finding[] {
+  const { storage = {}, backups } = serviceOf<ProxmoxService>(lab, 'proxmox') ?? {}
+  const lacking = guestsOf(lab, Object.keys(lab.hosts))
+    .filter(({ guest }) => guest.lossMinutes !== undefined && guest.backup === undefined)
+    .map((host) => {
+      const message = `${host.name} has no backup: what is deleted in it is gone on all nodes within minutes`
+      return doubt('survives-without-backup', hostPlace(host, 'survives'), message, 'add  backup: daily')
+    })
+  const id = backups?.storage ?? ''
+  const pbs = storage[id]?.pbs
+  if (pbs === undefined || pbs.encrypted !== undefined) return lacking
+  const message = `the lab has no key for the backups on "${id}": they are not encrypted, or their key dies with the nodes`
+  const help = `add  encrypted: true  and keep the key as the secret proxmox.storage.${id}.key`
+  return [...lacking, doubt('backups-without-key', servicePlace('proxmox', 'storage', id, 'pbs'), message, help)]
+}

@@ -3,9 +3,10 @@ import type { Lab } from '../renderer.ts'
 import { guestsOf } from './guests-of.ts'
 import type { ProxmoxService } from './schema.ts'
 import { section, type Section } from './section.ts'
+import { unsaidBandwidth } from './survivors.ts'
 
 /** One job for each interval. Every node carries out every job for the guests that it has at the time, so nothing changes when one moves (pve-manager 9.2.11, VZDump.pm). */
-export function backupJobs(lab: Lab, { backups, storage = {} }: ProxmoxService): readonly Section[] {
+export function backupJobs(lab: Lab, { backups, datacenter, storage = {} }: ProxmoxService): readonly Section[] {
   if (backups === undefined) return []
   const { at = '02:30', keep = { days: 7, weeks: 4 } } = backups
   const kept = { 'keep-daily': keep.days, 'keep-monthly': keep.months, 'keep-weekly': keep.weeks }
@@ -14,6 +15,7 @@ export function backupJobs(lab: Lab, { backups, storage = {} }: ProxmoxService):
     const guests = guestsOf(lab, Object.keys(lab.hosts)).filter(({ guest }) => guest.backup === interval)
     if (guests.length === 0) return []
     const job = section('vzdump', `quorate-${interval}`, {
+      bwlimit: (datacenter?.bandwidth ?? unsaidBandwidth) * 1024,
       // A server for backups does that by itself.
       compress: storage[backups.storage]?.pbs === undefined ? 'zstd' : null,
       enabled: 1,

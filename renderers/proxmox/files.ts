@@ -22,13 +22,18 @@ const userRecords: Own = {
 
 /** Who may do what, and where guests and their disks are. */
 export function sharedFiles(settings: ProxmoxSettings): readonly File[] {
-  const { datacenter, storage, realms, passwords, locked, backups, users } = settings
+  const { datacenter, storage, realms, passwords, locked, encrypted = [], backups, users } = settings
   return [
     ...lineFile('datacenter.cfg', { by: 'keys' }, datacenter, ['datacenter']),
     ...sectionFile('domains.cfg', realms, ['realms']),
     ...sectionFile('jobs.cfg', backups, ['backups']),
-    ...passwords.map((realm) => passwordFile(`realm/${realm}`, realm, ['realms', realm])),
-    ...locked.map((id) => passwordFile(`storage/${id}`, `storage.${id}`, ['storage', id])),
+    ...passwords.map((realm) => secretFile(`realm/${realm}.pw`, `${realm}.password`, ['realms', realm])),
+    // Backups that were made with a key need it for as long as they are kept.
+    ...encrypted.map((id): File => ({
+      ...secretFile(`storage/${id}.enc`, `storage.${id}.key`, ['storage', id]),
+      stays: true,
+    })),
+    ...locked.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id])),
     ...sectionFile('storage.cfg', storage, ['storage']),
     ...lineFile('user.cfg', userRecords, users, ['access', 'groups', 'pools', 'roles']),
   ]
@@ -79,10 +84,10 @@ function lineFile(name: string, own: Own, all: readonly string[], from: readonly
 }
 
 /** A single raw line, of which the first is read (pve-access-control, Auth/LDAP.pm; pve-storage, PBSPlugin.pm). */
-function passwordFile(name: string, secret: string, from: readonly string[]): File {
-  const value = { secret: `proxmox.${secret}.password`, kind: 'text', half: 'whole' } as const
+function secretFile(name: string, secret: string, from: readonly string[]): File {
+  const value = { secret: `proxmox.${secret}`, kind: 'text', half: 'whole' } as const
   return {
-    ...file(`priv/${name}.pw`, from),
+    ...file(`priv/${name}`, from),
     mode: '0600',
     text: template(lines, { lines: [value] }),
   }

@@ -10,7 +10,7 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
-import { backupProblems } from './backup-problems.ts'
+import { backupAdvice, backupProblems } from './backup-problems.ts'
 import { failover } from './failover.ts'
 import { guestFile, haFiles, sharedFiles } from './files.ts'
 import { homeOf, partOf } from './guest-part.ts'
@@ -22,12 +22,15 @@ import schema from './schema.json' with { type: 'json' }
 import { settings, type ProxmoxSettings } from './settings.ts'
 import { survivorProblems } from './survivor-problems.ts'
 import { users } from './users.ts'
+import { watchParts } from './watch.ts'
+import { watchdog } from './watchdog.ts'
 
 export const proxmox: Renderer<ProxmoxSettings> = {
   service: 'proxmox',
   version: 1,
   schema,
   problems: (lab) => [...problems(lab), ...problemsOfGuests(lab)],
+  advice: backupAdvice,
   missed: problemsOfGuests,
   // New labs begin with Debian 13.
   hosting: (platform) => (platform === 'proxmox' ? { version: 9 } : null),
@@ -39,7 +42,10 @@ export const proxmox: Renderer<ProxmoxSettings> = {
       guest.made !== undefined && homeOf(guest) === host ? part(partOf(guest), 'host', [guestFile(guest)]) : [],
     ),
     ...part('proxmox.guests', 'cluster', mine.guests.filter(({ made }) => made === undefined).map(guestFile)),
-    ...part('proxmox.ha', 'cluster', haFiles(mine)),
+    ...part('proxmox.ha', 'cluster', haFiles(mine)).map((ha) =>
+      mine.survivors === true ? { ...ha, risk: watchdog } : ha,
+    ),
+    ...(mine.promises === undefined ? [] : watchParts(host, mine.promises)),
   ],
   groups,
   transition: guestTransition,

@@ -5,6 +5,7 @@ export type ProxmoxService = {
     readonly keyboard?: string
     readonly language?: string
     readonly console?: 'html5' | 'vv' | 'xtermjs'
+    readonly bandwidth?: number
     readonly migration?: { readonly network: string; readonly encrypted?: boolean }
     readonly macPrefix?: string
     readonly emailFrom?: string
@@ -22,6 +23,7 @@ export type ProxmoxService = {
         readonly datastore: string
         readonly namespace?: string
         readonly username: string
+        readonly encrypted?: boolean
         readonly fingerprint?: string
       }
       readonly content: readonly ('images' | 'rootdir' | 'vztmpl' | 'iso' | 'backup' | 'snippets')[]
@@ -59,6 +61,7 @@ export type ProxmoxService = {
     readonly roles: readonly string[]
     readonly propagate?: boolean
   }[]
+  readonly watch?: boolean
   readonly backups?: {
     readonly storage: string
     readonly at?: string

@@ -8,7 +8,8 @@ import { proxmoxNodes } from './nodes.ts'
 import { section, type Section } from './section.ts'
 import { storageSection } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
-import { withSurvivors } from './survivors.ts'
+import { survivors, withSurvivors } from './survivors.ts'
+import { promisesOf, type Promises } from './watch.ts'
 
 /** What the nodes share, as it stands in the files; the same on each of them. */
 export type ProxmoxSettings = {
@@ -25,6 +26,11 @@ export type ProxmoxSettings = {
   readonly users: readonly string[]
   readonly ha: HaSettings | null
   readonly guests: readonly GuestSettings[]
+  /** Storages whose backups are encrypted. Absent where there is none. */
+  readonly encrypted?: readonly string[]
+  /** A guest's own file asks for HA. */
+  readonly survivors?: true
+  readonly promises?: Promises
 }
 
 export function settings(lab: Lab): PerHost<ProxmoxSettings> {
@@ -32,6 +38,10 @@ export function settings(lab: Lab): PerHost<ProxmoxSettings> {
   if (service === null) return {}
   const { ha } = withSurvivors(lab, service)
   const realms = Object.entries(service.realms ?? {})
+  const promises = promisesOf(lab, service)
+  const encrypted = Object.entries(service.storage ?? {}).flatMap(([id, { pbs }]) =>
+    pbs?.encrypted === true ? [id] : [],
+  )
   const mine: ProxmoxSettings = {
     datacenter: service.datacenter === undefined ? [] : datacenterLines(lab, service.datacenter),
     storage: Object.entries(service.storage ?? {}).map(([id, storage]) => storageSection(lab, id, storage)),
@@ -42,6 +52,9 @@ export function settings(lab: Lab): PerHost<ProxmoxSettings> {
     users: userLines(lab, service),
     ha: ha === undefined ? null : haSettings(lab, ha, service.version),
     guests: guestSettings(lab, service),
+    ...(encrypted.length === 0 ? {} : { encrypted }),
+    ...(survivors(lab).length === 0 ? {} : { survivors: true }),
+    ...(promises === null ? {} : { promises }),
   }
   return Object.fromEntries(proxmoxNodes(lab).map(({ name }) => [name, mine]))
 }
@@ -50,6 +63,7 @@ export function settings(lab: Lab): PerHost<ProxmoxSettings> {
 function datacenterLines(lab: Lab, { migration, ...all }: Datacenter): readonly string[] {
   const subnet = migration === undefined ? undefined : lab.networks[migration.network]?.subnets[0]
   const values = {
+    bwlimit: all.bandwidth === undefined ? undefined : `default=${all.bandwidth * 1024}`,
     console: all.console,
     email_from: all.emailFrom,
     ha: all.shutdown === undefined ? undefined : `shutdown_policy=${all.shutdown}`,

@@ -12,7 +12,8 @@ export function storageSection(lab: Lab, id: string, storage: Storage): Section 
   }
   if (pbs !== undefined) {
     const { datastore, server, username, namespace = null, fingerprint = null } = pbs
-    return section('pbs', id, { datastore, server, fingerprint, namespace, username, ...common })
+    const key = pbs.encrypted === true ? 1 : null
+    return section('pbs', id, { datastore, server, 'encryption-key': key, fingerprint, namespace, username, ...common })
   }
   if (lvmthin !== undefined) {
     const [group = '', pool = ''] = lvmthin.split('/')

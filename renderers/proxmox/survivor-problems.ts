@@ -49,6 +49,6 @@ function watchdog(all: readonly Survivor[]): Finding {
   const more =
     copied.length === 0 ? '' : ' The first copies may take hours, and until then a dead node takes them along.'
   const message = `HA looks after ${names}, which turns on the watchdog: a node that runs ${all.length === 1 ? 'it' : 'one of them'} and has no quorum for a minute is reset, with all its guests`
-  const help = `give corosync two links that do not fail together, and let the cluster run for two weeks before.${more}`
+  const help = `give corosync two links that do not fail together. The first deployment needs 14 days in which it lost no node, or --accept-outage watchdog.${more}`
   return doubt('survives-by-watchdog', hostPlace(all[0]!.host, 'survives'), message, help)
 }

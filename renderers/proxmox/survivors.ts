@@ -9,6 +9,8 @@ import type { ProxmoxService } from './schema.ts'
 export interface Survivor {
   readonly host: Guest
   readonly lossMinutes: number
+  /** How fast its disks are copied. MB/s. */
+  readonly rate: number
   /** That of its disks; null where the lab does not say it. */
   readonly storage: string | null
   /** Nodes that may run it, sorted: they have the storage, and all of its networks. */
@@ -20,7 +22,7 @@ export interface Survivor {
 /** Shorter than the shortest promise: what is lost is the interval, the copying and the wait for other guests' copies. */
 const intervals = [1, 2, 3, 4, 5, 6, 10, 12, 15, 20, 30] as const
 /** In MB/s. The votes of the cluster may go over the same line. */
-const rate = 10
+export const unsaidBandwidth = 10
 
 export function survivors(lab: Lab): readonly Survivor[] {
   const service = serviceOf<ProxmoxService>(lab, 'proxmox')
@@ -38,7 +40,8 @@ export function survivors(lab: Lab): readonly Survivor[] {
         Object.keys(host.addresses).every((network) => Object.hasOwn(addresses, network)),
     )
     const names = nodes.map(({ name }) => name).toSorted()
-    return [{ host, lossMinutes, storage, nodes: names, isShared: known !== undefined && isOnAll(known) }]
+    const rate = service.datacenter?.bandwidth ?? unsaidBandwidth
+    return [{ host, lossMinutes, rate, storage, nodes: names, isShared: known !== undefined && isOnAll(known) }]
   })
 }
 
@@ -66,7 +69,7 @@ export function withSurvivors(lab: Lab, service: ProxmoxService): ProxmoxService
  * The nodes that have its disks, in MB/s how fast they get them, and how often: "pve1,pve2 rate=10 schedule=…". Its own node is among them, for the guest moves, and its
  * copies go the other way then. Null where none are made.
  */
-export function copiesOf({ nodes, isShared, lossMinutes }: Survivor): string | null {
+export function copiesOf({ nodes, isShared, lossMinutes, rate }: Survivor): string | null {
   if (isShared || nodes.length < 2) return null
   const interval = intervals.findLast((each) => each <= lossMinutes / 2) ?? 1
   return `${nodes.join(',')} rate=${rate} schedule=*/${interval}`

@@ -7,6 +7,7 @@ import { deploy } from '../lib/deployment/deploy.ts'
 import type { Event } from '../lib/deployment/event.ts'
 import { parseKnownHosts } from '../lib/deployment/ssh/known-hosts.ts'
 import type { Outcome } from '../lib/deployment/outcome.ts'
+import { risksOf } from '../lib/bundle/risks.ts'
 import { noExceptions } from '../lib/deployment/request.ts'
 import { standInSecretsFor } from '../lib/deployment/secrets/secrets.ts'
 import { jumpHosts } from '../lib/rollout/order.ts'
@@ -53,6 +54,7 @@ export async function openStage(
         commit: null,
         apply: true,
         ...noExceptions,
+        acceptOutage: risksOf(target).map(({ id }) => id),
         last: jumpHosts(target),
         connect,
         clock: lab.clock,

@@ -64,10 +64,7 @@ test('a guest whose disks are copied goes on with what they had, and it is said 
   const { outcome, restarts } = of(all, 'pve1')
   assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', lossMinutes: 15, runs: 'yes', mend: null }])
   assert.is(outcome, 'pause')
-  assert.match(
-    failuresText(all, mendsOf(all, located), 200),
-    'web1 to pve2 in minutes, without the last 15 min at most',
-  )
+  assert.match(failuresText(all, mendsOf(all, located), 200), 'web1 to pve2 in 3 min, without the last 15 min at most')
 })
 
 interface Hindrance extends Facts {

@@ -23,6 +23,7 @@ const verbs = [
   'trust',
   'release',
   'replace',
+  'restore-test',
   'keep',
   'demo',
   'bench',

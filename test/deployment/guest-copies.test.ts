@@ -1,19 +1,21 @@
 /** A guest that is to live on when its node dies: its disks are copied to whoever may start it, wherever it is, and HA starts it nowhere else. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import fc from 'fast-check'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import { stateOfLab } from '../../scripts/lib/deployment/drift.ts'
 import { startBench, type Bench } from './bench.ts'
 import { guestLab } from './guest-lab.ts'
 
 const wiki = 'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\ncreate: { storage: tank }\n'
-const labOf = (survives: string) =>
+const labOf = (survives: string, guest = wiki) =>
   guestLab({
     'nodes/pve3.yaml': 'id: 3\naddresses: { public: { port: eno1, address: 192.0.2.13, gateway: 192.0.2.1 } }\n',
     'services/proxmox.yaml': 'version: 9\nstorage: { tank: { zfspool: rpool/data, content: [images, rootdir] } }\n',
-    'guests/wiki.yaml': `${wiki}${survives}`,
+    'guests/wiki.yaml': `${guest}${survives}`,
   })
 const [plain, living, sooner] = [labOf(''), labOf('survives: { node: 15m }\n'), labOf('survives: { node: 5m }\n')]
 
@@ -36,7 +38,7 @@ const jobs = (bench: Bench) =>
     .map((job) => ['local:', 'target', 'schedule'].map((key) => new RegExp(`${key} (.*)`).exec(job)?.[1]).join(' '))
 
 async function reaches(bench: Bench, target: Rendering, override: readonly string[] = []): Promise<void> {
-  const outcome = await bench.deploy(target, { override })
+  const outcome = await bench.deploy(target, { override, acceptOutage: ['watchdog'] })
   assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
   const again = await bench.deploy(target)
   assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
@@ -55,6 +57,12 @@ function move(bench: Bench, from: string, to: string): void {
     .replaceAll(/source .*/g, `source ${to}`)
   writeFileSync(shared(bench, 'replication.cfg'), turned)
 }
+
+test('HA is not turned on in a cluster that cannot show 14 quiet days', async ({ bench }) => {
+  const { exit, failure } = await bench.deploy(living)
+  assert.equal([exit, jobs(bench), text(bench, 'ha/resources.cfg')], [4, [], ''])
+  assert.match(failure?.next ?? '', '--accept-outage watchdog')
+})
 
 test('every other node gets a copy, and HA may use only nodes that have one', async ({ bench }) => {
   await reaches(bench, living)
@@ -103,6 +111,44 @@ test('without "survives" its jobs leave in their own way, and HA lets go of it',
 test('and asked for again before they are gone, they stay', async ({ bench }) => {
   await reaches(bench, living)
   assert.equal(jobs(bench), ['110-0 pve2 */6', '110-1 pve1 */6'])
+})
+
+test('after any moves and edits it has one job to each other node, with a target and a source', async ({ bench }) => {
+  const nodes = ['pve1', 'pve2', 'pve3']
+  const turns = fc.tuple(fc.constantFrom(...nodes), fc.constantFrom(plain, living, sooner))
+  let at = 'pve3'
+  for (const [to, target] of fc.sample(turns, {
+    seed: 7,
+    numRuns: process.env['QUORATE_EVERY_CASE'] === '1' ? 25 : 2,
+  })) {
+    if (to !== at) move(bench, at, to)
+    at = to
+    await reaches(bench, target)
+    assert.equal(
+      jobs(bench)
+        .map((job) => job.split(' ')[1] ?? '')
+        .toSorted(),
+      target === plain ? [] : nodes.filter((node) => node !== to),
+    )
+    for (const job of text(bench, 'replication.cfg').trim().split(/\n\n+/))
+      assert.match(job, new RegExp(`target [^]*source ${to}`))
+  }
+})
+
+test('status says what a node has found out', async ({ bench }) => {
+  await reaches(bench, living)
+  writeFileSync(join(bench.lab.folder('pve2'), 'run/quorate-health'), 'wiki has no backup\n')
+  const { hosts } = await stateOfLab(living, ['pve1', 'pve2'], bench.connect)
+  assert.equal(hosts['pve2']?.troubles, ['wiki has no backup'])
+  assert.match(hosts['pve1']?.troubles?.[0] ?? '', 'not looked at lately')
+})
+
+test('with --backup-first a disk does not grow where no backup can be made, and all else goes on', async ({
+  bench,
+}) => {
+  const grown = labOf('survives: { node: 15m }\n', wiki.replace('tank', 'tank, disk: 30GiB'))
+  assert.match((await bench.deploy(grown, { backupFirst: true })).failure?.what ?? '', 'no backup job')
+  assert.is((await bench.deploy(sooner, { backupFirst: true })).exit, 0)
 })
 
 test.run()

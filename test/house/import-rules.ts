@@ -30,6 +30,8 @@ const deploymentRooms = [
   'guests',
   'step',
   'run',
+  'restore',
+  'upkeep',
 ]
 
 /** Each outside system is imported in one place. */

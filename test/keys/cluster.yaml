@@ -49,6 +49,7 @@ services/corosync.yaml:
 services/proxmox.yaml:
   version: 9
   datacenter:
+    bandwidth: 40
     keyboard: de
     language: de
     console: html5

@@ -32,7 +32,7 @@ export async function deployed(
   const go = async (what: string, to: LabFiles) => {
     if (wrong.length > 0 || isDeepStrictEqual(renderingOf(at), renderingOf(to))) return
     for (const leg of journey(at, to).legs) {
-      const said = await deployedOnce(lab, leg.to, { acceptOutage: leg.acceptOutage })
+      const said = await deployedOnce(lab, leg.to, { acceptOutage: [...leg.acceptOutage, 'watchdog'] })
       deployments += 1
       if (said !== null) return void wrong.push(`${what}: ${said}`)
       at = leg.to

@@ -38,7 +38,9 @@ services/proxmox.yaml:
         datastore: vms
         namespace: lab
         username: pve@pbs
+        encrypted: true
         fingerprint: 00:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff:00:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff
       content: [backup]
     share: { dir: /mnt/share, shared: true, content: [backup] }
+  watch: true
   backups: { storage: safe, at: '01:15', keep: { days: 3, weeks: 2, months: 1 } }

@@ -205,6 +205,7 @@ test('what reaches the hosts may write nothing, and nothing else goes to a runne
       ['deploy.yml cells', { contents: 'read' }, 'production'],
       ['deploy.yml deploy', { contents: 'read' }, 'production'],
       ['drift.yml drift', { contents: 'read' }, 'drift'],
+      ['restore-test.yml restore-test', { contents: 'read' }, 'upkeep'],
     ],
   )
 })

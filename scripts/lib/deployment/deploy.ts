@@ -2,6 +2,7 @@
 import { FailureError } from '../failure.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { agree } from './run/agree.ts'
+import { backUpFirst } from './run/back-up-first.ts'
 import { aheadOfLease } from './run/before-lease.ts'
 import { refuseNewcomer } from './cluster/newcomer.ts'
 import { carryOutAll } from './run/waves.ts'
@@ -54,6 +55,7 @@ export async function deploy(asked: DeployRequest): Promise<Outcome> {
     const facts = await withPackages(begun)
     const course = await agree(await withMadeKeys(run, facts), facts)
     await refuseLockedOut(run, course)
+    if (run.backupFirst === true) await backUpFirst(begun, course)
     const guests = newGuests(begun, course)
     await noteGuests(session, unseenGuests(facts, run.target))
     const failed = await carryOutAll(begun, course, guests)

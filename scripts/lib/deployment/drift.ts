@@ -23,6 +23,8 @@ export interface HostState {
   readonly drift: readonly Pick<Drift, 'path' | 'kind'>[]
   /** What a killed run left, files that a step has put there which is not over, and options that wait for the next start of a guest. */
   readonly pending: readonly string[]
+  /** What needs a person: old copies, missing backups, failing disks, an unfinished update. Absent where nothing does. */
+  readonly troubles?: readonly string[]
   readonly lease: Facts['lease']
   readonly ha: Facts['ha'] | null
   /** The release of Debian that it runs, where the lab says another. Absent where they are the same. */
@@ -70,6 +72,7 @@ function stateOf(host: string, { facts, away }: Survey, drift: HostState['drift'
     const unknown = { commit: null, deployedAt: null, drift: [], pending: [], lease: null, ha: null, generations: [] }
     return { reachable: false, why: away.get(host) ?? 'no answer', ...unknown }
   }
+  const { troubles = [] } = fact
   const other = otherRelease(fact, bundle)
   return {
     reachable: true,
@@ -78,6 +81,7 @@ function stateOf(host: string, { facts, away }: Survey, drift: HostState['drift'
     deployedAt: fact.deployed?.at ?? null,
     drift,
     pending: [...pending([fact]), ...leftBy(fact), ...(fact.waiting ?? []), ...leftGuests(fact, rendering)],
+    ...(troubles.length === 0 ? {} : { troubles }),
     lease: fact.lease,
     ha: fact.ha,
     ...(other === null ? {} : { otherRelease: other }),

@@ -27,6 +27,8 @@ export interface DeployRequest {
   readonly acceptOutage: readonly Id[]
   /** No guest is started anew now; what waits for that is said. Absent: they are, where a change asks for it. */
   readonly postponeRestarts?: boolean
+  /** Guests whose disks change are backed up before the first step. */
+  readonly backupFirst?: boolean
   /** Key pairs made on their hosts that may be others than those that were deployed. */
   readonly acceptKey: readonly Id[]
   /** After a failure the earlier steps of the rollout stay. */

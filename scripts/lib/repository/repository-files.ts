@@ -19,6 +19,7 @@ export const workflowFiles = [
   '.github/workflows/deploy.yml',
   '.github/workflows/drift.yml',
   '.github/workflows/pull-request.yml',
+  '.github/workflows/restore-test.yml',
   '.github/workflows/site.yml',
 ]
 

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import type { Rendering } from '../bundle/rendering.ts'
+import { risksOf } from '../bundle/risks.ts'
 import { holdersIn, withDeparting } from '../deployment/state/departing.ts'
 import { deploy } from '../deployment/deploy.ts'
 import type { Event } from '../deployment/event.ts'
@@ -107,7 +108,8 @@ export async function followOrder(
     formerWays: former,
     holding: holdersIn(order.former.hosts),
     last: order.last,
-    acceptOutage: order.acceptOutage,
+    // Copies have no past to show.
+    acceptOutage: [...order.acceptOutage, ...risksOf(target).map(({ id }) => id)],
     connect,
     clock: soaks.clock,
     report: (event) => {

@@ -23,6 +23,7 @@ import revert from './revert.sh'
 import serials from './serials.sh'
 import sharedLock from './shared-lock.sh'
 import stage from './stage.sh'
+import task from './task.sh'
 
 const tools = [
   base,
@@ -38,6 +39,7 @@ const tools = [
   serials,
   keys,
   packages,
+  task,
 ]
 const phases = [stage, probe, arm, activate, confirm, lockstep, revert, clusterCopies, record, release]
 

@@ -38,6 +38,7 @@ verb_inspect() {
   show_cluster
   show_files all
   show_all_waiting
+  show_troubles
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_noted
   questions
 }

@@ -63,6 +63,7 @@ drop_copies() {
 
 # Of every generation here.
 refuse_unless_over() {
+  if is_task_running || is_upkeep_open; then refuse pending 'an update is not finished: "quorate upkeep --apply" goes on with it'; fi
   list_generations
   for each in $generations; do
     state_of "$each"

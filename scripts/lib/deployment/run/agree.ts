@@ -18,6 +18,7 @@ import { refuseDisabled } from '../state/disabled.ts'
 import { heldRendering } from '../state/held.ts'
 import { markedAnew } from '../state/marked-anew.ts'
 import type { Facts } from '../state/inspect.ts'
+import { refuseRisks } from './refuse-risks.ts'
 import { refuseWithoutKey } from './refuse-without-key.ts'
 import { presumed, withDone, withKept } from '../state/assumed-state.ts'
 import { onlyAsked } from '../only.ts'
@@ -66,6 +67,7 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   refuseUnreviewed(run, rollout, sides, all, known)
   await refuseDisabled(session, target, rollout, progress.adopted)
   await refuseWithoutKey(session, target, rollout)
+  await refuseRisks(run, written, target)
   progress.rollout = rollout
   const later = (rollout.byHand ?? []).map(({ service }) => service)
   return {

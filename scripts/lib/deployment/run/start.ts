@@ -1,6 +1,7 @@
 /** Begins a run: every host inspected, and where something is to be written, the lease taken, the fence raised, and what a killed run left brought to an end. */
 import pLimit from 'p-limit'
 import type { NewGuest, PerHost } from '../../../../renderers/renderer.ts'
+import { FailureError } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
 import { driftOf } from '../state/assess.ts'
 import { finishMoves } from '../cluster/finish-moves.ts'
@@ -64,6 +65,7 @@ export async function start(run: Run): Promise<Begun> {
     report({ kind: 'lease', hosts: held, fence, seconds })
     // Until the fence was raised somebody else may have been at work: whatever was seen before that is not to be built on.
     const fresh = await look(run, 'again')
+    refuseBusy(fresh)
     const begun = { ...run, facts: fresh, look: () => look(run, 'again'), keepLease: keep, release, raiseFence: raise }
     const left = await recover(run, [...fresh.values()])
     const moved = await finishMoves(begun, [...fresh.values()])
@@ -72,6 +74,15 @@ export async function start(run: Run): Promise<Begun> {
     await release()
     throw error
   }
+}
+
+/** An update whose run was killed may restart a daemon at any moment. */
+function refuseBusy(facts: ReadonlyMap<string, Facts>): void {
+  const host = [...facts.values()].find(({ isBusy }) => isBusy)?.host
+  if (host === undefined) return
+  const what = `an update, a migration or a backup of an earlier run is still at work on ${host}`
+  const next = 'deploy again once it is over: /var/lib/quorate/task/log there says how far it is'
+  throw new FailureError({ what, where: host, now: 'nothing was changed on any host', next }, 5)
 }
 
 function hostsOf({ target, without, holding }: DeployRequest): readonly string[] {

@@ -2,6 +2,7 @@
 import { createPublicKey } from 'node:crypto'
 import type { Id } from '../../../../renderers/lab.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
+import { troublesIn } from './troubles.ts'
 import { waitingIn } from './guest-options.ts'
 import { guestFactsIn, type GuestFact } from './guest-facts.ts'
 import { pveFactsOf, type PveFacts } from './pve-facts.ts'
@@ -41,6 +42,10 @@ export interface Facts {
   readonly managed: readonly Managed[]
   /** Of the guests that run on the node, what their next start brings, in a sentence each. */
   readonly waiting?: readonly string[]
+  /** What needs a person, in a sentence each. */
+  readonly troubles?: readonly string[]
+  /** A command that is no part of a step is at work. */
+  readonly isBusy?: boolean
   /** Files that were asked for, by path. */
   readonly paths: Readonly<Record<string, PathFact>>
   /** Texts that were asked for, by path: one character per byte, empty where there is no file. */
@@ -194,6 +199,8 @@ function factsOf(host: string, { records }: HostAnswer): Facts {
       ? {}
       : { rearm: { step: rearm[1] ?? '', leftSeconds: number(host, 'time to arm HA', rearm[2]) } }),
     pve: pveFactsOf(host, one('pve')),
+    troubles: troublesIn(records),
+    isBusy: all('task-running').length > 0,
     waiting: waitingIn(records),
     managed: all('managed').map(managedOf),
     paths: Object.fromEntries(all('path').map((record) => [record[1] ?? '', pathOf(record)])),

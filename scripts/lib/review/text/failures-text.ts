@@ -63,7 +63,7 @@ export function movesIn({ kind, hosts, moves, restarts, resets }: Aftermath): re
   const guests = restarts.map(({ guest, to, runs, lossMinutes }) => {
     if (runs === 'no') return `${guest} stays down`
     const loss = lossMinutes === undefined ? '' : `, without the last ${lossMinutes} min at most`
-    return `${guest} to ${to}${runs === 'yes' ? ` in minutes${loss}` : ', if it can'}`
+    return `${guest} to ${to}${runs === 'yes' ? ` in 3 min${loss}` : ', if it can'}`
   })
   return [
     ...new Set(moves.map(({ address, to }) => `${address} to ${to}`)),

@@ -29,7 +29,10 @@ function driftSummary(states: readonly HostState[]): string {
 /** A line per host: commit, when, drift, what is pending, who holds the lease. `now`: milliseconds since 1970. */
 export function statusText({ hosts }: LabState, now: number): string {
   const width = Math.max(0, ...Object.keys(hosts).map((host) => host.length))
-  const lines = Object.entries(hosts).map(([host, state]) => `${host.padEnd(width)}  ${hostLine(state, now)}`)
+  const lines = Object.entries(hosts).flatMap(([host, state]) => [
+    `${host.padEnd(width)}  ${hostLine(state, now)}`,
+    ...(state.troubles ?? []).map((text) => `${' '.repeat(width)}  ! ${harmless(text)}`),
+  ])
   return [...lines, ''].join('\n')
 }
 
