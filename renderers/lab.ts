@@ -36,6 +36,7 @@ export interface Lab {
   readonly management: Management
   /** Deployments install the packages that services need. Absent: a person does. */
   readonly packages?: 'install'
+  readonly upkeep?: Upkeep
   readonly networks: Readonly<Record<string, Network>>
   /** Nodes and guests by name, sorted by name. */
   readonly hosts: Readonly<Record<string, Host>>
@@ -50,6 +51,14 @@ export interface Lab {
   readonly asFound?: Readonly<Record<string, string>>
   /** What comes in to hosts, as the services say that the lab runs. Not there yet while the lab is searched for problems. */
   readonly flows?: readonly Flow[]
+}
+
+/** How hosts get their updates, as lab.yaml says. */
+export interface Upkeep {
+  /** "Sun 03:00-05:00", in UTC. */
+  readonly window?: string
+  readonly restart?: 'attended' | 'unattended'
+  readonly headStartHours?: number
 }
 
 /** How a deployer reaches the hosts. */

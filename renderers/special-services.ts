@@ -54,8 +54,24 @@ export interface SpecialServices<S extends Json> {
   making?(lab: Lab): PerHost<NewGuest>
   /** The networks that this service carries from node to node. For the analysis of failures, too. */
   carried?(lab: Lab): readonly Carried[]
+  /** The service's program, where no package brings it and the lab names its version. Asked of any lab without errors. */
+  program?(lab: Lab): Program | null
   /** Checks by name that requirements.yaml can ask for besides those of every lab: what only this service can see. */
   readonly checks?: Readonly<Record<string, Check>>
+}
+
+/** What `quorate upkeep` updates in the turn of each host, after its packages. */
+export interface Program {
+  readonly name: string
+  readonly version: string
+  /** In the order in which they have to get it. */
+  readonly hosts: readonly string[]
+  /** Prints the version that runs. */
+  readonly ask: readonly string[]
+  /** Brings the version, and restarts the program. */
+  install(host: string): readonly string[]
+  /** Why the host may not get it while these versions run; null where it may. */
+  refusal(host: string, versions: PerHost<string>): string | null
 }
 
 /** A network that reaches each node by lines of others, such as the internet. */

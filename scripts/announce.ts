@@ -12,6 +12,8 @@ import { isLinkable, isRepository } from './lib/review/github/github-names.ts'
 import { clipped } from './lib/review/markdown/markdown.ts'
 import { loginOf } from './lib/review/github/own-comment.ts'
 import type { Revert } from './lib/review/github/revert-branch.ts'
+import { announceUpkeep, upkeepSummary } from './lib/review/github/upkeep-announcement.ts'
+import type { UpkeepOutcome } from './lib/deployment/upkeep/upkeep.ts'
 import type { Terminal } from './terminal.ts'
 
 export interface AnnounceOptions {
@@ -19,6 +21,8 @@ export interface AnnounceOptions {
   readonly outcome?: string
   /** The file that `drift --json` printed to. */
   readonly drift?: string
+  /** The file that `upkeep --json` printed to. */
+  readonly upkeep?: string
   /** Where the outcome does not say it: the commit that was to be deployed. */
   readonly commit?: string
   /** Where there is no outcome: how the command ended. */
@@ -43,9 +47,11 @@ export async function announce(
     told.push(line)
     terminal.note(`${line}\n`)
   }
-  const body = await (options.drift === undefined
-    ? deploymentOf(options, terminal, environment, tell)
-    : driftOf(options, options.drift, environment, tell))
+  const body = await (options.upkeep !== undefined
+    ? upkeepOf(options, options.upkeep, environment, tell)
+    : options.drift === undefined
+      ? deploymentOf(options, terminal, environment, tell)
+      : driftOf(options, options.drift, environment, tell))
   if (options.json) terminal.out(`${JSON.stringify({ format: 1, told, body })}\n`)
   else if (options.dryRun) terminal.out(body)
   return 0
@@ -77,6 +83,20 @@ async function driftOf(
   const { run } = surroundings(options, environment)
   if (!options.dryRun) tell(await announceDrift(document, run, await audience(options, environment)))
   return driftSummary(document, run)
+}
+
+async function upkeepOf(
+  options: AnnounceOptions,
+  file: string,
+  environment: NodeJS.ProcessEnv,
+  tell: (line: string) => void,
+): Promise<string> {
+  if ((options.outcome ?? options.drift) !== undefined)
+    throw wrong('--upkeep cannot be used with --outcome or --drift', 'use one of them')
+  const outcome = await documentIn<UpkeepOutcome>(file, 'upkeep')
+  const { run } = surroundings(options, environment)
+  if (!options.dryRun) tell(await announceUpkeep(outcome, run, await audience(options, environment)))
+  return upkeepSummary(outcome, run)
 }
 
 /** A run that broke off leaves nothing or half of it: that is told as well, and never taken for well. */

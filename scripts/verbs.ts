@@ -179,6 +179,7 @@ function addAnnounce(add: Add): void {
       'the output of "deploy --json"; sets a status and a deployment, and opens an issue if something is wrong',
     )
     .option('--drift <file>', 'the output of "drift --json"; an issue is open for as long as there is drift')
+    .option('--upkeep <file>', 'the output of "upkeep --json"; an issue is open for as long as updates are pending')
     .option('--commit <hash>', 'the commit that was to be deployed, if the outcome does not name it')
     .option('--exit <code>', 'the exit code of "deploy", if there is no outcome')
     .addOption(new Option('--revert <state>', 'what happened to the branch that reverts the change').choices(reverts))
@@ -348,12 +349,32 @@ export function addHostVerbs(add: Add, onDeploy: () => void): void {
 
   addReplace(add, onDeploy)
   addRestoreTest(add)
+  addUpkeep(add)
 
   const loadKeep = async () => (await import('./keep.ts')).keep
   const keepSummary = 'save an encrypted copy of what is needed to rebuild the nodes, outside the lab'
   withHosts(add('keep', keepSummary, 'keep --to /srv/kept', loadKeep))
     .requiredOption('--to <dir>', 'the folder for the copies, on a machine that is not in the lab')
     .option('--now', 'also copy nodes whose newest copy is young enough (lab.yaml, keep:)', false)
+}
+
+function addUpkeep(add: Add): void {
+  const load = async () => (await import('./upkeep.ts')).keepUp
+  const summary = 'update and restart the hosts, one at a time; without --apply, only show what is pending'
+  withHosts(add('upkeep', summary, 'upkeep --apply', load))
+    .option('--apply', 'make the changes; an update cannot be taken back', false)
+    .option('--only <host...>', 'these hosts only; the others keep the same versions for their turn', [])
+    .option('--without <host...>', 'treat these hosts as down, and update the others if that is safe', [])
+    .option('--accept-outage <group...>', 'let these groups fall below their minimum', [])
+    .option('--fresh', 'fetch the newest packages, even if hosts have kept older ones for their turn', false)
+    .option('--postpone-restarts', 'restart no host', false)
+    .option(
+      '--power-switch-tried',
+      'boot a new kernel even where a power cycle would not bring the old one back',
+      false,
+    )
+    .option('--backup-first', 'back up each guest that has "backup" in its file, before its turn', false)
+    .option('--unattended', 'nobody is watching: keep to what lab.yaml says under "upkeep"', false)
 }
 
 function addRestoreTest(add: Add): void {

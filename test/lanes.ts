@@ -55,6 +55,7 @@ const long: readonly string[] = [
   'twin/lockstep-faults',
   'twin/pvecm',
   'twin/set-up-by-hand',
+  'twin/upkeep',
   'twin/watched',
   'twin/web-edits',
 ].map((name) => `${name}.test.ts`)

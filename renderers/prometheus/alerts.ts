@@ -43,6 +43,7 @@ export function alertsOf({ watched, jobs }: Pick<Server, 'watched' | 'jobs'>): r
     managedFilesChanged,
     guestsAtRisk,
     healthStale,
+    upkeepDue,
   ]
 }
 
@@ -62,6 +63,7 @@ export const alertNames: readonly string[] = [
   'ManagedFilesChanged',
   'QuorateGuestsAtRisk',
   'QuorateHealthStale',
+  'QuorateUpkeepDue',
 ]
 
 const on = (host: string) => `{host="${host}",instance="${host}:9100",job="node"`
@@ -296,4 +298,18 @@ const healthStale: TestedAlert = {
     summary: 'a has stopped looking after its disks: systemctl status quorate-health.service',
   },
   holds: { [`quorate_health_time_seconds${on('a')}}`]: '0+60' },
+}
+
+const upkeepDue: TestedAlert = {
+  name: 'QuorateUpkeepDue',
+  expr: 'quorate_days_since_updates > 45 or quorate_restart_pending == 1 or quorate_update_unfinished == 1',
+  for: '3h',
+  severity: 'warning',
+  summary: '{{ $labels.host }} waits for updates or a restart: quorate upkeep',
+  fires: {
+    series: { [`quorate_days_since_updates${on('a')}}`]: '46' },
+    labels: labelsOf('a'),
+    summary: 'a waits for updates or a restart: quorate upkeep',
+  },
+  holds: { [`quorate_days_since_updates${on('a')}}`]: '45', [`quorate_restart_pending${on('a')}}`]: '0' },
 }

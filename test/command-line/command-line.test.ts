@@ -24,6 +24,7 @@ const verbs = [
   'release',
   'replace',
   'restore-test',
+  'upkeep',
   'keep',
   'demo',
   'bench',

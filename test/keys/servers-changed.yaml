@@ -4,6 +4,7 @@ lab.yaml:
   title: Two servers
   domain: others.example
   management: { user: toor, network: rack }
+  upkeep: { window: 'Sat 23:00–01:00' }
   keep: { hours: 12 }
 networks.yaml:
   services:

@@ -8,6 +8,7 @@ lab.yaml:
   debian: 13
   management: { user: root, port: 2222, network: lan }
   packages: install
+  upkeep: { window: 'Sun 03:00-05:00', restart: unattended, headStartHours: 24 }
   keep: { hours: 24, copies: 14 }
 
 networks.yaml:

@@ -19,7 +19,7 @@ test('guests with the same interval share a job, and other jobs are nobody’s b
   assert.equal(Object.keys(jobs), ['quorate-daily', 'quorate-weekly'])
   assert.is(
     jobs['quorate-daily'],
-    'vzdump: quorate-daily\n\tenabled 1\n\tmode snapshot\n\tprune-backups keep-daily=7,keep-weekly=4\n\trepeat-missed 1\n\tschedule 02:30\n\tstorage safe\n\tvmid 104,110\n',
+    'vzdump: quorate-daily\n\tbwlimit 10240\n\tenabled 1\n\tmode snapshot\n\tprune-backups keep-daily=7,keep-weekly=4\n\trepeat-missed 1\n\tschedule 02:30\n\tstorage safe\n\tvmid 104,110\n',
   )
   assert.match(jobs['quorate-weekly'] ?? '', /\tschedule sun 02:30\n\tstorage safe\n\tvmid 111\n/)
 })

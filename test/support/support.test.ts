@@ -22,7 +22,7 @@ import { top } from '../house/source-tree.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 
 /** In the order in which they are typed: each goes on with the lab that the one before has left. */
-const pages = ['new-lab', 'running-lab', 'daily', 'preview', 'secrets', 'trouble', 'hosts'].map(
+const pages = ['new-lab', 'running-lab', 'daily', 'upkeep', 'preview', 'secrets', 'trouble', 'hosts'].map(
   (page) => `docs/${page}.md`,
 )
 

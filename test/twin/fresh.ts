@@ -60,7 +60,7 @@ const again = await run(base)
 
 // On one node it is installed by hand, which shows that it starts by itself; on the other one a deployment does it.
 const [one = '', another = ''] = nodes
-for (const node of [one, another]) await sh(node, sampleArchive)
+for (const node of [one, another]) await sh(node, sampleArchive())
 await sh(another, 'apt-get update && apt-get install -y quorate-sample')
 // systemd calls it started before it has written its line.
 const written = 'for try in $(seq 60); do [ ! -s /var/log/sample ] || break; sleep 0.5; done; cat /var/log/sample'

@@ -14,31 +14,31 @@ if [ -d /run/systemd/system ]; then
   deb-systemd-invoke $action sample.service >/dev/null || true
 fi`
 
-const files: Readonly<Record<string, string>> = {
-  'DEBIAN/control':
-    'Package: quorate-sample\nVersion: 1.0\nArchitecture: all\nMaintainer: test <test@example.org>\nDescription: a daemon that starts by default',
+const files = (version: string, daemon: string, after: string) => ({
+  'DEBIAN/control': `Package: quorate-sample\nVersion: ${version}\nArchitecture: all\nMaintainer: test <test@example.org>\nDescription: a daemon that starts by default`,
   'DEBIAN/conffiles': '/etc/sample.conf',
-  'DEBIAN/postinst': postinst,
+  'DEBIAN/postinst': `${postinst}\n${after}`,
   'etc/sample.conf': 'default',
   // Each start is written down, with what it was configured with.
-  'usr/sbin/sample': '#!/bin/sh\ncat /etc/sample.conf >>/var/log/sample\nexec sleep infinity',
+  'usr/sbin/sample': `#!/bin/sh\ncat /etc/sample.conf >>/var/log/sample\n${daemon}`,
   'usr/lib/systemd/system/sample.service':
     '[Unit]\nDescription=Sample\n[Service]\nExecStart=/usr/sbin/sample\n[Install]\nWantedBy=multi-user.target',
-}
+})
 
 /** For the machine's shell. It has no other source of packages from then on. */
-export const sampleArchive = [
-  'set -e; mkdir -p /srv/archive; cd /srv/archive',
-  ...Object.entries(files).map(([path, text]) => {
-    const bytes = Buffer.from(`${text}\n`).toString('base64')
-    return `mkdir -p "$(dirname tree/${path})"; echo ${bytes} | base64 -d >tree/${path}`
-  }),
-  'chmod 0755 tree/DEBIAN/postinst tree/usr/sbin/sample',
-  'dpkg-deb --root-owner-group --build tree sample.deb',
-  '{ dpkg-deb -f sample.deb; echo Filename: ./sample.deb; echo Size: $(stat -c %s sample.deb); echo SHA256: $(sha256sum <sample.deb | cut -d" " -f1); } >Packages',
-  'rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/*',
-  'echo "deb [trusted=yes] file:/srv/archive ./" >/etc/apt/sources.list.d/archive.list',
-].join('; ')
+export const sampleArchive = ({ version = '1.0', daemon = 'exec sleep infinity', after = ':' } = {}) =>
+  [
+    'set -e; mkdir -p /srv/archive; cd /srv/archive',
+    ...Object.entries(files(version, daemon, after)).map(([path, text]) => {
+      const bytes = Buffer.from(`${text}\n`).toString('base64')
+      return `mkdir -p "$(dirname tree/${path})"; echo ${bytes} | base64 -d >tree/${path}`
+    }),
+    'chmod 0755 tree/DEBIAN/postinst tree/usr/sbin/sample',
+    'dpkg-deb --root-owner-group --build tree sample.deb',
+    '{ dpkg-deb -f sample.deb; echo Filename: ./sample.deb; echo Size: $(stat -c %s sample.deb); echo SHA256: $(sha256sum <sample.deb | cut -d" " -f1); } >Packages',
+    'rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/*',
+    'echo "deb [trusted=yes] copy:/srv/archive ./" >/etc/apt/sources.list.d/archive.list',
+  ].join('; ')
 
 /** The lab has the daemon on this host, with a configuration of its own. */
 export function withSample(host: string): readonly Edit[] {

@@ -159,6 +159,10 @@ echo "revert=$revert" >>"$GITHUB_OUTPUT"
     permissions: { contents: 'read', issues: 'write' },
     runs: [...checkedOut, 'node_modules/.bin/quorate announce --drift "$RUNNER_TEMP/drift/drift.json"'],
   },
+  'upkeep.yml announce': {
+    permissions: { contents: 'read', issues: 'write' },
+    runs: [...checkedOut, 'node_modules/.bin/quorate announce --upkeep "$RUNNER_TEMP/upkeep/upkeep.json"'],
+  },
   'site.yml publish': { permissions: { 'id-token': 'write', pages: 'write' }, runs: ['actions/deploy-pages'] },
 }
 
@@ -206,6 +210,7 @@ test('what reaches the hosts may write nothing, and nothing else goes to a runne
       ['deploy.yml deploy', { contents: 'read' }, 'production'],
       ['drift.yml drift', { contents: 'read' }, 'drift'],
       ['restore-test.yml restore-test', { contents: 'read' }, 'upkeep'],
+      ['upkeep.yml upkeep', { contents: 'read' }, 'upkeep'],
     ],
   )
 })

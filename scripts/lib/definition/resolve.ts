@@ -29,6 +29,7 @@ export function resolve(
     name: general.name,
     domain: general.domain,
     management: general.management,
+    ...(general.upkeep === undefined ? {} : { upkeep: general.upkeep }),
     ...(general.packages === undefined ? {} : { packages: general.packages }),
     networks: networks.networks,
     hosts: Object.fromEntries(hosts.sound.map(({ host }) => [host.name, host])),
@@ -59,6 +60,7 @@ interface General {
   readonly domain: string | null
   readonly platform: Platform
   readonly debian?: Release
+  readonly upkeep?: Lab['upkeep']
   readonly packages?: 'install'
   readonly management: Management
 }
@@ -78,6 +80,7 @@ function generalFacts(file: LabFile | undefined): General {
     domain: written.domain ?? null,
     platform: written.platform ?? 'proxmox',
     ...(written.debian === undefined ? {} : { debian: written.debian }),
+    ...(written.upkeep === undefined ? {} : { upkeep: written.upkeep }),
     ...(written.packages === undefined ? {} : { packages: written.packages }),
     management: {
       user: written.management?.user ?? 'root',

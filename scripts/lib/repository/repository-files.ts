@@ -21,6 +21,7 @@ export const workflowFiles = [
   '.github/workflows/pull-request.yml',
   '.github/workflows/restore-test.yml',
   '.github/workflows/site.yml',
+  '.github/workflows/upkeep.yml',
 ]
 
 /** By path relative to the repository, with "/". Needs no network. */

@@ -6,8 +6,9 @@ import outcome from './contracts/outcome.schema.json' with { type: 'json' }
 import problems from './contracts/problems.schema.json' with { type: 'json' }
 import rehearsal from './contracts/rehearsal.schema.json' with { type: 'json' }
 import rollout from './contracts/rollout.schema.json' with { type: 'json' }
+import upkeep from './contracts/upkeep.schema.json' with { type: 'json' }
 
-const schemas = { changes, drift, outcome, problems, rehearsal, rollout }
+const schemas = { changes, drift, outcome, problems, rehearsal, rollout, upkeep }
 
 export type ContractName = keyof typeof schemas
 

@@ -1,6 +1,7 @@
 /** A twin that is set up for a rehearsal: its machines, values for every secret, and a deployer that can be sent to work on it. */
 import { mkdir } from 'node:fs/promises'
 import type { Group } from '../../../renderers/renderer.ts'
+import { groupsOf } from '../bundle/groups-of.ts'
 import type { Rendering } from '../bundle/rendering.ts'
 import type { Event } from '../deployment/event.ts'
 import { FailureError } from '../failure.ts'
@@ -141,12 +142,6 @@ export async function deployBase({
   )
   // Nobody moved while the disks were copied.
   await mustBeWhole()
-}
-
-/** Each once, by name. */
-export function groupsOf({ hosts }: Rendering): readonly Group[] {
-  const groups = Object.values(hosts).flatMap((bundle) => bundle.groups)
-  return [...new Map(groups.map((group) => [group.id, group])).values()].toSorted((a, b) => (a.id < b.id ? -1 : 1))
 }
 
 function broken(what: string, why: string): FailureError {

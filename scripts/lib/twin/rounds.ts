@@ -5,7 +5,8 @@
 import type { Fault } from './fault.ts'
 import { heldByAll } from './held.ts'
 import { rollOut, type Rolled } from './rolled.ts'
-import { groupsOf, noFullSoaks, wholeMs, type Theatre } from './rehearsal-context.ts'
+import { groupsOf } from '../bundle/groups-of.ts'
+import { noFullSoaks, wholeMs, type Theatre } from './rehearsal-context.ts'
 import { untilWhole } from './whole.ts'
 
 export interface Round {

@@ -9,6 +9,7 @@ export interface LiveGuest {
   readonly type: 'lxc' | 'qemu'
   readonly node: string
   readonly isRunning: boolean
+  readonly memoryBytes: number
   /** Its state there; empty where HA does not look after it. */
   readonly ha: string
   /** "backup"; empty where nobody is at work on it. */
@@ -43,19 +44,27 @@ export function textOf(value: unknown): string {
 /** All guests of the node's cluster, in the lab or not. Whether one runs is up to ten seconds old. */
 export async function liveGuests(commands: Commands, asked: string): Promise<readonly LiveGuest[]> {
   const rows = await apiRows(commands, asked, '/cluster/resources', '--type', 'vm')
-  return rows.map(({ vmid, type, node, status, hastate, lock, tags }) => {
+  return rows.map(({ vmid, type, node, status, hastate, lock, tags, maxmem }) => {
     if ((type !== 'lxc' && type !== 'qemu') || !/^\d+ \w[\w.-]*$/.test(`${textOf(vmid)} ${textOf(node)}`))
       throw garbled(asked, 'a guest has no number, kind or node')
     return {
       vmid: Number(vmid),
       type,
       node: textOf(node),
+      memoryBytes: Number(maxmem ?? 0),
       isRunning: status === 'running',
       ha: hastate === 'ignored' ? '' : textOf(hastate),
       lock: textOf(lock),
       tags: textOf(tags).split(';'),
     }
   })
+}
+
+/** What a node can give to one more guest, and keep 1 GiB. Bytes; NaN where it does not say. */
+export async function spareMemory(commands: Commands, node: string): Promise<number> {
+  const [{ memory } = {}] = await apiRows(commands, node, `/nodes/${node}/status`)
+  const { total, used } = (memory ?? {}) as Row
+  return Number(total) - Number(used) - 2 ** 30
 }
 
 /** The option that keeps a migration, backup or restore from filling the line with the votes: 10 MiB/s, where the datacenter sets no limit of its own. */

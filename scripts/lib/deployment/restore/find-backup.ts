@@ -1,6 +1,6 @@
 /** The newest backup of a guest, and whether its node has room for a copy of it. Changes nothing. */
 import { FailureError } from '../../failure.ts'
-import { apiRows, textOf, type LiveGuest, type Row } from '../guests/api.ts'
+import { apiRows, spareMemory, textOf, type LiveGuest, type Row } from '../guests/api.ts'
 import { printed, type Commands } from '../host/commands.ts'
 import { configIn, needsOf, type Config } from './copy-config.ts'
 
@@ -33,11 +33,9 @@ export async function findBackup(commands: Commands, { node, vmid }: LiveGuest):
   const { diskBytes, memoryBytes, storage } = needsOf(config)
   if (Number.isNaN(diskBytes))
     throw no(`${volume} does not say how large its disks are`, 'give each disk a size, and make a new backup')
-  const [{ memory } = {}] = await apiRows(commands, node, `/nodes/${node}/status`)
-  const { total, used } = (memory ?? {}) as Row
   const store = stores.find((each) => each['storage'] === storage) ?? {}
   const room = [
-    ['of memory', memoryBytes, Number(total) - Number(used) - gibibyte],
+    ['of memory', memoryBytes, await spareMemory(commands, node)],
     [`on "${storage}"`, diskBytes, Number(store['avail']) - Number(store['total']) / 10],
   ] as const
   for (const [what, needed, spare] of room) {

@@ -9,7 +9,7 @@ export interface Earlier {
 }
 
 /** What a comment or an issue is about; each is found by its own word. */
-export type About = 'review' | 'deployment' | 'waiting' | 'drift'
+export type About = 'review' | 'deployment' | 'waiting' | 'drift' | 'upkeep'
 
 /** A lab's name as its definition may have it: nothing that ends an HTML comment. */
 const name = /^[a-z][a-z0-9-]{0,31}$/

@@ -1,0 +1,86 @@
+# Keeps one issue open while updates are pending, once a week, if the repository's variable QUORATE_UPKEEP is "report". If it is "true" it also brings
+# them, in the window that lab.yaml names. The environment "upkeep" is set up as "drift" is.
+name: upkeep
+on:
+  schedule:
+    - cron: '37 6 * * 1'
+    # Outside the window such a run ends at once. To save minutes, narrow it to the window's day and hours, and keep the minute.
+    - cron: '7 * * * *'
+  workflow_dispatch:
+
+permissions: {}
+
+concurrency:
+  group: upkeep
+  cancel-in-progress: false
+
+jobs:
+  upkeep:
+    if: vars.QUORATE_UPKEEP == 'true' || (vars.QUORATE_UPKEEP == 'report' && !startsWith(github.event.schedule, '7 '))
+    runs-on: ${{ vars.QUORATE_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 350
+    environment: upkeep
+    permissions:
+      contents: read # to check out the revision
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+
+      - name: Enter the lab's network
+        env:
+          WIREGUARD: ${{ secrets.WIREGUARD }}
+        run: bash .github/actions/vpn.sh up
+
+      - name: Keep the key where only this job reads it
+        env:
+          SSH_KEY: ${{ secrets.SSH_KEY }}
+        run: |
+          umask 077
+          printf '%s\n' "$SSH_KEY" >"$RUNNER_TEMP/identity"
+
+      - name: Look, or update
+        env:
+          HOURLY: ${{ startsWith(github.event.schedule, '7 ') }}
+        run: |
+          how=()
+          [ "$HOURLY" = false ] || how=(--apply --unattended)
+          node_modules/.bin/quorate upkeep "${how[@]}" --identity "$RUNNER_TEMP/identity" --json >"$RUNNER_TEMP/upkeep.json"
+
+      - name: Forget the key
+        if: always()
+        run: |
+          rm -f "$RUNNER_TEMP/identity"
+          bash .github/actions/vpn.sh down
+
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: upkeep
+          path: ${{ runner.temp }}/upkeep.json
+          if-no-files-found: ignore
+
+  announce:
+    needs: upkeep
+    if: "!cancelled() && needs.upkeep.result != 'skipped'"
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read # to check out the revision
+      issues: write # for the one issue while updates are pending
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: upkeep
+          path: ${{ runner.temp }}/upkeep
+
+      - name: Tell people what is pending
+        env:
+          GITHUB_TOKEN: ${{ github.token }}
+        run: node_modules/.bin/quorate announce --upkeep "$RUNNER_TEMP/upkeep/upkeep.json"

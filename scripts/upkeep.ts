@@ -1,0 +1,43 @@
+/** `quorate upkeep`: what updates and restarts are pending; with --apply, brings them. */
+import { atWork, type WorkOptions } from './at-work.ts'
+import { refuseStrangers } from './lib/deployment/trust/refuse-unknown-names.ts'
+import { healthBy } from './lib/deployment/upkeep/gate.ts'
+import type { UpkeepRequest } from './lib/deployment/upkeep/request.ts'
+import { upkeep } from './lib/deployment/upkeep/upkeep.ts'
+import { isInWindow } from './lib/deployment/upkeep/window.ts'
+import { FailureError, type Exit } from './lib/failure.ts'
+import { upkeepText } from './lib/review/text/upkeep-text.ts'
+import { hostsBeneath, overSsh } from './reach.ts'
+import type { Terminal } from './terminal.ts'
+
+type Choices =
+  'only' | 'without' | 'acceptOutage' | 'fresh' | 'unattended' | 'postponeRestarts' | 'powerSwitchTried' | 'backupFirst'
+export type UpkeepOptions = WorkOptions & Pick<UpkeepRequest, Choices>
+
+export async function keepUp(options: UpkeepOptions, terminal: Terminal, reach = overSsh): Promise<Exit> {
+  const { lab, target, renderers, tell, onHosts } = await atWork(options, terminal, reach)
+  refuseStrangers(target, options.only, '--only')
+  refuseStrangers(target, options.without, '--without')
+  const window = lab.upkeep?.window
+  if (options.unattended && window === undefined) {
+    const next = 'add  upkeep: { window: Sun 03:00-05:00 }'
+    throw new FailureError(
+      { what: 'the lab names no time for --unattended', where: 'lab.yaml', now: 'no host was asked', next },
+      2,
+    )
+  }
+  if (options.unattended && !isInWindow(window, reach.clock.now())) {
+    terminal.note(`it is not ${window} UTC: no host was asked\n`)
+    if (options.json)
+      terminal.out(`${JSON.stringify({ format: 1, lab: lab.name, hosts: [], failure: null, exit: 0 })}\n`)
+    return 0
+  }
+  const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
+  const request = { ...options, lab, target, programs, tell, own: hostsBeneath(target) }
+  const outcome = await onHosts((place, session) =>
+    upkeep({ ...request, ...place, unhealthy: healthBy(session, place.clock) }),
+  )
+  terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : upkeepText(outcome))
+  if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
+  return 0
+}

@@ -1,0 +1,95 @@
+/** Runs enclosed: updates with real apt, dpkg and restarts, from an archive on each machine. What Proxmox VE does with guests is played by pve-guests.py. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import * as assert from 'uvu/assert'
+import { gapsIn, longest } from '../../scripts/lib/twin/series.ts'
+import { operator } from './operator.ts'
+import { sampleArchive } from './sample-package.ts'
+
+const { sh, quorate, twin, nodes, sample, playGuests, pass } = await operator()
+const onAll = (hosts: readonly string[], script: string) => Promise.all(hosts.map((host) => sh(host, script)))
+const versions = async () => (await onAll(nodes, "dpkg-query -W -f '${Version}' quorate-sample")).join(' ')
+/** `daemon`: what its program does; `after`: what its installation does besides. */
+const publish = (hosts: readonly string[], version: string, daemon: string, after: string) =>
+  onAll(hosts, sampleArchive({ version, daemon, after }))
+
+playGuests()
+await publish(twin.names, '1.0', 'exec sleep infinity', ':')
+await onAll(twin.names, 'apt-get update; apt-get install -y quorate-sample')
+await sh(
+  'pve1',
+  'cd /etc/pve; mkdir -p nodes/pve1/lxc ha; echo "ct: 110" >ha/resources.cfg; for id in 101 110; do echo "memory: 1" >nodes/pve1/lxc/$id.conf; pct start $id; done',
+)
+const guests = () => sh('pve2', 'pvesh get /cluster/resources')
+const before = await guests()
+const sampling = sample()
+await sleep(3000)
+const began = Date.now()
+/** Resolves when it has shut itself down. */
+const off = (node: string) =>
+  twin
+    .machine(node)
+    .ended()
+    .then(() => twin.powerOff(node))
+const on = (node: string) => twin.powerOn(node, sampling.resume)
+/** As soon as the lock of a killed run is over. */
+async function again(line: string, fatal?: RegExp) {
+  for (;;) {
+    const ran = await quorate(line, fatal)
+    if (ran.exit !== 5) return ran
+    await sleep(15_000)
+  }
+}
+
+// A version that does not start stays on the first host.
+await publish(nodes, '2.0', 'exit 1', ':')
+assert.match((await quorate('upkeep')).out, 'quorate-sample 1.0 → 2.0')
+assert.match((await quorate('upkeep --apply')).out, /^pve3 +unfinished/m)
+assert.is(await versions(), '1.0 1.0 2.0')
+assert.match((await quorate('status --host pve3')).out, 'its update is not finished')
+
+// The next one restarts corosync and asks for a restart. The run is killed in the middle of pve2's dpkg, and so is dpkg.
+await publish(
+  nodes,
+  '3.0',
+  'exec sleep infinity',
+  'touch /run/installing; sleep 5; systemctl restart corosync; touch /run/reboot-required',
+)
+await publish(['dns1'], '3.0', 'exec sleep infinity', 'systemctl restart dnsmasq')
+const third = off('pve3').then(() => on('pve3'))
+assert.is((await quorate('upkeep --apply --fresh', /pve2 +updates its packages/)).exit, null)
+await third
+assert.match(
+  await sh(
+    'pve2',
+    'until test -e /run/installing; do sleep 0.2; done; systemctl kill -s KILL quorate-task; sleep 1; dpkg --audit',
+  ),
+  'quorate-sample',
+)
+
+// The archive moves on. pve2 does not come back: nothing else is touched until it has.
+await publish(nodes, '4.0', 'exit 1', ':')
+const second = off('pve2')
+await again('upkeep --apply', /pve2 +waits for it/)
+await second
+const stopped = await again('upkeep --apply')
+assert.equal([stopped.exit, await sh('pve1', "dpkg-query -W -f '${Version}' quorate-sample")], [4, '1.0'])
+await on('pve2')
+const first = off('pve1').then(() => on('pve1'))
+assert.is((await again('upkeep --apply')).exit, 0)
+await first
+assert.equal([await versions(), await guests()], ['3.0 3.0 3.0', before])
+
+const ended = Date.now()
+const { series } = await sampling.stop()
+const away = series
+  .filter(({ id }) => id.startsWith('corosync@'))
+  .flatMap((each) => gapsIn(each, began, ended, 'away').map((gap) => ({ ...gap, id: each.id })))
+assert.ok(away.length >= 3)
+assert.equal(
+  away.filter((one) => away.some((other) => other.id !== one.id && other.from < one.to && one.from < other.to)),
+  [],
+  'never two votes away',
+)
+for (const each of series.filter(({ kind }) => kind === 'offer'))
+  process.stderr.write(`${each.id}: away for at most ${longest(gapsIn(each, began, ended)).toFixed(1)} s\n`)
+await pass()
