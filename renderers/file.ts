@@ -13,7 +13,7 @@ export interface SecretHole {
   /** Of a pair: which half. A secret without halves is whole. */
   readonly half: 'whole' | 'private' | 'public'
   /**
-   * Of an RSA key pair that is no secret of the lab's, but made on a host: that host. Its private half never leaves it: it stands in files there
+   * Of a key pair that is no secret of the lab's, but made on a host: that host. Its private half never leaves it: it stands in files there
    * only, each of which holds nothing else. `needs` has to name openssl.
    */
   readonly madeOn?: string
@@ -27,8 +27,8 @@ export interface SerialHole {
 }
 
 /** vrrp-password: 1–8 printable characters. rsa-key-pair: PKCS#1 PEM, 2048 bits or more. text: one line. certificate-and-key: certificates and
- * the private key of the first, in PEM. */
-export type SecretKind = 'vrrp-password' | 'rsa-key-pair' | 'text' | 'certificate-and-key'
+ * the private key of the first, in PEM. x25519-key-pair: 32 bytes in base64. */
+export type SecretKind = 'vrrp-password' | 'rsa-key-pair' | 'x25519-key-pair' | 'text' | 'certificate-and-key'
 
 export interface File {
   /** Absolute path on the host, of [A-Za-z0-9._@:+-] and "/", no "..". */

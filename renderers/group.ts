@@ -88,3 +88,8 @@ export function netId(network: string, host: string): Id {
 export function clusterFilesId(host: string): Id {
   return `fs:pve@${host}`
 }
+
+/** The id by which what answers at a TCP port of a host is known to members that need it. */
+export function portId(port: number, host: string): Id {
+  return `port:${port}@${host}`
+}

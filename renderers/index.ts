@@ -18,6 +18,7 @@ import { sshd } from './sshd/index.ts'
 import { sysctl } from './sysctl/index.ts'
 import { time } from './time/index.ts'
 import { tinc } from './tinc/index.ts'
+import { wireguard } from './wireguard/index.ts'
 import { zerotier } from './zerotier/index.ts'
 
 export const renderers: readonly Renderer[] = [
@@ -39,5 +40,6 @@ export const renderers: readonly Renderer[] = [
   sysctl,
   time,
   tinc,
+  wireguard,
   zerotier,
 ]

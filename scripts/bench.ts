@@ -1,5 +1,6 @@
 /** `quorate bench`: our own figures, as relations to what the same work takes at the least, in the same run on the same machine. */
 import { availableParallelism } from 'node:os'
+import { userSpaceCarriers } from './bench-carriers.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { ansibleSeconds, ansibleVersion } from './lib/bench/ansible.ts'
 import { footprint } from './lib/bench/footprint.ts'
@@ -40,6 +41,7 @@ export async function bench(options: BenchOptions, terminal: Terminal): Promise<
   note('preview: check, render both sides, compare, diff, plan\n')
   const preview = await previews(runs)
   const hostsReached = sshdPath === null ? null : await onHosts(hosts, runs, delay, note)
+  const carriers = await userSpaceCarriers()
   const report: BenchReport = {
     format: 1,
     hosts,
@@ -49,7 +51,9 @@ export async function bench(options: BenchOptions, terminal: Terminal): Promise<
     preview,
     rollouts,
     hostsReached,
+    ...(carriers === null ? {} : { userSpaceCarriers: carriers }),
     notMeasured: [
+      ...(carriers === null ? ['the carriers: it takes namespaces, tinc, wireguard-tools and wireguard-go'] : []),
       ...(sshdPath === null ? ['everything on hosts: there is no sshd here (apt-get install openssh-server)'] : []),
       ...(without === null ? [] : [`the same files by Ansible: ${without}`]),
     ],

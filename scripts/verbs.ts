@@ -156,6 +156,7 @@ function addInit(add: Add): void {
       '--vpn <subnet>',
       'the subnet of a new VPN between the nodes, or "none" (default: a free one, if there are two nodes or more)',
     )
+    .option('--carrier <service>', 'what carries that VPN: tinc or wireguard; guests stay on tinc (default: tinc)')
     .option(
       '--guests <subnet>',
       'the subnet of a network for guests that the nodes share and are the router of, or "none" (default: a free one, if there is a new VPN)',

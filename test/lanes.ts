@@ -53,9 +53,9 @@ const long: readonly string[] = [
   'twin/kills-freeze',
   'twin/lockstep',
   'twin/lockstep-faults',
+  'twin/operated',
   'twin/pvecm',
   'twin/set-up-by-hand',
-  'twin/upkeep',
   'twin/watched',
   'twin/web-edits',
 ].map((name) => `${name}.test.ts`)

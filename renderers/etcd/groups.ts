@@ -1,4 +1,4 @@
-import { netId, type Group, type PerHost, type Probe } from '../renderer.ts'
+import { netId, portId, type Group, type PerHost, type Probe } from '../renderer.ts'
 import { ask, knows, memberId } from './member.ts'
 import type { ClusterMember, EtcdSettings } from './settings.ts'
 
@@ -19,7 +19,7 @@ export function groups(all: PerHost<EtcdSettings>): readonly Group[] {
         host,
         votes: 1,
         needs: [[netId(mine.network, host)]],
-        provides: [],
+        provides: [portId(2379, host)],
         up: mine.cluster.members
           .filter(({ name }) => name === host)
           .flatMap((self) => [

@@ -5,11 +5,17 @@ export const tokenSecret = 'k3s.token'
 
 /**
  * config.yaml: flags of "k3s server" or "k3s agent" without their dashes (docs.k3s.io/installation/configuration). It is JSON, which YAML reads as it is, so
- * that no value can end another one.
+ * that no value can end another one. An empty list gives no flag (pkg/configfilearg/parser.go).
+ * Names and defaults: pkg/cli/cmds/server.go and agent.go of k3s. What has to be equal, what a restart changes, and in which version each was read: docs/kubernetes.md.
  */
 export function configOf(mine: K3sSettings): string {
   const flags = mine.role === 'server' ? serverFlags(mine) : { server: url(mine.cluster.api[0] ?? firstOf(mine)) }
-  const own = { 'node-name': mine.name, 'node-ip': mine.address, 'token-file': tokenFile }
+  const own = {
+    'node-name': mine.name,
+    'node-ip': mine.address,
+    'token-file': tokenFile,
+    'flannel-iface': mine.cluster.podInterface,
+  }
   return `# Written by quorate: edit the lab, not this file.\n${JSON.stringify({ ...own, ...flags }, null, 2)}\n`
 }
 

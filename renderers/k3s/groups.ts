@@ -35,8 +35,9 @@ export function memberId(role: K3sSettings['role'], host: string): string {
   return `k3s.${role}@${host}`
 }
 
-function member({ role, name, network }: K3sSettings): Omit<Member, 'up'> {
-  return { id: memberId(role, name), host: name, votes: 1, needs: [[netId(network, name)]], provides: [] }
+function member({ role, name, network, cluster: { stores } }: K3sSettings): Omit<Member, 'up'> {
+  const data = role === 'server' && stores !== undefined ? [stores] : []
+  return { id: memberId(role, name), host: name, votes: 1, needs: [[netId(network, name)], ...data], provides: [] }
 }
 
 /** Asked of the host's own API server, which is only ready when it reaches its etcd. */

@@ -1,11 +1,11 @@
 /** k3s: Kubernetes on servers with a quorum, and agents. Its program is not Debian's: a person installs it. */
-import { leftAsItIs } from '../left-as-it-is.ts'
 import { hostPlace, servicePlace, type Effect, type File, type Part, type Renderer } from '../renderer.ts'
 import { unitActive } from '../unit-active.ts'
 import { unitGone } from '../unit-gone.ts'
 import { configOf, tokenFile, tokenSecret } from './config.ts'
 import { groups, memberId } from './groups.ts'
 import { problems } from './problems.ts'
+import { program } from './program.ts'
 import schema from './schema.json' with { type: 'json' }
 import { settings, type K3sSettings } from './settings.ts'
 import { transition } from './transition.ts'
@@ -19,7 +19,8 @@ export const k3s: Renderer<K3sSettings> = {
   parts,
   groups,
   transition,
-  reader: leftAsItIs('/etc/rancher/k3s/config.yaml'),
+  program,
+  reader: async () => (await import('./read.ts')).reader,
 }
 
 function parts(host: string, mine: K3sSettings): readonly Part[] {

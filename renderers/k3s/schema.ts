@@ -6,6 +6,8 @@ export type K3sService = {
   readonly api?: string
   readonly pods?: string
   readonly services?: string
+  readonly podInterface?: string
+  readonly release?: { readonly version: string; readonly sha256: readonly string[] }
   readonly datastore?: readonly string[]
   readonly disable?: readonly ('coredns' | 'local-storage' | 'metrics-server' | 'servicelb' | 'traefik')[]
 }

@@ -1,4 +1,4 @@
-import { hostsOf, movingAddresses, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { hostsOf, movingAddresses, portId, serviceOf, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
 import type { K3sService } from './schema.ts'
 
 export type K3sSettings = {
@@ -22,7 +22,10 @@ export type Cluster = {
   readonly services: string
   /** URLs of another etcd; empty where the servers have their own. */
   readonly datastore: readonly string[]
+  /** The hosts of the lab behind these, with their ports. Absent where any is somebody else's. */
+  readonly stores?: readonly Id[]
   readonly disable: readonly string[]
+  readonly podInterface?: string
 }
 
 /** Per server and agent. */
@@ -41,6 +44,8 @@ export function settings(lab: Lab): PerHost<K3sSettings> {
     api: api === undefined ? [] : movingAddresses(lab.networks[network], api),
     ...rangesOf(service),
     datastore,
+    ...storesOf(lab, datastore),
+    ...(service.podInterface === undefined ? {} : { podInterface: service.podInterface }),
     disable: disable.toSorted(),
   }
   const all = [
@@ -48,6 +53,17 @@ export function settings(lab: Lab): PerHost<K3sSettings> {
     ...servers.map((host) => ({ ...host, role: 'server' as const })),
   ]
   return Object.fromEntries(all.map((host) => [host.name, { ...host, network, cluster }]))
+}
+
+function storesOf(lab: Lab, urls: readonly string[]): Pick<Cluster, 'stores'> {
+  const stores = urls.flatMap((url) => {
+    const [, ip = '', port] = /\/\/(.*):(\d+)/.exec(url) ?? []
+    const host = Object.values(lab.hosts).find((each) =>
+      Object.keys(each.addresses).some((name) => addressIn(each, name) === ip),
+    )
+    return host === undefined ? [] : [portId(Number(port), host.name)]
+  })
+  return stores.length > 0 && stores.length === urls.length ? { stores } : {}
 }
 
 /** In the order of the definition, each once; those of a group by name. */

@@ -3,7 +3,7 @@ import { beginAnew, readdressedAll } from './begin-anew.ts'
 import { tokenSecret } from './config.ts'
 import type { Cluster, K3sSettings } from './settings.ts'
 
-/** Rolling, but for what k3s reads when the cluster begins only, and for what would begin another one. */
+/** Rolling, but for what the cluster's data depend on, and for what would begin another one. */
 export function transition(
   before: PerHost<K3sSettings>,
   after: PerHost<K3sSettings>,
@@ -21,9 +21,13 @@ export function transition(
 }
 
 function unsafe(old: Cluster, now: Cluster): Transition | null {
-  const fixed = (['pods', 'services', 'datastore'] as const).find((key) => String(old[key]) !== String(now[key]))
+  // Other members of the same etcd need only a restart.
+  const isSameStore = old.datastore.some((url) => now.datastore.includes(url))
+  const fixed = (['pods', 'services', 'datastore'] as const).find(
+    (key) => String(old[key]) !== String(now[key]) && !(key === 'datastore' && isSameStore),
+  )
   if (fixed !== undefined) {
-    const why = `"${fixed}" changes, which k3s reads only when a cluster is created`
+    const why = `"${fixed}" changes, and k3s cannot move what the cluster has already`
     const anew = `Or create a new cluster, without anything that runs in this one. ${beginAnew(old, now)}`
     return refuse(why, `Leave "${fixed}" as it was, and run quorate deploy. ${anew}`)
   }
@@ -39,6 +43,11 @@ function unsafeMembers(old: Cluster, now: Cluster): Transition | null {
   if (joined.includes(first)) {
     const why = `${first} joins as the first server, and the first server creates a cluster of its own`
     return refuse(why, `Move ${first} behind the others under servers: in services/k3s.yaml, and run quorate deploy.`)
+  }
+  // CriticalControlArgs in pkg/daemons/config/types.go, compared in pkg/cluster/bootstrap.go.
+  if (joined.length > 0 && old.disable.includes('servicelb') !== now.disable.includes('servicelb')) {
+    const why = `${joined.join(', ')} would join while the servers do not agree on servicelb`
+    return refuse(why, 'Change "disable" in a commit of its own, run quorate deploy, and add the server afterwards.')
   }
   if (joined.length > 0 && left.length > 0) {
     const why = `${joined.join(', ')} would join while ${left.join(', ')} still counts as a member of the servers' etcd`

@@ -1,4 +1,5 @@
-import { netId, type Act, type Effect } from '../renderer.ts'
+import type { Act, Effect } from '../renderer.ts'
+import { outOfVpn } from '../vpn.ts'
 import type { Vpn } from './settings.ts'
 
 /** The tap is made anew and every session of the host with it; measured: pings missing for 0.3 s where both sides connect, and for the pause in between. */
@@ -31,12 +32,7 @@ export function unitOf(vpn: Vpn): string {
   return `tinc@${vpn.network}.service`
 }
 
-/** "tinc.cluster@pve1". */
-export function memberId(host: string, vpn: Vpn): string {
-  return `tinc.${vpn.network}@${host}`
-}
-
 /** Who is away while the host is not in the VPN: its member, and its place in the network. */
 export function away(host: string, vpn: Vpn): readonly string[] {
-  return [memberId(host, vpn), netId(vpn.network, host)]
+  return outOfVpn('tinc', vpn.network, host)
 }

@@ -1,5 +1,5 @@
-import { between, serviceOf, type Flow, type Lab } from '../renderer.ts'
-import { hiddenNodes, nodesOf } from './settings.ts'
+import { serviceOf, type Flow, type Lab } from '../renderer.ts'
+import { vpnFlow } from '../vpn.ts'
 import type { TincService } from './schema.ts'
 
 /** The nodes of a VPN reach each other over the network that carries it: sessions by TCP, packets by UDP, at one port. */
@@ -7,12 +7,10 @@ export function flows(lab: Lab): readonly Flow[] {
   const service = serviceOf<TincService>(lab, 'tinc')
   if (service === null) return []
   const vpns = Object.entries(service.networks).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return vpns.map(([name, { port, over = service.over }]) => {
-    const flow = between(lab, `tinc ${name}`, nodesOf(lab, name), over, [
+  return vpns.map(([name, { port, over = service.over }]) =>
+    vpnFlow(lab, 'tinc', name, over, [
       { protocol: 'tcp', ports: [port] },
       { protocol: 'udp', ports: [port] },
-    ])
-    // Who is behind a router comes by that one's address, which the lab does not know.
-    return hiddenNodes(lab, name, over).length === 0 ? flow : { ...flow, from: null }
-  })
+    ]),
+  )
 }

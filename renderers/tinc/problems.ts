@@ -1,33 +1,29 @@
 import {
   doubt,
-  hostPlace,
   mistake,
   mistakenKey,
-  networkPlace,
   serviceOf,
   servicePlace,
   type Finding,
   type Lab,
   type Place,
 } from '../renderer.ts'
-import { nearest, remedyForName } from '../nearest.ts'
-import { unknownHost, unknownNetwork } from '../unknown-name.ts'
-import { overlap } from '../subnet.ts'
-import { detoursByHand, hiddenNodes, nodesOf, type TincNetwork } from './settings.ts'
+import { remedyForName } from '../nearest.ts'
+import { unknownHost } from '../unknown-name.ts'
+import { carrierProblems, uncarried, wayProblems } from '../vpn-problems.ts'
+import { detoursByHand, nodesOf, type TincNetwork } from './settings.ts'
 import { hostVariables, ownVariables, reserved, variables } from './variables.ts'
 import type { TincService } from './schema.ts'
 
 /** Networks that are not there or nobody carries, ports used twice, options that tinc does not know. */
 export function problems(lab: Lab): readonly Finding[] {
   const service = serviceOf<TincService>(lab, 'tinc')
-  if (service === null) return uncarried(lab, [])
+  if (service === null) return uncarried(lab, 'tinc', [])
   const networks = Object.entries(service.networks)
   return [
     ...ways(lab, service),
     ...networks.flatMap(([name, network]) => [
-      ...carriers(lab, name),
-      ...(lab.networks[name]?.carrier === 'tinc' ? members(lab, name, network.over ?? service.over) : []),
-      ...apart(lab, name, network.over ?? service.over),
+      ...carrierProblems(lab, 'tinc', name, network.over ?? service.over),
       ...ports(service, name),
       ...options(lab, name, network),
       ...nodeProblems(lab, name, network),
@@ -35,23 +31,8 @@ export function problems(lab: Lab): readonly Finding[] {
       ...detours(lab, name, network),
       ...keys(lab, name, network),
     ]),
-    ...uncarried(lab, Object.keys(service.networks)),
+    ...uncarried(lab, 'tinc', Object.keys(service.networks)),
   ]
-}
-
-/** Two nodes behind routers of their own cannot connect to each other: they are apart whenever nobody else is there. */
-function apart(lab: Lab, name: string, over: string): readonly Finding[] {
-  const hidden = hiddenNodes(lab, name, over)
-  const subnets = hidden.map((node) => node.addresses[over]?.addresses.map(({ ip, prefix }) => `${ip}/${prefix}`) ?? [])
-  return hidden.flatMap((node, index) => {
-    const other = hidden.find(
-      (_, nth) => nth < index && !subnets[nth]!.some((a) => subnets[index]!.some((b) => overlap(a, b))),
-    )
-    if (other === undefined) return []
-    const message = `${node.name} and ${other.name} both have only private addresses in "${over}": neither can connect to the other in the VPN "${name}"`
-    const help = 'give one of them a public address there, for example an IPv6 address'
-    return [doubt('nodes-apart', hostPlace(node, 'addresses', over), message, help)]
-  })
 }
 
 /** The networks that VPNs run over, each where it is written. */
@@ -60,45 +41,9 @@ function ways(lab: Lab, service: TincService): readonly Finding[] {
     over,
     at: servicePlace('tinc', 'networks', name, 'over'),
   }))
-  return [{ over: service.over, at: servicePlace('tinc', 'over') }, ...own].flatMap(({ over, at }) => {
-    if (over === undefined) return []
-    const network = lab.networks[over]
-    if (network === undefined) return [unknownNetwork(lab, over, at)]
-    if (network.carrier !== 'tinc') return []
-    return [mistake('vpn-over-vpn', at, `"${over}" is itself a tinc VPN`, 'let the VPN run over a physical network')]
-  })
-}
-
-function carriers(lab: Lab, name: string): readonly Finding[] {
-  const at = servicePlace('tinc', 'networks', name)
-  const carrier = lab.networks[name]?.carrier
-  if (carrier === 'tinc') return []
-  if (carrier === undefined) {
-    const help = remedyForName(name, vpns(lab), 'network with "carrier: tinc" in networks.yaml')
-    return [mistakenKey('unknown-network', at, `there is no network "${name}"`, help)]
-  }
-  const help = `set its carrier to tinc in networks.yaml, or remove "${name}" here`
-  return [mistakenKey('not-a-vpn', at, `the carrier of network "${name}" is ${carrier}, not tinc`, help)]
-}
-
-function vpns(lab: Lab): readonly string[] {
-  const carried = Object.values(lab.networks).filter(({ carrier }) => carrier === 'tinc')
-  return carried.map(({ name }) => name)
-}
-
-function members(lab: Lab, name: string, over: string): readonly Finding[] {
-  // That there is no such network is said where it is named.
-  if (lab.networks[over] === undefined) return []
-  const unreachable = nodesOf(lab, name).filter((node) => (node.addresses[over]?.addresses.length ?? 0) === 0)
-  return unreachable.map((node) => {
-    const message = `${node.name} is in the VPN "${name}" and has no address in "${over}", through which the others connect to it`
-    return mistake(
-      'no-way-to-peer',
-      hostPlace(node, 'addresses', name),
-      message,
-      `give ${node.name} an address in "${over}"`,
-    )
-  })
+  return [{ over: service.over, at: servicePlace('tinc', 'over') }, ...own].flatMap(({ over, at }) =>
+    over === undefined ? [] : wayProblems(lab, 'tinc', over, at),
+  )
 }
 
 function ports(service: TincService, name: string): readonly Finding[] {
@@ -211,16 +156,4 @@ function vpnOnGuest(name: string, guest: string, at: Place): Finding {
   const message = `${guest} is a guest, and tinc runs on nodes only`
   const help = `remove it here; with an address in "${name}" in guests/${guest}.yaml it is in the VPN, by the bridge of its node`
   return mistakenKey('vpn-on-a-guest', at, message, help)
-}
-
-function uncarried(lab: Lab, named: readonly string[]): readonly Finding[] {
-  // A misspelt name is one mistake, where it is written.
-  const meant = named.filter((name) => lab.networks[name] === undefined).map((name) => nearest(name, vpns(lab)))
-  return vpns(lab)
-    .filter((name) => !named.includes(name) && !meant.includes(name))
-    .map((name) => {
-      const message = `the carrier of network "${name}" is tinc, and services/tinc.yaml does not have this network`
-      const help = `add "${name}" with its own port to services/tinc.yaml`
-      return mistake('network-not-carried', networkPlace(name, 'carrier'), message, help)
-    })
 }

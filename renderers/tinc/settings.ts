@@ -1,5 +1,5 @@
 import { nodesIn, serviceOf, type Address, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { isPrivate } from '../subnet.ts'
+import { behindNat, byHost, endpointsOf, type VpnPeer } from '../vpn.ts'
 import { tincName } from './name.ts'
 import type { TincService } from './schema.ts'
 
@@ -30,16 +30,9 @@ export type Vpn = {
   readonly detours?: true
 }
 
-export type Peer = {
-  readonly host: string
+export type Peer = VpnPeer & {
   /** As tinc knows it. */
   readonly name: string
-  /** Where it is reached from outside the VPN. */
-  readonly endpoints: readonly string[]
-  /** Its addresses in the VPN. */
-  readonly addresses: readonly { readonly ip: string; readonly prefix: number; readonly family: 4 | 6 }[]
-  /** Its key pair is made on itself. Absent: it is a secret of the lab's. */
-  readonly key?: 'on-host'
   /** More lines of its file in hosts/. Absent where there are none. */
   readonly lines?: readonly string[]
 }
@@ -50,13 +43,10 @@ export type TincNetwork = TincService['networks'][string]
 export function settings(lab: Lab): PerHost<TincSettings> {
   const service = serviceOf<TincService>(lab, 'tinc')
   if (service === null) return {}
-  const vpns = new Map(Object.keys(lab.hosts).map((host) => [host, [] as Vpn[]]))
-  for (const name of Object.keys(service.networks).toSorted()) {
-    for (const vpn of vpnOnEach(lab, service, name)) vpns.get(vpn.self.host)?.push(vpn)
-  }
-  const hosts = [...vpns].filter(([, own]) => own.length > 0)
-  return Object.fromEntries(
-    hosts.map(([host, own]) => [host, { vpns: Object.fromEntries(own.map((vpn) => [vpn.network, vpn])) }]),
+  const names = Object.keys(service.networks).toSorted()
+  return byHost(
+    lab,
+    names.flatMap((name) => vpnOnEach(lab, service, name)),
   )
 }
 
@@ -78,7 +68,7 @@ function vpnOnEach(lab: Lab, service: TincService, name: string): readonly Vpn[]
     return {
       host: node.name,
       name: called,
-      endpoints: own.some((line) => line.startsWith('Address ')) ? [] : ips(node.addresses[over]?.addresses),
+      endpoints: own.some((line) => line.startsWith('Address ')) ? [] : endpointsOf(node, over),
       addresses,
       ...(isMadeThere(asked, node.name) ? { key: 'on-host' } : {}),
       ...(lines.length === 0 ? {} : { lines }),
@@ -164,26 +154,6 @@ export function lookedFor(
     const behind = index - own
     return behind > 0 ? behind % 2 === 1 : behind < 0 && behind % 2 === 0
   })
-}
-
-/**
- * Hosts with private addresses only where others have public ones: they stand behind a router that translates addresses. They reach the others, and
- * nobody reaches them, so it is they who look (measured with 1.0.36: otherwise such a pair is apart for good once the third host is gone).
- */
-export function behindNat(peers: readonly Pick<Peer, 'host' | 'endpoints'>[]): ReadonlySet<string> {
-  const hidden = peers.filter(({ endpoints }) => endpoints.length > 0 && endpoints.every(isPrivate))
-  return new Set(hidden.length === peers.length ? [] : hidden.map(({ host }) => host))
-}
-
-/** Nodes of a VPN that are hidden in the network that carries it. */
-export function hiddenNodes(lab: Lab, name: string, over: string): readonly Host[] {
-  const nodes = nodesOf(lab, name)
-  const behind = behindNat(nodes.map((node) => ({ host: node.name, endpoints: ips(node.addresses[over]?.addresses) })))
-  return nodes.filter((node) => behind.has(node.name))
-}
-
-function ips(addresses: readonly Address[] = []): readonly string[] {
-  return addresses.map((address) => address.ip)
 }
 
 function texts(options: Readonly<Record<string, string | number>>): Record<string, string> {

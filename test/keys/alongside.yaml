@@ -107,3 +107,11 @@ tinc.networks:
   changed: { services/tinc.yaml: { networks: { backup: { over: rack, keys: on-host } } } }
   out: *tinc
 tinc.networks.NAME.port: { out: *backup }
+wireguard.over:
+  out: &tunnel
+    networks.yaml: { fast: null }
+    nodes/n1.yaml: { addresses: { fast: null } }
+    nodes/n2.yaml: { addresses: { fast: null } }
+    services/wireguard.yaml: null
+wireguard.networks: { out: *tunnel }
+wireguard.networks.NAME.port: { out: *tunnel }

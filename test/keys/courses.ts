@@ -9,7 +9,7 @@ import { anotherValue, placesOf } from './places.ts'
 import { isSound } from './state.ts'
 
 /** Each holds some of the settings. A key is tried where the lab beside it has another value, else in the first lab that has it. */
-const labs = ['servers', 'front', 'data', 'mail', 'cluster', 'pair', 'witness', 'guests'] as const
+const labs = ['servers', 'front', 'data', 'mail', 'cluster', 'pair', 'witness', 'guests', 'tunnel'] as const
 export type LabName = (typeof labs)[number]
 
 export interface Course {

@@ -16,5 +16,7 @@ services/k3s.yaml:
   services: 10.63.0.0/16
   datastore: ['http://192.0.2.12:2379']
   disable: [traefik, servicelb]
+  podInterface: eno2
+  release: { version: v1.34.1+k3s1, sha256: [bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb] }
 services/slapd.yaml:
   { hosts: [n2, n1], network: rack, base: 'dc=others,dc=example', readers: { wiki: wiki.other.password } }

@@ -31,5 +31,7 @@ services/k3s.yaml:
   services: 10.53.0.0/16
   datastore: ['http://192.0.2.11:2379']
   disable: [traefik]
+  podInterface: eno1
+  release: { version: v1.33.5+k3s1, sha256: [aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa] }
 services/slapd.yaml:
   { hosts: [n1, n2], network: lan, base: 'dc=data,dc=example', readers: { wiki: wiki.directory.password } }

@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { standInCertificate } from '../../scripts/lib/deployment/secrets/stand-in-certificate.ts'
+import { standInSecrets } from '../../scripts/lib/deployment/secrets/secrets.ts'
 import { fill, type Secrets } from '../../scripts/lib/bundle/fill.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
@@ -30,12 +31,15 @@ export async function withFilledFiles(lab: Lab, use: (folder: string) => Promise
 /** Made once: a pair takes a tenth of a second and more. */
 const pairs = new Map<string, { publicKey: string; privateKey: string }>()
 
+const standIns = standInSecrets()
+
 /** Keys and passwords, the same for the same id. */
 function madeUp(): Secrets {
   return {
     seen: () => [],
     value(id, kind, half) {
       if (kind === 'vrrp-password') return 'abcd1234'
+      if (kind === 'x25519-key-pair') return standIns.value(id, kind, half)
       if (kind === 'text') return 'a line'
       if (kind === 'certificate-and-key') return standInCertificate()
       const pair = pairs.get(id) ?? keyPair()

@@ -146,7 +146,7 @@ test('a person is asked for everything, and again, with the reason, for what is 
 
 test('a vote from elsewhere is asked for where the nodes are an even number, and no other', async () => {
   const asksFor = async (nodes: readonly string[]) => {
-    const { asked } = await fromPerson(['', '', '', '', ...nodes, '', '', '', '', ''])
+    const { asked } = await fromPerson(['', '', '', '', ...nodes, '', '', '', '', '', ''])
     return asked.at(-1)?.startsWith('address of a machine elsewhere')
   }
   assert.equal(await Promise.all([1, 2, 3].map(async (count) => await asksFor(trio.slice(0, count)))), [

@@ -57,9 +57,9 @@ export async function operator() {
       return { exit, out }
     },
     /** The lab of the beginning with these edits. */
-    async deploy(edits: readonly Edit[]) {
+    async deploy(edits: readonly Edit[], acceptKey: readonly string[] = []) {
       const target = await stage.changed(edits)
-      const how = { former, adopt: true, without: [], fullSoaksFrom: noFullSoaks }
+      const how = { former, acceptKey, adopt: true, without: [], fullSoaksFrom: noFullSoaks }
       const outcome = await theatre.deploy(stage.sideOf(target), how, theatre.event).outcome
       assert.is(outcome?.exit, 0, JSON.stringify(outcome?.failure))
       former = target

@@ -29,6 +29,8 @@ export interface BenchReport {
   readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', PreviewTimes>>
   /** Changes of the example lab, as planned. */
   readonly rollouts?: readonly RolloutFigures[]
+  /** Mbit/s of one TCP stream, by program. */
+  readonly userSpaceCarriers?: Readonly<Record<string, number>>
   readonly footprint: Footprint
   /** What was not measured, and why. */
   readonly notMeasured: readonly string[]

@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Id, SecretHole, SecretKind, Text } from '../../../renderers/renderer.ts'
 import { FailureError } from '../failure.ts'
-import { isPem, longestValue } from './text.ts'
+import { isPem, isX25519, longestValue } from './text.ts'
 
 /** Where values come from. */
 export interface Secrets {
@@ -70,6 +70,7 @@ function checked(hole: SecretHole, value: string): string {
 function fits(hole: SecretHole, value: string): string | null {
   if (value === '') return 'is empty'
   if (hole.kind === 'rsa-key-pair') return pemOf(hole.half).test(value) ? null : `is not PKCS#1 PEM (${hole.half} half)`
+  if (hole.kind === 'x25519-key-pair') return isX25519(value) ? null : 'is not 32 bytes in base64'
   if (hole.kind === 'certificate-and-key') return certified(value)
   if (/[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)) return 'contains a newline or another control character'
   const unfit = (hole.without ?? '').split('')

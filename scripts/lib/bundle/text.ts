@@ -61,3 +61,8 @@ function normalHole(hole: SecretHole | SerialHole): SecretHole | SerialHole {
 export function isPem(kind: SecretKind): boolean {
   return kind === 'rsa-key-pair' || kind === 'certificate-and-key'
 }
+
+/** Either half of such a pair. */
+export function isX25519(value: string): boolean {
+  return /^[A-Za-z0-9+/]{43}=$/.test(value)
+}

@@ -3,7 +3,7 @@ import type { Renderer } from '../../../renderers/renderer.ts'
 import { FailureError } from '../failure.ts'
 import type { Answers } from './answers.ts'
 import { firstMistake } from './lab-files.ts'
-import { questions, type Question } from './questions.ts'
+import { questions, questionsWith, type Question } from './questions.ts'
 import { refusal } from './refusal.ts'
 
 /** What each option says; of the nodes, every one that was named. */
@@ -27,7 +27,8 @@ export async function answered(
 ): Promise<Answers> {
   if (given.node.length === 0 && ask === null) throw nobody
   let answers = usualAnswers(name)
-  for (const question of questions) {
+  const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
+  for (const question of questionsWith(carriers)) {
     const { option, usual } = question
     const take: Take = (before, text) => sound(option, question.take(before, text), renderers)
     const said = [given[option] ?? []].flat()

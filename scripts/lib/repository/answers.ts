@@ -11,6 +11,8 @@ export interface Answers {
   readonly nodes: readonly NewNode[]
   /** The subnet of a VPN between the nodes, in CIDR form; null: there is none. */
   readonly vpn: string | null
+  /** The service that carries it. Absent: the first of the registry that can, which also carries the guests. */
+  readonly carrier?: string
   /** The subnet of a network for guests, which the nodes carry between them and are the router of, in CIDR form; null: there is none. */
   readonly guests: string | null
   /** The address of a machine elsewhere that has a vote beside an even number of nodes; null: there is none. */

@@ -100,19 +100,20 @@ function withVpn(
 ): Files<object> {
   const carrier = renderers.find(({ carrying }) => carrying !== undefined)
   if (carrier?.carrying === undefined) throw new Error('no service of the registry carries a network')
+  const own = renderers.find(({ service }) => service === answers.carrier) ?? carrier
+  const file = ({ service, carrying }: Renderer, [first, ...others]: readonly string[]) =>
+    first === undefined
+      ? {}
+      : { [`services/${service}.yaml`]: carrying?.(first, management, others, hasDetours(answers)) as object }
   // Smaller packets leave room for what a VPN adds on their way through the internet.
-  const network = { title: 'The nodes among themselves', carrier: carrier.service, subnets: [subnet], mtu: 1400 }
+  const network = { title: 'The nodes among themselves', carrier: own.service, subnets: [subnet], mtu: 1400 }
   const { guests } = answers
   const more = guests === null ? {} : { [forGuests]: guestsNetwork(carrier.service, guests) }
   return {
     ...files,
     [networksFile]: { ...files[networksFile], [between]: network, ...more },
-    [`services/${carrier.service}.yaml`]: carrier.carrying(
-      between,
-      management,
-      Object.keys(more),
-      hasDetours(answers),
-    ) as object,
+    ...file(own, [between]),
+    ...file(carrier, [...(own === carrier ? [between] : []), ...Object.keys(more)]),
   }
 }
 

@@ -6,7 +6,8 @@ import { refusal } from './refusal.ts'
 
 export interface Question {
   /** The option that answers it. */
-  readonly option: 'name' | 'domain' | 'platform' | 'port' | 'node' | 'vpn' | 'guests' | 'recipients' | 'witness'
+  readonly option:
+    'name' | 'domain' | 'platform' | 'port' | 'node' | 'vpn' | 'carrier' | 'guests' | 'recipients' | 'witness'
   readonly text: string
   /** The answer of a person who gives none; null: it is not asked for. */
   readonly usual: (answers: Answers) => string | null
@@ -116,4 +117,20 @@ function readRecipient(text: string): string {
   // Somebody may have taken the wrong half.
   const shown = key.toUpperCase().startsWith('AGE-SECRET-KEY') ? 'a private key' : `"${key}"`
   throw refusal(`${shown} is not a public age key`, 'recipients', 'age-keygen prints it: it begins with "age1"')
+}
+
+/** With the question for the VPN's carrier, of which the registry knows. */
+export function questionsWith(carriers: readonly string[]): readonly Question[] {
+  const carrier: Question = {
+    option: 'carrier',
+    text: `what carries that VPN: ${carriers.join(' or ')}`,
+    usual: ({ vpn }) => (vpn === null ? null : (carriers[0] ?? null)),
+    take(answers, name) {
+      if (answers.vpn === null) throw refusal('there is no new VPN to carry', 'carrier', 'leave it out')
+      if (!carriers.includes(name))
+        throw refusal(`"${name}" carries no VPN`, 'carrier', `name ${carriers.join(' or ')}`)
+      return name === carriers[0] ? answers : { ...answers, carrier: name }
+    },
+  }
+  return questions.flatMap((question) => (question.option === 'vpn' ? [question, carrier] : [question]))
 }

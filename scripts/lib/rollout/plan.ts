@@ -15,6 +15,7 @@ import { waysIn } from './management-path.ts'
 import { foundations, isOfNewGuest, newGuestsIn } from './new-guests.ts'
 import { newcomerClaims } from './newcomers.ts'
 import type { Order } from './order.ts'
+import { otherCarriers } from './other-carrier.ts'
 import { precedenceOf } from './precedence.ts'
 import { noWay, sortedRefusals } from './refusal.ts'
 import type { ByHand, Made, Plan, Refusal, Step } from './rollout.ts'
@@ -43,6 +44,9 @@ export function plan(
   renderers: readonly Renderer[],
   order: Order,
 ): Planned {
+  const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
+  const moved = otherCarriers(before, after, carriers)
+  if (moved.length > 0) return { kind: 'refused', refusals: moved }
   const ways = waysOf(before, after, changes, renderers, order.lost)
   const byHand = toDoFirst(ways, order)
   const later = byHand.map(({ service }) => service)

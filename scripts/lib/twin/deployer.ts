@@ -25,6 +25,7 @@ export interface Order {
   readonly commit: string | null
   readonly last: readonly string[]
   readonly acceptOutage: readonly string[]
+  readonly acceptKey?: readonly string[]
   readonly adopt: boolean
   readonly without: readonly string[]
   readonly knownHosts: string
@@ -103,6 +104,7 @@ export async function followOrder(
     secrets: standInSecrets(new Map(Object.entries(order.secrets))),
     commit: order.commit,
     apply: true,
+    acceptKey: order.acceptKey ?? [],
     adopt: order.adopt,
     without: order.without,
     formerWays: former,

@@ -59,7 +59,8 @@ function expected(side: Sided, host: string, path: string): RegExp | null {
   if (text === undefined) return null
   const pieces = text.map((piece, index) => {
     if (typeof piece !== 'string' && 'serial' in piece) return String.raw`\d+`
-    if (typeof piece !== 'string' && piece.madeOn !== undefined) return anyKey
+    if (typeof piece !== 'string' && piece.madeOn !== undefined)
+      return piece.kind === 'x25519-key-pair' ? '[A-Za-z0-9+/]{43}=' : anyKey
     const next = text[index + 1]
     const filled = fill(typeof next === 'string' ? [piece, next] : [piece], side.secrets, {})
     const own = typeof piece === 'string' ? piece : filled.slice(0, typeof next === 'string' ? -next.length : undefined)

@@ -77,6 +77,9 @@ export function startHostSampler(machine: Machine, questions: HostQuestions): Ho
     child.once('exit', () => resolve())
     child.once('error', () => resolve())
   })
+  // A machine that shuts down stops all processes for a moment. nsenter then stops itself, and the machine would wait for it for ever.
+  const waking = setInterval(() => child.kill('SIGCONT'), 1000).unref()
+  void gone.then(() => clearInterval(waking))
   return {
     async stop() {
       child.kill('SIGKILL')

@@ -35,6 +35,7 @@ export interface Theatre {
 export interface How {
   /** What the hosts were reached by before. */
   readonly former: Rendering
+  readonly acceptKey?: readonly string[]
   readonly adopt: boolean
   readonly without: readonly string[]
   /** From this step on every soak is as long as on real hosts. Absent: all are. */

@@ -10,12 +10,12 @@ choose_key() {
   key_file=$S/keys/$1.pem
 }
 
-# Input: key ID, or key ID PATH for one that a daemon lives by here already, and that somebody made by hand. Makes those that are not there yet;
-# each is made once, and lasts before anybody hears of it.
+# Input: key ID, or key ID PATH for one that a daemon lives by here already, and that somebody made by hand. Makes those that are not there yet.
+# "x25519" instead of "key" asks for that kind, not RSA. Each is made once, and lasts before anybody hears of it.
 verb_keys() {
   check_fence
   scratch
-  while IFS=$TAB read -r _ asked_key asked_path; do
+  while IFS=$TAB read -r asked_kind asked_key asked_path; do
     choose_key "$asked_key"
     lock
     [ -e "$key_file" ] || make_key "$asked_path" || refuse key "the key $key_id cannot be made: $(excerpt "$T/err")"
@@ -27,7 +27,11 @@ verb_keys() {
 # $1 path of one that is there, or nothing. PKCS#1, which is all that some daemons read. What a run that was killed left half done is written over.
 make_key() {
   [ -d "$S/keys" ] || { mkdir "$S/keys" && sync "$S"; } 2>"$T/err" || return 1
-  { [ -n "$1" ] && take_key "$R$1"; } || openssl genrsa -traditional -out "$key_file.tmp" 2048 >/dev/null 2>"$T/err" </dev/null || return 1
+  if [ "$asked_kind" = x25519 ]; then
+    { [ -n "$1" ] && is_x25519 "$R$1" && cp "$R$1" "$key_file.tmp"; } || openssl rand -base64 -out "$key_file.tmp" 32
+  else
+    { [ -n "$1" ] && take_key "$R$1"; } || openssl genrsa -traditional -out "$key_file.tmp" 2048
+  fi >/dev/null 2>"$T/err" </dev/null || return 1
   in_its_place "$key_file" 2>"$T/err"
 }
 
@@ -37,6 +41,11 @@ take_key() {
     [ "$(openssl rsa -in "$key_file.tmp" -RSAPublicKey_out -outform DER 2>/dev/null </dev/null | wc -c)" -ge 270 ]
 }
 
+# $1 file: 32 bytes in base64.
+is_x25519() {
+  IFS= read -r key_line <"$1" && [ "${#key_line}" -eq 44 ]
+}
+
 # Says of the private half no more than its hash, and the public one in full.
 show_key() {
   content_of "$key_file"
@@ -44,7 +53,12 @@ show_key() {
     record key "$key_id" absent
     return
   fi
-  key_public=$(openssl rsa -in "$key_file" -RSAPublicKey_out -outform DER 2>/dev/null </dev/null | base64 -w0)
+  if is_x25519 "$key_file"; then
+    # Behind the head of PKCS#8 for such a key (RFC 8410).
+    key_public=$(printf '%s\n' MC4CAQAwBQYDK2VuBCIEIA== "$key_line" | base64 -d | openssl pkey -inform DER -pubout -outform DER 2>/dev/null | tail -c 32 | base64)
+  else
+    key_public=$(openssl rsa -in "$key_file" -RSAPublicKey_out -outform DER 2>/dev/null </dev/null | base64 -w0)
+  fi
   [ -n "$key_public" ] || refuse key "$key_file holds no key that openssl can read"
   record key "$key_id" "$content" "$key_public"
 }

@@ -7,6 +7,7 @@ import type { Id, SecretHole, SecretKind } from '../../../../renderers/renderer.
 import type { Secrets } from '../../bundle/fill.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
 import { secretsFile } from '../../definition/secrets-file.ts'
+import { isX25519 } from '../../bundle/text.ts'
 import { FailureError } from '../../failure.ts'
 import { setCommand } from '../../secrets/audit.ts'
 import type { KnownSecret } from './mask.ts'
@@ -82,7 +83,12 @@ export function rememberingSecrets(stored: (id: Id, kind: SecretKind) => string)
   const seen = new Set<string>()
   return {
     value(id, kind, half) {
-      const value = kind === 'rsa-key-pair' ? halfOf(id, stored(id, kind), half) : stored(id, kind)
+      const value =
+        kind === 'rsa-key-pair'
+          ? halfOf(id, stored(id, kind), half)
+          : kind === 'x25519-key-pair' && half === 'public'
+            ? publicX25519(stored(id, kind))
+            : stored(id, kind)
       seen.add(value)
       return value
     },
@@ -100,6 +106,7 @@ const rsa = {
 const madeUp: Readonly<Record<SecretKind, () => string>> = {
   'vrrp-password': () => randomBytes(4).toString('hex'),
   'rsa-key-pair': () => generateKeyPairSync('rsa', rsa).privateKey,
+  'x25519-key-pair': () => randomBytes(32).toString('base64'),
   text: () => randomBytes(16).toString('hex'),
   'certificate-and-key': standInCertificate,
 }
@@ -118,6 +125,14 @@ function halfOf(id: Id, pem: string, half: Half): string {
   const what = `the secret "${id}" is no RSA private key in PEM of 2048 bits or more; its value is not shown`
   const next = `make a new key (openssl genrsa -traditional 2048) and set "${id}"`
   throw new FailureError({ what, where: `${secretsFile}: ${id}`, now: 'no file was written with it', next }, 1)
+}
+
+/** RFC 8410. What is no key is refused where it is filled in. */
+function publicX25519(value: string): string {
+  if (!isX25519(value)) return 'none'
+  const key = Buffer.concat([Buffer.from('302e020100300506032b656e04220420', 'hex'), Buffer.from(value, 'base64')])
+  const half = createPublicKey(createPrivateKey({ key, format: 'der', type: 'pkcs8' }))
+  return half.export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64')
 }
 
 function notSet(ids: readonly Id[], file: string): FailureError {

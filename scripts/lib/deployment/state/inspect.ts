@@ -2,6 +2,7 @@
 import { createPublicKey } from 'node:crypto'
 import type { Id } from '../../../../renderers/lab.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
+import { isX25519 } from '../../bundle/text.ts'
 import { troublesIn } from './troubles.ts'
 import { waitingIn } from './guest-options.ts'
 import { guestFactsIn, type GuestFact } from './guest-facts.ts'
@@ -229,7 +230,7 @@ export function keysIn(host: string, records: readonly Fields[]): Readonly<Recor
   const found = records.filter(([kind, , hash]) => kind === 'key' && hash !== 'absent')
   return Object.fromEntries(
     found.map(([, id = '', hash = '', publicHalf = '']) => {
-      if (/^[0-9a-f]{64}$/.test(hash) && isRsa(publicHalf)) return [id, { hash, publicHalf }]
+      if (/^[0-9a-f]{64}$/.test(hash) && (isX25519(publicHalf) || isRsa(publicHalf))) return [id, { hash, publicHalf }]
       throw garbled(host, `its key "${id}" is no RSA key of 2048 bits or more`)
     }),
   )

@@ -96,7 +96,11 @@ async function made(
   const hosts = [...new Set(missing.map(({ host }) => host))]
   const all = await allOf(hosts, async (host) => {
     const ids = missing.filter((each) => each.host === host).map(({ id }) => id)
-    const input = ids.map((id) => ['key', id, ...madeByHand(id, facts.get(host), target)])
+    const input = ids.map((id) => [
+      target.secrets[id]?.kind === 'x25519-key-pair' ? 'x25519' : 'key',
+      id,
+      ...madeByHand(id, facts.get(host), target),
+    ])
     const { records } = await session.write(host, 'keys', [], input, 30_000 * ids.length)
     const answer = keysIn(host, records)
     return ids.map((id) => {
@@ -143,7 +147,7 @@ function withKeys({ secrets, target }: DeployRequest, keys: ReadonlyMap<Id, Made
   return {
     value(id, kind, half) {
       if (!isMade(id)) return lab.value(id, kind, half)
-      if (half === 'public') return pem(keyOf(id).publicHalf)
+      if (half === 'public') return kind === 'x25519-key-pair' ? keyOf(id).publicHalf : pem(keyOf(id).publicHalf)
       throw new Error(`the private half of "${id}" stays on its host`)
     },
     seen: lab.seen,

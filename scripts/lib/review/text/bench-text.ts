@@ -7,6 +7,7 @@ import { textTable } from './text-table.ts'
 /** `columns`: width to fit, in characters. */
 export function benchText(report: BenchReport, columns: number): string {
   const { hosts, runs, machine, hostsReached, preview, rollouts = [], footprint, notMeasured } = report
+  const speeds = Object.entries(report.userSpaceCarriers ?? {}).map(([name, speed]) => `${name} ${speed} Mbit/s`)
   const { starts, size } = footprint
   const onHosts = hostsReached === null ? [] : reached(hostsReached)
   const startRow = (name: string, time: Timed) => [
@@ -39,6 +40,9 @@ export function benchText(report: BenchReport, columns: number): string {
     size === null
       ? 'Installed size: npm could not tell\n'
       : `Installed size: ${mebibytes(size.own + size.dependencies)} MiB, ${mebibytes(size.own)} of it quorate's own and the rest ${size.packages} packages\n`,
+    ...(speeds.length === 0
+      ? []
+      : [`Carriers in user space, which says nothing of a kernel's: ${speeds.join(', ')}\n`]),
     ...notMeasured.map((what) => `Not measured: ${what}\n`),
   ].join('\n')
 }

@@ -6,7 +6,7 @@ public:
 
 cluster:
   title: Corosync between the nodes, and nothing else
-  carrier: wireguard
+  carrier: strongswan
   subnets: [10.0.0.0/24]
   mtu: 1400
 

@@ -97,7 +97,7 @@ by_vpn() {
     first_line "$each"
     [ "$line" != "$vpn" ] || near=${each%.tap}
   done
-  [ -n "$near" ] && { in_session || by_way_of_others; } || return 1
+  [ -n "$near" ] && { is_allowed "$here" "$there" && is_allowed "$there" "$here" || in_session || by_way_of_others; } || return 1
   # A guest hangs on the bridge that the tap is a port of; a node has its address there, or on the tap itself.
   [ -e "$near.master" ] || { [ "$here" = "$from" ] && [ -s "$here/run/sim/ip/${near##*/}" ]; } || return 1
   far=${1%.tap}
@@ -106,6 +106,11 @@ by_vpn() {
   [ "$there" = "$holder" ] || return 0
   first_line "$far.master"
   is_held_on "$line"
+}
+
+# is_allowed FOLDER PEER: whether a host's WireGuard on the interface `vpn` has the other one as its peer.
+is_allowed() {
+  [ -e "$1/run/sim/link/$vpn.allowed" ] && read -r _ each <"$2/run/sim/ip/$vpn" && has_line "$1/run/sim/link/$vpn.allowed" "${each%/*}"
 }
 
 # tinc's ends `here` and `there` of the VPN `vpn` have each other's key, and one is told to connect to the other, which knows it, at its port.
