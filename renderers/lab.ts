@@ -306,3 +306,8 @@ function wordsFor({ name, kind, tags }: Host): readonly string[] {
 export function serviceOf<T>(lab: Lab, service: string): T | null {
   return (lab.services[service] as T | undefined) ?? null
 }
+
+/** Whether it is a node of that platform, with or without the service of the same name. */
+export function runsProxmox(host: Host | undefined): boolean {
+  return host?.kind === 'node' && host.platform === 'proxmox'
+}

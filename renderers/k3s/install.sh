@@ -11,7 +11,7 @@ if [ $# -eq 0 ]; then
 fi
 version=$1 unit=$2
 shift 2
-case $(uname -m) in x86_64) file=k3s ;; aarch64) file=k3s-arm64 ;; *) file=k3s-armhf ;; esac
+case $(uname -m) in x86_64) file=k3s ;; aarch64) file='k3s-arm64' ;; *) file='k3s-armhf' ;; esac
 trap 'rm -rf "$k3s.new"' EXIT
 mkdir -p "$k3s.new"
 curl --fail --silent --show-error --location --max-time 1800 --output "$k3s.new/k3s" "https://github.com/k3s-io/k3s/releases/download/$version/$file"

@@ -66,7 +66,10 @@ function tunnel(vpn: Vpn): Part {
       file(`${folder}/key`, [keyOf(vpn, self, 'private'), '\n']),
       file(script, [sync.text]),
     ],
-    onRemove: { ...effect, acts: [...unitGone(unit), { run: ['sh', '-c', takeDown(vpn)] }] },
+    onRemove: {
+      ...effect,
+      acts: [...unitGone(unit), { run: ['sh', '-c', `systemctl reset-failed ${unit}; ${takeDown(vpn)}`] }],
+    },
     needs: {
       packages: { 'iputils-ping': '/usr/bin/ping', openssl: '/usr/bin/openssl', 'wireguard-tools': '/usr/bin/wg' },
       // For rehearsals on a kernel without WireGuard.

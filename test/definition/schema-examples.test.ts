@@ -9,6 +9,8 @@ import { check } from '../../scripts/check.ts'
 import { explanations } from '../../scripts/lib/definition/explanation.ts'
 import { assembleSchema } from '../../scripts/lib/definition/schema.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
+import { withWireguard } from '../renderers/wireguard-lab.ts'
+import { edit } from '../twin/edited-lab.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-examples-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
@@ -27,6 +29,7 @@ async function checked(topic: string, file: string, text: string) {
   cpSync(join(packageRoot, 'lab'), lab, { recursive: true })
   // The lab's own are of use to what the example stands in for.
   if (topic === 'custom') rmSync(join(lab, 'files'), { recursive: true })
+  if (topic === 'wireguard') for (const one of withWireguard) edit(lab, one)
   const files = { ...(topic === 'custom' ? beside : {}), [file.replace('NAME', names[topic] ?? '')]: text }
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(lab, path)), { recursive: true })

@@ -7,9 +7,10 @@ import { journey } from './journey.ts'
 import type { LabFiles } from './lab-files.ts'
 import { renderingOf, stateOf } from './state.ts'
 
-/** What no host hears of: it is for people, for quorate failures and quorate keep, and for rehearsals. */
+/** What no host hears of: it is for people, for quorate failures, keep and upkeep, and for rehearsals. */
 const quiet = [
-  /^lab\.(title|format|keep.*)$/,
+  /^lab\.(title|format|keep.*|upkeep.*)$/,
+  /^k3s\.release/,
   /^networks\.NAME\.title$/,
   /^nodes\.(title|memory|addresses\.NAME\.line.*)$/,
   /^guests\.(title|memory|work|addresses\.NAME\.gateway)$/,

@@ -75,7 +75,7 @@ const refused: readonly (readonly [what: string, before: Lab, after: Lab, RegExp
     'pods get other addresses',
     trinity,
     changed(trinity, own('pods'), '10.50.0.0/16'),
-    /only when a cluster is created/,
+    /cannot move what the cluster has/,
   ],
   ['a new server comes first', two, trinity, /k1 joins as the first server/],
   ['one server takes the place of another', two, changed(two, own('servers'), ['k2', 'k1']), /k3 still counts/],

@@ -15,6 +15,7 @@ export const labFolders = {
   trinity: 'test/labs/trinity',
   basics: 'test/labs/basics',
   visited: 'test/labs/visited',
+  tunnel: 'test/labs/tunnel',
 } as const
 
 /** The lab in a folder of this repository; throws with its problems where it has an error. */

@@ -93,6 +93,8 @@ const hidden = changed(
 )
 const forwarding = '/etc/sysctl.d/60-forwarding.conf'
 
+const tunnel = await labIn('tunnel')
+
 const planted: readonly Planted[] = [
   ['port-not-made', 'interfaces', example, ['hosts', 'pve1', 'addresses', 'public', 'port'], 'bond0', /loses this net/],
   [
@@ -976,6 +978,17 @@ const planted: readonly Planted[] = [
   ],
   ['backups-nowhere', 'proxmox', office, pve('backups'), { storage: 'fast' }, /no storage "fast" that holds backups/],
   ['backups-on-the-node', 'proxmox', office, pve('backups'), { storage: 'local' }, /takes them along when it dies/],
+  ['routed-only', 'wireguard', tunnel, ['networks', 'fast', 'bridge'], 'vmbr2', /can have no bridge/],
+  ['no-detours', 'wireguard', tunnel, ['hosts', 'n2', 'id'], 33, /32 at most/],
+  ['survives-without-backup', 'proxmox', office, ['hosts', 'files1', 'guest', 'lossMinutes'], 15, /has no backup/],
+  [
+    'backups-without-key',
+    'proxmox',
+    changed(office, pve('backups'), { storage: 'safe' }),
+    pve('storage', 'safe'),
+    { pbs: {}, content: ['backup'] },
+    /has no key/,
+  ],
   ['content-of-backups', 'proxmox', office, pve('storage', 'safe'), { pbs: {}, content: ['iso'] }, /leave out "iso"/],
   ['storage-without-disks', 'proxmox', making, madeOf('files1', 'storage'), 'local', /holds no disks of containers/],
 ]

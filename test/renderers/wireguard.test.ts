@@ -83,12 +83,6 @@ test('the votes do not move from one carrier to the other in place', async () =>
   )
 })
 
-test('a bridge, and detours that cannot work, are mistakes', async () => {
-  const said = (edit: Edit) => labWith(edit).then(() => '', String)
-  assert.match(await said(['networks.yaml', 'wireguard,', 'wireguard, bridge: vmbr2,']), 'routed-only')
-  assert.match(await said(['nodes/pve3.yaml', 'id: 3', 'id: 33']), 'no-detours')
-})
-
 test('a new lab may have it between the nodes, and keeps its guests on tinc', async () => {
   const given = { node: ['a=192.0.2.11/24', 'b=192.0.2.12/24', 'c=192.0.2.13/24'], carrier: 'wireguard' }
   const files = await repositoryFiles(await answered(given, 'lab', renderers, null), renderers)

@@ -1,6 +1,6 @@
 /** What every host has pending, in one round of updates. */
 import pLimit from 'p-limit'
-import type { PerHost } from '../../../../renderers/renderer.ts'
+import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import { allOf } from '../all-of.ts'
 import { liveGuests } from '../guests/api.ts'
 import { printed } from '../host/commands.ts'
@@ -58,7 +58,7 @@ export async function versionsOn({ commands, programs }: UpkeepRequest, host: st
 }
 
 export function isProxmoxNode({ lab }: UpkeepRequest, host: string): boolean {
-  return lab.hosts[host]?.kind === 'node' && lab.hosts[host].platform === 'proxmox'
+  return runsProxmox(lab.hosts[host])
 }
 
 /** By guest, its node: as the cluster says, and else as the lab does. */

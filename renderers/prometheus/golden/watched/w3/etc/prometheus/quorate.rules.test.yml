@@ -333,3 +333,82 @@ tests:
       - alertname: "ManagedFilesChanged"
         eval_time: 25m
         exp_alerts: []
+  - name: "QuorateGuestsAtRisk fires"
+    interval: 1m
+    input_series:
+      - series: "quorate_trouble{host=\"a\",instance=\"a:9100\",job=\"node\",kind=\"degraded\",subject=\"rpool\"}"
+        values: "1x100"
+    alert_rule_test:
+      - alertname: "QuorateGuestsAtRisk"
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels:
+              host: "a"
+              instance: "a:9100"
+              job: "node"
+              kind: "degraded"
+              subject: "rpool"
+              severity: "warning"
+            exp_annotations:
+              summary: "a reports degraded for rpool: quorate status"
+  - name: "QuorateGuestsAtRisk holds"
+    interval: 1m
+    input_series:
+      - series: "up{host=\"a\",instance=\"a:9100\",job=\"node\"}"
+        values: "1x100"
+    alert_rule_test:
+      - alertname: "QuorateGuestsAtRisk"
+        eval_time: 20m
+        exp_alerts: []
+  - name: "QuorateHealthStale fires"
+    interval: 1m
+    input_series:
+      - series: "quorate_health_time_seconds{host=\"a\",instance=\"a:9100\",job=\"node\"}"
+        values: "1x100"
+    alert_rule_test:
+      - alertname: "QuorateHealthStale"
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels:
+              host: "a"
+              instance: "a:9100"
+              job: "node"
+              severity: "warning"
+            exp_annotations:
+              summary: "a has stopped looking after its disks: systemctl status quorate-health.service"
+  - name: "QuorateHealthStale holds"
+    interval: 1m
+    input_series:
+      - series: "quorate_health_time_seconds{host=\"a\",instance=\"a:9100\",job=\"node\"}"
+        values: "0+60x100"
+    alert_rule_test:
+      - alertname: "QuorateHealthStale"
+        eval_time: 25m
+        exp_alerts: []
+  - name: "QuorateUpkeepDue fires"
+    interval: 1m
+    input_series:
+      - series: "quorate_days_since_updates{host=\"a\",instance=\"a:9100\",job=\"node\"}"
+        values: "46x100"
+    alert_rule_test:
+      - alertname: "QuorateUpkeepDue"
+        eval_time: 190m
+        exp_alerts:
+          - exp_labels:
+              host: "a"
+              instance: "a:9100"
+              job: "node"
+              severity: "warning"
+            exp_annotations:
+              summary: "a waits for updates or a restart: quorate upkeep"
+  - name: "QuorateUpkeepDue holds"
+    interval: 1m
+    input_series:
+      - series: "quorate_days_since_updates{host=\"a\",instance=\"a:9100\",job=\"node\"}"
+        values: "45x100"
+      - series: "quorate_restart_pending{host=\"a\",instance=\"a:9100\",job=\"node\"}"
+        values: "0x100"
+    alert_rule_test:
+      - alertname: "QuorateUpkeepDue"
+        eval_time: 190m
+        exp_alerts: []

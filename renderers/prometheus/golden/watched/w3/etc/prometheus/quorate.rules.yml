@@ -86,6 +86,27 @@ groups:
           severity: "warning"
         annotations:
           summary: "{{ $value }} deployed files on {{ $labels.host }} were changed: quorate drift"
+      - alert: "QuorateGuestsAtRisk"
+        expr: "quorate_trouble > 0"
+        for: "10m"
+        labels:
+          severity: "warning"
+        annotations:
+          summary: "{{ $labels.host }} reports {{ $labels.kind }} for {{ $labels.subject }}: quorate status"
+      - alert: "QuorateHealthStale"
+        expr: "changes(quorate_health_time_seconds[20m]) == 0"
+        for: "15m"
+        labels:
+          severity: "warning"
+        annotations:
+          summary: "{{ $labels.host }} has stopped looking after its disks: systemctl status quorate-health.service"
+      - alert: "QuorateUpkeepDue"
+        expr: "quorate_days_since_updates > 45 or quorate_restart_pending == 1 or quorate_update_unfinished == 1"
+        for: "3h"
+        labels:
+          severity: "warning"
+        annotations:
+          summary: "{{ $labels.host }} waits for updates or a restart: quorate upkeep"
       - alert: "ManyLogins"
         expr: "count by (host) (rate(node_logins_total{user!~\"root|it's \\\"me\\\"\"}[5m]) > 5)"
         for: "10m"

@@ -65,6 +65,16 @@ changed() {
   printf 'quorate_managed_files_changed %s\n' "$count" >"$T/changed"
 }
 
+# Only on hosts that "quorate upkeep" looks after. Its times are in milliseconds.
+updates() {
+  [ -f "$state/upkeep/note" ] || return 0
+  current=$(sed -n 's/.*"current":\([0-9]*\).*/\1/p' "$state/upkeep/note")
+  [ -z "$current" ] || printf 'quorate_days_since_updates %s\n' $((($(date +%s) - current / 1000) / 86400)) >"$T/days"
+  boot=$(cat /proc/sys/kernel/random/boot_id)-$(cut -d ' ' -f 22 /proc/1/stat)
+  printf 'quorate_restart_pending %s\n' "$(grep -cF "\"restartDue\":\"$boot\"" "$state/upkeep/note")" >"$T/restart"
+  printf 'quorate_update_unfinished %s\n' "$(grep -c '"turn"' "$state/upkeep/note")" >"$T/unfinished"
+}
+
 number=10000
 while read -r kind first second third; do
   case $kind in
@@ -78,6 +88,7 @@ while read -r kind first second third; do
 done <"$asked"
 deployed
 changed
+updates
 wait
 set +f
 cat "$T"/peer.* >"$T/peers" 2>/dev/null
@@ -90,4 +101,7 @@ cat "$T"/peer.* >"$T/peers" 2>/dev/null
   metric quorate_deployed_whole 'Whether the host is at one commit, not between two.' "$T/whole"
   metric quorate_deployed_commit_info 'The commit that was last deployed here.' "$T/commit"
   metric quorate_managed_files_changed 'Files that are not as they were deployed.' "$T/changed"
+  metric quorate_days_since_updates 'Days since the host was last known to lack no update.' "$T/days"
+  metric quorate_restart_pending 'Whether an update waits for a restart of the host.' "$T/restart"
+  metric quorate_update_unfinished 'Whether an update was begun and not finished.' "$T/unfinished"
 } >"$out.new" && mv -fT "$out.new" "$out"

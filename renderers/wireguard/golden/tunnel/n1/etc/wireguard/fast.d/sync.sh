@@ -1,0 +1,52 @@
+#!/bin/sh
+# Written by quorate: edit the lab, not this file.
+# Brings the interface $1, and those for detours beside it, to what their files say, and ends no session for that.
+# wg-quick's own reload knows no addresses and no MTU, and removes a key that is in a file of its own.
+set -eu
+main=$1
+folder=/etc/wireguard/$main.d
+
+values() { sed -n "s/^$1 *= *//p" "$conf" | tr ',\n' '  '; }
+
+# A peer that was just heard from its address keeps the port that it speaks from: so a port can change on one node after the other.
+for_wg() {
+  heard=$(wg show "$name" dump | awk -v "now=$(date +%s)" 'NR > 1 && now - $5 < 180 { sub(/:[0-9]+$/, "", $3); printf "%s %s;", $1, $3 }')
+  printf '[Interface]\nPrivateKey = %s\n' "$key"
+  wg-quick strip "$conf" | awk -v "heard=$heard" '
+    $1 == "PublicKey" { peer = $3 }
+    $1 == "Endpoint" { at = $3; sub(/:[0-9]+$/, "", at); if (index(heard, peer " " at ";")) next }
+    { print }'
+}
+
+# $1 file.
+bring() {
+  conf=$1
+  name=$(basename "$conf" .conf)
+  ip link show dev "$name" >/dev/null 2>&1 || wg-quick up "$conf"
+  text=$(for_wg)
+  printf '%s\n' "$text" | wg syncconf "$name" /dev/stdin
+  for mtu in $(values MTU); do ip link set dev "$name" mtu "$mtu"; done
+  echo 1 >"/proc/sys/net/ipv4/conf/$name/promote_secondaries"
+  # An answer may come by another interface than its question left by.
+  echo 2 >"/proc/sys/net/ipv4/conf/$name/rp_filter"
+  for address in $(values Address); do ip address replace "$address" dev "$name"; done
+  # As the kernel spells them.
+  wanted=$(for address in $(values Address); do ip -o address show dev "$name" to "${address%/*}" | grep -F "/${address#*/} "; done)
+  for address in $(ip -o address show dev "$name" scope global | awk '{ print $4 }'); do
+    case $wanted in *" $address "*) ;; *) ip address del "$address" dev "$name" ;; esac
+  done
+}
+
+key=$(cat "$folder/key")
+for name in $(wg show interfaces | tr ' ' '\n' | grep -xE "$main-[0-9]+"); do
+  [ -e "$folder/$name.conf" ] || ip link del dev "$name"
+done
+for line in "$folder/$main"-*.conf; do
+  [ -e "$line" ] || continue
+  bring "$line"
+  echo 1 >"/proc/sys/net/ipv4/conf/$name/forwarding"
+  # Peers learn where this node is from its next packet.
+  ping -q -c 1 -W 0.05 "fe80::${name##*-}%$name" >/dev/null 2>&1 || :
+done
+bring "/etc/wireguard/$main.conf"
+for address in $(values AllowedIPs); do ping -q -c 1 -W 0.05 -I "$main" "${address%/*}" >/dev/null 2>&1 || :; done

@@ -1,0 +1,4 @@
+name: tunnel
+platform: debian
+debian: 13
+management: { network: public }

@@ -1,0 +1,2 @@
+over: public
+networks: { fast: { port: 51820, detours: true } }
