@@ -11,6 +11,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sopsSecrets } from '../../scripts/lib/deployment/secrets/secrets.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
+import { keptSecrets } from '../../scripts/lib/inventory/kept-secrets.ts'
 import { labSecrets } from '../../scripts/lib/secrets/lab-secrets.ts'
 import { checkSecrets } from '../../scripts/secrets/check.ts'
 import { edit } from '../../scripts/secrets/edit.ts'
@@ -67,6 +68,17 @@ function pem(): string {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   return privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
 }
+
+test('an import keeps a secret that no file of the lab holds yet', async ({ lab }) => {
+  const found = {
+    id: 'k3s.token',
+    value: 'found there',
+    at: { host: 'pve1', path: '/etc/rancher/k3s/config.yaml', line: 0 },
+  }
+  assert.equal(await keptSecrets(lab, [found]), { kept: [found.id], unset: [] })
+  const secrets = await sopsSecrets(lab, { [found.id]: { kind: 'text', fingerprint: '' } })
+  assert.is(secrets.value(found.id, 'text', 'whole'), found.value)
+})
 
 test('a lab gets all its secrets one by one, and they are what was given', async ({ lab }) => {
   // Whatever YAML or a shell would make of it.

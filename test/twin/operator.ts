@@ -50,6 +50,8 @@ export async function operator() {
       child.stdout.on('data', (chunk: Buffer) => (out += chunk.toString()))
       child.stderr.on('data', (chunk: Buffer) => {
         process.stderr.write(chunk)
+        const [, leaving] = /(\S+) +restarts: /.exec(chunk.toString()) ?? []
+        if (leaving !== undefined) void twin.moveVisitors(leaving)
         if (fatal.test(chunk.toString())) setTimeout(() => child.kill('SIGKILL'), 1000)
       })
       const [exit] = (await once(child, 'close')) as [number | null]

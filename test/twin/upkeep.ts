@@ -5,7 +5,7 @@ import { gapsIn, longest } from '../../scripts/lib/twin/series.ts'
 import { operator } from './operator.ts'
 import { sampleArchive } from './sample-package.ts'
 
-const { sh, quorate, twin, nodes, sample, playGuests, pass } = await operator()
+const { base, sh, quorate, twin, nodes, sample, playGuests, pass } = await operator()
 const onAll = (hosts: readonly string[], script: string) => Promise.all(hosts.map((host) => sh(host, script)))
 const versions = async () => (await onAll(nodes, "dpkg-query -W -f '${Version}' quorate-sample")).join(' ')
 /** `daemon`: what its program does; `after`: what its installation does besides. */
@@ -90,6 +90,15 @@ assert.equal(
   [],
   'never two votes away',
 )
-for (const each of series.filter(({ kind }) => kind === 'offer'))
-  process.stderr.write(`${each.id}: away for at most ${longest(gapsIn(each, began, ended)).toFixed(1)} s\n`)
+const offers = series
+  .filter(({ kind }) => kind === 'offer')
+  .map((each) => [each.id, longest(gapsIn(each, began, ended))] as const)
+for (const [id, seconds] of offers) process.stderr.write(`${id}: away for at most ${seconds.toFixed(1)} s\n`)
+const vpn = base.hosts['pve1']?.parts.find(({ id }) => id === 'tinc.services')
+const declared = Math.max(...(vpn?.files ?? []).map(({ onChange }) => onChange.maxSeconds))
+assert.equal(
+  offers.filter(([id, seconds]) => /^(names|the router)/.test(id) && seconds > declared),
+  [],
+  'no longer than a planned step may take them',
+)
 await pass()

@@ -59,6 +59,8 @@ export interface Twin {
   startNodes(names: readonly string[]): Promise<void>
   /** Boots guests whose nodes have the bridges they hang on, and plugs the visitors in. */
   startGuests(): Promise<void>
+  /** Who stands on the node as a user goes to another one. */
+  moveVisitors(node: string): Promise<void>
   /** A node, with all guests on it, loses its power. */
   powerOff(node: string): Promise<void>
   /** `isUp`: called for the node and for each guest on it as soon as it can be asked. */
@@ -193,6 +195,7 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
       await Promise.all(wiring.guests.map(startGuest))
       for (const visitor of wiring.visitors) await plug(visitor, visitor.node)
     },
+    moveVisitors,
     async powerOff(node) {
       await moveVisitors(node)
       const all = [machine(node), ...guestsOn(node).map(({ name }) => machine(name))].filter(({ on }) => on)

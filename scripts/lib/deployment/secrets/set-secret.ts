@@ -32,10 +32,11 @@ export function requireDeclared(id: Id, declared: Declared): void {
  * does not encrypt it (exit 4); the file is then as it was.
  */
 export async function setSecret(lab: LabSecrets, id: Id, value: string): Promise<void> {
-  const { kind } = lab.declared[id]!
+  // An import also keeps those that the lab needs only once it writes a file that stays as found.
+  const kind = lab.declared[id]?.kind
   const stored = rememberingSecrets(() => value)
   // Refuses what would be refused when it is deployed.
-  fill([{ secret: id, kind, half: kind === 'rsa-key-pair' ? 'private' : 'whole' }], stored, {})
+  if (kind !== undefined) fill([{ secret: id, kind, half: kind === 'rsa-key-pair' ? 'private' : 'whole' }], stored, {})
   const secret = [value, ...stored.seen()]
   if (lab.text === null) await make(lab, id, value, secret)
   else await change(lab, id, value, secret)
