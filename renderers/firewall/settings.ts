@@ -43,8 +43,8 @@ export function filtering(lab: Lab) {
 function settingsOf(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSettings {
   const more = new Map(flows.flatMap(({ network, alsoBy }) => (alsoBy === undefined ? [] : [[network, [alsoBy]]])))
   const statements = flows.flatMap((flow) => {
-    const own = flow.network === null ? null : nodeInterface(lab, host, flow.network)
-    return [own, ...(more.get(flow.network) ?? [])].flatMap((name) => statementsOf(flow, name))
+    const first = flow.network === null ? null : nodeInterface(lab, host, flow.network)
+    return [first, ...(more.get(flow.network) ?? [])].flatMap((name) => statementsOf(flow, name))
   })
   return { kind: host.kind, accepts: [...new Set(statements)] }
 }

@@ -15,7 +15,7 @@ import type { ProxmoxService } from './schema.ts'
 import { copiesOf, isOnAll, survivors, withSurvivors, type Survivor } from './survivors.ts'
 
 /** For Proxmox VE alone, without its guests (pve-docs, "System Requirements"). */
-const ownMemoryMiB = 2048
+export const ownMemoryMiB = 2048
 
 /**
  * What HA does when a node dies, with its default scheduler, which counts guests and does not look at memory (pve-ha-manager, Manager.pm,

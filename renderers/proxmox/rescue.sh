@@ -65,6 +65,8 @@ settle)
   mark=$pve/local/quorate-rescue
   mkdir "$mark" 2>/dev/null
   rmdir "$mark" || exit 1
+  # HA may have fenced this node a moment ago, and be about to take its guests. $2: seconds.
+  sleep "${2-60}"
   for each in $held; do settle "$each" || failed=1; done
   ;;
 esac

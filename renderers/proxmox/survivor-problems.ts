@@ -1,5 +1,6 @@
 /** Guests that are to live on when their node dies, and could not. */
 import { doubt, hostPlace, mistake, mistakenKey, serviceOf, type Finding, type Lab } from '../renderer.ts'
+import { ownMemoryMiB } from './failover.ts'
 import { guestsOf } from './guests-of.ts'
 import type { ProxmoxService } from './schema.ts'
 import { copiesOf, placementOf, survivors, type Survivor } from './survivors.ts'
@@ -18,7 +19,7 @@ export function survivorProblems(lab: Lab): readonly Finding[] {
   }
   const all = survivors(lab)
   const found = all.flatMap((survivor) => problemOf(survivor, service))
-  return found.length > 0 ? found : all.slice(0, 1).map(() => watchdog(all))
+  return found.length > 0 ? found : [...all.slice(0, 1).map(() => watchdog(all)), ...lackOfMemory(lab, all)]
 }
 
 function problemOf(survivor: Survivor, { ha, storage = {} }: ProxmoxService): readonly Finding[] {
@@ -40,6 +41,21 @@ function problemOf(survivor: Survivor, { ha, storage = {} }: ProxmoxService): re
   if (nodes.length > 1) return []
   const message = `${nodes.length === 0 ? 'no node' : `only ${nodes[0]}`} has the storage and all networks of ${host.name}, so no other can start it`
   return [mistake('survives-nowhere', at, message, `give another node the same storage and networks, ${second}`)]
+}
+
+/** HA does not look at memory, and which node it takes depends on where guests have moved: so each that it may take needs the room. */
+function lackOfMemory(lab: Lab, all: readonly Survivor[]): readonly Finding[] {
+  const used = new Map<string, number>()
+  for (const { guest, memoryMiB = 0 } of Object.values(lab.hosts))
+    if (guest !== null) used.set(guest.node, (used.get(guest.node) ?? 0) + memoryMiB)
+  return all.flatMap(({ host, nodes }) => {
+    const left = (node: string) => (lab.hosts[node]?.memoryMiB ?? Infinity) - ownMemoryMiB - (used.get(node) ?? 0)
+    const full = nodes.filter((node) => node !== host.guest.node && left(node) < (host.memoryMiB ?? 0))
+    if (full.length === 0) return []
+    const message = `HA may start ${host.name} on ${full.join(', ')}, where there is not enough memory left for it`
+    const help = 'make room there, or name the other nodes in a placement with  only: true  in services/proxmox.yaml'
+    return [doubt('survives-without-memory', hostPlace(host, 'survives'), message, help)]
+  })
 }
 
 /** watchdog-mux stops feeding after 60 s, and the kernel's watchdog waits 10 s more (pve-ha-manager). */

@@ -8,6 +8,7 @@ export const demo = await variant()
 export const sunday = Date.parse('2026-01-04T03:00:00Z')
 export class Killed extends Error {}
 type Versions = Record<string, string>
+const none = (): Versions => ({})
 
 export function upkeepHosts(archive: Versions) {
   const clock = hastyClock(20_000, sunday)
@@ -21,8 +22,8 @@ export function upkeepHosts(archive: Versions) {
         way: 'kexec',
         isPinned: false,
         boots: true,
-        has: {} as Versions,
-        kept: {} as Versions,
+        has: none(),
+        kept: none(),
       },
     ]),
   )
@@ -34,7 +35,7 @@ export function upkeepHosts(archive: Versions) {
     status: vmid === 112 ? 'stopped' : 'running',
     hastate: vmid === 110 ? 'started' : '',
   }))
-  const state = { writesLeft: Infinity, done: [] as string[] }
+  const state = { bwlimit: 'migration=50000', writesLeft: Infinity, done: [] as string[] }
 
   const script = (name: string, [verb, word]: readonly string[]): string => {
     const host = hosts[name]!
@@ -71,7 +72,7 @@ export function upkeepHosts(archive: Versions) {
     }
     if (verb === 'migrate') state.done.push(words.join(' '))
     if (path === '/nodes/pve1/replication') return [{ guest: 111, target: 'pve2', last_sync: 1, fail_count: 0 }]
-    return path === '/cluster/resources' ? guests : { memory: { total: 2 ** 34, used: 0 } }
+    return path === '/cluster/resources' ? guests : { bwlimit: state.bwlimit, memory: { total: 2 ** 34, used: 0 } }
   }
   const answer = (host: string, words: readonly string[]) => {
     if (words[0] !== 'program') return words[0] === 'sh' ? script(host, words.slice(4)) : JSON.stringify(proxmox(words))

@@ -117,10 +117,13 @@ test('no node restarts without a way back from its kernel, nor under the run its
   assert.is(states(await run({ powerSwitchTried: true })), 'updated up-to-date updated')
 })
 
-test('another release, a removed service and a group below its minimum are refused before the first package', async () => {
+test('moves without a limit, another release, a removed service and a group below its minimum are refused before the first package', async () => {
   const together = upkeepHosts(everything)
   together.guests[1]!.node = 'pve1'
+  const unlimited = upkeepHosts(everything)
+  unlimited.state.bwlimit = ''
   const cases = [
+    [unlimited, { only: ['pve1'] }, 'at full speed'],
     [upkeepHosts({ 'base-files': '14' }), {}, 'is another release'],
     [upkeepHosts({ tinc: '2', keepalived: 'gone' }), {}, 'apt would remove keepalived'],
     [upkeepHosts(everything), { without: ['pve3'] }, 'corosync would be left with 1'],

@@ -967,6 +967,14 @@ const planted: readonly Planted[] = [
     /only from ZFS/,
   ],
   ['survives-nowhere', 'proxmox', livingDesk, pve('ha', 'resources', 'desk1', 'storage'), 'tank', /only rack2 has/],
+  [
+    'survives-without-memory',
+    'proxmox',
+    changed(livingDesk, ['hosts', 'rack1', 'memoryMiB'], 1024),
+    ['hosts', 'rack2', 'memoryMiB'],
+    1024,
+    /not enough memory/,
+  ],
   ['survives-by-watchdog', 'proxmox', office, lossOf('desk1'), 15, /turns on the watchdog/],
   [
     'backup-without-storage',

@@ -91,9 +91,9 @@ echo 'went on' >other/$disk/data; zfs snapshot other/$disk@__replicate_2__
 zfs send -R -I @__replicate_1__ other/$disk@__replicate_2__ >stream; zpool export other
 replicate() { zfs recv -F dead/$disk <stream >&2 && echo received || echo refused; }
 sh "$1" hold; replicate
-mv etc/pve etc/away; sh "$1" settle || echo 'waits for the cluster'; mv etc/away etc/pve
+mv etc/pve etc/away; sh "$1" settle 0 || echo 'waits for the cluster'; mv etc/away etc/pve
 rm etc/pve/local/lxc/110.conf
-sh "$1" settle && replicate
+sh "$1" settle 0 && replicate
 zfs mount -a; cat dead/*/data
 zfs list -H -o name -t snapshot | grep -vc __replicate_
 `

@@ -17,7 +17,7 @@ await publish(twin.names, '1.0', 'exec sleep infinity', ':')
 await onAll(twin.names, 'apt-get update; apt-get install -y quorate-sample')
 await sh(
   'pve1',
-  'cd /etc/pve; mkdir -p nodes/pve1/lxc ha; echo "ct: 110" >ha/resources.cfg; for id in 101 110; do echo "memory: 1" >nodes/pve1/lxc/$id.conf; pct start $id; done',
+  'cd /etc/pve; mkdir -p nodes/pve1/lxc ha; echo "bwlimit: default=51200" >datacenter.cfg; echo "ct: 110" >ha/resources.cfg; for id in 101 110; do echo "memory: 1" >nodes/pve1/lxc/$id.conf; pct start $id; done',
 )
 const guests = () => sh('pve2', 'pvesh get /cluster/resources')
 const before = await guests()

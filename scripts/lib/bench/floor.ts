@@ -1,5 +1,6 @@
 /** The least that the same work could take: the system's own ssh and sftp, on all hosts at once, with nothing looked after. */
 import { writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { filesPerHost } from './lab-sources.ts'
 import { runProgram } from './run-program.ts'
@@ -25,6 +26,19 @@ export async function bareSsh(doors: readonly Door[], keys: Keys): Promise<void>
   await Promise.all(
     doors.map((door) => runProgram('ssh', [...sshOptions(door, keys), '-p', `${door.port}`, '127.0.0.1', 'true'])),
   )
+}
+
+const logsIn = `const [library, identity, ...ports] = process.argv.slice(1)
+for (const port of ports) {
+  const client = new (require(library).Client)()
+  client.on('ready', () => client.setNoDelay().exec('true', (_, channel) => channel.resume().on('close', () => client.end())))
+  client.connect({ host: '127.0.0.1', port, username: os.userInfo().username, privateKey: fs.readFileSync(identity) }).setNoDelay()
+}`
+
+/** The same by a Node.js program with quorate's library for SSH, and nothing else. */
+export async function bareNode(doors: readonly Door[], { identity }: Keys): Promise<void> {
+  const library = createRequire(import.meta.url).resolve('ssh2')
+  await runProgram(process.execPath, ['-e', logsIn, library, identity, ...doors.map(({ port }) => String(port))])
 }
 
 /** `sftp` of the agent's files, then `ssh host systemctl restart`, on all hosts at once. `folder`: for what is sent. */

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Outcome } from '../deployment/outcome.ts'
 import { stableSeconds } from '../rollout/duration.ts'
 import { packageRoot } from '../roots.ts'
-import { bareSsh, bareUpload } from './floor.ts'
+import { bareNode, bareSsh, bareUpload } from './floor.ts'
 import { filesPerHost } from './lab-sources.ts'
 import { compared, type BenchReport } from './report.ts'
 import { runProgram } from './run-program.ts'
@@ -33,6 +33,7 @@ export async function onHosts(
     note('round trips\n')
     return {
       unchanged: straight.unchanged,
+      againstNode: straight.againstNode,
       changed: { ...straight.changed, files: filesPerHost, soakSeconds },
       delayed: { ms: delay, unchanged: late.unchanged, changed: late.changed },
       roundTrips: await roundTrips(stage, hosts),
@@ -46,7 +47,11 @@ export async function onHosts(
 async function bothWays(stage: BenchStage, way: Way, runs: number, note: (text: string) => void) {
   const doors = stage.doors(way)
   const unchanged = await interleaved(
-    { floor: () => bareSsh(doors, stage.keys), quorate: () => deployed(stage, way).then(() => {}) },
+    {
+      node: () => bareNode(doors, stage.keys),
+      floor: () => bareSsh(doors, stage.keys),
+      quorate: () => deployed(stage, way).then(() => {}),
+    },
     runs,
   )
   const times = { quorate: [] as number[], floor: [] as number[] }
@@ -73,6 +78,7 @@ async function bothWays(stage: BenchStage, way: Way, runs: number, note: (text: 
   }
   return {
     unchanged: compared(unchanged),
+    againstNode: compared({ ...unchanged, floor: unchanged.node }),
     changed: compared({ quorate: timed(times.quorate), floor: timed(times.floor) }),
   }
 }

@@ -12,6 +12,8 @@ export interface BenchReport {
   /** Null where there is no OpenSSH server here. */
   readonly hostsReached: {
     readonly unchanged: Compared
+    /** The same against a Node.js program that only logs in. Absent in reports of older releases. */
+    readonly againstNode?: Compared
     /** Without the soak. */
     readonly changed: Compared & {
       readonly files: number

@@ -1,7 +1,7 @@
 /** A node's guests leave it for its turn, and come back. Each of these may be done twice. */
 import { apiRows, bandwidthLimit, liveGuests, spareMemory, textOf, type LiveGuest } from '../guests/api.ts'
 import { printed } from '../host/commands.ts'
-import { demand } from './gate.ts'
+import { demand, stopped } from './gate.ts'
 import type { OpenTurn } from './note.ts'
 import type { UpkeepRequest } from './request.ts'
 import { isProxmoxNode } from './survey.ts'
@@ -21,6 +21,12 @@ export async function guestsOn(request: UpkeepRequest, node: string): Promise<Pi
   )
   const here = (await liveGuests(request.commands, node)).filter((guest) => guest.node === node && guest.isRunning)
   const ids = (isManaged: boolean) => here.filter(({ ha }) => (ha !== '') === isManaged).map(({ vmid }) => vmid)
+  const [{ bwlimit = '' } = {}] = await apiRows(request.commands, node, '/cluster/options')
+  if (ids(true).length > 0 && !/default|migration/.test(JSON.stringify(bwlimit))) {
+    const next =
+      'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, with the MB/s that the line can spare, and run again'
+    throw stopped(`HA would move the guests of ${node} at full speed, which can cost the quorum`, next)
+  }
   return { managed: ids(true), guests: ids(false) }
 }
 
@@ -69,9 +75,9 @@ export async function clearNode(request: UpkeepRequest, node: string, { guests }
 export async function bringBack(request: UpkeepRequest, node: string, { guests, managed }: OpenTurn): Promise<void> {
   const { commands } = request
   const own = (await liveGuests(commands, node)).filter(({ vmid }) => guests.includes(vmid))
-  const stopped = own.filter((guest) => guest.node === node && !guest.isRunning).map(({ vmid }) => vmid)
-  if (stopped.length > 0)
-    await run(request, node, 'pvesh', 'create', `/nodes/${node}/startall`, '--force', '1', '--vms', stopped.join(','))
+  const off = own.filter((guest) => guest.node === node && !guest.isRunning).map(({ vmid }) => vmid)
+  if (off.length > 0)
+    await run(request, node, 'pvesh', 'create', `/nodes/${node}/startall`, '--force', '1', '--vms', off.join(','))
   for (const guest of own) if (guest.node !== node && isUsable(request, guest.node)) await migrate(request, guest, node)
   if (managed.length > 0) {
     await run(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'disable', node)

@@ -109,7 +109,7 @@ install() {
       return 1
     }
   done
-  if [ $# -eq 0 ]; then with_kept --fix-broken dist-upgrade; else with_kept --only-upgrade install "$@"; fi
+  if [ $# -eq 0 ]; then with_kept --fix-broken dist-upgrade; else with_kept --fix-broken --no-remove --only-upgrade install "$@"; fi
 }
 
 # $1 kernel, or the running one. The call ends before the host does.

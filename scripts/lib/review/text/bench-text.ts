@@ -64,6 +64,7 @@ export function rolloutTable(rollouts: readonly RolloutFigures[], columns: numbe
 
 function reached({
   unchanged,
+  againstNode,
   changed,
   delayed,
 }: NonNullable<BenchReport['hostsReached']>): readonly (readonly string[])[] {
@@ -72,6 +73,7 @@ function reached({
   const work = `${changed.files} files and a unit per host, against sftp and ssh`
   return [
     row('nothing changed, against ssh true', unchanged),
+    ...(againstNode === undefined ? [] : [row('nothing changed, against a Node.js program that logs in', againstNode)]),
     row(work, changed),
     row(`nothing changed, every message ${late}`, delayed.unchanged),
     row(`${work}, every message ${late}`, delayed.changed),
