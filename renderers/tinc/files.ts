@@ -23,6 +23,15 @@ function untilThere(vpn: Vpn): string {
 }
 
 /**
+ * Where a line has just broken, the peer behind it hears no goodbye, and tells all others for up to 5 s that the host is still there: they would keep the keys of
+ * its old session. So a daemon whose goodbye is unanswered stays away until that peer has given it up.
+ */
+function untilMissed({ port }: Vpn): string {
+  const unanswered = `ss -Hti state fin-wait-1 "( sport = ${port} or dport = ${port} )"`
+  return `while ${unanswered} | grep -qE "lastack:[0-4]?[0-9]{1,3} "; do sleep 0.1; done`
+}
+
+/**
  * A host that lost its power and is back before its peers see that their connections to it are dead (65 s) never was unreachable to them: they go
  * on with the keys of its old session, and it hears nothing from them until keys expire (1.0.36, graph.c; with three daemons 4 of 9 cuts of 5 s).
  * So at boot, as soon as it has met somebody, it leaves and comes back: a daemon that reads its files again closes all connections whose hosts file
@@ -74,7 +83,7 @@ export function filesOf(host: string, vpn: Vpn, from: readonly Place[]): readonl
     // The unit is Type=simple: without this it counts as started before the tap is there, and a reload right after it finds no process to tell.
     // A peer that sees the daemon again before it saw it go keeps the old session's key, and all that it sends is dropped until that expires, an
     // hour later (1.0.36, graph.c; measured with a peer that stood still for 0.3 s: 3 of 8 restarts, and none of 8 with this pause).
-    stopPost: '/bin/sleep 0.5',
+    stopPost: vpn.detours === true ? `/bin/sh -c '${untilMissed(vpn)}; sleep 0.5'` : '/bin/sleep 0.5',
     startPost: `/bin/sh -c '${untilThere(vpn)}; ${goodbyeAtBoot}'`,
   }
   return [
