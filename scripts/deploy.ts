@@ -1,7 +1,7 @@
 /** `quorate deploy`: brings the hosts to the definition, or says how it would. */
 import { fstatSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { discreet, type Discreet } from './redacting-terminal.ts'
+import { redacting, type RedactingTerminal } from './redacting-terminal.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { deployTarget } from './lib/bundle/deploy-target.ts'
 import { formerHosts } from './lib/bundle/former-hosts.ts'
@@ -60,7 +60,7 @@ export interface DeployOptions {
 
 /** Prints what happens as it happens, then the outcome. Throws a FailureError where it does not come to asking a host. */
 export async function deploy(options: DeployOptions, terminal: Terminal, reach: Reach = overSsh): Promise<Exit> {
-  const quiet = discreet(terminal)
+  const quiet = redacting(terminal)
   const lab = resolve(options.lab)
   const { rendering: wanted, git, commit, uncommitted, renderers, again } = await deployTarget(options, quiet)
   const [since, unfinished, head] = await Promise.all([
@@ -164,7 +164,11 @@ function print(outcome: Outcome, { json, apply }: DeployOptions, terminal: Termi
 }
 
 /** Has nothing of what is printed from now on show a secret, and looks for them in what else is written. */
-async function keep({ known }: SopsSecrets, { artifacts, json }: DeployOptions, terminal: Discreet): Promise<void> {
+async function keep(
+  { known }: SopsSecrets,
+  { artifacts, json }: DeployOptions,
+  terminal: RedactingTerminal,
+): Promise<void> {
   terminal.hide(known)
   terminal.search(artifacts)
   // The runner reads them off standard output; where that goes into a file, as with --json, they would be kept there.

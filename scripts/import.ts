@@ -1,7 +1,7 @@
 /** `quorate import`: running hosts → a lab that renders to what they have. It changes nothing on them. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
-import { discreet } from './redacting-terminal.ts'
+import { redacting } from './redacting-terminal.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { access } from './lib/deployment/trust/access.ts'
 import { linesFor } from './lib/deployment/ssh/known-hosts.ts'
@@ -42,7 +42,7 @@ export async function importHosts(options: ImportOptions, terminal: Terminal): P
   const readers = await readersOf(renderers)
   const hosts = await foundHosts(ways, connect, readers)
   const inventory = inventoryOf(hosts, renderers, readers, ways, labPlace(lab, repoRoot))
-  const quiet = discreet(terminal)
+  const quiet = redacting(terminal)
   quiet.hide(inventory.hidden)
   const places = Object.values(ways).map(({ addresses: [address = ''], port }) => ({ address, port }))
   const pins = linesFor(await readFile(options.knownHosts ?? join(lab, 'known_hosts'), 'utf8'), places)

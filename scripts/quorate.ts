@@ -1,6 +1,6 @@
 /** The command line: runs one verb and turns whatever comes of it into lines for a person and an exit code. */
 import { commandLine, type Surroundings } from './command-line.ts'
-import { discreet, type Discreet } from './redacting-terminal.ts'
+import { redacting, type RedactingTerminal } from './redacting-terminal.ts'
 import { leakIn, writtenTo } from './lib/deployment/secrets/leaks.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { openTerminal, type Terminal } from './terminal.ts'
@@ -10,7 +10,7 @@ import { stepFiles, tellOfLeak } from './workflow-step.ts'
 /** Runs the verb that the process was called with and sets the exit code; throws nothing. */
 export async function main(): Promise<void> {
   const streams = witness({ 'standard output': process.stdout, 'standard error': process.stderr })
-  const terminal = discreet(openTerminal(process.stdout, process.stderr, process.env))
+  const terminal = redacting(openTerminal(process.stdout, process.stderr, process.env))
   const args = process.argv.slice(2)
   failSafely(terminal, args.includes('--debug'))
   const isWorkflow = process.env['GITHUB_ACTIONS'] === 'true'
@@ -30,18 +30,18 @@ function failSafely(terminal: Terminal, debug: boolean): void {
 
 /** What a verb's run comes to. `args` are the words after "quorate". */
 export async function run(args: readonly string[], terminal: Terminal, surroundings: Surroundings): Promise<Exit> {
-  const verb = async (quiet: Discreet) => await commandLine(quiet, surroundings)(args)
+  const verb = async (quiet: RedactingTerminal) => await commandLine(quiet, surroundings)(args)
   return await attempted(verb, terminal, surroundings, args.includes('--debug'))
 }
 
 /** What it comes to: errors become lines, and so does a secret in what was written. */
 export async function attempted(
-  verb: (quiet: Discreet) => Promise<Exit>,
+  verb: (quiet: RedactingTerminal) => Promise<Exit>,
   terminal: Terminal,
   around: Pick<Surroundings, 'written' | 'onLeak'>,
   debug: boolean,
 ): Promise<Exit> {
-  const quiet = discreet(terminal)
+  const quiet = redacting(terminal)
   const attempt = async (action: () => Promise<Exit>): Promise<Exit> => {
     try {
       return await action()
@@ -58,7 +58,7 @@ export async function attempted(
 /** Throws a FailureError (exit 4) where a secret is in what was written. */
 async function unlessLeaked(
   exit: Exit,
-  { hidden, searched }: Discreet,
+  { hidden, searched }: RedactingTerminal,
   around: Pick<Surroundings, 'written' | 'onLeak'>,
 ): Promise<Exit> {
   const leak = leakIn([...(await around.written()), ...(await writtenTo(searched))], hidden)

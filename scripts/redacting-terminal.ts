@@ -2,7 +2,7 @@
 import { matcherOf, type KnownSecret } from './lib/deployment/secrets/mask.ts'
 import type { Terminal } from './terminal.ts'
 
-export interface Discreet extends Terminal {
+export interface RedactingTerminal extends Terminal {
   /** Takes these out of whatever is printed from now on, in every form that a value may have. */
   hide(secrets: readonly KnownSecret[]): void
   /** Has these files, and what is in these folders, searched for secrets when the run is over. */
@@ -11,9 +11,9 @@ export interface Discreet extends Terminal {
   readonly searched: readonly string[]
 }
 
-/** The terminal itself where it is discreet already: then one list of secrets serves all who print on it. */
-export function discreet(terminal: Terminal): Discreet {
-  if ('hide' in terminal) return terminal as Discreet
+/** The terminal itself where it is redacting already: then one list of secrets serves all who print on it. */
+export function redacting(terminal: Terminal): RedactingTerminal {
+  if ('hide' in terminal) return terminal as RedactingTerminal
   const hidden: KnownSecret[] = []
   const searched: string[] = []
   let matcher = matcherOf(hidden)

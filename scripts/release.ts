@@ -6,11 +6,11 @@ import { sortedKeys } from './lib/bundle/canonical.ts'
 import { requireRendering } from './lib/bundle/lab-rendering.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { access } from './lib/deployment/trust/access.ts'
-import { letGo, type LetGoOutcome } from './lib/deployment/release.ts'
+import { releaseHosts, type ReleaseOutcome } from './lib/deployment/release.ts'
 import { refuseStrangers } from './lib/deployment/trust/refuse-unknown-names.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
-import { letGoText } from './lib/review/text/release-text.ts'
+import { releaseText } from './lib/review/text/release-text.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -35,15 +35,15 @@ export async function release(options: ReleaseOptions, terminal: Terminal): Prom
   const connect = await access(waysTo(rendering, {}), { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   const owner = `${userInfo().username}@${hostname()}`
   const who = { owner, run: 'quorate release', token: randomBytes(8).toString('hex') }
-  const outcome = await letGo({ rendering, hosts: options.words, apply: options.apply, connect, ...who })
+  const outcome = await releaseHosts({ rendering, hosts: options.words, apply: options.apply, connect, ...who })
   const nodes = options.words.filter((host) => rendering.hosts[host]?.kind === 'node')
   const document = releaseDocument(rendering.lab, outcome)
-  terminal.out(options.json ? `${JSON.stringify(sortedKeys(document), null, 2)}\n` : letGoText(outcome, nodes))
+  terminal.out(options.json ? `${JSON.stringify(sortedKeys(document), null, 2)}\n` : releaseText(outcome, nodes))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return outcome.exit
 }
 
 /** What --json prints. */
-export function releaseDocument(lab: string, { hosts, failure }: LetGoOutcome) {
+export function releaseDocument(lab: string, { hosts, failure }: ReleaseOutcome) {
   return { format: 1, lab, hosts, failure }
 }

@@ -1,7 +1,7 @@
 /** `quorate secrets set`: gives one secret a value, from standard input or from a person who types it unseen. Never from an argument. */
 import { relative, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { discreet } from '../redacting-terminal.ts'
+import { redacting } from '../redacting-terminal.ts'
 import { requireDeclared, setSecret } from '../lib/deployment/secrets/set-secret.ts'
 import { FailureError, type Exit } from '../lib/failure.ts'
 import { labSecrets } from '../lib/secrets/lab-secrets.ts'
@@ -15,7 +15,7 @@ export interface SetOptions extends SecretsOptions {
 }
 
 export async function set(options: SetOptions, terminal: Terminal, keyboard: Keyboard = process.stdin): Promise<Exit> {
-  const quiet = discreet(terminal)
+  const quiet = redacting(terminal)
   const lab = await labSecrets(resolve(options.lab))
   const id = options.words[0]!
   requireDeclared(id, lab.declared)

@@ -83,7 +83,7 @@ async function holding(host: LocalHost, name: string): Promise<ChildProcess> {
   return child
 }
 
-async function letGo(child: ChildProcess): Promise<void> {
+async function releaseHosts(child: ChildProcess): Promise<void> {
   child.stdin?.end()
   await once(child, 'exit')
 }
@@ -162,7 +162,7 @@ test('a timer that finds the lock taken waits for it, however long', async ({ ho
   const holder = await holding(host, 'lock')
   const timer = host.session.ask('host', 'timer', ['g1'], [], 60_000)
   await sleep(300)
-  await letGo(holder)
+  await releaseHosts(holder)
   assert.is((await timer).refused, null)
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
 })
@@ -220,7 +220,7 @@ test('while a write to /etc/pve hangs, files on disk go back and their units are
   assert.is(count(host, 'restart web.service'), before + 1)
   await host.session.ask('host', 'timer', ['g1'], [], 60_000)
   assert.is(count(host, 'restart web.service'), before + 1, 'told once, however often it is tried')
-  await letGo(holder)
+  await releaseHosts(holder)
   await host.session.ask('host', 'timer', ['g1'], [], 60_000)
   assert.equal([host.read('/etc/pve/shared.cfg'), await state(host)], ['old\n', 'reverted'])
   assert.is(count(host, 'restart web.service'), before + 2, 'and once more with all files back')
@@ -530,7 +530,7 @@ test('a deployer that cannot wait for the timer’s work any longer looks again'
     join(host.root, 'var/lib/quorate/generations/g1/reverting'),
   )
   const goesOn = async (ms: number) => {
-    await letGo(holder)
+    await releaseHosts(holder)
     await host.session.ask('host', 'timer', ['g1'], [], 60_000)
     await clock.sleep(ms)
   }

@@ -16,7 +16,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { deploy, type DeployOptions } from '../../scripts/deploy.ts'
 import type { Reach } from '../../scripts/reach.ts'
-import type { Discreet } from '../../scripts/redacting-terminal.ts'
+import type { RedactingTerminal } from '../../scripts/redacting-terminal.ts'
 import { attempted } from '../../scripts/quorate.ts'
 import type { Terminal } from '../../scripts/terminal.ts'
 import { ageLines, sopsText } from '../secrets/sops-writer.ts'
@@ -97,7 +97,7 @@ async function ran(
   { lab, artifacts }: { lab: GitLab; artifacts: string },
   options: Partial<DeployOptions> = {},
   reach: Reach = lab.reach,
-  then: (quiet: Discreet, raw: Terminal) => void = () => {},
+  then: (quiet: RedactingTerminal, raw: Terminal) => void = () => {},
 ): Promise<Ran> {
   const printed = { out: '', note: '', leaks: 0 }
   const raw: Terminal = {
@@ -107,7 +107,7 @@ async function ran(
     columns: 120,
     live: false,
   }
-  const verb = async (quiet: Discreet) => {
+  const verb = async (quiet: RedactingTerminal) => {
     const asked = { ...nothingSpecial, lab: lab.lab, apply: true, artifacts: [artifacts], ...options }
     const exit = await deploy(asked, quiet, reach)
     writeFileSync(join(artifacts, 'outcome.json'), printed.out)
@@ -186,7 +186,7 @@ test('nor does an error that nobody expected, with its stack and its cause', asy
 
 const plants: readonly (readonly [
   where: string,
-  plant: (quiet: Discreet, raw: Terminal, artifacts: string) => void,
+  plant: (quiet: RedactingTerminal, raw: Terminal, artifacts: string) => void,
 ])[] = [
   ['standard output', (_, raw) => raw.out(`{"auth_pass":${JSON.stringify(password)}}\n`)],
   ['standard error', (_, raw) => raw.note(`${keys['n2']!.split('\n')[9]}\n`)],

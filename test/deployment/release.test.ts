@@ -7,10 +7,10 @@ import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadRenderers } from '../../scripts/lib/definition/registry.ts'
 import { withDeparting } from '../../scripts/lib/deployment/state/departing.ts'
 import { stateOfLab } from '../../scripts/lib/deployment/drift.ts'
-import { letGo, type LetGoRequest } from '../../scripts/lib/deployment/release.ts'
+import { releaseHosts, type ReleaseRequest } from '../../scripts/lib/deployment/release.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { statusText } from '../../scripts/lib/review/text/lab-state-text.ts'
-import { letGoText } from '../../scripts/lib/review/text/release-text.ts'
+import { releaseText } from '../../scripts/lib/review/text/release-text.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { releaseDocument } from '../../scripts/release.ts'
 import { assertContract } from '../contracts/contract.ts'
@@ -37,10 +37,10 @@ let runs = 0
 const released = (
   bench: Bench,
   names: readonly string[],
-  more: Partial<LetGoRequest> = {},
+  more: Partial<ReleaseRequest> = {},
   rendering: Rendering = one,
 ) =>
-  letGo({
+  releaseHosts({
     rendering,
     hosts: names,
     apply: true,
@@ -131,7 +131,7 @@ test('what became of each host is said, and what stays there', () => {
   const outcome = { hosts: { pve1: done, dns1: { ...done, kept: [] } }, failure: null, exit: 0 } as const
   assertContract('release', releaseDocument('small', outcome))
   assert.is(
-    letGoText(outcome, ['pve1']),
+    releaseText(outcome, ['pve1']),
     `pve1  released: 1 deployed file stays as it is, and nothing is restarted
   kept: /var/lib/quorate/adopted/g1-0 (was /etc/motd)
   kept: /var/lib/quorate/keys/vpn.pve1.pem (a key that was made there)

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group, Member } from '../../renderers/renderer.ts'
 import type { Bundle } from '../../scripts/lib/bundle/rendering.ts'
-import { belowMinimum, healthOf, notWhole, viewOf } from '../../scripts/lib/deployment/groups/groups.ts'
+import { belowMinimum, healthOf, whyUnhealthy, viewOf } from '../../scripts/lib/deployment/groups/groups.ts'
 import { present } from '../../scripts/lib/deployment/step/present.ts'
 import type { Session } from '../../scripts/lib/deployment/host/session.ts'
 
@@ -41,7 +41,7 @@ test('it is in the view of its group, and nobody is called for it', async () => 
     ['vote@a', 'vote@b', 'device@far'],
   )
   const health = await healthOf({ ...view, members: [device] }, nobody, new Set())
-  assert.is(notWhole({ ...view, members: [device] }, health, new Set()), null)
+  assert.is(whyUnhealthy({ ...view, members: [device] }, health, new Set()), null)
 })
 
 test('with a node lost it makes up the majority, and where a step takes it away it does not', () => {

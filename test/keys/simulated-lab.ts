@@ -7,7 +7,7 @@ import { compare } from '../../scripts/lib/bundle/compare.ts'
 import { entriesOf } from '../../scripts/lib/bundle/entry.ts'
 import type { Bundle, PartManifest, Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { holdersIn, withDeparting } from '../../scripts/lib/deployment/state/departing.ts'
-import { letGo, type LetGoOutcome } from '../../scripts/lib/deployment/release.ts'
+import { releaseHosts, type ReleaseOutcome } from '../../scripts/lib/deployment/release.ts'
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
@@ -30,7 +30,7 @@ export interface SimulatedLab {
   /** What is typed as root of a host. */
   type(host: string, line: string): Promise<void>
   /** `quorate release --apply`. */
-  release(hosts: readonly string[], lab: LabFiles): Promise<LetGoOutcome>
+  release(hosts: readonly string[], lab: LabFiles): Promise<ReleaseOutcome>
 }
 
 /** Hosts that were set up by hand as `first` says, and that can become what the other labs say: with all programs, cables and addresses. */
@@ -90,7 +90,15 @@ export async function startSimulatedLab(first: LabFiles, others: readonly LabFil
     release(names, files) {
       const rendering = renderingOf(files)
       const connect = connector({ ...known, ways: waysTo(rendering, {}) })
-      return letGo({ rendering, hosts: names, apply: true, connect, owner: 'test', run: 'by hand', token: 'release' })
+      return releaseHosts({
+        rendering,
+        hosts: names,
+        apply: true,
+        connect,
+        owner: 'test',
+        run: 'by hand',
+        token: 'release',
+      })
     },
   }
 }

@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Phase } from '../../scripts/lib/deployment/event.ts'
 import { timersFired } from '../../scripts/lib/twin/damage.ts'
-import { wholeMs } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { untilWhole } from '../../scripts/lib/twin/whole.ts'
+import { healthyMs } from '../../scripts/lib/twin/rehearsal-context.ts'
+import { untilHealthy } from '../../scripts/lib/twin/whole.ts'
 import { ownStage } from './own-stage.ts'
 
 export interface Changed {
@@ -38,12 +38,12 @@ export interface Changed {
 const tooHasty = 1500
 
 const say = (text: string) => process.stderr.write(`${text}\n`)
-const { theatre, base, changed, sideOf } = await ownStage()
+const { context, base, changed, sideOf } = await ownStage()
 const withToken = (token: number) =>
   changed([['services/corosync.yaml', 'links: [cluster]', `links: [cluster]\ntoken: ${token}`]])
 const [good, bad] = [await withToken(4000), await withToken(tooHasty)]
-const { twin, nodes, guests } = theatre
-const groups = theatre.groups.filter(({ members }) => members.every(({ host }) => nodes.includes(host)))
+const { twin, nodes, guests } = context
+const groups = context.groups.filter(({ members }) => members.every(({ host }) => nodes.includes(host)))
 await twin.startNodes(nodes)
 const first = await run(base, true)
 if (first?.exit !== 0) throw new Error(JSON.stringify(first?.failure))
@@ -81,8 +81,8 @@ async function change(name: string, target: Rendering, cut: Cut | null): Promise
     }
   })()
   let happened: Promise<void> = Promise.resolve()
-  const deployer = theatre.deploy(sideOf(target), { former: base, adopt: false, without: guests }, (event) => {
-    theatre.event(event)
+  const deployer = context.deploy(sideOf(target), { former: base, adopt: false, without: guests }, (event) => {
+    context.event(event)
     if (event.kind !== 'phase') return
     if (event.phase === 'activated' && !event.takingBack) watching.activated = performance.now()
     if (event.phase !== cut?.at) return
@@ -92,7 +92,7 @@ async function change(name: string, target: Rendering, cut: Cut | null): Promise
   const outcome = await deployer.outcome
   await happened
   if (cut !== null) await timersFired(twin)
-  const unwell = await untilWhole(groups, twin.machine, wholeMs)
+  const unwell = await untilHealthy(groups, twin.machine, healthyMs)
   watching.on = false
   await watch
   const since = (moment: number) => (moment === 0 ? null : Math.round((moment - watching.activated) / 100) / 10)
@@ -135,11 +135,11 @@ async function restart(node: string): Promise<void> {
 
 async function run(target: Rendering, adopt: boolean) {
   const how = { former: base, adopt, without: guests }
-  return theatre.deploy(sideOf(target), how, theatre.event).outcome
+  return context.deploy(sideOf(target), how, context.event).outcome
 }
 
 async function whole(): Promise<void> {
-  const unwell = await untilWhole(groups, twin.machine, wholeMs)
+  const unwell = await untilHealthy(groups, twin.machine, healthyMs)
   if (unwell !== null) throw new Error(unwell)
 }
 

@@ -4,7 +4,7 @@ import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { Fault } from '../../scripts/lib/twin/fault.ts'
 import { reportOf, type Seen } from '../../scripts/lib/twin/findings.ts'
 import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
-import type { Sampled } from '../../scripts/lib/twin/sampling.ts'
+import type { Sampled } from '../../scripts/lib/twin/sample-addresses-and-groups.ts'
 import type { Left } from '../../scripts/lib/twin/rolled.ts'
 
 const rendering = { lab: 'x', hosts: {} }

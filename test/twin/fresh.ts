@@ -23,8 +23,8 @@ export interface Found {
   readonly left: readonly string[]
 }
 
-const { theatre, base, changed, sideOf } = await ownStage()
-const { twin, nodes } = theatre
+const { context, base, changed, sideOf } = await ownStage()
+const { twin, nodes } = context
 const sh = async (node: string, script: string) => {
   const { exit, stdout, stderr } = await twin.machine(node).exec(['/bin/sh', '-c', `cd /; ${script}`])
   process.stderr.write(`${node}: ${script}: ${exit} ${stdout}${stderr}\n`)
@@ -32,7 +32,7 @@ const sh = async (node: string, script: string) => {
 }
 const run = async (target: Rendering): Promise<Outcome | null> => {
   const how = { former: base, adopt: false, without: [] }
-  return await theatre.deploy(sideOf(target), how, theatre.event).outcome
+  return await context.deploy(sideOf(target), how, context.event).outcome
 }
 const state = `corosync-quorumtool -s | sed -n 's/^Total votes: *//p'; echo x >/etc/pve/try-$(hostname) && echo writable; ls /etc/corosync/corosync.conf`
 const states = async (all: readonly string[]) => {

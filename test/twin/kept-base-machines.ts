@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import { heldByAll } from '../../scripts/lib/twin/held.ts'
-import { deployBase, openTheatre, wakeBase } from '../../scripts/lib/twin/rehearsal-context.ts'
+import { deployBase, openContext, wakeBase } from '../../scripts/lib/twin/rehearsal-context.ts'
 import { wiringOf } from '../../scripts/lib/twin/wiring.ts'
 import { top } from '../house/source-tree.ts'
 import { renderEdited } from './edited-lab.ts'
@@ -23,7 +23,7 @@ export interface Found {
 const { lab, edits, folder, cgroup, images } = JSON.parse(process.argv[2] ?? '') as StageOrder
 const base = await renderEdited(lab, edits)
 const changed = await renderEdited(lab, [...edits, ['services/dnsmasq.yaml', 'lease: 48h', 'lease: 24h']])
-const theatre = await openTheatre(
+const context = await openContext(
   {
     wiring: wiringOf([base.lab]),
     before: base.rendering,
@@ -45,17 +45,17 @@ const theatre = await openTheatre(
   },
   (word) => process.stderr.write(`${word.kind === 'stage' ? word.text : JSON.stringify(word.event)}\n`),
 )
-const { twin, sides, nodes } = theatre
+const { twin, sides, nodes } = context
 await twin.startNodes(nodes)
-await (theatre.hasBase ? wakeBase(theatre) : deployBase(theatre))
+await (context.hasBase ? wakeBase(context) : deployBase(context))
 const how = { former: base.rendering, adopt: false, without: [] }
-const outcome = await theatre.deploy(sides.before, how, theatre.event).outcome
+const outcome = await context.deploy(sides.before, how, context.event).outcome
 const votes = nodes.map(async (node) => {
   const { stdout } = await twin.machine(node).exec(['corosync-quorumtool', '-s'])
   return /^Total votes: +(\d+)$/m.exec(stdout)?.[1] ?? 'none'
 })
 const found: Found = {
-  hadBase: theatre.hasBase,
+  hadBase: context.hasBase,
   again: [outcome?.exit ?? null, outcome?.steps.length ?? null],
   held: await heldByAll(twin, sides),
   votes: await Promise.all(votes),

@@ -9,12 +9,12 @@ import * as assert from 'uvu/assert'
 import { settings } from '../../renderers/k3s/settings.ts'
 import { gapsIn, longest, lostIn, type Sample } from '../../scripts/lib/twin/series.ts'
 import { visitorNamespace } from '../../scripts/lib/twin/wan.ts'
-import { untilWhole } from '../../scripts/lib/twin/whole.ts'
+import { untilHealthy } from '../../scripts/lib/twin/whole.ts'
 import { renderEdited, type Edit } from './edited-lab.ts'
 import { operator } from './operator.ts'
 
 const server = execFileSync('/bin/sh', ['-c', 'command -v kube-apiserver'], { encoding: 'utf8' }).trim()
-const { sh, deploy, twin, nodes, theatre, pass } = await operator()
+const { sh, deploy, twin, nodes, context, pass } = await operator()
 const token = randomUUID()
 const key = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ type: 'pkcs1', format: 'pem' })
 for (const { name, address, cluster } of Object.values(settings((await renderEdited('lab', [])).lab))) {
@@ -76,7 +76,7 @@ for (const node of nodes) {
   await watched(`the death of ${node}`, () => twin.powerOff(node))
   await watched(`the return of ${node}`, async () => {
     await twin.powerOn(node)
-    assert.is(await untilWhole(theatre.groups, twin.machine, 120_000), null)
+    assert.is(await untilHealthy(context.groups, twin.machine, 120_000), null)
   })
 }
 assert.equal(

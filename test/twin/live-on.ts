@@ -2,11 +2,11 @@
 import * as assert from 'uvu/assert'
 import { failover } from '../../renderers/proxmox/failover.ts'
 import { restarts } from '../../scripts/lib/analysis/restart.ts'
-import { untilWhole } from '../../scripts/lib/twin/whole.ts'
+import { untilHealthy } from '../../scripts/lib/twin/whole.ts'
 import { renderEdited, type Edit } from './edited-lab.ts'
 import { operator } from './operator.ts'
 
-const { sh, quorate, deploy, twin, theatre, playGuests, pass } = await operator()
+const { sh, quorate, deploy, twin, context, playGuests, pass } = await operator()
 const storage =
   'tank: { zfspool: rpool/data, content: [rootdir] }, safe: { dir: /mnt/safe, shared: true, content: [backup] }'
 const service: Edit = [
@@ -42,7 +42,7 @@ await sh(
 )
 assert.is(await sh(said?.to ?? '', 'test -e "/etc/pve/nodes/$(uname -n)/lxc/101.conf"; pct exec 101 -- read'), 'copied')
 await twin.powerOn('pve1')
-assert.is(await untilWhole(theatre.groups, twin.machine, 120_000), null)
+assert.is(await untilHealthy(context.groups, twin.machine, 120_000), null)
 const moment = async (unit: string, what: string) =>
   Number(await sh('pve1', `systemctl show --value -p ExecMain${what}TimestampMonotonic ${unit}`))
 const held = await moment('quorate-hold', 'Exit')

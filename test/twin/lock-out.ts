@@ -58,24 +58,24 @@ const cuts: readonly { readonly name: string; readonly edits: readonly Edit[] }[
   },
 ]
 
-const { theatre, changed, sideOf } = await ownStage()
-await theatre.twin.startNodes(theatre.nodes)
-await deployBase(theatre)
-const { before } = theatre.sides
+const { context, changed, sideOf } = await ownStage()
+await context.twin.startNodes(context.nodes)
+await deployBase(context)
+const { before } = context.sides
 const found: LockOut[] = []
 for (const { name, edits } of cuts) {
   const side = sideOf(await changed(edits))
   const back: string[] = []
   const report = (event: Event) => {
-    theatre.event(event)
+    context.event(event)
     if (event.kind === 'reverted') back.push(event.detail)
   }
-  const outcome = await theatre.deploy(side, { former: before.rendering, adopt: false, without: [] }, report).outcome
-  const held = await heldByAll(theatre.twin, { before, after: side })
-  const again = await theatre.deploy(
+  const outcome = await context.deploy(side, { former: before.rendering, adopt: false, without: [] }, report).outcome
+  const held = await heldByAll(context.twin, { before, after: side })
+  const again = await context.deploy(
     before,
     { former: emptyRendering('trio'), adopt: false, without: [] },
-    theatre.event,
+    context.event,
   ).outcome
   found.push({
     name,
@@ -91,12 +91,12 @@ process.stdout.write(JSON.stringify({ cuts: found, lacking } satisfies Found), (
 
 /** What a deployment comes to while a host lacks a program that a part needs. */
 async function whileLacking(host: string, program: string): Promise<Found['lacking']> {
-  const machine = theatre.twin.machine(host)
+  const machine = context.twin.machine(host)
   await machine.exec(['mv', program, `${program}.away`])
   const edit: Edit = ['files/nodes/etc/ssh/sshd_config.d/10-lab.conf', 'MaxAuthTries 4', 'MaxAuthTries 5']
   const side = sideOf(await changed([edit]))
   const old = await kept()
-  const outcome = await theatre.deploy(side, { former: before.rendering, adopt: false, without: [] }, theatre.event)
+  const outcome = await context.deploy(side, { former: before.rendering, adopt: false, without: [] }, context.event)
     .outcome
   return { exit: outcome?.exit ?? null, failure: outcome?.failure ?? null, kept: [old, await kept()] }
 }
@@ -104,6 +104,6 @@ async function whileLacking(host: string, program: string): Promise<Found['lacki
 /** Every file of all hosts that a deployment could change or make, with its times. */
 async function kept(): Promise<string> {
   const list = ['find', '/etc', '/var/lib/quorate', '-printf', String.raw`%p %T@ %C@ %s\n`]
-  const lists = theatre.nodes.map(async (host) => (await theatre.twin.machine(host).exec(list)).stdout)
+  const lists = context.nodes.map(async (host) => (await context.twin.machine(host).exec(list)).stdout)
   return (await Promise.all(lists)).join('\n')
 }

@@ -5,7 +5,7 @@ import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { deployBase, noFullSoaks } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { startSampling } from '../../scripts/lib/twin/sampling.ts'
+import { startSampling } from '../../scripts/lib/twin/sample-addresses-and-groups.ts'
 import { wiringOf } from '../../scripts/lib/twin/wiring.ts'
 import { standInPrograms } from '../deployment/stand-in-cluster.ts'
 import { top } from '../house/source-tree.ts'
@@ -16,8 +16,8 @@ const launcher = join(top, 'scripts/launcher.js')
 
 export async function operator() {
   const stage = await ownStage()
-  const { theatre, folder } = stage
-  const { twin, nodes, groups } = theatre
+  const { context, folder } = stage
+  const { twin, nodes, groups } = context
   const order = JSON.parse(process.argv[2] ?? '') as StageOrder
   const lab = join(folder, 'repository/lab')
   cpSync(join(top, order.lab), lab, { recursive: true })
@@ -25,7 +25,7 @@ export async function operator() {
   writeFileSync(join(lab, 'known_hosts'), twin.knownHosts)
   writeFileSync(join(folder, 'identity'), twin.privateKey, { mode: 0o600 })
   await twin.startNodes(nodes)
-  await deployBase(theatre)
+  await deployBase(context)
   let former = stage.base
   return {
     ...stage,
@@ -62,7 +62,7 @@ export async function operator() {
     async deploy(edits: readonly Edit[], acceptKey: readonly string[] = []) {
       const target = await stage.changed(edits)
       const how = { former, acceptKey, adopt: true, without: [], fullSoaksFrom: noFullSoaks }
-      const outcome = await theatre.deploy(stage.sideOf(target), how, theatre.event).outcome
+      const outcome = await context.deploy(stage.sideOf(target), how, context.event).outcome
       assert.is(outcome?.exit, 0, JSON.stringify(outcome?.failure))
       former = target
     },

@@ -5,7 +5,7 @@ import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { standInSecrets } from '../../scripts/lib/deployment/secrets/secrets.ts'
 import type { Image } from '../../scripts/lib/twin/image.ts'
 import type { Furnished } from '../../scripts/lib/twin/sides.ts'
-import { openTheatre, type Theatre } from '../../scripts/lib/twin/rehearsal-context.ts'
+import { openContext, type RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
 import { wiringOf } from '../../scripts/lib/twin/wiring.ts'
 import { top } from '../house/source-tree.ts'
 import { renderEdited, type Edit } from './edited-lab.ts'
@@ -24,7 +24,7 @@ export interface StageOrder {
 export interface OwnStage {
   /** A folder for the program's own files, of which nothing is left. */
   readonly folder: string
-  readonly theatre: Theatre
+  readonly context: RehearsalContext
   readonly lab: Lab
   readonly base: Rendering
   /** The lab with these edits besides those of the beginning. */
@@ -37,7 +37,7 @@ export interface OwnStage {
 export async function ownStage(): Promise<OwnStage> {
   const { lab, edits, folder, cgroup, images } = JSON.parse(process.argv[2] ?? '') as StageOrder
   const base = await renderEdited(lab, edits)
-  const theatre = await openTheatre(
+  const context = await openContext(
     {
       wiring: wiringOf([base.lab]),
       before: base.rendering,
@@ -58,10 +58,10 @@ export async function ownStage(): Promise<OwnStage> {
     },
     (word) => process.stderr.write(`${word.kind === 'stage' ? word.text : JSON.stringify(word.event)}\n`),
   )
-  const { made } = theatre.sides.before
+  const { made } = context.sides.before
   return {
     folder,
-    theatre,
+    context,
     lab: base.lab,
     base: base.rendering,
     changed: async (more) => (await renderEdited(lab, [...edits, ...more])).rendering,

@@ -25,8 +25,8 @@ export interface Found {
   readonly back: string
 }
 
-const { theatre } = await ownStage()
-const { twin, nodes } = theatre
+const { context } = await ownStage()
+const { twin, nodes } = context
 const say = (text: string) => process.stderr.write(`${text}\n`)
 const sh = async (node: string, script: string) => {
   const { exit, stdout, stderr } = await twin.machine(node).exec(['env', '--chdir=/', '/bin/sh', '-c', script])

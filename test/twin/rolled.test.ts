@@ -4,8 +4,8 @@ import type { Event } from '../../scripts/lib/deployment/event.ts'
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { Fault } from '../../scripts/lib/twin/fault.ts'
 import { rollOut } from '../../scripts/lib/twin/rolled.ts'
-import type { Theatre } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { emptyTheatre } from './stage.ts'
+import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
+import { emptyContext } from './stage.ts'
 
 const phase: Event = {
   kind: 'phase',
@@ -20,18 +20,18 @@ const went = { exit: 0 } as Outcome
 const cut: Fault = { name: 'wan-cut', host: null, step: 1, phase: 'armed' }
 
 /** A twin whose cables cannot be cut, or not be mended. */
-function theatre(cannot: 'down' | 'up'): Theatre {
+function context(cannot: 'down' | 'up'): RehearsalContext {
   const twin = {
     names: [],
     cut: (_: string, how: string) =>
       how === cannot ? Promise.reject(new Error('ip: no such device')) : Promise.resolve(),
   }
-  const deploy: Theatre['deploy'] = (_, __, report) => {
+  const deploy: RehearsalContext['deploy'] = (_, __, report) => {
     report(phase)
     return { outcome: Promise.resolve(went), kill: () => {}, freeze: () => {}, thaw: () => {} }
   }
   const sides = { before: { rendering: { hosts: {} } }, after: { rendering: { hosts: {} } } }
-  return emptyTheatre({ twin, sides, nodes: ['a'], deploy })
+  return emptyContext({ twin, sides, nodes: ['a'], deploy })
 }
 
 for (const [cannot, what] of [
@@ -39,7 +39,7 @@ for (const [cannot, what] of [
   ['up', 'mended'],
 ] as const) {
   test(`a fault that cannot be ${what} counts against the rehearsal, and does not end it`, async () => {
-    const { missed, recovery } = await rollOut(theatre(cannot), cut, false, () => {})
+    const { missed, recovery } = await rollOut(context(cannot), cut, false, () => {})
     assert.is(missed, `wan-cut of a at step 1, armed could not be ${what}: ip: no such device`)
     assert.is(recovery, went)
   })
@@ -62,7 +62,11 @@ test('what a unit is to be struck with is there before the deployer goes on', as
     const outcome = new Promise((resolve) => void setTimeout(() => resolve(went), 20))
     return { outcome, kill: () => {}, freeze: () => said.push('freeze'), thaw: () => said.push('thaw') }
   }
-  const stage = { ...theatre('down'), twin: { names: [], machine: () => machine }, deploy } as unknown as Theatre
+  const stage = {
+    ...context('down'),
+    twin: { names: [], machine: () => machine },
+    deploy,
+  } as unknown as RehearsalContext
   const dies: Fault = { name: 'unit-dies', host: null, step: 1, phase: 'gated' }
   const { missed, struck, left } = await rollOut(stage, dies, false, () => {})
   assert.is(missed, null)
@@ -73,7 +77,7 @@ test('what a unit is to be struck with is there before the deployer goes on', as
 })
 
 test('a step that tells no unit anything cannot be struck by way of its unit, and that counts against the rehearsal', async () => {
-  const stage = theatre('down')
+  const stage = context('down')
   const { missed } = await rollOut(stage, { ...cut, name: 'config-refused' }, false, () => {})
   assert.is(missed, 'config-refused of a at step 1, armed could not be brought about: step 1 restarts nothing on a')
 })

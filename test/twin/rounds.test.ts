@@ -3,8 +3,8 @@ import * as assert from 'uvu/assert'
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { Fault } from '../../scripts/lib/twin/fault.ts'
 import { roundsOf } from '../../scripts/lib/twin/rounds.ts'
-import type { Theatre } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { emptyTheatre } from './stage.ts'
+import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
+import { emptyContext } from './stage.ts'
 
 /** Never comes about: the deployer tells of no step. */
 const fault = (step: number): Fault => ({ name: 'wan-cut', host: null, step, phase: 'armed' })
@@ -12,18 +12,18 @@ const before = { rendering: { hosts: {} } }
 const after = { rendering: { hosts: {} } }
 
 /** Writes down what is deployed. `back`: how going back to the base ends; `there`: how the change does. */
-function theatre(deployed: string[], back: Partial<Outcome>, there: Partial<Outcome> = { exit: 0 }): Theatre {
+function context(deployed: string[], back: Partial<Outcome>, there: Partial<Outcome> = { exit: 0 }): RehearsalContext {
   const deploy = (side: unknown) => {
     deployed.push(side === before ? 'base' : 'change')
     return { outcome: Promise.resolve(side === before ? back : there) }
   }
   const twin = { names: [], machine: () => ({}) }
-  return emptyTheatre({ twin, sides: { before, after }, deploy })
+  return emptyContext({ twin, sides: { before, after }, deploy })
 }
 
 test('every fault has a rollout, and between two of them the hosts go back to the base', async () => {
   const deployed: string[] = []
-  const { rounds, stopped } = await roundsOf(theatre(deployed, { exit: 0 }), [fault(1), fault(2)], false, () => {})
+  const { rounds, stopped } = await roundsOf(context(deployed, { exit: 0 }), [fault(1), fault(2)], false, () => {})
   assert.equal(deployed, ['change', 'base', 'change'])
   assert.is(rounds.length, 2)
   assert.is(stopped, null)
@@ -32,7 +32,7 @@ test('every fault has a rollout, and between two of them the hosts go back to th
 test('what goes wrong after the rollout needs no other one', async () => {
   const deployed: string[] = []
   // Where that did not end well nothing goes wrong any more, and nobody waits for it.
-  const unwell = theatre(deployed, { exit: 0 }, { exit: 4 })
+  const unwell = context(deployed, { exit: 0 }, { exit: 4 })
   const { rounds } = await roundsOf(unwell, [fault(0), fault(0), fault(1)], false, () => {})
   assert.equal(deployed, ['change', 'change', 'base', 'change'])
   assert.is(rounds.length, 3)
@@ -40,13 +40,13 @@ test('what goes wrong after the rollout needs no other one', async () => {
 
 test('without a fault there is one rollout', async () => {
   const deployed: string[] = []
-  await roundsOf(theatre(deployed, { exit: 0 }), [], false, () => {})
+  await roundsOf(context(deployed, { exit: 0 }), [], false, () => {})
   assert.equal(deployed, ['change'])
 })
 
 test('where the hosts cannot go back, the faults that had no turn are counted', async () => {
   const deployed: string[] = []
-  const stuck = theatre(deployed, { exit: 4 })
+  const stuck = context(deployed, { exit: 4 })
   const { rounds, stopped } = await roundsOf(stuck, [fault(1), fault(2), fault(3)], false, () => {})
   assert.equal(deployed, ['change', 'base'])
   assert.is(rounds.length, 1)

@@ -34,8 +34,8 @@ interface Ran {
   readonly said: string
 }
 
-const { theatre, folder } = await ownStage()
-const { twin, nodes } = theatre
+const { context, folder } = await ownStage()
+const { twin, nodes } = context
 const files = handMade('young')
 const desk = join(folder, 'desk/repository')
 const ran: Ran[] = []

@@ -1,7 +1,7 @@
-/** A theatre with nothing on its stage but what a test puts there. */
-import type { Theatre } from '../../scripts/lib/twin/rehearsal-context.ts'
+/** A context with nothing in it but what a test puts there. */
+import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
 
-export function emptyTheatre(there: Partial<Record<keyof Theatre, unknown>>): Theatre {
+export function emptyContext(there: Partial<Record<keyof RehearsalContext, unknown>>): RehearsalContext {
   const nothing = { nodes: [], guests: [], groups: [], stage: () => {}, event: () => {} }
-  return { ...nothing, ...there } as unknown as Theatre
+  return { ...nothing, ...there } as unknown as RehearsalContext
 }

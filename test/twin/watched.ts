@@ -3,8 +3,8 @@
  * Prometheus said before, and which alerts came.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { wholeMs } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { untilWhole } from '../../scripts/lib/twin/whole.ts'
+import { healthyMs } from '../../scripts/lib/twin/rehearsal-context.ts'
+import { untilHealthy } from '../../scripts/lib/twin/whole.ts'
 import { ownStage } from './own-stage.ts'
 
 export interface Found {
@@ -19,16 +19,16 @@ export interface Found {
 /** An alert comes a minute after its cause was seen, and is passed on at the next look. Seconds. */
 const patience = 300
 
-const { theatre, lab, base, sideOf } = await ownStage()
-const { twin, nodes, guests, groups } = theatre
+const { context, lab, base, sideOf } = await ownStage()
+const { twin, nodes, guests, groups } = context
 const [watcher = '', victim = ''] = nodes
 const address = lab.hosts[watcher]?.addresses['services']?.addresses[0]?.ip ?? ''
 await twin.startNodes(nodes)
-const outcome = await theatre.deploy(sideOf(base), { former: base, adopt: true, without: guests }, theatre.event)
+const outcome = await context.deploy(sideOf(base), { former: base, adopt: true, without: guests }, context.event)
   .outcome
 if (outcome?.exit !== 0) throw new Error(JSON.stringify(outcome?.failure))
 const own = groups.filter(({ members }) => members.every(({ host }) => nodes.includes(host)))
-const unwell = await untilWhole(own, twin.machine, wholeMs)
+const unwell = await untilHealthy(own, twin.machine, healthyMs)
 if (unwell !== null) throw new Error(unwell)
 
 const up = async () => {

@@ -18,8 +18,8 @@ export interface Found {
 const guest = '/etc/pve/nodes/pve1/qemu-server/201.conf'
 const paths = ['/etc/pve/storage.cfg', '/etc/pve/user.cfg', '/etc/pve/datacenter.cfg', guest]
 
-const { theatre, base, changed, sideOf } = await ownStage()
-const { twin, nodes, guests } = theatre
+const { context, base, changed, sideOf } = await ownStage()
+const { twin, nodes, guests } = context
 const [one = '', other = '', last = ''] = nodes
 await twin.startNodes(nodes)
 const first = await run(base, true)
@@ -60,7 +60,7 @@ await twin.close()
 process.stdout.write(JSON.stringify(found), () => process.exit(0))
 
 async function run(target: Rendering, adopt: boolean) {
-  return theatre.deploy(sideOf(target), { former: base, adopt, without: guests }, theatre.event).outcome
+  return context.deploy(sideOf(target), { former: base, adopt, without: guests }, context.event).outcome
 }
 
 async function files(): Promise<Readonly<Record<string, string>>> {

@@ -24,8 +24,8 @@ export interface Found {
   readonly certificate: string
 }
 
-const { theatre, base, changed, sideOf } = await ownStage()
-const { twin, nodes, guests } = theatre
+const { context, base, changed, sideOf } = await ownStage()
+const { twin, nodes, guests } = context
 const sh = async (host: string, script: string) => {
   const { exit, stdout, stderr } = await twin.machine(host).exec(['/bin/sh', '-c', `cd /; ${script}`])
   process.stderr.write(`${host}: ${script}: ${exit} ${stdout}${stderr}\n`)
@@ -34,8 +34,8 @@ const sh = async (host: string, script: string) => {
 const before = await changed(withoutWiki)
 const said: string[] = []
 const deploy = (target: Rendering, without: readonly string[] = [], isEnd: (event: Event) => boolean = () => false) => {
-  const run: DeployerRun = theatre.deploy(sideOf(target), { former: before, adopt: true, without }, (event) => {
-    theatre.event(event)
+  const run: DeployerRun = context.deploy(sideOf(target), { former: before, adopt: true, without }, (event) => {
+    context.event(event)
     if (event.kind === 'guest') said.push(event.detail)
     if (isEnd(event)) run.kill()
   })

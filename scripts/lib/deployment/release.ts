@@ -10,7 +10,7 @@ import { openSession, refusal, type Session } from './host/session.ts'
 import { survey } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
 
-export interface LetGoRequest {
+export interface ReleaseRequest {
   readonly rendering: Rendering
   /** Names of hosts in it, at least one. */
   readonly hosts: readonly string[]
@@ -34,7 +34,7 @@ export interface LetGo {
   readonly kept: readonly { readonly path: string; readonly was: string | null }[]
 }
 
-export interface LetGoOutcome {
+export interface ReleaseOutcome {
   readonly hosts: Readonly<Record<string, LetGo>>
   /** Null where all went well. */
   readonly failure: Failure | null
@@ -47,7 +47,7 @@ const seconds = 60
  * Releases the hosts one after the other. Throws a FailureError before anything is written: 5 where another run is at work, or was killed and is not
  * over; 4 where a host does not answer, or where too few nodes would be left that know which run came last.
  */
-export async function letGo(request: LetGoRequest): Promise<LetGoOutcome> {
+export async function releaseHosts(request: ReleaseRequest): Promise<ReleaseOutcome> {
   const { rendering, apply, connect } = request
   const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const session = openSession(connect, ways, request.token, wallClock)
@@ -76,7 +76,7 @@ interface Held {
   readonly found: ReadonlyMap<string, LetGo>
 }
 
-async function release(session: Session, request: LetGoRequest, { nodes, bare, held, found }: Held) {
+async function release(session: Session, request: ReleaseRequest, { nodes, bare, held, found }: Held) {
   const { owner, run, token } = request
   const holder: Holder = { owner, run, token, seconds }
   const lease = await takeLease(session, nodes, holder)

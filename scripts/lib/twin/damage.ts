@@ -6,9 +6,9 @@ import type { Group } from '../../../renderers/renderer.ts'
 import { ofUnit, type Fault } from './fault.ts'
 import { breakLine } from './line-fault.ts'
 import type { Twin } from './twin.ts'
-import { wholeMs, type Theatre } from './rehearsal-context.ts'
+import { healthyMs, type RehearsalContext } from './rehearsal-context.ts'
 import { layUnitFault, liftUnitFault } from './unit-fault.ts'
-import { untilWhole } from './whole.ts'
+import { untilHealthy } from './whole.ts'
 
 /** How long the others are watched while a node is off. Milliseconds. */
 const watchMs = 12_000
@@ -96,15 +96,15 @@ export interface Killed {
 
 /** The node that has what only one may have, or the first; with `each`, all others after it, as long as everything is whole again in between. */
 export async function killInTurn(
-  theatre: Theatre,
+  context: RehearsalContext,
   resume: (host: string) => void,
   each: boolean,
 ): Promise<readonly Killed[]> {
-  const { twin, groups, nodes } = theatre
+  const { twin, groups, nodes } = context
   const first = (await nodeInCharge(twin, groups, nodes)) ?? nodes[0] ?? ''
   const killed: Killed[] = []
   for (const host of [first, ...(each ? nodes.filter((node) => node !== first) : [])]) {
-    killed.push(await killAndWatch(theatre, host, resume))
+    killed.push(await killAndWatch(context, host, resume))
     if (killed.at(-1)?.wholeAfterSeconds === null) break
   }
   return killed
@@ -112,7 +112,7 @@ export async function killInTurn(
 
 /** Its power goes, everybody watches, and it comes back. */
 async function killAndWatch(
-  { twin, groups, stage }: Theatre,
+  { twin, groups, stage }: RehearsalContext,
   host: string,
   resume: (host: string) => void,
 ): Promise<Killed> {
@@ -123,7 +123,7 @@ async function killAndWatch(
   stage(`switching ${host} on again`)
   const on = performance.now()
   await twin.powerOn(host, resume)
-  const still = await untilWhole(groups, twin.machine, wholeMs)
+  const still = await untilHealthy(groups, twin.machine, healthyMs)
   const wholeAfterSeconds = still === null ? Math.round((performance.now() - on) / 100) / 10 : null
   return { host, at, until: Date.now(), wholeAfterSeconds }
 }

@@ -18,7 +18,7 @@ import {
 import type { RehearsalRequest } from './request.ts'
 import type { Left, Rolled } from './rolled.ts'
 import type { Round, Rounds } from './rounds.ts'
-import type { Sampled } from './sampling.ts'
+import type { Sampled } from './sample-addresses-and-groups.ts'
 import type { Series } from './series.ts'
 import { withoutQuorum } from './without-quorum.ts'
 import type { Wiring } from './wiring.ts'

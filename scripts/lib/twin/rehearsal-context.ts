@@ -11,9 +11,9 @@ import type { RehearsalRequest, Tell } from './request.ts'
 import { findBase, keepBase, placeOf, unusable } from './kept-base.ts'
 import { secretsFor, type Furnished } from './sides.ts'
 import { newTwin, type Twin } from './twin.ts'
-import { untilWhole } from './whole.ts'
+import { untilHealthy } from './whole.ts'
 
-export interface Theatre {
+export interface RehearsalContext {
   readonly twin: Twin
   readonly sides: { readonly before: Furnished; readonly after: Furnished }
   readonly nodes: readonly string[]
@@ -46,10 +46,10 @@ export interface How {
 export const noFullSoaks = Number.MAX_SAFE_INTEGER
 
 /** Groups get this long to become whole. Milliseconds. */
-export const wholeMs = 120_000
+export const healthyMs = 120_000
 
 /** Expects namespaces of its own for network, mounts and processes. All machines are off. */
-export async function openTheatre(request: RehearsalRequest, tell: Tell): Promise<Theatre> {
+export async function openContext(request: RehearsalRequest, tell: Tell): Promise<RehearsalContext> {
   const { wiring, before, after, images, cgroup } = request
   await privateFolder('/run/netns')
   // systemd-nspawn passes mounts on to a machine through a folder named after it, and twins' machines have the lab's names.
@@ -100,10 +100,10 @@ export async function openTheatre(request: RehearsalRequest, tell: Tell): Promis
 }
 
 /** The nodes run, and have had the base since an earlier rehearsal: starts the guests, and waits for all as after a loss of power. */
-export async function wakeBase({ twin, sides, stage }: Theatre): Promise<void> {
+export async function wakeBase({ twin, sides, stage }: RehearsalContext): Promise<void> {
   stage('starting from the base as an earlier rehearsal deployed it')
   await twin.startGuests()
-  const unwell = await untilWhole(groupsOf(sides.before.rendering), twin.machine, wholeMs)
+  const unwell = await untilHealthy(groupsOf(sides.before.rendering), twin.machine, healthyMs)
   if (unwell !== null) throw broken('does not work completely on the copies', unwell)
 }
 
@@ -116,7 +116,7 @@ export async function deployBase({
   stage,
   event,
   keepBase: keep,
-}: Theatre): Promise<void> {
+}: RehearsalContext): Promise<void> {
   const { before } = sides
   const how = { former: before.rendering, adopt: true, fullSoaksFrom: noFullSoaks }
   const mustGoWell = async (without: readonly string[]) => {
@@ -134,7 +134,7 @@ export async function deployBase({
     if (later.length > 0) await mustGoWell([])
   }
   const mustBeWhole = async () => {
-    const unwell = await untilWhole(groupsOf(before.rendering), twin.machine, wholeMs)
+    const unwell = await untilHealthy(groupsOf(before.rendering), twin.machine, healthyMs)
     if (unwell !== null) throw broken('does not work completely on the copies', unwell)
   }
   await mustBeWhole()

@@ -7,8 +7,8 @@ import type { RehearsalReport } from './report.ts'
 import type { RehearsalRequest, Tell } from './request.ts'
 import { roundsOf } from './rounds.ts'
 import { excused, watchLoad } from './load.ts'
-import { startSampling } from './sampling.ts'
-import { deployBase, openTheatre, wakeBase } from './rehearsal-context.ts'
+import { startSampling } from './sample-addresses-and-groups.ts'
+import { deployBase, openContext, wakeBase } from './rehearsal-context.ts'
 
 /** How long everything is watched before the rollout. Milliseconds. */
 const quietMs = 3000
@@ -18,17 +18,17 @@ export async function rehearse(request: RehearsalRequest, tell: Tell): Promise<R
   const { wiring, before } = request
   const started = performance.now()
   const since = (moment: number) => Math.round((performance.now() - moment) / 100) / 10
-  const theatre = await openTheatre(request, tell)
-  const { twin, nodes, groups, stage } = theatre
+  const context = await openContext(request, tell)
+  const { twin, nodes, groups, stage } = context
   const load = watchLoad()
   try {
     stage(`booting ${nodes.length} nodes`)
-    await twin.startNodes(nodes).catch(theatre.blame)
+    await twin.startNodes(nodes).catch(context.blame)
     const boot = since(started)
     const isBare = Object.values(before.hosts).every(({ parts }) => parts.length === 0)
     const deploying = performance.now()
-    if (theatre.hasBase) await wakeBase(theatre).catch(theatre.blame)
-    else if (!isBare) await deployBase(theatre)
+    if (context.hasBase) await wakeBase(context).catch(context.blame)
+    else if (!isBare) await deployBase(context)
     const base = isBare ? 0 : since(deploying)
 
     const visitor = [...request.quorate, 'rehearse-part', 'visitor']
@@ -36,14 +36,14 @@ export async function rehearse(request: RehearsalRequest, tell: Tell): Promise<R
     await sleep(quietMs)
     stage(isBare ? 'rolling out on bare nodes' : 'rolling out the change')
     const rolling = performance.now()
-    const all = await roundsOf(theatre, request.faults, isBare, sampling.resume)
+    const all = await roundsOf(context, request.faults, isBare, sampling.resume)
     const rollout = since(rolling)
     const isSound =
       !isBare &&
       all.rounds.every(
         ({ rolled: { outcome, struck }, unwell }) => outcome?.exit === 0 && struck === null && unwell === null,
       )
-    const killed = isSound ? await killInTurn(theatre, sampling.resume, request.eachNode) : []
+    const killed = isSound ? await killInTurn(context, sampling.resume, request.eachNode) : []
     stage('counting')
     const busy = await load.whatWaited(twin, askedForLoad(request))
     const sampled = await sampling.stop()

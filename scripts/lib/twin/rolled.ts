@@ -8,7 +8,7 @@ import { mend, strike, timersFired, type Struck } from './damage.ts'
 import type { DeployerRun } from './deployer.ts'
 import { faultText, ofUnit, type Fault } from './fault.ts'
 import { heldByAll } from './held.ts'
-import { noFullSoaks, type Theatre } from './rehearsal-context.ts'
+import { noFullSoaks, type RehearsalContext } from './rehearsal-context.ts'
 import { unitFaultCame, unitIn, unitState } from './unit-fault.ts'
 
 export interface Rolled {
@@ -51,12 +51,12 @@ const leaseMs = 12_000
 
 /** `bare`: nothing was deployed before. `resume`: called for a machine that was switched on again. */
 export async function rollOut(
-  theatre: Theatre,
+  context: RehearsalContext,
   fault: Fault | null,
   bare: boolean,
   resume: (host: string) => void,
 ): Promise<Rolled> {
-  const { twin, sides, guests, deploy, stage, event: tell } = theatre
+  const { twin, sides, guests, deploy, stage, event: tell } = context
   const began = Date.now()
   const times = new Map<number, { from: number; to: number }>()
   const now: Now = { struck: null, missed: null, damage: Promise.resolve(), run: null, was: '' }
@@ -79,7 +79,7 @@ export async function rollOut(
     const host = fault.host ?? event.hosts[0] ?? ''
     now.struck = { fault, host, at, unit: unitIn(planned, fault.step, host) }
     stage(`fault: ${faultText({ ...fault, host })}`)
-    now.damage = damage(theatre, now, now.struck)
+    now.damage = damage(context, now, now.struck)
   }
   const { before, after } = sides
   // A machine that comes has files of its own, as every installed system does.
@@ -101,13 +101,13 @@ export async function rollOut(
   if (fault?.step === 0 && outcome?.exit === 0) {
     now.struck = { fault, host: fault.host ?? '', at: Date.now(), unit: null }
     stage(`fault: ${faultText(fault)}`)
-    now.damage = damage(theatre, now, now.struck)
+    now.damage = damage(context, now, now.struck)
   }
   await now.damage
   const { struck } = now
   const seen = { outcome, rollout, times, struck, ...shortened, began }
   if (struck === null) return { ...seen, recovery: null, left: null, missed: null, ended: Date.now() }
-  const left = await aftermath(theatre, now, struck, resume)
+  const left = await aftermath(context, now, struck, resume)
   stage('deploying once more')
   let recovery = await send([], tell)
   for (let again = 0; again < 3 && recovery?.exit === 5; again += 1) {
@@ -151,7 +151,7 @@ async function attempt(now: Now, { fault, host }: Struck, verb: string, act: () 
   }
 }
 
-async function damage({ twin }: Theatre, now: Now, struck: Struck): Promise<void> {
+async function damage({ twin }: RehearsalContext, now: Now, struck: Struck): Promise<void> {
   const { run } = now
   const { fault, host, unit } = struck
   // What has to be there before a unit is told must not race with the deployer.
@@ -165,7 +165,7 @@ async function damage({ twin }: Theatre, now: Now, struck: Struck): Promise<void
 
 /** The rollout is over: how it left the hosts, and the fault is mended. */
 async function aftermath(
-  { twin, sides, stage }: Theatre,
+  { twin, sides, stage }: RehearsalContext,
   now: Now,
   struck: Struck,
   resume: (host: string) => void,
@@ -177,7 +177,7 @@ async function aftermath(
     await attempt(now, struck, 'brought about', () => unitFaultCame(twin.machine(host), unit))
     state = { was: now.was, is: await unitState(twin.machine(host), unit) }
   }
-  stage(`mending: ${faultText({ ...fault, host })}`)
+  stage(`fixing: ${faultText({ ...fault, host })}`)
   await attempt(now, struck, 'mended', () => mend(twin, struck, resume))
   await timersFired(twin)
   return { held: await heldByAll(twin, sides), unit: state }

@@ -6,8 +6,8 @@ import type { Fault } from './fault.ts'
 import { heldByAll } from './held.ts'
 import { rollOut, type Rolled } from './rolled.ts'
 import { groupsOf } from '../bundle/groups-of.ts'
-import { noFullSoaks, wholeMs, type Theatre } from './rehearsal-context.ts'
-import { untilWhole } from './whole.ts'
+import { noFullSoaks, healthyMs, type RehearsalContext } from './rehearsal-context.ts'
+import { untilHealthy } from './whole.ts'
 
 export interface Round {
   readonly rolled: Rolled
@@ -28,43 +28,43 @@ export interface Rounds {
 
 /** `bare`: nothing was deployed before, and there is at most one fault. `resume`: called for a machine that was switched on again. */
 export async function roundsOf(
-  theatre: Theatre,
+  context: RehearsalContext,
   faults: readonly Fault[],
   bare: boolean,
   resume: (host: string) => void,
 ): Promise<Rounds> {
-  const rounds = [await round(theatre, faults[0] ?? null, bare, resume)]
+  const rounds = [await round(context, faults[0] ?? null, bare, resume)]
   for (const [index, fault] of faults.slice(1).entries()) {
-    const why = rounds.at(-1)?.unwell ?? (fault.step === 0 ? null : await goBack(theatre))
+    const why = rounds.at(-1)?.unwell ?? (fault.step === 0 ? null : await goBack(context))
     if (why !== null) {
       const left = faults.length - index - 1
       return { rounds, stopped: `${left} ${left === 1 ? 'fault was' : 'faults were'} not tried: ${why}` }
     }
-    rounds.push(await round(theatre, fault, bare, resume))
+    rounds.push(await round(context, fault, bare, resume))
   }
   return { rounds, stopped: null }
 }
 
 async function round(
-  theatre: Theatre,
+  context: RehearsalContext,
   fault: Fault | null,
   bare: boolean,
   resume: (host: string) => void,
 ): Promise<Round> {
-  const { twin, sides, groups } = theatre
-  const rolled = await rollOut(theatre, fault, bare, resume)
-  const unwell = await untilWhole(groups, twin.machine, wholeMs)
+  const { twin, sides, groups } = context
+  const rolled = await rollOut(context, fault, bare, resume)
+  const unwell = await untilHealthy(groups, twin.machine, healthyMs)
   const whole = Date.now()
   return { rolled, unwell, whole, held: await heldByAll(twin, sides) }
 }
 
 /** By an ordinary run, as a person would. Why it did not work; null where it did. */
-async function goBack({ twin, sides, deploy, stage, event }: Theatre): Promise<string | null> {
+async function goBack({ twin, sides, deploy, stage, event }: RehearsalContext): Promise<string | null> {
   stage('going back to the base for the next fault')
   const how = { former: sides.after.rendering, adopt: false, without: [], fullSoaksFrom: noFullSoaks }
   const outcome = await deploy(sides.before, how, event).outcome
   if (outcome?.exit !== 0)
     return `the hosts cannot go back to the base: ${outcome?.failure?.what ?? 'the deployment ended without a result'}`
-  const unwell = await untilWhole(groupsOf(sides.before.rendering), twin.machine, wholeMs)
+  const unwell = await untilHealthy(groupsOf(sides.before.rendering), twin.machine, healthyMs)
   return unwell === null ? null : `the base is not complete again: ${unwell}`
 }

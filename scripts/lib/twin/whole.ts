@@ -32,7 +32,7 @@ export async function unwellIn(
 }
 
 /** Waits for that; what was not well at the last look, or null. */
-export async function untilWhole(
+export async function untilHealthy(
   groups: readonly Group[],
   machine: (host: string) => Machine,
   ms: number,

@@ -220,7 +220,7 @@ mend_packages() {
     mend_tries=$((mend_tries - 1))
     if [ "$mend_tries" -eq 0 ] || ! grep -q 'lock' "$packages/mended"; then
       dpkg --audit
-      printf 'E: packages are half installed here, and "dpkg --configure -a" does not mend it\n'
+      printf 'E: packages are half installed here, and "dpkg --configure -a" does not fix it\n'
       return 1
     fi
     sleep 10

@@ -9,7 +9,7 @@ import { acceptedTogether } from '../../rollout/refusal.ts'
 import type { Refusal, Rollout } from '../../rollout/rollout.ts'
 import { withheld } from '../../rollout/withheld.ts'
 import { adoptedOf } from '../state/adopted.ts'
-import { withAlike } from '../state/equivalent-files.ts'
+import { withEquivalent } from '../state/equivalent-files.ts'
 import { assess, liveSerials, noSecrets, type Assessment } from '../state/assess.ts'
 import { asJoined } from '../cluster/as-joined.ts'
 import { formationOf, membersAreThere, refuseHalf } from '../cluster/formation.ts'
@@ -20,12 +20,12 @@ import { markedAnew } from '../state/marked-anew.ts'
 import type { Facts } from '../state/inspect.ts'
 import { refuseRisks } from './refuse-risks.ts'
 import { refuseWithoutKey } from './refuse-without-key.ts'
-import { presumed, withDone, withKept } from '../state/assumed-state.ts'
+import { assumed, withDone, withKept } from '../state/assumed-state.ts'
 import { onlyAsked } from '../only.ts'
 import type { DeployRequest } from '../request.ts'
 import { refuseWithoutSystemd } from './refuse-without-systemd.ts'
 import type { Run } from './run.ts'
-import { refuseOutside, refuseStrange } from './refuse-strange-files.ts'
+import { refuseOutside, refuseUnmanaged } from './refuse-unmanaged-files.ts'
 import { runningParts } from '../state/running.ts'
 import { serialPaths } from '../state/survey.ts'
 import { settledByHand } from '../step/settled.ts'
@@ -46,7 +46,7 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   const all = compare(before, target).filter(({ host }) => facts.has(host))
   const live = Object.fromEntries(Object.entries(serials).map(([id, number]) => [id, Math.max(1, number)]))
   const assessed = assess(facts, target, all, secrets, live, run.override)
-  const found = await withAlike(session, facts, target, assessed, secrets, live)
+  const found = await withEquivalent(session, facts, target, assessed, secrets, live)
   progress.adopted = adoptedOf(facts, found)
   const settled = [
     ...(await settledByHand(session, before, target, run)),
@@ -55,9 +55,9 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   // A run that was killed on the way has changed its file already.
   const touched = formation === null ? settled : [...settled, formation.service]
   const ours = withoutLeft(withoutSettled(found, target, touched), all)
-  await refuseStrange(run, { facts, target, found: ours })
+  await refuseUnmanaged(run, { facts, target, found: ours })
   const running = await runningParts(session, facts, run.target)
-  const side = (held: Rendering) => presumed(held, run.target, running, without)
+  const side = (held: Rendering) => assumed(held, run.target, running, without)
   const sides = { before: withDone(side(before), run.target, settled), after: side(target) }
   const existing = [...facts.values()].filter(({ unmade }) => unmade !== true).map(({ host }) => host)
   const known = { settled, stores: storesOf(facts), existing }
@@ -76,7 +76,7 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
     formation,
     before: before.hosts,
     running,
-    presumed: sides.before.hosts,
+    assumed: sides.before.hosts,
     target: withheld(before, target, later),
     secrets: secrets ?? noSecrets,
     serials,

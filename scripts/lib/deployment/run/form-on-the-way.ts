@@ -49,8 +49,8 @@ async function afterwards({ session }: Run, course: Course, { service }: Formati
     [...course.facts].map(([host, planned]) => [host, withFresh(planned, now.get(host), own)] as const),
   )
   const ids = Object.fromEntries(Object.entries(course.serialPaths).map(([path, { id }]) => [path, id]))
-  const presumed = withDone({ ...course.target, hosts: course.presumed }, course.target, [service]).hosts
-  return { ...course, facts, presumed, serials: { ...course.serials, ...liveSerials(now, ids) }, formation: null }
+  const assumed = withDone({ ...course.target, hosts: course.assumed }, course.target, [service]).hosts
+  return { ...course, facts, assumed, serials: { ...course.serials, ...liveSerials(now, ids) }, formation: null }
 }
 
 function pathsOf({ hosts }: Rendering, service: string): ReadonlySet<string> {

@@ -10,7 +10,7 @@ import { bundleBetween } from '../state/held.ts'
 import type { Begun, Progress, Run } from './run.ts'
 import { notOurs } from '../state/not-ours.ts'
 import { viewsOf } from '../step/job.ts'
-import { presumed } from '../state/assumed-state.ts'
+import { assumed } from '../state/assumed-state.ts'
 import { settledOrNot } from '../step/soak.ts'
 import type { GenerationState } from '../state/inspect.ts'
 import { survey } from '../state/survey.ts'
@@ -96,7 +96,7 @@ async function backCourse(run: Run, course: Course, confirmed: readonly Step[]):
   )
   const changes = compare(now, before).filter(({ host, path }) => touched.has(`${host}:${path}`))
   const lost = [...course.lost]
-  const side = (held: Rendering) => presumed(held, course.target, course.running, lost)
+  const side = (held: Rendering) => assumed(held, course.target, course.running, lost)
   const { renderers, last, acceptOutage, postponeRestarts = false } = run
   const result = plan(side(now), side(before), changes, renderers, { last, acceptOutage, lost, postponeRestarts })
   if (result.kind === 'refused')
@@ -113,7 +113,7 @@ async function backCourse(run: Run, course: Course, confirmed: readonly Step[]):
     strands: result.strands,
     formation: null,
     before: now.hosts,
-    presumed: side(now).hosts,
+    assumed: side(now).hosts,
     target: before,
     facts,
     kept: {},

@@ -8,7 +8,7 @@ import type { Running } from './running.ts'
  * The rendering with those parts and their groups, to plan and to ask with; never to be written down as held. Settings are only those that
  * are known. A lost host is taken to hold, as `target` has it, what others hold too: so it counts among those that are missing.
  */
-export function presumed(held: Rendering, target: Rendering, running: Running, lost: readonly string[]): Rendering {
+export function assumed(held: Rendering, target: Rendering, running: Running, lost: readonly string[]): Rendering {
   const there = { ...held.hosts, ...adopted(held.hosts, target, running) }
   const others = Object.values(there).filter(({ host }) => !lost.includes(host))
   const parts = new Set(others.flatMap((bundle) => bundle.parts.map(({ id }) => id)))

@@ -22,7 +22,7 @@ type Serials = Parameters<typeof wantedFile>[3]
  * What was found, with these files among those that only have to be written down. Their bytes are read where their hosts' hashes do not tell: here, in
  * memory. `serials`: by name the number that is live now. Without `secrets` a file that holds one cannot be judged.
  */
-export async function withAlike(
+export async function withEquivalent(
   session: Session,
   facts: ReadonlyMap<string, Facts>,
   target: Rendering,

@@ -20,7 +20,7 @@ export interface Course {
   readonly formation: Formation | null
   readonly before: PerHost<Bundle>
   /** `before`, with what runs on adopted hosts and what lost hosts held: whom to ask whether their groups are healthy. */
-  readonly presumed: PerHost<Bundle>
+  readonly assumed: PerHost<Bundle>
   readonly running: Running
   readonly target: Rendering
   readonly secrets: Secrets
@@ -58,7 +58,7 @@ export function worldOf(course: Course): World {
   const isDone = ({ writes, part }: Step) => writes.every(({ host }) => done.get(host)?.has(part) === true)
   const completed = new Set(course.rollout.waves.flat().flatMap((step) => (isDone(step) ? step.completes : [])))
   return {
-    before: course.presumed,
+    before: course.assumed,
     after: course.target.hosts,
     updated: (host) => [...(changed.get(host) ?? [])].every((part) => done.get(host)?.has(part) === true),
     touched: (host) => (done.get(host)?.size ?? 0) > 0,

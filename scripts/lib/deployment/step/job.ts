@@ -118,8 +118,8 @@ function heldBy({ before, target, rollout, done }: Course, host: string): Bundle
 }
 
 /** Nothing was ever deployed to the host, and nothing of the parts runs there: there is nothing to go back to. */
-function isBare({ before, presumed }: Course, host: string, parts: readonly string[]): boolean {
-  return before[host] === undefined && parts.every((part) => partIn(presumed[host], part) === undefined)
+function isBare({ before, assumed }: Course, host: string, parts: readonly string[]): boolean {
+  return before[host] === undefined && parts.every((part) => partIn(assumed[host], part) === undefined)
 }
 
 /** Which steps it is, of how many. */

@@ -12,7 +12,7 @@ export interface Gone extends Pick<Member, 'id' | 'host'> {
  * Those that the lab has no more, and that a confirmed step took off their host or cut off from another one: nobody can ask them any more, nor
  * others for them, though the others' own files may still name them.
  */
-export function goneMembers({ rollout, presumed, target, done }: Course): readonly Gone[] {
+export function goneMembers({ rollout, assumed, target, done }: Course): readonly Gone[] {
   const stay = new Set(membersIn(target.hosts).map(keyOf))
   const steps = rollout.waves
     .flat()
@@ -23,7 +23,7 @@ export function goneMembers({ rollout, presumed, target, done }: Course): readon
       // One router of several leaves a part that stays.
       return interrupts.includes(id) && (isOwn(part, id) || here.every(() => !has(host, part)))
     })
-  return membersIn(presumed).filter((member) => !stay.has(keyOf(member)) && isOff(member))
+  return membersIn(assumed).filter((member) => !stay.has(keyOf(member)) && isOff(member))
 
   function has(host: string, part: string): boolean {
     return target.hosts[host]?.parts.some(({ id }) => id === part) ?? false
@@ -42,7 +42,7 @@ export function isOver(
   return left.length === 0 || (kind === 'quorum' && left.reduce((sum, { votes }) => sum + votes, 0) < minimum)
 }
 
-function membersIn(bundles: Course['presumed']): readonly Gone[] {
+function membersIn(bundles: Course['assumed']): readonly Gone[] {
   const groups = Object.values(bundles).flatMap((bundle) => bundle.groups)
   return groups.flatMap(({ id: group, members }) => members.map(({ id, host }) => ({ group, id, host })))
 }

@@ -1,5 +1,5 @@
 /** Waits until groups are healthy, and then for as long as they have to stay so. */
-import { healthOf, notWhole, type GroupView } from '../groups/groups.ts'
+import { healthOf, whyUnhealthy, type GroupView } from '../groups/groups.ts'
 import type { Session } from '../host/session.ts'
 import type { Tools } from './tools.ts'
 
@@ -83,7 +83,7 @@ interface Look {
 async function look(session: Session, { groups, lost }: Asked): Promise<Look> {
   const answers = await Promise.all(groups.map(async (view) => ({ view, health: await healthOf(view, session, lost) })))
   const unwell = answers.flatMap(({ view, health }) => {
-    const why = notWhole(view, health, lost)
+    const why = whyUnhealthy(view, health, lost)
     return why === null ? [] : [{ why, pauses: health.pausesSeconds ?? 0 }]
   })
   const reasons = unwell.map(({ why }) => why)

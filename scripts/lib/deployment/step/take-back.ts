@@ -29,11 +29,11 @@ export async function revertHosts(tools: Tools, job: Job, until: number): Promis
     tools.report({ kind: 'reverted', ...numbersOf(job), host, detail: end.detail })
     return [host, end] as const
   })
-  return Object.fromEntries(ends.map(([host, end]) => [host, letGo(job, ends, host, end)]))
+  return Object.fromEntries(ends.map(([host, end]) => [host, releaseHosts(job, ends, host, end)]))
 }
 
 /** A host that was armed for its copy only, and confirmed already: it gets what the host that wrote has put back for all. */
-function letGo(job: Job, ends: readonly (readonly [string, Reverted])[], host: string, end: Reverted): Reverted {
+function releaseHosts(job: Job, ends: readonly (readonly [string, Reverted])[], host: string, end: Reverted): Reverted {
   const writes = (name: string) => job.stages.some((each) => each.host === name && each.record !== null)
   const back = ends.every(([name, { state }]) => !writes(name) || state === 'reverted')
   if (end.state !== 'confirmed' || writes(host) || !back) return end

@@ -1,6 +1,6 @@
 /** What became of hosts that are let go, for a terminal. */
 import { harmless } from '../../definition/shown.ts'
-import type { LetGo, LetGoOutcome } from '../../deployment/release.ts'
+import type { LetGo, ReleaseOutcome } from '../../deployment/release.ts'
 
 const outcomes: Readonly<Record<LetGo['outcome'], string>> = {
   held: 'would be released',
@@ -10,7 +10,7 @@ const outcomes: Readonly<Record<LetGo['outcome'], string>> = {
 }
 
 /** A line per host, with what stays there, then what is left to do. `nodes`: those of them that are nodes. */
-export function letGoText({ hosts }: Pick<LetGoOutcome, 'hosts'>, nodes: readonly string[]): string {
+export function releaseText({ hosts }: Pick<ReleaseOutcome, 'hosts'>, nodes: readonly string[]): string {
   const all = Object.entries(hosts)
   const lines = all.flatMap(([host, { outcome, files, kept }]) => [
     `${host}  ${outcomes[outcome]}${outcome === 'nothing' ? '' : `: ${stays(files.length)}`}`,

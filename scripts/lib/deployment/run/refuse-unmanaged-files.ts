@@ -27,7 +27,7 @@ const keptIn = '/var/lib/quorate/adopted/'
  * Throws a FailureError where a host that would be written on holds files that somebody edited since we wrote them, or that we never wrote, and
  * notes in the run's progress what they hold. With --only the other hosts' files are nobody's concern.
  */
-export async function refuseStrange(run: Run, { facts, target, found }: Found): Promise<void> {
+export async function refuseUnmanaged(run: Run, { facts, target, found }: Found): Promise<void> {
   refuseStray(found, run)
   const strange = eachOnce(facts, blocking(facts, found, run))
   if (strange.length === 0) return

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { discreet } from '../../scripts/redacting-terminal.ts'
+import { redacting } from '../../scripts/redacting-terminal.ts'
 import { leakIn, writtenTo } from '../../scripts/lib/deployment/secrets/leaks.ts'
 import { attempted } from '../../scripts/quorate.ts'
 import type { Terminal } from '../../scripts/terminal.ts'
@@ -33,10 +33,10 @@ function paper() {
   return { printed, terminal }
 }
 
-test('a discreet terminal shows nothing that it was told of, and is one for all who print on it', () => {
+test('a redacting terminal shows nothing that it was told of, and is one for all who print on it', () => {
   const { printed, terminal } = paper()
-  const quiet = discreet(terminal)
-  assert.is(discreet(quiet), quiet)
+  const quiet = redacting(terminal)
+  assert.is(redacting(quiet), quiet)
   assert.equal([quiet.colour, quiet.columns, quiet.live], [true, 77, true])
   quiet.hide([{ id: 'first', value: 'another one' }])
   quiet.hide(known)
