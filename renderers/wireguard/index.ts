@@ -1,9 +1,7 @@
 /** WireGuard: routed networks between nodes. */
 import { nodesIn, serviceOf, servicePlace, type Carried, type Flow, type Lab, type Renderer } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
 import { vpnFlow, vpnGroups } from '../vpn.ts'
-import { unitOf } from './effects.ts'
-import { partsOf } from './parts.ts'
+import { addressesThere, partsOf } from './parts.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { WireguardService } from './schema.ts'
@@ -18,7 +16,7 @@ export const wireguard: Renderer<WireguardSettings> = {
   flows,
   settings,
   parts: (_host, { vpns }) => Object.values(vpns).flatMap(partsOf),
-  groups: (all) => vpnGroups('wireguard', all, (vpn) => [unitActive(unitOf(vpn), 10)]),
+  groups: (all) => vpnGroups('wireguard', all, (vpn) => addressesThere(vpn)),
   transition,
   carried,
   carrying: (network, over, _more, detours = false) => ({

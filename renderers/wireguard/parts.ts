@@ -29,6 +29,11 @@ export function partsOf(vpn: Vpn): readonly Part[] {
   return [tunnel(vpn), ...(vpn.detours ? [routing(vpn)] : [])]
 }
 
+/** Its unit says nothing: it stays active without the interface, and a tunnel that was imported may have none. */
+export function addressesThere(vpn: Vpn): readonly Probe[] {
+  return vpn.self.addresses.map(({ ip }) => addressThere(ip, vpn.interface, 10))
+}
+
 function tunnel(vpn: Vpn): Part {
   const { self, peers, port, mtu, interface: name } = vpn
   const [folder, unit, effect] = [`/etc/wireguard/${name}.d`, unitOf(vpn), reload(vpn)]
@@ -76,8 +81,8 @@ function tunnel(vpn: Vpn): Part {
       installed: { 'wireguard-go': '/usr/bin/wireguard-go' },
       directories: [],
     },
-    check: [noFabric(vpn)],
-    probe: [unitActive(unit, 10), ...self.addresses.map(({ ip }) => addressThere(ip, name, 10))],
+    check: [noFabric(vpn), noStanza(vpn)],
+    probe: addressesThere(vpn),
   }
 }
 
@@ -138,6 +143,18 @@ function keyOf({ network }: Vpn, { host, key }: Peer, half: 'private' | 'public'
     half,
     ...(key === undefined ? {} : { madeOn: host }),
   }
+}
+
+/** wg-quick would fail, and the way back would remove an interface that is not ours. */
+function noStanza({ interface: name }: Vpn): Probe {
+  const run = [
+    'grep',
+    '-qrsE',
+    `^[[:space:]]*iface[[:space:]]+${name}([[:space:]]|$)`,
+    '/etc/network/interfaces',
+    '/etc/network/interfaces.d',
+  ]
+  return { title: `ifupdown does not bring ${name} up`, run, exit: [1, 2], withinSeconds: 0 }
 }
 
 function noFabric({ interface: name, port }: Vpn): Probe {

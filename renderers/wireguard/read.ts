@@ -7,14 +7,19 @@ type Section = ReadonlyMap<string, readonly string[]>
 interface Tunnel {
   readonly at: Spot
   readonly name: string
-  /** Who brings it up; null: wg-quick. */
-  readonly owner: string | null
+  /** By wg-quick, or by ifupdown, which also does it for an SDN fabric of Proxmox VE. */
+  readonly isStarted: boolean
   readonly own: Section
   readonly peers: readonly Section[]
 }
 
 export const reader: Reader = {
-  paths: ['/etc/wireguard/*.conf', '/etc/wireguard/proxmox/*.conf'],
+  paths: [
+    '/etc/wireguard/*.conf',
+    '/etc/wireguard/proxmox/*.conf',
+    '/etc/network/interfaces',
+    '/etc/network/interfaces.d/*',
+  ],
   facts: (hosts) =>
     meshes(hosts.flatMap(tunnelsOn)).map(({ at, name, own }) => ({
       at,
@@ -64,8 +69,8 @@ function meshes(all: readonly Tunnel[]): readonly Tunnel[] {
 const known = new Set('privatekey listenport address mtu publickey endpoint allowedips persistentkeepalive'.split(' '))
 
 function whyNot(tunnel: Tunnel, all: readonly Tunnel[]): string | null {
-  const { name, owner, own, peers } = tunnel
-  if (owner !== null) return `${owner} brings it up`
+  const { name, isStarted, own, peers } = tunnel
+  if (!isStarted) return 'neither wg-quick nor ifupdown brings it up'
   const others = all.filter((other) => other !== tunnel && other.name === name)
   if (!/^[a-z][a-z0-9-]*$/.test(name)) return 'no network can have its name'
   if ([own, ...peers].some((section) => [...section.keys()].some((key) => !known.has(key))))
@@ -83,16 +88,10 @@ function whyNot(tunnel: Tunnel, all: readonly Tunnel[]): string | null {
 
 function tunnelsOn({ name: host, files, enabled }: RunningHost): readonly Tunnel[] {
   return Object.entries(files).flatMap(([path, { text }]) => {
-    const [, fabric, name] = /^\/etc\/wireguard\/(proxmox\/)?([^/]+)\.conf$/.exec(path) ?? []
+    const [, name] = /^\/etc\/wireguard\/(?:proxmox\/)?([^/]+)\.conf$/.exec(path) ?? []
     if (name === undefined) return []
-    const isInStanza = Object.entries(files).some(
-      ([other, file]) => other.startsWith('/etc/network/') && file.text.includes(`iface ${name}`),
-    )
-    const starter = isInStanza
-      ? 'ifupdown'
-      : enabled.includes(`wg-quick@${name}.service`)
-        ? null
-        : 'no unit of wg-quick'
+    const stanza = stanzaOf(name, files)
+    const isStarted = stanza.size > 0 || enabled.includes(`wg-quick@${name}.service`)
     const [own = new Map(), ...peers] = text
       .replaceAll(/#.*/g, '')
       .split(/^[ \t]*\[peer\]/im)
@@ -101,12 +100,23 @@ function tunnelsOn({ name: host, files, enabled }: RunningHost): readonly Tunnel
       {
         at: { host, path, line: 0 },
         name,
-        owner: fabric === undefined ? starter : 'an SDN fabric of Proxmox VE',
-        own,
+        isStarted,
+        own: new Map([...own, ...stanza]),
         peers,
       },
     ]
   })
+}
+
+/** The addresses and the MTU that ifupdown gives an interface. */
+function stanzaOf(name: string, files: RunningHost['files']): Section {
+  const lines = Object.entries(files)
+    .flatMap(([path, { text }]) =>
+      path.startsWith('/etc/network/interfaces') ? text.split(/^[ \t]*iface[ \t]+/m).slice(1) : [],
+    )
+    .filter((stanza) => stanza.split(/\s/)[0] === name)
+    .flatMap((stanza) => [...stanza.matchAll(/^[ \t]*(address|mtu)[ \t]+(\S+)/gm)])
+  return sectionIn(lines.map(([, key, value]) => `${key} = ${value}`).join('\n'))
 }
 
 function sectionIn(text: string): Section {

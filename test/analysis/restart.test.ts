@@ -65,6 +65,7 @@ test('a guest whose disks are copied goes on with what they had, and it is said 
   assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', lossMinutes: 15, runs: 'yes', mend: null }])
   assert.is(outcome, 'pause')
   assert.match(failuresText(all, mendsOf(all, located), 200), 'web1 to pve2 in 3 min, without the last 15 min at most')
+  assert.match(failuresText(all, mendsOf(all, located), 200), /the death of pve1 costs 3 min, .* up to 15 min of data/)
 })
 
 interface Hindrance extends Facts {

@@ -89,17 +89,24 @@ test('a new lab may have it between the nodes, and keeps its guests on tinc', as
   assert.match(String(files['lab/networks.yaml']), /cluster:[^]*carrier: wireguard[^]*services:[^]*carrier: tinc/)
 })
 
-test('import takes a mesh of the nodes, and names a tunnel that has more or that another starts', async () => {
+test('import takes a mesh of the nodes, and names a tunnel that has more', async () => {
   const { lab } = await labWith()
-  const read = (more: string, path = '/etc/wireguard/fast.conf') => {
+  const read = (more: string, path = '/etc/wireguard/fast.conf', byStanza = false) => {
     const hosts = [1, 2].map((id): RunningHost => {
       const text = `[Interface]\r\nPrivateKey=k${id}\r\nlistenport = 5 # ours\r\nAddress = 10.0.2.${id}/24\r\n[Peer]\r\nAllowedIPs = 10.0.2.${3 - id}/32\r\n${id === 1 ? more : ''}`
       return {
         name: `pve${id}`,
         platform: 'debian',
         debian: '13',
-        enabled: ['wg-quick@fast.service'],
-        files: { [path]: { mode: '0600', owner: 'root:root', text } },
+        enabled: byStanza ? [] : ['wg-quick@fast.service'],
+        files: {
+          [path]: { mode: '0600', owner: 'root:root', text: byStanza ? text.replace(/Address.*/, '') : text },
+          '/etc/network/interfaces.d/sdn': {
+            mode: '0644',
+            owner: 'root:root',
+            text: byStanza ? `iface fast inet static\n\taddress 10.0.2.${id}/24\n` : '',
+          },
+        },
       }
     })
     return reader.service(
@@ -114,10 +121,11 @@ test('import takes a mesh of the nodes, and names a tunnel that has more or that
     read('').secrets?.map(({ value }) => value),
     ['k1', 'k2'],
   )
+  assert.equal(read('', '/etc/wireguard/proxmox/fast.conf', true).service, read('').service)
   for (const left of [
     read('[Peer]\nAllowedIPs = 10.0.2.99'),
     read('PresharedKey = x'),
-    read('', '/etc/wireguard/proxmox/fast.conf'),
+    read('', '/etc/wireguard/idle.conf'),
   ])
     assert.equal([left.service, left.remarks?.length], [null, 2])
 })

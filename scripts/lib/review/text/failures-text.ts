@@ -36,11 +36,39 @@ export function failuresText(
   return [
     textTable(['', 'fails', 'left', 'moves'], rows, columns),
     ...(all.some(({ outcome }) => outcome === 'no-margin') ? [`${marginWords}\n`] : []),
+    ...deathsText(all),
     ...(pairsLeftOut === null ? [] : [`${pairsLeftOut}\n`]),
     ...(strays.length === 0 ? [] : [`guests that may not start on another node:\n${lines(strays)}\n`]),
     ...(broken.length === 0 ? [] : [`when the line between two nodes breaks:\n${lines(broken)}\n`]),
     `${points(mends)}\n`,
   ].join('\n')
+}
+
+/** HA fences a node and starts its guests elsewhere within 121 to 181 s (the simulator of pve-ha-manager 5.2.0). */
+const deathCosts: Readonly<Record<Aftermath['outcome'], string>> = {
+  outage: 'an outage until it is back',
+  pause: '3 min, until its guests start elsewhere',
+  'no-margin': '0 min of waiting for a guest, as others take its work over',
+  fine: '0 min of waiting for a guest, as others take its work over',
+}
+
+function deathsText(all: readonly Aftermath[]): readonly string[] {
+  const costs = grouped(
+    all.filter(({ kind }) => kind === 'node'),
+    ({ outcome, restarts }) => {
+      const lost = Math.max(0, ...restarts.map(({ lossMinutes = 0 }) => lossMinutes))
+      const cost = deathCosts[outcome !== 'outage' && restarts.some(({ runs }) => runs === 'yes') ? 'pause' : outcome]
+      return lost === 0 ? cost : `${cost}, and up to ${lost} min of data`
+    },
+  )
+  const said = [...costs].map(
+    ([cost, deaths]) =>
+      `the death of ${deaths
+        .flatMap(({ hosts }) => hosts)
+        .toSorted()
+        .join(' or ')} costs ${cost}\n`,
+  )
+  return said.length === 0 ? [] : [said.join('')]
 }
 
 /** Those worth a reader's time, with all that come to the same together; `pairsLeftOut`: which pairs of nodes are not among them, in words; null where all are. */
