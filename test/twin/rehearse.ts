@@ -106,11 +106,14 @@ export async function runInside(lab: string, program: string, more: readonly Edi
   return lines.at(-1) ?? ''
 }
 
+/** Whoever once typed `ip netns add` on this machine has a mount that no rehearsal made. */
+const thereBefore = new Set(traces())
+
 /** What this test's rehearsals, which are over, must not have left. */
 export function leftBehind(): readonly string[] {
   return traces().filter((trace) => {
     const pid = ownerOf(trace)
-    return pid === null || ours.includes(pid)
+    return pid === null ? !thereBefore.has(trace) : ours.includes(pid)
   })
 }
 

@@ -2,6 +2,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Clock } from '../../scripts/lib/deployment/clock.ts'
 import type { Event, Phase } from '../../scripts/lib/deployment/event.ts'
+import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
+import { watchToTheEnd } from '../../scripts/lib/twin/rolled.ts'
 import { soaksOf } from '../../scripts/lib/twin/soaks.ts'
 
 /** Passes by itself when somebody sleeps. */
@@ -80,6 +82,14 @@ test('once a step has failed the clock is right again, for the hosts take it bac
   const began = wall.now()
   await soaks.clock.sleep(12_000)
   assert.is(wall.now() - began, 12_000)
+})
+
+test('a rehearsal goes on to kill a node only when the full time of its last shortened step is over', async () => {
+  const planned = { waves: [[{ ...step(1, 'vpn', 'a'), seconds: 18 }]] } as unknown as Rollout
+  const times = new Map([[1, { from: 1000, to: 5000 }]])
+  const wall = wallClock()
+  await watchToTheEnd([1], { found: () => Promise.resolve([]) }, planned, times, (at) => wall.sleep(at - wall.now()))
+  assert.equal([times.get(1)?.to, wall.now()], [19_000, 19_000])
 })
 
 test.run()

@@ -97,7 +97,7 @@ export async function rollOut(
     outcome = await send([], watch, fullSoaksFrom)
   }
   const isUndisturbed = outcome?.exit === 0 && now.struck === null
-  const shortened = await later(now.run?.shortened?.() ?? [], isUndisturbed ? care : null, rollout, times)
+  const shortened = await watchToTheEnd(now.run?.shortened?.() ?? [], isUndisturbed ? care : null, rollout, times)
   if (fault?.step === 0 && outcome?.exit === 0) {
     now.struck = { fault, host: fault.host ?? '', at: Date.now(), unit: null }
     stage(`fault: ${faultText(fault)}`)
@@ -118,11 +118,12 @@ export async function rollOut(
 }
 
 /** After a run: what became of steps whose soak was shorter. `care`: null where units have other reasons to be started anew. */
-async function later(
+export async function watchToTheEnd(
   steps: readonly number[],
-  care: Aftercare | null,
+  care: Pick<Aftercare, 'found'> | null,
   rollout: Rollout | null,
   times: Map<number, { from: number; to: number }>,
+  until: (moment: number) => Promise<unknown> = (moment) => sleep(Math.max(0, moment - Date.now())),
 ): Promise<Pick<Rolled, 'shortened'>> {
   if (steps.length === 0) return {}
   for (const { id, seconds = 0 } of rollout?.waves.flat() ?? []) {
@@ -130,6 +131,8 @@ async function later(
     // What it does to others shows as late as on real hosts, and is still its doing.
     if (time !== undefined && steps.includes(id)) time.to = Math.max(time.to, time.from + seconds * 1000)
   }
+  // A node that was killed before this time is over would count against the last steps.
+  if (care !== null) await until(Math.max(0, ...[...times.values()].map(({ to }) => to)))
   return { shortened: { steps, found: (await care?.found(steps)) ?? [] } }
 }
 
