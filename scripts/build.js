@@ -86,7 +86,7 @@ async function build(folder, isStillWanted) {
       platform: 'node',
       target: 'node20',
       // What is inside starts a sixth faster; these have native parts, or are loaded by few runs.
-      external: ['@actions/core', 'esbuild', 'ssh2', 'ssh2-sftp-client'],
+      external: ['@actions/core', 'age-encryption', 'esbuild', 'ssh2', 'ssh2-sftp-client'],
       banner: {
         js: "import { createRequire as requireFor } from 'node:module';const require = requireFor(import.meta.url);",
       },

@@ -303,7 +303,7 @@ const healthStale: TestedAlert = {
 const upkeepDue: TestedAlert = {
   name: 'QuorateUpkeepDue',
   expr: 'quorate_days_since_updates > 45 or quorate_restart_pending == 1 or quorate_update_unfinished == 1',
-  for: '3h',
+  for: '1h',
   severity: 'warning',
   summary: '{{ $labels.host }} waits for updates or a restart: quorate upkeep',
   fires: {

@@ -66,7 +66,7 @@ test('members restart one after the other, each while the other two stay', () =>
   const { waves } = rolled(known, rendering({ heartbeat: 200 }), {}, [etcd])
   assert.equal(
     waves.map((wave) => wave.map(({ interrupts, groups }) => [...interrupts, groups[0]?.during, groups[0]?.needs])),
-    names.map((host) => [[`etcd@${host}`, 2, 2]]),
+    names.map((host) => [[`etcd@${host}`, `port:2379@${host}`, 2, 2]]),
   )
 })
 

@@ -107,7 +107,7 @@ export async function runInside(lab: string, program: string, more: readonly Edi
 }
 
 /** Whoever once typed `ip netns add` on this machine has a mount that no rehearsal made. */
-const thereBefore = new Set(traces())
+const thereBefore = new Set(why === null ? traces() : [])
 
 /** What this test's rehearsals, which are over, must not have left. */
 export function leftBehind(): readonly string[] {

@@ -392,7 +392,7 @@ tests:
         values: "46x100"
     alert_rule_test:
       - alertname: "QuorateUpkeepDue"
-        eval_time: 190m
+        eval_time: 70m
         exp_alerts:
           - exp_labels:
               host: "a"
@@ -410,5 +410,5 @@ tests:
         values: "0x100"
     alert_rule_test:
       - alertname: "QuorateUpkeepDue"
-        eval_time: 190m
+        eval_time: 70m
         exp_alerts: []

@@ -102,7 +102,7 @@ groups:
           summary: "{{ $labels.host }} has stopped looking after its disks: systemctl status quorate-health.service"
       - alert: "QuorateUpkeepDue"
         expr: "quorate_days_since_updates > 45 or quorate_restart_pending == 1 or quorate_update_unfinished == 1"
-        for: "3h"
+        for: "1h"
         labels:
           severity: "warning"
         annotations:
