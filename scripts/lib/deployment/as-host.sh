@@ -78,7 +78,11 @@ while IFS= read -r line; do
   # shellcheck disable=SC2086
   set -- $line
   unset IFS
-  ended=0
-  timeout -k 2 "$seconds" "$@" </dev/null >"$folder/$number.out" 2>"$folder/$number.err" || ended=$?
+  # On a busy machine "corosync -t" now and then aborts after it has accepted the file.
+  for _ in 1 2 3; do
+    ended=0
+    timeout -k 2 "$seconds" "$@" </dev/null >"$folder/$number.out" 2>"$folder/$number.err" || ended=$?
+    [ "$ended" = 134 ] || break
+  done
   echo "$ended" >"$folder/$number.exit"
 done <"$folder/commands"
