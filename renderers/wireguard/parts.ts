@@ -88,7 +88,7 @@ function tunnel(vpn: Vpn): Part {
 
 function routing(vpn: Vpn): Part {
   const [unit, path] = ['quorate-babeld.service', `/etc/wireguard/${vpn.interface}.d/babeld`]
-  // Its peers take a host whose babeld says goodbye for unreachable, until it is back or its routes expire.
+  // Meanwhile packets go straight to their peer, also where that line is broken.
   const effect: Effect = { acts: [daemonReload, { unit, do: 'restart' }], interrupts: away(vpn), maxSeconds: 60 }
   const file = fileOf(vpn, effect)
   const interfaces = Array.from({ length: highestId }, (_, index) => `${vpn.interface}-${index + 1}`)

@@ -59,12 +59,12 @@ export async function operator() {
       return { exit, out }
     },
     /** The lab of the beginning with these edits. */
-    async deploy(edits: readonly Edit[], acceptKey: readonly string[] = []) {
+    async deploy(edits: readonly Edit[], acceptKey: readonly string[] = [], exit = 0) {
       const target = await stage.changed(edits)
       const how = { former, acceptKey, adopt: true, without: [], fullSoaksFrom: noFullSoaks }
       const outcome = await context.deploy(stage.sideOf(target), how, context.event).outcome
-      assert.is(outcome?.exit, 0, JSON.stringify(outcome?.failure))
-      former = target
+      assert.is(outcome?.exit, exit, JSON.stringify(outcome?.failure))
+      if (exit === 0) former = target
     },
     sample: () =>
       startSampling({

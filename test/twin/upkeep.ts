@@ -1,7 +1,7 @@
 /** Runs enclosed: updates with real apt, dpkg and restarts, from an archive on each machine. What Proxmox VE does with guests is played by pve-guests.py. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { gapsIn, longest } from '../../scripts/lib/twin/series.ts'
+import { gapsIn, longest, type Gap, type Series } from '../../scripts/lib/twin/series.ts'
 import { operator } from './operator.ts'
 import { sampleArchive } from './sample-package.ts'
 
@@ -21,14 +21,20 @@ await sh(
 )
 const guests = () => sh('pve2', 'pvesh get /cluster/resources')
 const before = await guests()
+await onAll(
+  nodes,
+  String.raw`printf '[Journal]\nStorage=persistent\n' >/etc/systemd/journald.conf.d/zz.conf; systemctl restart systemd-journald; journalctl --flush`,
+)
 const sampling = sample()
 await sleep(3000)
 const began = Date.now()
+const switchedOff: { readonly id: string; readonly at: number }[] = []
 /** Resolves when it has shut itself down. */
 const off = (node: string) =>
   twin
     .machine(node)
     .ended()
+    .then(() => switchedOff.push({ id: `corosync@${node}`, at: Date.now() }))
     .then(() => twin.powerOff(node))
 const on = (node: string) => twin.powerOn(node, sampling.resume)
 /** As soon as the lock of a killed run is over. */
@@ -81,9 +87,25 @@ assert.equal([await versions(), await guests()], ['3.0 3.0 3.0', before])
 
 const ended = Date.now()
 const { series } = await sampling.stop()
+// A node that runs and gives no answer may only be forming a ring. Whether it lost the quorum meanwhile is in its log, from before and after its restart.
+for (const log of await onAll(
+  nodes,
+  `journalctl --merge -u corosync --since @${Math.floor(began / 1000)} | grep -F '[QUORUM]'`,
+)) {
+  assert.ok(new Set(log.match(/corosync\[\d+\]/g)).size >= 3, log)
+  assert.not.match(log, 'non-primary', log)
+}
+const isGone = ({ id, samples }: Series, { from, to }: Gap) =>
+  [...samples.filter(({ well }) => !well), ...switchedOff.filter((one) => one.id === id)].some(
+    ({ at }) => at > from && at < to,
+  )
 const away = series
   .filter(({ id }) => id.startsWith('corosync@'))
-  .flatMap((each) => gapsIn(each, began, ended, 'away').map((gap) => ({ ...gap, id: each.id })))
+  .flatMap((each) =>
+    gapsIn(each, began, ended, 'away')
+      .filter((gap) => isGone(each, gap))
+      .map((gap) => ({ ...gap, id: each.id })),
+  )
 assert.ok(away.length >= 3)
 assert.equal(
   away.filter((one) => away.some((other) => other.id !== one.id && other.from < one.to && one.from < other.to)),

@@ -26,11 +26,28 @@ async function lost(title: string, from: number, to: number, act: () => Promise<
 }
 
 await sh('pve1', 'ping -c 1 -w 5 fd00:2::2')
+// Without its babeld a node is reached directly, while its peers' still have it marked.
+await sh('pve3', 'systemctl stop quorate-babeld')
+await sh(
+  'pve1',
+  'timeout 20 sh -c "until ip route | grep ^unreachable.10.0.2.3; do sleep 0.2; done"; ping -c 1 -w 3 10.0.2.3; ping -c 1 -w 3 fd00:2::3',
+)
+await sh('pve3', 'systemctl start quorate-babeld')
 assert.is(await lost('between others while a node leaves', 1, 2, () => deploy([withoutThird])), 0)
 assert.is(await sh('pve3', 'wg show interfaces; systemctl list-units --failed --no-legend "wg*" "quorate*"'), '')
 assert.is(await lost('between others while a node comes', 1, 2, () => deploy([])), 0)
 assert.is(await lost('between others while an address changes', 1, 2, () => deploy([otherAddress])), 0)
 await deploy([])
+
+// The providers have not opened the new ports: the first step is taken back.
+const onAll = (script: string) => Promise.all([1, 2, 3].map((id) => sh(`pve${id}`, script)))
+await onAll(
+  "nft 'table inet provider { chain in { type filter hook input priority -9; udp dport 51920-51952 drop; }; }'",
+)
+await deploy([otherPort], [], 3)
+assert.equal(await onAll('wg show fast listen-port'), ['51820', '51820', '51820'])
+await onAll('for id in 1 2 3; do ping -c 1 -w 20 10.0.2.$id; done; nft delete table inet provider')
+
 await lost('while the port changes', 1, 2, () => deploy([otherPort]))
 const used: readonly Edit[] = [
   otherPort,

@@ -49,4 +49,9 @@ for line in "$folder/$main"-*.conf; do
   ping -q -c 1 -W 0.05 "fe80::${name##*-}%$name" >/dev/null 2>&1 || :
 done
 bring "/etc/wireguard/$main.conf"
-for address in $(values AllowedIPs); do ping -q -c 1 -W 0.05 -I "$main" "${address%/*}" >/dev/null 2>&1 || :; done
+# A peer whose babeld has stopped is marked unreachable by ours, for up to a minute. These routes come before such a mark, and after every detour.
+for family in -4 -6; do ip "$family" route flush dev "$main" metric 4096 || :; done
+for address in $(values AllowedIPs); do
+  ip route replace "$address" dev "$main" metric 4096
+  ping -q -c 1 -W 0.05 -I "$main" "${address%/*}" >/dev/null 2>&1 || :
+done
