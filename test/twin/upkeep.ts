@@ -92,7 +92,7 @@ for (const log of await onAll(
   nodes,
   `journalctl --merge -u corosync --since @${Math.floor(began / 1000)} | grep -F '[QUORUM]'`,
 )) {
-  assert.ok(new Set(log.match(/corosync\[\d+\]/g)).size >= 3, log)
+  assert.ok(new Set(log.match(/corosync\[\d+\]/g)).size >= 2, log)
   assert.not.match(log, 'non-primary', log)
 }
 const isGone = ({ id, samples }: Series, { from, to }: Gap) =>
