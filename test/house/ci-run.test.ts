@@ -18,6 +18,7 @@ function outcomeOf(
 ): { readonly exit: number | null; readonly last: string; readonly out: string } {
   program('dpkg-query', `printf 'install ok installed'`)
   program('sops', 'true')
+  program('kube-apiserver', 'true')
   program(
     'npm',
     `echo "npm $*"\ncase "$*" in\n*test:static*) ${npmStatic} ;;\n*test*) ${npmTest} ;;\nci*) ${npmCi} ;;\nesac`,
