@@ -31,7 +31,7 @@ it('corosync takes a name that /etc/hosts knows, and refuses one that nobody doe
         hosts,
       )
     const known = check('127.0.0.1 localhost\\n10.0.0.11 pve1\\n10.0.0.12 pve2\\n10.0.0.13 pve3\\n')
-    // Not by how it ends: on a busy machine it may abort after it has said this.
+    // Not by how it ends: it may abort after it has said this, where other namespaces share its /dev/shm.
     const accepted = 'exiting normally'
     assert.match(known.stdout + known.stderr, accepted)
     const unknown = check('127.0.0.1 localhost\\n')

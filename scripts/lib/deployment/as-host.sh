@@ -78,7 +78,7 @@ while IFS= read -r line; do
   # shellcheck disable=SC2086
   set -- $line
   unset IFS
-  # On a busy machine "corosync -t" now and then aborts after it has accepted the file.
+  # "corosync -t" names files in /dev/shm after its process id, and may abort where one in another namespace has the same.
   for _ in 1 2 3; do
     ended=0
     timeout -k 2 "$seconds" "$@" </dev/null >"$folder/$number.out" 2>"$folder/$number.err" || ended=$?

@@ -104,7 +104,7 @@ export async function stage(session: Session, wanted: Stage): Promise<void> {
   await session.write(host, 'stage', [generation], lines, stageMs)
 }
 
-/** SIGABRT. On a busy machine "corosync -t" (3.1.7) now and then ends so after it has accepted the file; over some mistakes it does every time. */
+/** SIGABRT. "corosync -t" (3.1.7) can end so over a good file where one with the same process id shares its /dev/shm; over some mistakes it does every time. */
 const aborted = 134
 
 /** Runs the daemons' own checkers on the staged files. `real`: they saw them at their real paths; otherwise as a copy. */
