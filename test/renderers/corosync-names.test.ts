@@ -23,7 +23,9 @@ it('corosync takes a name that /etc/hosts knows, and refuses one that nobody doe
   const open = changed(named, ['services', 'corosync', 'crypto'], false)
   await withFilledFiles(open, async (folder) => {
     const path = join(folder, 'pve1/etc/pve/corosync.conf')
-    const script = 'printf "$2" >/run/hosts; mount --bind /run/hosts /etc/hosts && exec corosync -t -c "$1"'
+    // It names files in /dev/shm after its process id, which one in another namespace may have too.
+    const script =
+      'printf "$2" >/run/hosts; mount --bind /run/hosts /etc/hosts && cp "$1" /run/conf && mount -t tmpfs tmpfs /dev/shm && exec corosync -t -c /run/conf'
     const check = (hosts: string) =>
       inNamespace(
         `mount -t tmpfs tmpfs /run; ip link set lo up; ip addr add 10.0.0.11/24 dev lo; ${script}`,
@@ -31,12 +33,8 @@ it('corosync takes a name that /etc/hosts knows, and refuses one that nobody doe
         hosts,
       )
     const known = check('127.0.0.1 localhost\\n10.0.0.11 pve1\\n10.0.0.12 pve2\\n10.0.0.13 pve3\\n')
-    // Not by how it ends: it may abort after it has said this, where other namespaces share its /dev/shm.
-    const accepted = 'exiting normally'
-    assert.match(known.stdout + known.stderr, accepted)
-    const unknown = check('127.0.0.1 localhost\\n')
-    assert.is.not(unknown.status, 0)
-    assert.not.match(unknown.stdout + unknown.stderr, accepted)
+    assert.is(known.status, 0, known.stdout + known.stderr)
+    assert.is.not(check('127.0.0.1 localhost\\n').status, 0)
   })
 })
 
