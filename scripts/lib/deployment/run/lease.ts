@@ -91,11 +91,9 @@ export function renewLease(session: Session, hosts: readonly string[], holder: H
   let answered = 0
   let enough = () => {}
   const soon = new Promise<void>((resolve) => (enough = resolve))
+  const ask = askerFor(session, 'renew', holder)
   const asked = hosts.map(async (host) => {
-    const answer = await session.ask(host, 'lease', ['renew'], [line(holder)], 15_000).catch((error: unknown) => {
-      if (!(error instanceof FailureError)) throw error
-      return null
-    })
+    const answer = await ask(host)
     if (answer === null) return
     if (answer.refused !== null) throw refusal(host, 'renew the lease', answer.refused)
     answered += 1
@@ -111,13 +109,17 @@ export function majorityOf(nodes: number): number {
 
 /** Gives the lease back. What cannot be given back runs out by itself. */
 export async function dropLease(session: Session, hosts: readonly string[], holder: Holder): Promise<void> {
-  await Promise.all(
-    hosts.map((host) =>
-      session.ask(host, 'lease', ['drop'], [line(holder)], 15_000).catch((error: unknown) => {
-        if (!(error instanceof FailureError)) throw error
-      }),
-    ),
-  )
+  await Promise.all(hosts.map(askerFor(session, 'drop', holder)))
+}
+
+/** Null for a host that does not answer. Few at a time: most of many hosts have to be logged in to again, and all at once none is in time. */
+function askerFor(session: Session, verb: 'renew' | 'drop', holder: Holder) {
+  const limit = pLimit(atOnce)
+  return (host: string) =>
+    limit(() => session.ask(host, 'lease', [verb], [line(holder)], 15_000)).catch((error: unknown) => {
+      if (!(error instanceof FailureError)) throw error
+      return null
+    })
 }
 
 function line({ seconds, token, owner, run }: Holder): readonly string[] {
