@@ -358,13 +358,6 @@ test('checkers see the staged bytes at their real paths, and nobody else does', 
   assert.match(error.message, 'nothing was put in place')
 })
 
-test('a checker that aborts is asked again, and one that always does refuses the files', async ({ host }) => {
-  await stage(host.session, wanted)
-  const aborting = (unless: string) => [{ ...reading('/etc/web'), run: ['sh', '-c', `${unless} || exit 134`] }]
-  await validate(host.session, 'host', 'g1', aborting('! mkdir "$QUORATE_ROOT/run/asked"'))
-  assert.match((await broken(validate(host.session, 'host', 'g1', aborting('false')))).message, '134')
-})
-
 test('where mounts are denied they see a copy instead, of a file and of its folder', async ({ host }) => {
   host.replace('unshare', 'exit 1')
   await stage(host.session, wanted)

@@ -70,6 +70,12 @@ mount -t tmpfs tmpfs /run
 # shellcheck disable=SC2046 # a unit may name several
 (cd /run && mkdir -p network $(sed -n 's/^RuntimeDirectory=//p' /lib/systemd/system/*.service | grep -v %))
 
+# "corosync -t" names files there after its process id, and aborts where one in another namespace has the same. FOLDER may lie there itself.
+mkdir /run/quorate-check
+mount --rbind "$folder" /run/quorate-check
+folder=/run/quorate-check
+[ ! -d /dev/shm ] || mount -t tmpfs tmpfs /dev/shm
+
 set -f
 number=0
 while IFS= read -r line; do
@@ -78,11 +84,7 @@ while IFS= read -r line; do
   # shellcheck disable=SC2086
   set -- $line
   unset IFS
-  # "corosync -t" names files in /dev/shm after its process id, and may abort where one in another namespace has the same.
-  for _ in 1 2 3; do
-    ended=0
-    timeout -k 2 "$seconds" "$@" </dev/null >"$folder/$number.out" 2>"$folder/$number.err" || ended=$?
-    [ "$ended" = 134 ] || break
-  done
+  ended=0
+  timeout -k 2 "$seconds" "$@" </dev/null >"$folder/$number.out" 2>"$folder/$number.err" || ended=$?
   echo "$ended" >"$folder/$number.exit"
 done <"$folder/commands"

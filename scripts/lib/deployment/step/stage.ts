@@ -104,24 +104,18 @@ export async function stage(session: Session, wanted: Stage): Promise<void> {
   await session.write(host, 'stage', [generation], lines, stageMs)
 }
 
-/** SIGABRT. "corosync -t" (3.1.7) can end so over a good file where one with the same process id shares its /dev/shm; over some mistakes it does every time. */
-const aborted = 134
-
 /** Runs the daemons' own checkers on the staged files. `real`: they saw them at their real paths; otherwise as a copy. */
 export async function validate(
   session: Session,
   host: string,
   generation: string,
   checks: readonly Probe[],
-  tries = 3,
 ): Promise<{ readonly real: boolean }> {
   if (checks.length === 0) return { real: true }
   const input = checks.map((check) => ['run', ...fieldsOf(check.run)])
   const answer = await session.ask(host, 'validate', [generation, '20'], input, 2 * millisecondsFor(checks.length))
   if (answer.refused !== null) throw refused(host, answer.refused.text)
   const answers = answersOf(host, answer.records, checks.length)
-  if (tries > 1 && answers.some(({ exit }) => exit === aborted))
-    return validate(session, host, generation, checks, tries - 1)
   const faults = checks.flatMap((check, index) => fault(check, answers[index] as Answered) ?? [])
   if (faults.length > 0) throw refused(host, faults.join('; '))
   return { real: answer.records.some(([kind, how]) => kind === 'checked' && how === 'real') }
