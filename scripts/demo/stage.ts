@@ -40,8 +40,8 @@ export async function openStage(
     knownHosts: parseKnownHosts(lab.knownHosts),
     identity: { privateKey: lab.privateKey },
     dial: lab.dial,
-    connectMs: 2000,
-    keepaliveMs: 500,
+    // Both ends are in this process: a login that takes long means a busy machine, and a host that is away says so in the lab's time.
+    connectMs: 120_000,
   })
   let runs = 0
   return {

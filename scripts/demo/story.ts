@@ -58,7 +58,8 @@ async function opening(scene: Scene, renderers: readonly Renderer[]): Promise<Re
 
 async function play(scene: Scene, renderers: readonly Renderer[], stage: Stage, base: Rendering): Promise<Outcomes> {
   const first = await stage.deploy(base, () => undefined)
-  scene.print('   every host has these files already: recorded as deployed, no file changed and nothing restarted\n')
+  const takenOver = 'every host has these files already: recorded as deployed, no file changed and nothing restarted'
+  scene.print(`   ${first.failure?.what ?? takenOver}\n`)
   scene.print(
     `   (the hosts are simulated in this process; SSH, SFTP and sh are real, and time runs ${pace} times faster)\n`,
   )
@@ -74,9 +75,9 @@ async function play(scene: Scene, renderers: readonly Renderer[], stage: Stage, 
   heading(scene, 4, 'One bad change that no check can see: the other network port of pve2, the one without a cable')
   const bad = await edited(scene, renderers, mistake)
   const last = await shown(scene, stage, bad)
-  scene.print(moral)
   const asTold =
     first.exit === 0 && first.steps.length === 0 && change.exit === 0 && again.steps.length === 0 && last.exit === 3
+  scene.print(asTold ? moral : '\n   The demo did not go as it should: the first error above says why.\n')
   return { first, change, again, mistake: last, asTold }
 }
 

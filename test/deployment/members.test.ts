@@ -70,7 +70,7 @@ test('a dead node is taken out of the cluster by a person, as printed, and then 
     const first = await bench.deploy(four, { adopt: true })
     assert.is(first.exit, 0, JSON.stringify(first.failure))
     await bench.lab.node('pve4').kill()
-    const without = { without: ['pve4'], connect: bench.connectWithin(1000) }
+    const without = { without: ['pve4'] }
     const early = await bench.deploy(leaving, without)
     assert.is(early.exit, 4)
     assert.match(early.failure?.what ?? '', 'pve4 leaves the cluster, and cannot be asked')

@@ -67,7 +67,6 @@ export async function startReplaced(pace: number, address = '203.0.113.77/24'): 
   const bench = await startBench(target, pace, renderers, {
     proxmox: 'as-installed',
     like: await (dead ??= afterDeath(pace)),
-    connectMs: 3000,
   })
   const api = (path: string, value: unknown) => {
     const file = join(bench.lab.folder('pve1'), `run/sim/api/nodes/pve1/storage${path}.json`)

@@ -30,7 +30,7 @@ test.before.each(async (context) => {
     n2: [{ address: '203.0.113.12', port: 2222 }],
     n3: [{ address: '192.0.2.13', port: 2222 }],
   }
-  const bench = await startBench(start, 20, renderers, { configured: true, connectMs: 3000, besides })
+  const bench = await startBench(start, 20, renderers, { configured: true, besides })
   const entered: Entry[] = []
   Object.assign(context, {
     bench,

@@ -24,7 +24,7 @@ const gates = (bench: Bench) =>
 const ends = ({ hosts: all }: Outcome) => Object.values(all).map(({ outcome }) => outcome)
 
 async function withLab(count: number, does: (bench: Bench) => Promise<void>): Promise<void> {
-  const bench = await startBench(rendered(count, 'one'), 20, [web], { connectMs: 3000 })
+  const bench = await startBench(rendered(count, 'one'), 20, [web])
   try {
     const first = await bench.deploy(rendered(count, 'one'))
     assert.is(first.exit, 0, JSON.stringify(first.failure))
@@ -116,7 +116,7 @@ test('of the example lab with a dead node the router can change, and the VPN und
   cpSync(join(packageRoot, 'scripts/demo/lab'), lab, { recursive: true })
   const renderers = await loadRenderers(packageRoot)
   const rendering = () => requireRendering(lab, folder, renderers, { note: () => {}, colour: false, warnings: false })
-  const bench = await startBench(await rendering(), 20, renderers, { configured: true, connectMs: 3000 })
+  const bench = await startBench(await rendering(), 20, renderers, { configured: true })
   try {
     for (const host of ['pve1', 'pve2', 'pve3', 'dns1', 'dns2']) {
       await bench.lab.node(host).kill()

@@ -36,7 +36,7 @@ test('each node has a copy that a person of the lab opens, and is copied again w
   const lab = await writeLab(await identityToRecipient(identity))
   const quiet = { note: () => {}, colour: false, warnings: false }
   const rendering = await requireRendering(lab, folder, renderers, quiet)
-  const bench = await startBench(rendering, 20, renderers, { connectMs: 3000 })
+  const bench = await startBench(rendering, 20, renderers)
   const printed: string[] = []
   const terminal = {
     out: (text: string) => void printed.push(text),

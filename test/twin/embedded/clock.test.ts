@@ -13,8 +13,7 @@ test('while all only wait, time runs as many times faster as it was asked to', a
   const before = clock.now()
   await clock.sleep(5000)
   const passed = clock.now() - before
-  // A timer of the machine's may ring a millisecond early, which is a hundred here.
-  assert.ok(passed >= 4800, String(passed))
+  assert.ok(passed >= 5000, String(passed))
 })
 
 test('while something works, time runs as on the wall, and what waits goes on waiting', async () => {
@@ -33,6 +32,17 @@ test('while something works, time runs as on the wall, and what waits goes on wa
   second()
   await clock.sleep(5000)
   assert.is(fired, true)
+})
+
+test('time in which this process is held up counts once, and no deadline passes over it', async () => {
+  const clock = pacedClock(100_000)
+  let fired = false
+  const callOff = clock.after(3_600_000, () => (fired = true))
+  const [before, slept] = [clock.now(), clock.sleep(1000)]
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100)
+  await slept
+  assert.equal([fired, clock.now() < before + 3_600_000], [false, true])
+  callOff()
 })
 
 test('what was called off does not happen', async () => {

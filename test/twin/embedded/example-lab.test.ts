@@ -39,7 +39,7 @@ test.before(async (context) => {
   cpSync(join(packageRoot, 'scripts/demo/lab'), join(context.folder, 'lab'), { recursive: true })
   context.renderers = await loadRenderers(packageRoot)
   context.held = await rendered(context)
-  context.bench = await startBench(context.held, 12, context.renderers, { connectMs: 3000, keepaliveMs: 500 })
+  context.bench = await startBench(context.held, 12, context.renderers)
 })
 test.after(async ({ bench, folder }) => {
   await bench?.close()

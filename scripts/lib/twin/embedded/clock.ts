@@ -14,41 +14,54 @@ interface Waiting {
   readonly act: () => void
   /** Whether the process stays alive for it. */
   readonly holds: boolean
-  timer: NodeJS.Timeout | undefined
 }
+
+/** Of one wait on the wall. Milliseconds. */
+const longestWait = 20
 
 /**
  * A clock that starts at the present; `pace` is a number above 0. Only waiting is shortened: on a slow machine work takes longer, and were
- * that multiplied too, a deadline would pass that a real host keeps with ease.
+ * that multiplied too, a deadline would pass that a real host keeps with ease. So time jumps after each wait, by what was meant to be
+ * waited: that this process computed meanwhile, or got no processor, counts once.
  */
 export function pacedClock(pace: number): PacedClock {
   if (!(pace > 0 && Number.isFinite(pace))) throw new RangeError(`pace is ${pace}; it has to be a number above 0`)
-  let turned = { lab: Date.now(), wall: performance.now() }
-  let works = 0
-  const waiting = new Set<Waiting>()
-  const rate = () => (works > 0 ? Math.min(1, pace) : pace)
-  const now = () => turned.lab + (performance.now() - turned.wall) * rate()
+  const started = { lab: Date.now(), wall: performance.now() }
+  const slow = Math.min(1, pace)
+  let [works, skipped] = [0, 0]
+  let timer: NodeJS.Timeout | undefined
+  /** The next one first. */
+  let waiting: readonly Waiting[] = []
+  const now = () => started.lab + (performance.now() - started.wall) * slow + skipped
 
-  const wind = (one: Waiting) => {
-    clearTimeout(one.timer)
-    one.timer = setTimeout(() => ring(one), Math.max(0, one.due - now()) / rate())
-    if (!one.holds) one.timer.unref()
+  const wind = () => {
+    clearTimeout(timer)
+    const [next] = waiting
+    if (next === undefined) return
+    const left = () => Math.max(0, next.due - now())
+    const ms = Math.ceil(works > 0 ? left() / slow : Math.min(longestWait, left() / pace))
+    timer = setTimeout(() => {
+      if (works === 0) skipped += Math.min(left(), ms * (pace - slow))
+      if (left() > 0) return wind()
+      callOff(next)
+      next.act()
+    }, ms)
+    if (!waiting.some(({ holds }) => holds)) timer.unref()
   }
-  const ring = (one: Waiting) => {
-    waiting.delete(one)
-    one.act()
+  const callOff = (one: Waiting) => {
+    waiting = waiting.filter((other) => other !== one)
+    wind()
   }
   const wait = (ms: number, holds: boolean, act: () => void) => {
-    const one: Waiting = { due: now() + ms, act, holds, timer: undefined }
-    waiting.add(one)
-    wind(one)
+    const one: Waiting = { due: now() + ms, act, holds }
+    waiting = [...waiting, one].toSorted((a, b) => a.due - b.due)
+    wind()
     return one
   }
   const turn = (by: 1 | -1) => {
-    turned = { lab: now(), wall: performance.now() }
-    const before = rate()
+    const wasIdle = works === 0
     works += by
-    if (rate() !== before) for (const one of waiting) wind(one)
+    if (wasIdle || works === 0) wind()
   }
 
   return {
@@ -57,10 +70,7 @@ export function pacedClock(pace: number): PacedClock {
     sleep: (ms) => new Promise((resolve) => void wait(ms, true, resolve)),
     after(ms, act) {
       const one = wait(ms, false, act)
-      return () => {
-        clearTimeout(one.timer)
-        waiting.delete(one)
-      }
+      return () => callOff(one)
     },
     work() {
       let ended = false
