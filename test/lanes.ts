@@ -7,7 +7,7 @@
  * Without --long those are left out that take longest and that few changes concern; with it all are run, with every case that some of them try only a
  * few of otherwise. --part: of as many parts as there are machines for it, the one with this number. --bare: also what .ci/bare does, and what takes
  * long and passed there whole is not run again.
- * What a run prints comes when it is over, and at the end what the dearest files cost. The last line is the sum: "N passed, N failed, N skipped".
+ * What a run prints comes when it is over, and at the end what failed and what the dearest files cost. The last line is the sum: "N passed, N failed, N skipped".
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -16,6 +16,7 @@ import { availableParallelism, setPriority } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import pLimit from 'p-limit'
+import { failuresIn } from './failed-tests.ts'
 import { costsIn, dearest, type FileCost } from './file-cost.ts'
 
 const { values: options } = parseArgs({
@@ -88,6 +89,7 @@ const longestFirst = [
 interface Outcome {
   readonly counts: readonly number[]
   readonly isWell: boolean
+  readonly printed: string
   readonly costs: readonly FileCost[]
 }
 
@@ -106,7 +108,7 @@ async function outcomeOf(program: string, args: readonly string[], niceness: num
   const last = [...rest.matchAll(/^(\d+) passed, (\d+) failed, (\d+) skipped$/gm)].at(-1) ?? null
   // A run that came to no count failed, whatever it says.
   const counts = last === null ? [0, 1, 0] : last.slice(1).map(Number)
-  return { counts, costs, isWell: code === 0 && last !== null }
+  return { counts, costs, printed: rest, isWell: code === 0 && last !== null }
 }
 
 const runFiles = (files: readonly string[], niceness: number) =>
@@ -158,6 +160,7 @@ const outcomes = (
 const [passed, failed, skipped] = [0, 1, 2].map((at) =>
   outcomes.reduce((sum, { counts }) => sum + (counts[at] ?? 0), 0),
 )
+for (const { isWell, printed } of outcomes) if (!isWell) process.stdout.write(failuresIn(printed))
 process.stdout.write(dearest(outcomes.flatMap(({ costs }) => costs)))
 process.stdout.write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
 process.exitCode = outcomes.length > 0 && outcomes.every(({ isWell }) => isWell) ? 0 : 1
