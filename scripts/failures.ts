@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import type { Finding } from '../renderers/renderer.ts'
 import { aftermaths, type Aftermath } from './lib/analysis/aftermath.ts'
-import { mendsOf } from './lib/analysis/fixes.ts'
+import { fixesOf } from './lib/analysis/fixes.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { requireLab } from './lib/bundle/lab-rendering.ts'
 import type { Definition } from './lib/definition/definition.ts'
@@ -28,7 +28,7 @@ export async function failures(options: FailuresOptions, terminal: Terminal): Pr
   terminal.out(
     options.json
       ? `${JSON.stringify(sortedKeys(document(lab.name, all, definition)), null, 2)}\n`
-      : failuresText(all, mendsOf(all, definition.located), terminal.columns),
+      : failuresText(all, fixesOf(all, definition.located), terminal.columns),
   )
   return 0
 }

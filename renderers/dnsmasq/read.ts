@@ -78,13 +78,13 @@ function service(
   const asked = (agreed('the DNS servers that dnsmasq asks', upstream, disagreements) ?? '').split(', ').filter(Boolean)
   const lease = agreed('the lease time', leases, disagreements)
   const reserved = reservationsOf(servers)
-  const strange = servers.map(({ options }) => options.filter((option) => !isKnown(option, options, lab)))
+  const unknown = servers.map(({ options }) => options.filter((option) => !isKnown(option, options, lab)))
   // What all servers say, and what no file in dnsmasq.d says already, can be written from the lab.
-  const own = (strange[0] ?? [])
+  const own = (unknown[0] ?? [])
     .filter(({ at }) => at.path === conf)
     .map(lineOf)
     .filter((line) =>
-      strange.every((others) => others.some((other) => other.at.path === conf && lineOf(other) === line)),
+      unknown.every((others) => others.some((other) => other.at.path === conf && lineOf(other) === line)),
     )
     .filter((line) => isOption(line) && !saidByLab(line, true))
   const value: Json = {
@@ -95,7 +95,7 @@ function service(
     servers: Object.fromEntries(servers.map((server) => [server.host.name, serverOf(server, network, lab)])),
     ...(Object.keys(reserved).length === 0 ? {} : { reservations: reserved }),
   }
-  const remarks = strange.flatMap((options) =>
+  const remarks = unknown.flatMap((options) =>
     options
       .filter((option) => !own.includes(lineOf(option)))
       .map(({ key, at }) => {

@@ -19,7 +19,7 @@ import { portsOf, type AskedFlow } from './definition.ts'
 import { sourceOf } from './sources.ts'
 import type { FirewallService } from './schema.ts'
 
-/** Words that stand for nothing or for two things, flows that let nothing in, and a way in that would hang on what it is needed to mend. */
+/** Words that stand for nothing or for two things, flows that let nothing in, and a way in that would hang on what it is needed to fix. */
 export function problems(lab: Lab): readonly Finding[] {
   const service = serviceOf<FirewallService>(lab, 'firewall')
   if (service === null) return []
@@ -80,7 +80,7 @@ function ranges(asked: readonly (number | string)[], at: Place): readonly Findin
   })
 }
 
-/** Whoever comes by a VPN only cannot mend it; and the nodes of rented servers have no other door (a wrong file on one host is enough). */
+/** Whoever comes by a VPN only cannot fix it; and the nodes of rented servers have no other door (a wrong file on one host is enough). */
 function lockedOut(lab: Lab, { management }: FirewallService): readonly Finding[] {
   if (management === undefined || management.some((word) => comesByItself(lab, word))) return []
   const message = `SSH would be allowed only from ${management.join(', ')}, which can be reached only while the nodes' own services work`

@@ -40,10 +40,10 @@ function kindOf(host: Guest): readonly Finding[] {
       mistakenKey('image-of-a-container', hostPlace(host, 'create', 'image'), message, 'write "template", or nothing'),
     ]
   }
-  const strange = ofContainers.filter((key) => create[key] !== undefined)
+  const misplaced = ofContainers.filter((key) => create[key] !== undefined)
   const missing = create.image === undefined
   return [
-    ...strange.map((key) => {
+    ...misplaced.map((key) => {
       const message = `only containers have "${written[key]}", and ${host.name} is a VM`
       return mistakenKey('container-only', hostPlace(host, 'create', written[key]), message, 'remove it')
     }),

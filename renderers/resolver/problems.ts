@@ -20,7 +20,7 @@ export function problems(lab: Lab): readonly Finding[] {
   ]
 }
 
-/** A node mends the lab: it needs names for its packages, certificates and VPNs before any guest runs (DOMAIN §5). */
+/** A node fixes the lab: it needs names for its packages, certificates and VPNs before any guest runs (DOMAIN §5). */
 function dependent(lab: Lab, { hosts, servers }: ResolverService): readonly Finding[] {
   const node = hostsOf(lab, hosts).find(({ kind }) => kind === 'node')
   if (node === undefined || servers.some((ip) => !isOfLab(lab, ip))) return []

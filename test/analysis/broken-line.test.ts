@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
-import { mendsOf } from '../../scripts/lib/analysis/fixes.ts'
+import { fixesOf } from '../../scripts/lib/analysis/fixes.ts'
 import { variant, type Edits } from './variant.ts'
 
 const port = /port: 655/
@@ -17,7 +17,7 @@ async function lines(edits: Edits = {}) {
   ])
   return {
     found,
-    mends: mendsOf(all, definition.located).lines.map(({ file, line, help }) => `${file}:${line} ${help}`),
+    mends: fixesOf(all, definition.located).lines.map(({ file, line, help }) => `${file}:${line} ${help}`),
   }
 }
 

@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { aftermaths, type Aftermath } from '../../scripts/lib/analysis/aftermath.ts'
-import { mendsOf } from '../../scripts/lib/analysis/fixes.ts'
+import { fixesOf } from '../../scripts/lib/analysis/fixes.ts'
 import { failuresText } from '../../scripts/lib/review/text/failures-text.ts'
 import { variant, type Edits } from './variant.ts'
 
@@ -64,8 +64,8 @@ test('a guest whose disks are copied goes on with what they had, and it is said 
   const { outcome, restarts } = of(all, 'pve1')
   assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', lossMinutes: 15, runs: 'yes', mend: null }])
   assert.is(outcome, 'pause')
-  assert.match(failuresText(all, mendsOf(all, located), 200), 'web1 to pve2 in 3 min, without the last 15 min at most')
-  assert.match(failuresText(all, mendsOf(all, located), 200), /the death of pve1 costs 3 min, .* up to 15 min of data/)
+  assert.match(failuresText(all, fixesOf(all, located), 200), 'web1 to pve2 in 3 min, without the last 15 min at most')
+  assert.match(failuresText(all, fixesOf(all, located), 200), /the death of pve1 costs 3 min, .* up to 15 min of data/)
 })
 
 interface Hindrance extends Facts {
@@ -118,9 +118,9 @@ for (const [title, { runs, place, message, ...facts }] of Object.entries(hindran
     const { all, located } = await labWith(facts)
     const { outcome, restarts } = of(all, 'pve1')
     assert.equal([outcome, restarts.map((restart) => restart.runs)], ['outage', [runs]])
-    const { strays } = mendsOf(all, located)
+    const { strays } = fixesOf(all, located)
     assert.equal([...new Set(strays.map((one) => `${one.file}: ${one.message}`))], [`${place}: ${message}`])
-    assert.match(failuresText(all, mendsOf(all, located), 200), message)
+    assert.match(failuresText(all, fixesOf(all, located), 200), message)
   })
 }
 

@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
-import { mendsOf } from '../../scripts/lib/analysis/fixes.ts'
+import { fixesOf } from '../../scripts/lib/analysis/fixes.ts'
 import { compare } from '../../scripts/lib/bundle/compare.ts'
 import { diffChanges } from '../../scripts/lib/bundle/diff.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
@@ -49,7 +49,7 @@ function workOf(additions: Additions, count: () => number): Readonly<Record<stri
   })
   const failures = counted('failures', () => {
     const all = aftermaths(lab, before, renderers)
-    failuresText(all, mendsOf(all, definition.located), 120)
+    failuresText(all, fixesOf(all, definition.located), 120)
     return all
   })
   counted('site', () => sitePages({ ...documented(definition), lab, rendering: before, failures }))

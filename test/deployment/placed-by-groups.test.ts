@@ -3,13 +3,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { claimedBy, filledAmong, isAmongOthers } from '../../scripts/lib/deployment/state/shared-entries.ts'
+import { claimedBy, filledAmong, isSharedFile } from '../../scripts/lib/deployment/state/shared-entries.ts'
 import { changed } from '../renderers/changed.ts'
 import { labIn } from '../renderers/lab-folder.ts'
 
 const office = changed(await labIn('office'), ['services', 'proxmox', 'version'], 9)
 const files = renderLab(office, renderers, {}).rendering.hosts['rack1']?.parts.flatMap((part) => part.files) ?? []
-const rules = files.filter(isAmongOthers).find(({ path }) => path === '/etc/pve/ha/rules.cfg')!
+const rules = files.filter(isSharedFile).find(({ path }) => path === '/etc/pve/ha/rules.cfg')!
 
 const rule = (id: string, resources: string) =>
   `node-affinity: ${id}\n\tcomment Generated from HA group 'disks'.\n\tnodes rack1,rack2:2\n\tresources ${resources}\n\tstrict 1\n\n`

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
 import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
-import { mendsOf } from '../../scripts/lib/analysis/fixes.ts'
+import { fixesOf } from '../../scripts/lib/analysis/fixes.ts'
 import { renderFolder } from '../../scripts/lib/bundle/lab-rendering.ts'
 import { answered, type Given } from '../../scripts/lib/repository/answered.ts'
 import { repositoryFiles, workflowFiles } from '../../scripts/lib/repository/repository-files.ts'
@@ -83,7 +83,7 @@ test('the line between any two of three nodes may break; two have no way round i
       const { definition, rendering } = await renderFolder(join(folder, 'lab'), folder, renderers)
       const lines = aftermaths(definition.lab!, rendering!, renderers, ['line'])
       assert.is(lines.length, services === null ? 1 : 3)
-      assert.equal(mendsOf(lines, definition.located).lines, [])
+      assert.equal(fixesOf(lines, definition.located).lines, [])
       if (services !== null) assert.ok(lines.every(({ groups }) => groups.length === 0))
     })
   }

@@ -19,7 +19,7 @@ const phase: Event = {
 const went = { exit: 0 } as Outcome
 const cut: Fault = { name: 'wan-cut', host: null, step: 1, phase: 'armed' }
 
-/** A twin whose cables cannot be cut, or not be mended. */
+/** A twin whose cables cannot be cut, or not be fixed. */
 function context(cannot: 'down' | 'up'): RehearsalContext {
   const twin = {
     names: [],

@@ -38,7 +38,7 @@ export interface Aftermath extends FailureCase {
   readonly resets: readonly string[]
   /** Guests that others are to start. */
   readonly restarts: readonly Restart[]
-  /** Of a single failure, for each group that falls: why, and the place in the lab where it can be mended. */
+  /** Of a single failure, for each group that falls: why, and the place in the lab where it can be fixed. */
   readonly mends: readonly Finding[]
 }
 

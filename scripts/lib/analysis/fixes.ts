@@ -1,9 +1,9 @@
-/** All places in the lab where what failures cost can be mended. */
+/** All places in the lab where what failures cost can be fixed. */
 import type { Finding } from '../../../renderers/renderer.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { Aftermath } from './aftermath.ts'
 
-export interface Mends {
+export interface Fixes {
   /** Single points of failure. */
   readonly mends: readonly Problem[]
   /** Why guests of a dead node are not started elsewhere, or perhaps not; of one node at a time. */
@@ -12,8 +12,8 @@ export interface Mends {
   readonly lines: readonly Problem[]
 }
 
-/** Each once, however many failures it would mend. `located`: a finding on its line. */
-export function mendsOf(all: readonly Aftermath[], located: (finding: Finding) => Problem): Mends {
+/** Each once, however many failures it would fix. `located`: a finding on its line. */
+export function fixesOf(all: readonly Aftermath[], located: (finding: Finding) => Problem): Fixes {
   const alone = all.filter(({ kind }) => kind !== 'two-nodes' && kind !== 'line')
   const broken = all.filter(({ kind }) => kind === 'line')
   const strays = alone.flatMap(({ restarts }) => restarts.flatMap(({ mend }) => mend ?? []))

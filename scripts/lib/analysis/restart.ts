@@ -22,7 +22,7 @@ export interface Restart {
   readonly runs: 'yes' | 'no' | 'unknown'
   /** So many minutes of what it wrote before are lost at most, for its disks there are copies. Absent: nothing is. */
   readonly lossMinutes?: number
-  /** Why not, and the place in the lab where it can be mended; null where it runs. */
+  /** Why not, and the place in the lab where it can be fixed; null where it runs. */
   readonly mend: Finding | null
 }
 

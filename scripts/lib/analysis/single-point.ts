@@ -1,4 +1,4 @@
-/** Why one failure brings a group down, and the place in the lab where that can be mended. */
+/** Why one failure brings a group down, and the place in the lab where that can be fixed. */
 import {
   doubt,
   hostPlace,

@@ -119,7 +119,7 @@ function faultsOf(file: ServiceFile): readonly Fault[] {
     () => `has a copy at ${JSON.stringify(copy?.path)}`,
     'only a file below /etc/pve/ with a number that may only rise has one, and the copy is a file on disk',
   )
-  const among = file.own === undefined ? null : unfitAmongOthers(file.own, file.text)
+  const among = file.own === undefined ? null : unfitForSharing(file.own, file.text)
   add(
     among !== null,
     'unfit-among-others',
@@ -145,7 +145,7 @@ function faultsOf(file: ServiceFile): readonly Fault[] {
 }
 
 /** What of our part of a file could not be told from what others write there; null where all of it can. */
-function unfitAmongOthers(own: Own, text: Text): string | null {
+function unfitForSharing(own: Own, text: Text): string | null {
   if (text.some((segment) => typeof segment !== 'string'))
     return 'contains a secret or a number that only the hosts know'
   const whole = shownText(text)

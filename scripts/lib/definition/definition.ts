@@ -60,8 +60,9 @@ export function define(all: readonly Source[], labPath: string, renderers: reado
   const secrets = encryptedSecrets(files.byPath.get(secretsFile)?.value)
   const general = [...files.findings, ...findings, ...secrets.findings, ...brokenRules(draft)]
   // What else is said of files in another format, or of a part of them, may be wrong.
-  const strange = size ?? otherFormat(files.byPath.get(labFile)?.value)
-  const found = strange === null ? [...general, ...serviceFindings(draft, renderers, general, valueAt)] : [strange]
+  const unreadable = size ?? otherFormat(files.byPath.get(labFile)?.value)
+  const found =
+    unreadable === null ? [...general, ...serviceFindings(draft, renderers, general, valueAt)] : [unreadable]
   const lab = found.some(isError) ? null : sortedKeys(withFlows(draft.lab, renderers))
   const located = (finding: Finding) => toProblem(finding, files.byPath, labPath)
   const late = lab === null ? [] : [...uncarriedNetworks(lab, renderers), ...unheldRouters(lab)]

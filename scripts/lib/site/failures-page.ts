@@ -1,5 +1,5 @@
-/** What every failure costs, and where a single point of failure can be mended. */
-import { mendsOf } from '../analysis/fixes.ts'
+/** What every failure costs, and where a single point of failure can be fixed. */
+import { fixesOf } from '../analysis/fixes.ts'
 import type { Problem } from '../definition/problem.ts'
 import { told } from '../review/text/failures-text.ts'
 import { counted } from '../review/step-numbers.ts'
@@ -11,7 +11,7 @@ import { table } from './table.ts'
 
 export function failuresPage(all: Documentation): PageContent {
   const { pairsLeftOut } = told(all.failures)
-  const { mends: points, strays, lines } = mendsOf(all.failures, all.located)
+  const { mends: points, strays, lines } = fixesOf(all.failures, all.located)
   const content = html`<h1>When something fails</h1>
     <p class="lead">
       ${
@@ -20,18 +20,18 @@ export function failuresPage(all: Documentation): PageContent {
           : `${counted(points.length, 'single point')} of failure.`
       }
     </p>
-    ${points.length === 0 ? null : mendTable('Single points of failure', 'Problem', points)}
+    ${points.length === 0 ? null : fixTable('Single points of failure', 'Problem', points)}
     ${
       strays.length === 0
         ? null
         : html`<h2>Guests that may not start on another node</h2>
-            ${mendTable('Guests that may not start on another node', 'Why', strays)}`
+            ${fixTable('Guests that may not start on another node', 'Why', strays)}`
     }
     ${
       lines.length === 0
         ? null
         : html`<h2>A broken line between two nodes</h2>
-            ${mendTable('A broken line between two nodes', 'Problem', lines)}`
+            ${fixTable('A broken line between two nodes', 'Problem', lines)}`
     }
     <h2>Every failure</h2>
     <p>
@@ -42,7 +42,7 @@ export function failuresPage(all: Documentation): PageContent {
   return { file: 'failures.html', title: 'When something fails', content }
 }
 
-function mendTable(label: string, what: string, problems: readonly Problem[]): Markup {
+function fixTable(label: string, what: string, problems: readonly Problem[]): Markup {
   const rows = problems.map(({ file, line, message, help }) => [message, help, html`<code>${file}:${line}</code>`])
   return table({ label }, [what, 'What to do', 'Where'], rows)
 }

@@ -1,4 +1,4 @@
-/** Does to a twin what a fault says, and mends it again. */
+/** Does to a twin what a fault says, and fixes it again. */
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -54,7 +54,7 @@ export async function strike(
   }
 }
 
-export async function mend(
+export async function fix(
   twin: Twin,
   { fault: { name }, host, unit }: Struck,
   resume: (host: string) => void,

@@ -73,7 +73,7 @@ export interface MeasuredFault {
   readonly fewest: readonly { readonly group: string; readonly fewest: number }[]
   /** What the failure analysis says would be left of these groups. Absent: it says nothing of such a fault. */
   readonly predicted?: readonly { readonly group: string; readonly left: number }[]
-  /** From the moment at which the host was switched on, or the link mended, until everything was whole again; null where it never was. */
+  /** From the moment at which the host was switched on, or the link fixed, until everything was whole again; null where it never was. */
   readonly wholeAfterSeconds: number | null
 }
 

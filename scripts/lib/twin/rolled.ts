@@ -4,7 +4,7 @@ import type { Event } from '../deployment/event.ts'
 import type { Outcome } from '../deployment/outcome.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 import { aftercareOf, type Aftercare } from './aftercare.ts'
-import { mend, strike, timersFired, type Struck } from './damage.ts'
+import { fix, strike, timersFired, type Struck } from './damage.ts'
 import type { DeployerRun } from './deployer.ts'
 import { faultText, ofUnit, type Fault } from './fault.ts'
 import { heldByAll } from './held.ts'
@@ -23,7 +23,7 @@ export interface Rolled {
   readonly struck: Struck | null
   /** How it left the hosts, before the run after the fault; null where nothing was struck. */
   readonly left: Left | null
-  /** A fault that could not be brought about, or mended, in a sentence; null: all went as meant. */
+  /** A fault that could not be brought about, or fixed, in a sentence; null: all went as meant. */
   readonly missed: string | null
   /** Of steps whose soak was shorter than on real hosts. Absent: there were none. */
   readonly shortened?: Shortened
@@ -40,7 +40,7 @@ export interface Shortened {
 export interface Left {
   /** By host, once no timer can fire any more: "old", "new", or what is mixed. */
   readonly held: Readonly<Record<string, string>>
-  /** States of the unit that a fault was about, before it struck and before it was mended, as systemd calls them; null for other faults. */
+  /** States of the unit that a fault was about, before it struck and before it was fixed, as systemd calls them; null for other faults. */
   readonly unit: { readonly was: string; readonly is: string } | null
 }
 
@@ -166,7 +166,7 @@ async function damage({ twin }: RehearsalContext, now: Now, struck: Struck): Pro
   run?.thaw()
 }
 
-/** The rollout is over: how it left the hosts, and the fault is mended. */
+/** The rollout is over: how it left the hosts, and the fault is fixed. */
 async function aftermath(
   { twin, sides, stage }: RehearsalContext,
   now: Now,
@@ -181,7 +181,7 @@ async function aftermath(
     state = { was: now.was, is: await unitState(twin.machine(host), unit) }
   }
   stage(`fixing: ${faultText({ ...fault, host })}`)
-  await attempt(now, struck, 'mended', () => mend(twin, struck, resume))
+  await attempt(now, struck, 'fixed', () => fix(twin, struck, resume))
   await timersFired(twin)
   return { held: await heldByAll(twin, sides), unit: state }
 }

@@ -8,7 +8,7 @@ import { shown } from '../shown.ts'
 
 /**
  * Hosts are managed over a network that the lab does not carry itself: over a VPN of its own, a mistake in that VPN would cut the way
- * on which it is mended.
+ * on which it is fixed.
  */
 export function managementIsApart(draft: Draft): readonly Finding[] {
   const { lab, unsure } = draft

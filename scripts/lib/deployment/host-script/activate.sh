@@ -309,15 +309,15 @@ is_among() {
   case $among_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
 }
 
-# Sets among_paths and strange_paths to those that the plan names so, each between two line ends.
+# Sets among_paths and unmanaged_paths to those that the plan names so, each between two line ends.
 read_marks() {
   [ "$marks_of" != "$G" ] || return 0
-  among_paths=$NL strange_paths=$NL
+  among_paths=$NL unmanaged_paths=$NL
   read_plan
   for mark in $plan; do
     case $mark in
     among"$TAB"*) among_paths=$among_paths${mark#among"$TAB"}$NL ;;
-    strange"$TAB"*) strange_paths=$strange_paths${mark#strange"$TAB"}$NL ;;
+    strange"$TAB"*) unmanaged_paths=$unmanaged_paths${mark#strange"$TAB"}$NL ;;
     esac
   done
   unset IFS

@@ -130,7 +130,7 @@ pmxcfs_there() {
 }
 
 # Of all that would take one generation back one does at a time: two at once could tell a unit while the other one says that all is over. As soon
-# as the timer's has mended the way in, the deployer's comes. Nothing that outlives the revert may inherit it.
+# as the timer's has fixed the way in, the deployer's comes. Nothing that outlives the revert may inherit it.
 lock_revert() {
   exec 7>"$G/lock"
   if [ -n "$patient" ]; then flock 7; else flock -w 60 7; fi || refuse busy 'it is being taken back already, and that has not ended for 60 s'
@@ -195,7 +195,7 @@ is_table() {
 }
 
 # With the lock: what is damaged is written anew from its copy, and what has no copy yet gets one.
-mend_known() {
+fix_known() {
   for each in files manifest.json deployed; do
     find_known "$each"
     [ "$known_at" = "$S/$each" ] || durable "$S/$each" <"$known_at" || refuse state "cannot write /var/lib/quorate/$each anew, which is damaged"

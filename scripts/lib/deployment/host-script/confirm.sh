@@ -78,7 +78,7 @@ keep_adopted() {
     keep)
       # Somebody else's bytes that say what ours would stay in place, and whatever takes their place later finds them kept. What was edited since
       # is found as any edit is.
-      { is_strange && holds "$f_live" "$f_hash"; } || continue
+      { is_unmanaged && holds "$f_live" "$f_hash"; } || continue
       keep_for_good "$f_live" "${G##*/}-$f_index" "$f_path" || return 1
       continue
       ;;
@@ -87,16 +87,16 @@ keep_adopted() {
       keep_for_good "$G/old/$f_index.edited" "${G##*/}-$f_index-edited" "$f_path" || return 1
       record kept "$f_path" "/var/lib/quorate/adopted/$kept_as"
     fi
-    if [ ! -f "$G/old/$f_index" ] || { { was_ours || is_among; } && ! is_strange; }; then continue; fi
+    if [ ! -f "$G/old/$f_index" ] || { { was_ours || is_among; } && ! is_unmanaged; }; then continue; fi
     keep_for_good "$G/old/$f_index" "${G##*/}-$f_index" "$f_path" || return 1
     record kept "$f_path" "/var/lib/quorate/adopted/$kept_as"
   done
 }
 
 # Whether the deployer saw that somebody had edited it.
-is_strange() {
+is_unmanaged() {
   read_marks
-  case $strange_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
+  case $unmanaged_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
 }
 
 # Another node may have written a file of pmxcfs since, so only its name is asked for: the deployer knows whether all nodes call it edited.

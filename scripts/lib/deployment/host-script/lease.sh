@@ -36,7 +36,7 @@ verb_fence() {
   lock
   refuse_if_held "$raise_token"
   number_state
-  mend_known
+  fix_known
   read_fence
   if [ "$raise_number" -gt "$fence_number" ] || { [ "$raise_number" = "$fence_number" ] && [ "$raise_token" = "$fence_token" ]; }; then
     durable_line "$S/fence" "$raise_number $raise_token" || refuse state 'cannot write the fence'

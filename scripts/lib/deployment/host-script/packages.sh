@@ -213,12 +213,12 @@ is_dpkg_whole() {
 
 # Brings to its end what was broken off. dpkg waits for no lock by itself.
 mend_packages() {
-  mend_tries=30
+  fix_tries=30
   until is_dpkg_whole; do
     if (umask 022 && exec dpkg --force-confdef --force-confold --configure -a) >"$packages/mended" 2>&1 && is_dpkg_whole; then break; fi
     cat "$packages/mended"
-    mend_tries=$((mend_tries - 1))
-    if [ "$mend_tries" -eq 0 ] || ! grep -q 'lock' "$packages/mended"; then
+    fix_tries=$((fix_tries - 1))
+    if [ "$fix_tries" -eq 0 ] || ! grep -q 'lock' "$packages/mended"; then
       dpkg --audit
       printf 'E: packages are half installed here, and "dpkg --configure -a" does not fix it\n'
       return 1

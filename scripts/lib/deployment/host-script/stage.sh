@@ -30,7 +30,7 @@ take_uploads() {
 return_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/}"; }
 
 # A line of the plan: file INDEX OP PATH MODE OWNER STORE HASH EXPECT RENDER PREFIX SERIAL FROM. "-" where there is nothing to say.
-# OP put, remove, keep (already as wanted: only written down), copy (pmxcfs lays it whenever FROM changes there, and this is what a revert
+# OP put, remove, keep (already up to date: only written down), copy (pmxcfs lays it whenever FROM changes there, and this is what a revert
 # makes of it where pmxcfs cannot). EXPECT is what inspect saw. SERIAL goes in front of a revert.
 # $1 a line: sets f_…, and leaves IFS as it is at the start; fails where the line is about something else.
 file_line() {

@@ -2,7 +2,7 @@
 import type { FailureError } from '../../failure.ts'
 import { AnsweredError } from '../ssh/answered.ts'
 
-/** `what`: what is wrong with it; `next`: what mends it, where that is known. */
+/** `what`: what is wrong with it; `next`: what fixes it, where that is known. */
 export function garbled(host: string, what: string, cause?: unknown, next?: string): FailureError {
   return new AnsweredError(
     {

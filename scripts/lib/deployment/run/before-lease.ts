@@ -1,4 +1,4 @@
-/** What can be told of a run before it takes the lease: all of one that only looks, or that finds everything as wanted. */
+/** What can be told of a run before it takes the lease: all of one that only looks, or that finds everything up to date. */
 import { agree } from './agree.ts'
 import { refuseNewcomer } from '../cluster/newcomer.ts'
 import type { Facts } from '../state/inspect.ts'

@@ -3,7 +3,7 @@ import pLimit from 'p-limit'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import { allOf } from '../all-of.ts'
-import { isAmongOthers, liveOn } from '../state/shared-entries.ts'
+import { isSharedFile, liveOn } from '../state/shared-entries.ts'
 import { isThere, liveSerials } from '../state/assess.ts'
 import type { Facts } from '../state/inspect.ts'
 import { generationName } from '../step/generation-name.ts'
@@ -27,7 +27,7 @@ export async function recordAll({ session, progress }: Run, course: Course): Pro
     if (late !== undefined) {
       const deployed = { commit: course.commit, rollout: course.rollout.digest, at: course.at }
       const words = { manifest: `${canonicalJson(late.bundle)}\n`, deployed: `${canonicalJson(deployed)}\n` }
-      const staged = { files: late.files.map(keptFile), strange: theirPaths(late.files), acts: [], copied: [] }
+      const staged = { files: late.files.map(keptFile), unmanaged: theirPaths(late.files), acts: [], copied: [] }
       await stage(session, { host, generation, ...staged, record: words })
       await session.write(host, 'record', [generation], [], 60_000)
       progress.recorded.add(host)
@@ -39,7 +39,7 @@ export async function recordAll({ session, progress }: Run, course: Course): Pro
   await allOf(wanted, ([host, fact]) => limit(recorded, host, fact))
 }
 
-/** What a host holds as wanted, and does not know of. */
+/** What a host holds up to date, and does not know of. */
 interface Behind {
   readonly host: string
   readonly bundle: Bundle
@@ -66,7 +66,7 @@ export function isHeld({ manifest }: Facts, bundle: Bundle | undefined): boolean
   return canonicalJson(manifest) === canonicalJson(bundle)
 }
 
-/** Files of the bundle that are on disk as wanted, but not in the host's list. */
+/** Files of the bundle that are on disk up to date, but not in the host's list. */
 function unwritten(
   course: Course,
   facts: ReadonlyMap<string, Facts>,
@@ -80,9 +80,7 @@ function unwritten(
       if (known?.renderHash === file.renderHash && known.intact === 'yes') return []
       // What a host that was left out holds is not rendered.
       if (!Object.hasOwn(course.target.contents, file.content)) return []
-      const kept = isAmongOthers(file)
-        ? undefined
-        : course.kept[fact.host]?.find((each) => each.file.path === file.path)
+      const kept = isSharedFile(file) ? undefined : course.kept[fact.host]?.find((each) => each.file.path === file.path)
       const wanted = kept ?? wantedFile(course.target, file, course.secrets, live, liveOn(facts, fact.host, file))
       return isThere(fact, wanted) ? [wanted] : []
     }),

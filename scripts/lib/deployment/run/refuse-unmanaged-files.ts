@@ -3,7 +3,7 @@ import type { Rendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import type { Assessment } from '../state/assess.ts'
 import { eachOnce, sharedId } from '../state/stores.ts'
-import { editsOf, type Edit, type Strange } from '../state/edits.ts'
+import { editsOf, type Edit, type Unmanaged } from '../state/edits.ts'
 import type { Facts } from '../state/inspect.ts'
 import type { Run } from './run.ts'
 import { isAsked } from '../only.ts'
@@ -29,10 +29,10 @@ const keptIn = '/var/lib/quorate/adopted/'
  */
 export async function refuseUnmanaged(run: Run, { facts, target, found }: Found): Promise<void> {
   refuseStray(found, run)
-  const strange = eachOnce(facts, blocking(facts, found, run))
-  if (strange.length === 0) return
-  run.progress.edits = await editsOf(run.session, facts, target, strange, run.secrets)
-  throw refusalOf(strange, await others(run, { facts, target }, strange))
+  const unmanaged = eachOnce(facts, blocking(facts, found, run))
+  if (unmanaged.length === 0) return
+  run.progress.edits = await editsOf(run.session, facts, target, unmanaged, run.secrets)
+  throw refusalOf(unmanaged, await others(run, { facts, target }, unmanaged))
 }
 
 /** Throws a FailureError (exit 2) where a file is to be overwritten on a host that is left out. */
@@ -53,14 +53,14 @@ function blocking(
   facts: ReadonlyMap<string, Facts>,
   { drifted, kept, foreign, exposed }: Assessment,
   run: Run,
-): readonly Strange[] {
+): readonly Unmanaged[] {
   // Who brought the edit into the lab wants what is there.
   const isWanted = (host: string, path: string) => kept[host]?.some(({ file }) => file.path === path) === true
   const overridden = new Set(run.override.map((name) => sharedId(facts, placeOf(name))))
   const edited = drifted.filter(
     (file) => isAsked(run, file.host) && !isWanted(file.host, file.path) && !overridden.has(sharedId(facts, file)),
   )
-  const seen = (each: Strange): Strange => {
+  const seen = (each: Unmanaged): Unmanaged => {
     const why = exposed[`${each.host}:${each.path}`]
     return why === undefined ? each : { ...each, why }
   }
@@ -86,8 +86,12 @@ function refuseStray({ drifted, foreign }: Assessment, { override }: Run): void 
 }
 
 /** What the hosts that have nothing in the way do. */
-async function others(run: Run, { facts, target }: Omit<Found, 'found'>, strange: readonly Strange[]): Promise<string> {
-  const blocked = new Set(strange.map(({ host }) => host))
+async function others(
+  run: Run,
+  { facts, target }: Omit<Found, 'found'>,
+  unmanaged: readonly Unmanaged[],
+): Promise<string> {
+  const blocked = new Set(unmanaged.map(({ host }) => host))
   const asked = [...facts.keys()].filter((host) => isAsked(run, host))
   const free = asked.filter((host) => !blocked.has(host))
   const idle = await idleOf(run.session, new Map([...facts].filter(([host]) => blocked.has(host))), target)
@@ -109,11 +113,11 @@ async function idleOf(
   return [...bare.keys()].filter((host) => (running.get(host)?.size ?? 0) < (target.hosts[host]?.parts.length ?? 0))
 }
 
-function refusalOf(strange: readonly Strange[], now: string): FailureError {
-  const names = strange.map(({ host, path }) => `${host}:${path}`)
+function refusalOf(unmanaged: readonly Unmanaged[], now: string): FailureError {
+  const names = unmanaged.map(({ host, path }) => `${host}:${path}`)
   const all = names.join(', ')
   const isOne = names.length === 1
-  if (strange.some(({ kind }) => kind === 'foreign')) {
+  if (unmanaged.some(({ kind }) => kind === 'foreign')) {
     return refused(
       `${names.length} ${isOne ? 'file is' : 'files are'} there already, and quorate never wrote ${isOne ? 'it' : 'them'}: ${all}`,
       all,

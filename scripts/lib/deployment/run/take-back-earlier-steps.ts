@@ -35,9 +35,9 @@ export async function takeBack(run: Begun, course: Course, failed: Failed): Prom
     return stands(ending, `${stay}: while the failed step is not known to be undone, nothing else is touched`)
   }
   // Whether the daemon ran before, and with what besides these files, is not written down anywhere: stopping it could stop somebody's own.
-  const strange = notOurs(course.facts, course.target.hosts, confirmed)
-  if (strange.length > 0) {
-    const why = `they replaced files that were not ours, ${strange.join(', ')}, which are kept in /var/lib/quorate/adopted there`
+  const unmanaged = notOurs(course.facts, course.target.hosts, confirmed)
+  if (unmanaged.length > 0) {
+    const why = `they replaced files that were not ours, ${unmanaged.join(', ')}, which are kept in /var/lib/quorate/adopted there`
     return stands(ending, `${stay}: ${why}`)
   }
   const unwell = await whole(run, course, confirmed)

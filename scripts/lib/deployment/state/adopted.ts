@@ -1,5 +1,5 @@
 /** What was on the hosts before us, and is taken over as it is. */
-import { isAmongOthers } from './shared-entries.ts'
+import { isSharedFile } from './shared-entries.ts'
 import type { Assessment } from './assess.ts'
 import type { Facts } from './inspect.ts'
 
@@ -17,7 +17,7 @@ export function adoptedOf(facts: ReadonlyMap<string, Facts>, { kept }: Pick<Asse
     return files
       .filter(({ file }) => !known.has(file.path))
       .map(({ file, theirs }) => {
-        const isOther = theirs === true || isAmongOthers(file)
+        const isOther = theirs === true || isSharedFile(file)
         return { host, path: file.path, equal: isOther ? 'meaning' : 'bytes' }
       })
   })

@@ -3,7 +3,7 @@ import type { Id } from '../../../../renderers/renderer.ts'
 import type { Change } from '../../bundle/change.ts'
 import type { Secrets } from '../../bundle/fill.ts'
 import type { FileManifest, PartManifest, Rendering } from '../../bundle/rendering.ts'
-import { claimedBy, isAmongOthers, liveOn, waits } from './shared-entries.ts'
+import { claimedBy, isSharedFile, liveOn, waits } from './shared-entries.ts'
 import { fileIn } from './file-in.ts'
 import { sharing, storeOf } from './stores.ts'
 import type { Facts, Managed } from './inspect.ts'
@@ -12,7 +12,7 @@ import { wantedFile, type WantedFile } from './wanted.ts'
 export interface Assessment {
   /** What has to be written or removed. */
   readonly changes: readonly Change[]
-  /** By host: files that are on disk already as wanted, and only have to be written down. */
+  /** By host: files that are on disk already up to date, and only have to be written down. */
   readonly kept: Readonly<Record<string, readonly WantedFile[]>>
   /** Files on disk that we never wrote, and whose content is not the wanted one: "host:path". */
   readonly foreign: readonly string[]
@@ -121,7 +121,7 @@ export function isThere(host: Facts, wanted: WantedFile): boolean {
 
 /** Whether somebody else's would be overwritten. */
 export function isForeign(facts: ReadonlyMap<string, Facts>, file: FileManifest, host: string): boolean {
-  if (isAmongOthers(file)) return claimedBy(file, liveOn(facts, host, file)).length > 0
+  if (isSharedFile(file)) return claimedBy(file, liveOn(facts, host, file)).length > 0
   return !isOurs(facts, file, host)
 }
 

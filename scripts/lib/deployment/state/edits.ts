@@ -4,7 +4,7 @@ import type { Secrets } from '../../bundle/fill.ts'
 import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
 import { secretsOf, shownText } from '../../bundle/text.ts'
 import { FailureError } from '../../failure.ts'
-import { isAmongOthers, namesOf, ownText, shownAmong } from './shared-entries.ts'
+import { isSharedFile, namesOf, ownText, shownAmong } from './shared-entries.ts'
 import type { Drift } from './assess.ts'
 import { fileIn } from './file-in.ts'
 import { text } from '../host/host-side.ts'
@@ -26,7 +26,7 @@ export interface Edit {
 }
 
 /** A file to be shown. */
-export type Strange = Pick<Edit, 'host' | 'path' | 'kind'> & {
+export type Unmanaged = Pick<Edit, 'host' | 'path' | 'kind'> & {
   /** What is known already, and more to the point than its lines. */
   readonly why?: string
 }
@@ -46,7 +46,7 @@ export async function editsOf(
   session: Session,
   facts: ReadonlyMap<string, Facts>,
   target: Rendering,
-  files: readonly Strange[],
+  files: readonly Unmanaged[],
   secrets: Secrets | null,
 ): Promise<readonly Edit[]> {
   const known = knownValues(target, secrets)
@@ -95,12 +95,12 @@ function oursAmong(
   sides: Sides,
   answer: Bytes,
 ): { readonly sides: Sides; readonly answer: Bytes } {
-  const files = [sides.deployed, sides.wanted].filter((file) => file !== null).filter(isAmongOthers)
+  const files = [sides.deployed, sides.wanted].filter((file) => file !== null).filter(isSharedFile)
   const own = files[0]?.own
   if (own === undefined || there === undefined) return { sides, answer }
   const names = new Set(files.flatMap(namesOf))
   const said = (file: FileManifest | null) =>
-    file !== null && isAmongOthers(file) ? shownAmong(own, ownText(file), names) : null
+    file !== null && isSharedFile(file) ? shownAmong(own, ownText(file), names) : null
   const live = { mode: '', owner: '', ...answer.live, text: shownAmong(own, there, names) }
   return { sides: { ...sides, wantedText: said(sides.wanted) }, answer: { live, written: said(sides.deployed) } }
 }

@@ -3,7 +3,7 @@ import type { Change } from '../../bundle/change.ts'
 import type { Secrets } from '../../bundle/fill.ts'
 import { sameMeaning } from '../../bundle/meaning/same-meaning.ts'
 import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
-import { isAmongOthers, liveOn } from './shared-entries.ts'
+import { isSharedFile, liveOn } from './shared-entries.ts'
 import { isForeign, isKnown, noSecrets, type Assessment } from './assess.ts'
 import { fileIn } from './file-in.ts'
 import { lookAt, type Facts, type PathFact } from './inspect.ts'
@@ -62,7 +62,7 @@ function candidateOf(
   const bundle = target.hosts[host]
   const file = bundle === undefined ? null : fileIn(bundle, path)
   const there = facts.get(host)?.paths[path]
-  if (file === null || isAmongOthers(file) || there?.kind !== 'file' || !isTheirs(facts, file, host)) return null
+  if (file === null || isSharedFile(file) || there?.kind !== 'file' || !isTheirs(facts, file, host)) return null
   if (!isKnown(file, secrets)) return null
   const wanted = wantedFile(target, file, secrets ?? noSecrets, serials, liveOn(facts, host, file))
   const { source } = wanted

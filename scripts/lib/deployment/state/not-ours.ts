@@ -2,7 +2,7 @@
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { isAmongOthers } from './shared-entries.ts'
+import { isSharedFile } from './shared-entries.ts'
 import { driftOf, isForeign } from './assess.ts'
 import { sharing } from './stores.ts'
 import { fileIn } from './file-in.ts'
@@ -28,7 +28,7 @@ export function notOurs(
 /** What all nodes share is ours where one of them knows it. */
 function isAdopted(facts: ReadonlyMap<string, Facts>, bundle: Bundle | undefined, host: string, path: string): boolean {
   const file = bundle === undefined ? null : fileIn(bundle, path)
-  if (file !== null && isAmongOthers(file)) return isForeign(facts, file, host)
+  if (file !== null && isSharedFile(file)) return isForeign(facts, file, host)
   const there = facts.get(host)?.paths[path]?.kind ?? 'absent'
   const known = sharing(facts, host).flatMap((fact) =>
     fact.managed.filter(({ store }) => fact.host === host || store === 'pmxcfs'),

@@ -16,11 +16,11 @@ export async function runningParts(
   const there = [...facts.values()].filter(({ unmade }) => unmade !== true)
   const asked = there.map(async (fact) => {
     const held = new Set(fact.manifest?.parts.map(({ id }) => id))
-    const strange = (target.hosts[fact.host]?.parts ?? []).filter(({ id }) => !held.has(id))
-    const works = await Promise.all(strange.map((part) => isRunning(session, fact, part)))
-    const parts = new Set(strange.filter((_, index) => works[index]).map(({ id }) => id))
-    const whole = strange.filter((part) =>
-      strange.every((other) => parts.has(other.id) || !isOneThing(part.id, other.id)),
+    const unmanaged = (target.hosts[fact.host]?.parts ?? []).filter(({ id }) => !held.has(id))
+    const works = await Promise.all(unmanaged.map((part) => isRunning(session, fact, part)))
+    const parts = new Set(unmanaged.filter((_, index) => works[index]).map(({ id }) => id))
+    const whole = unmanaged.filter((part) =>
+      unmanaged.every((other) => parts.has(other.id) || !isOneThing(part.id, other.id)),
     )
     return [fact.host, new Set(whole.map(({ id }) => id))] as const
   })

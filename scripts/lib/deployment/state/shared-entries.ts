@@ -18,9 +18,9 @@ export interface Live {
   readonly names: ReadonlySet<string>
 }
 
-export type AmongOthers = FileManifest & { readonly own: Own }
+export type SharedManifest = FileManifest & { readonly own: Own }
 
-export function isAmongOthers(file: FileManifest): file is AmongOthers {
+export function isSharedFile(file: FileManifest): file is SharedManifest {
   return file.own !== undefined
 }
 
@@ -30,7 +30,7 @@ export function waits(file: FileManifest | null): boolean {
 }
 
 /** The whole file as it should be. `leaves`: with none of our entries any more. */
-export function filledAmong(file: AmongOthers, live: Live, leaves: 'leaves' | null = null): Buffer {
+export function filledAmong(file: SharedManifest, live: Live, leaves: 'leaves' | null = null): Buffer {
   const ours = leaves === null ? entriesOf(file) : new Map<string, string>()
   const names = new Set([...live.names, ...(leaves === null ? namesOf(file) : entriesOf(file).keys())])
   return Buffer.from(merged(formatOf(file.own), live.text, names, ours), 'latin1')
@@ -52,12 +52,12 @@ export function liveOn(facts: ReadonlyMap<string, Facts>, host: string, file: Fi
 }
 
 /** Of our entries, and of those that go when ours come. */
-export function namesOf(file: AmongOthers): readonly string[] {
+export function namesOf(file: SharedManifest): readonly string[] {
   return [...entriesOf(file).keys(), ...Object.keys(replacedBy(file.own))]
 }
 
 /** Entries that somebody else has put there under a name of ours, and that say something else; and those that ours would replace, and that say more. */
-export function claimedBy(file: AmongOthers, { text, names }: Live): readonly string[] {
+export function claimedBy(file: SharedManifest, { text, names }: Live): readonly string[] {
   if (file.own.by === 'keys' && file.own.goes !== undefined) return []
   const format = formatOf(file.own)
   const [ours, there] = [entriesOf(file), entriesIn(format, text)]
@@ -97,7 +97,7 @@ export function isSameAmong(own: Own, one: string, other: string, names: Iterabl
 }
 
 /** Our entries, as a text of the file's own form. */
-export function ownText(file: AmongOthers): string {
+export function ownText(file: SharedManifest): string {
   return formatOf(file.own).print([...entriesOf(file)])
 }
 
@@ -139,9 +139,9 @@ export async function judged(session: Session, facts: Facts): Promise<Facts> {
   return { ...facts, texts, managed: managed.map((each) => (isIntact(each) ? { ...each, intact: 'yes' } : each)) }
 }
 
-function filesOf(bundle: Bundle | null | undefined, path: string): readonly AmongOthers[] {
+function filesOf(bundle: Bundle | null | undefined, path: string): readonly SharedManifest[] {
   const file = bundle === null || bundle === undefined ? null : fileIn(bundle, path)
-  return file !== null && isAmongOthers(file) ? [file] : []
+  return file !== null && isSharedFile(file) ? [file] : []
 }
 
 function entriesOf({ entries = {} }: FileManifest): ReadonlyMap<string, string> {

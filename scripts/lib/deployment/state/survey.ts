@@ -3,7 +3,7 @@ import pLimit from 'p-limit'
 import type { Id } from '../../../../renderers/lab.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { isAmongOthers, judged } from './shared-entries.ts'
+import { isSharedFile, judged } from './shared-entries.ts'
 import { AnsweredError } from '../ssh/answered.ts'
 import { inspect, type Facts, type Questions } from './inspect.ts'
 import { HostRefusal, type Session } from '../host/session.ts'
@@ -82,7 +82,7 @@ function questionsFor(target: Rendering, host: string): Questions {
   return {
     paths: [...paths].toSorted(),
     texts: filesOf(bundle)
-      .filter(isAmongOthers)
+      .filter(isSharedFile)
       .map(({ path }) => path),
     needs: [...new Set(needs)].toSorted(),
     ...(target.packages === 'install' ? { packages: packagesByPath(bundle) } : {}),
@@ -158,11 +158,11 @@ export function refuseUnfit({ facts, away, answered }: Survey, target: Rendering
 /** What gets hosts back that did answer. */
 function waysOut(errors: readonly AnsweredError[]): readonly string[] {
   const unwilling = errors.filter((error) => error instanceof HostRefusal).map(({ failure }) => failure.where)
-  const strange = errors.filter((error) => error instanceof HostKeyError)
+  const unpinned = errors.filter((error) => error instanceof HostKeyError)
   const others = errors.filter((error) => !(error instanceof HostRefusal || error instanceof HostKeyError))
   return [
     ...(unwilling.length === 0 ? [] : [`fix what ${listed(unwilling)} ${unwilling.length === 1 ? 'says' : 'say'}`]),
-    ...(strange.length === 0 ? [] : [pinning]),
+    ...(unpinned.length === 0 ? [] : [pinning]),
     ...others.map(({ failure }) => failure.next),
   ]
 }

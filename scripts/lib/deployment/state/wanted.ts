@@ -3,7 +3,7 @@ import type { Id, SerialHole, Text } from '../../../../renderers/renderer.ts'
 import { fill, type Secrets } from '../../bundle/fill.ts'
 import { madeKeyIn } from '../../bundle/made-key.ts'
 import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
-import { filledAmong, isAmongOthers, sha256Of, type Live } from './shared-entries.ts'
+import { filledAmong, isSharedFile, sha256Of, type Live } from './shared-entries.ts'
 
 export interface WantedFile {
   readonly file: FileManifest
@@ -31,7 +31,7 @@ export function wantedFile(
   serials: Readonly<Record<Id, number>>,
   live: Live,
 ): WantedFile {
-  if (isAmongOthers(file)) {
+  if (isSharedFile(file)) {
     const whole = filledAmong(file, live)
     return { file, source: whole, hash: sha256Of(whole), serial: null }
   }

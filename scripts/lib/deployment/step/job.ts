@@ -3,7 +3,7 @@ import type { Id, Probe } from '../../../../renderers/renderer.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import type { Joint } from '../../rollout/joint.ts'
 import type { Write } from '../../rollout/rollout.ts'
-import { isAmongOthers, liveOn, namesOf } from '../state/shared-entries.ts'
+import { isSharedFile, liveOn, namesOf } from '../state/shared-entries.ts'
 import { nodesOf } from '../cluster/read-only.ts'
 import type { SharedFile } from './shared-files.ts'
 import { withCopies } from './copies.ts'
@@ -103,7 +103,7 @@ function sharedIn(course: Course, { host, changes }: Write, { files }: Stage): r
   return changes.flatMap((change) => {
     const file = fileOf(course, change)
     const staged = files.find(({ path }) => path === change.path)
-    if (!isAmongOthers(file) || file.store !== 'pmxcfs' || staged === undefined) return []
+    if (!isSharedFile(file) || file.store !== 'pmxcfs' || staged === undefined) return []
     const text = staged.op === 'put' && typeof staged.source !== 'string' ? staged.source.toString('latin1') : ''
     const names = [...liveOn(course.facts, host, file).names, ...namesOf(file)]
     return [{ host, path: file.path, own: file.own, names, text }]

@@ -33,9 +33,9 @@ type Keyed = DeployRequest & Pick<Tools, 'session'>
  */
 export async function withMadeKeys<R extends Keyed>(run: R, facts: ReadonlyMap<string, Facts>): Promise<R> {
   const asked = askedFor(run, facts)
-  const strange = asked.filter((each) => facts.has(each.host) && isStrange(each))
-  refuseStray(run, strange)
-  refuseStrange(strange.filter(({ id }) => !run.acceptKey.includes(id)))
+  const unknown = asked.filter((each) => facts.has(each.host) && isUnknown(each))
+  refuseStray(run, unknown)
+  refuseUnknown(unknown.filter(({ id }) => !run.acceptKey.includes(id)))
   if (asked.length === 0) return run
   const keys = new Map(asked.flatMap((each) => there(each, facts) ?? []))
   if (run.apply) {
@@ -47,7 +47,7 @@ export async function withMadeKeys<R extends Keyed>(run: R, facts: ReadonlyMap<s
 
 /** The key pairs of a host that are not those that were deployed: to go on with them, a person has to accept them. */
 export function otherKeysOf(host: string, request: DeployRequest, facts: ReadonlyMap<string, Facts>): readonly Id[] {
-  return askedFor(request, facts).flatMap((each) => (each.host === host && isStrange(each) ? [each.id] : []))
+  return askedFor(request, facts).flatMap((each) => (each.host === host && isUnknown(each) ? [each.id] : []))
 }
 
 function askedFor(request: DeployRequest, facts: ReadonlyMap<string, Facts>): readonly Asked[] {
@@ -74,7 +74,7 @@ function secretsIn({ parts }: Bundle): readonly (readonly [Id, string])[] {
   return parts.flatMap(({ files }) => files.flatMap(({ secrets }) => Object.entries(secrets)))
 }
 
-function isStrange({ found, deployed }: Asked): boolean {
+function isUnknown({ found, deployed }: Asked): boolean {
   return deployed.some((half) => half !== found?.publicHalf)
 }
 
@@ -162,20 +162,20 @@ function pem(publicHalf: string): string {
   return ['-----BEGIN RSA PUBLIC KEY-----', ...lines, '-----END RSA PUBLIC KEY-----', ''].join('\n')
 }
 
-function refuseStray({ acceptKey, only }: DeployRequest, strange: readonly Asked[]): void {
+function refuseStray({ acceptKey, only }: DeployRequest, unknown: readonly Asked[]): void {
   if (acceptKey.length > 0 && only.length > 0) {
     const next = 'leave --only out: whoever has the public half of the old key has to get that of the new one'
     throw refused('another key cannot be accepted on some hosts alone', '--accept-key', next, 2)
   }
-  const stray = acceptKey.filter((id) => !strange.some((each) => each.id === id))
+  const stray = acceptKey.filter((id) => !unknown.some((each) => each.id === id))
   if (stray.length === 0) return
   const next = 'leave it out: only a key that is another one than was deployed has to be accepted'
   throw refused(`there is no other key to accept for ${stray.join(', ')}`, '--accept-key', next, 2)
 }
 
-function refuseStrange(strange: readonly Asked[]): void {
-  if (strange.length === 0) return
-  const what = strange.map(({ id, host, found, deployed }) => {
+function refuseUnknown(unknown: readonly Asked[]): void {
+  if (unknown.length === 0) return
+  const what = unknown.map(({ id, host, found, deployed }) => {
     const known = deployed
       .filter((half) => half !== found?.publicHalf)
       .map(shown)
@@ -183,8 +183,8 @@ function refuseStrange(strange: readonly Asked[]): void {
     if (found === null) return `${host} has lost its key "${id}", which was deployed as ${known}`
     return `${host} has another key "${id}" than was deployed: ${shown(found.publicHalf)} instead of ${known}`
   })
-  const places = strange.map(({ id, host }) => `${host}:/var/lib/quorate/keys/${id}.pem`)
-  const accepted = strange.map(({ id }) => `--accept-key ${id}`).join(' ')
+  const places = unknown.map(({ id, host }) => `${host}:/var/lib/quorate/keys/${id}.pem`)
+  const accepted = unknown.map(({ id }) => `--accept-key ${id}`).join(' ')
   const next = `find out why: if the host was set up anew, or you removed the key to get another one, deploy with  ${accepted}; else somebody may stand in for the host, or a backup of the file has to be put back`
   throw refused(what.join('; '), places.join(', '), next, 4)
 }

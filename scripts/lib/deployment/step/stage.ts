@@ -22,7 +22,7 @@ export interface Stage {
   /** Where hosts change in turn: what is told before anybody's files change. */
   readonly inTurn?: { readonly first: readonly Act[] }
   /** Paths of files that somebody edited since they were deployed: their bytes are kept for good. */
-  readonly strange?: readonly string[]
+  readonly unmanaged?: readonly string[]
   /** What is written down on the host once it is confirmed; null on one that is only armed. */
   readonly record: HostRecord | null
 }
@@ -98,9 +98,9 @@ export async function stage(session: Session, wanted: Stage): Promise<void> {
   const { inTurn } = wanted
   const turn = inTurn === undefined ? [] : [['lockstep'], ...inTurn.first.map((act) => actLine('first', act))]
   const made = (wanted.made ?? []).map((path) => ['made', path])
-  const strange = (wanted.strange ?? []).map((path) => ['strange', path])
+  const unmanaged = (wanted.unmanaged ?? []).map((path) => ['strange', path])
   const among = wanted.files.flatMap(({ path, amongOthers }) => (amongOthers === true ? [['among', path]] : []))
-  const lines = [...wanted.files.map(fileLine), ...turn, ...made, ...told, ...strange, ...among, ...sums]
+  const lines = [...wanted.files.map(fileLine), ...turn, ...made, ...told, ...unmanaged, ...among, ...sums]
   await session.write(host, 'stage', [generation], lines, stageMs)
 }
 

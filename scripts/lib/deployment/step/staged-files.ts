@@ -5,9 +5,9 @@ import type { Joint } from '../../rollout/joint.ts'
 import type { Write } from '../../rollout/rollout.ts'
 import type { Stage, StagedFile } from './stage.ts'
 import {
-  isAmongOthers,
+  isSharedFile,
   liveOn,
-  type AmongOthers,
+  type SharedManifest,
   ownText,
   isSameAmong,
   filledAmong,
@@ -35,7 +35,7 @@ export async function stageOf(
 ): Promise<Stage> {
   const { host, changes, acts } = write
   const paths = changes.map(({ path }) => path)
-  const among = changes.filter((change) => isAmongOthers(fileOf(course, change)))
+  const among = changes.filter((change) => isSharedFile(fileOf(course, change)))
   const fresh = await lookAt(
     host,
     session,
@@ -59,7 +59,7 @@ export async function stageOf(
     made: step.parts.flatMap((part) => (partIn(target, part) ?? partIn(before ?? undefined, part))?.needs.made ?? []),
     copied: [],
     ...(step.lockstep === undefined ? {} : { inTurn: { first: step.lockstep.stop[host] ?? [] } }),
-    strange: [
+    unmanaged: [
       ...driftOf(course.facts)
         .filter((each) => each.host === host && each.kind === 'edited' && paths.includes(each.path))
         .map(({ path }) => path),
@@ -73,7 +73,7 @@ export async function stageOf(
 function stagedFile(course: Course, change: Change, fresh: Look): StagedFile {
   const { host, path } = change
   const file = fileOf(course, change)
-  if (isAmongOthers(file)) return stagedAmong(course, change, file, fresh)
+  if (isSharedFile(file)) return stagedAmong(course, change, file, fresh)
   const expect = expectation(course, change, fresh)
   const place = { path, mode: file.mode, owner: file.owner, store: file.store, expect }
   if (change.kind === 'removed') {
@@ -107,7 +107,12 @@ export function fileOf(course: Course, { host, path, kind }: Change): FileManife
 }
 
 /** Made of what the file holds now, so that nothing is lost of what others have written since the rollout began. */
-function stagedAmong(course: Course, { host, path, kind, stays }: Change, file: AmongOthers, fresh: Look): StagedFile {
+function stagedAmong(
+  course: Course,
+  { host, path, kind, stays }: Change,
+  file: SharedManifest,
+  fresh: Look,
+): StagedFile {
   const { names } = liveOn(course.facts, host, file)
   const text = fresh.texts[path] ?? ''
   const leaves = kind === 'removed' ? 'leaves' : null
@@ -142,7 +147,7 @@ export function keptFile({ file, hash }: WantedFile): StagedFile {
 /** What nodes share is not there yet where the host is still to join them: it is written down once the rollout is through. */
 function isAtHand({ formation }: Course, host: string, { file }: WantedFile): boolean {
   const isInside = formation === null || formation.inside.some((member) => member.host === host)
-  return !isAmongOthers(file) && (isInside || !isShared(file.path))
+  return !isSharedFile(file) && (isInside || !isShared(file.path))
 }
 
 /** What the host has to find when it puts the file in place: what was seen when the rollout was planned. */

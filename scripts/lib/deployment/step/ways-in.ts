@@ -54,7 +54,7 @@ export async function shutDoors({ session, clock }: Tools, doors: Doors, until: 
 }
 
 /**
- * Places that a later step opens and of which nobody could tell who answers there: known from the pins alone, so no step begins before they are mended.
+ * Places that a later step opens and of which nobody could tell who answers there: known from the pins alone, so no step begins before they are fixed.
  * Throws a FailureError for the first.
  */
 export async function refuseUnpinned(session: Session, { waves }: Rollout): Promise<void> {
@@ -63,8 +63,8 @@ export async function refuseUnpinned(session: Session, { waves }: Rollout): Prom
 }
 
 function refuseStrangers(host: string, answers: Answers, entries: readonly Entry[]): void {
-  const strange = entries.map((entry) => answers.get(entry)).find((failure) => failure instanceof HostKeyError)
-  if (strange !== undefined) throw stop(host, strange.failure.what, strange.failure.next)
+  const unpinned = entries.map((entry) => answers.get(entry)).find((failure) => failure instanceof HostKeyError)
+  if (unpinned !== undefined) throw stop(host, unpinned.failure.what, unpinned.failure.next)
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { Problem } from '../../definition/problem.ts'
 import type { Aftermath } from '../../analysis/aftermath.ts'
 import { failureName } from '../../analysis/failure-case.ts'
-import type { Mends } from '../../analysis/fixes.ts'
+import type { Fixes } from '../../analysis/fixes.ts'
 import { comesBack, type Remainder } from '../../analysis/remainder.ts'
 import { mostInPairs } from '../../analysis/two-nodes.ts'
 import { grouped } from '../../rollout/grouped.ts'
@@ -14,12 +14,12 @@ const outcomes = { outage: 'OUTAGE', pause: 'minutes', 'no-margin': 'no margin',
 const marginWords = 'no margin: everything goes on, but one more failure may stop it'
 
 /**
- * A table, the worst first; failures that come to the same share a row. Then where it can be mended. `mends`: each on its line;
+ * A table, the worst first; failures that come to the same share a row. Then where it can be fixed. `mends`: each on its line;
  * `strays`: why guests of a dead node are not started elsewhere, or perhaps not; `lines`: why a broken line costs a node the quorum.
  */
 export function failuresText(
   all: readonly Aftermath[],
-  { mends, strays, lines: broken }: Mends,
+  { mends, strays, lines: broken }: Fixes,
   columns: number,
 ): string {
   const { same, pairsLeftOut } = told(all)
