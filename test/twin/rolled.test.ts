@@ -36,7 +36,7 @@ function context(cannot: 'down' | 'up'): RehearsalContext {
 
 for (const [cannot, what] of [
   ['down', 'brought about'],
-  ['up', 'mended'],
+  ['up', 'fixed'],
 ] as const) {
   test(`a fault that cannot be ${what} counts against the rehearsal, and does not end it`, async () => {
     const { missed, recovery } = await rollOut(context(cannot), cut, false, () => {})
