@@ -62,6 +62,8 @@ interface ReadText {
   latest: { readonly access: string; readonly renderHash: Sha256 } | null
 }
 
+const noSecrets: FileManifest['secrets'] = Object.freeze({})
+
 /** Reads every text once: in a full mesh every host holds the file of every other one, and many files are the same everywhere. */
 function remembered(fingerprint: (id: string) => string): (text: Text) => ReadText {
   const known = new Map<Text | string, ReadText>()
@@ -72,7 +74,10 @@ function remembered(fingerprint: (id: string) => string): (text: Text) => ReadTe
     if (before !== undefined) return before
     const text = normalText(given)
     const holes = secretsOf(text)
-    const secrets = Object.fromEntries(holes.map((hole) => [hole.secret, declared(hole, fingerprint).fingerprint]))
+    const secrets =
+      holes.length === 0
+        ? noSecrets
+        : Object.fromEntries(holes.map((hole) => [hole.secret, declared(hole, fingerprint).fingerprint]))
     const read: ReadText = { text, content: sha256(canonicalJson(text)), holes, secrets, latest: null }
     known.set(key, read)
     return read

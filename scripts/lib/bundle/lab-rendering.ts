@@ -40,11 +40,20 @@ export async function renderFolder(
   before?: RenderedLab,
 ): Promise<LabRendering> {
   const sources = readSources(labFolder)
+  if (sources.length > manyFiles) await collectSooner()
   const defined = define(sources, relative(repoRoot, labFolder).split(sep).join('/'), renderers)
   if (defined.lab === null) return { sources, definition: defined, rendering: null }
   const { rendering, findings } = renderLab(defined.lab, renderers, defined.secrets.fingerprints, before)
   const definition = defined.withFindings([...findings, ...longPasswords(defined.secrets.sizes, rendering.secrets)])
   return { sources, definition, rendering: definition.lab === null ? null : rendering }
+}
+
+const manyFiles = 2000
+
+/** V8 lets garbage grow to three times what is in use. With a small lab that is little, and the setting would slow the loading of modules down. */
+async function collectSooner(): Promise<void> {
+  const { setFlagsFromString } = await import('node:v8')
+  setFlagsFromString('--heap-growing-percent=50')
 }
 
 /** As `requireLab`, where the rendering is enough. */

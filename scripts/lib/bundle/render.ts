@@ -20,7 +20,7 @@ import { guestGroups } from './guest-groups.ts'
 import { holdings } from './holdings.ts'
 import type { Bundle, PartManifest, Rendering } from './rendering.ts'
 import type { ServicePart } from './service-part.ts'
-import { takenOver, type HostService, type RenderedLab } from './taken-over.ts'
+import { sharedGroups, takenOver, type HostService, type RenderedLab } from './taken-over.ts'
 import { wayTo } from './way.ts'
 
 interface Rendered {
@@ -45,7 +45,7 @@ export function renderLab(
     .filter(({ service }) => Object.hasOwn(sorted.services, service))
     .toSorted((a, b) => byCodeUnits(a.service, b.service))
     .map((renderer) => ({ renderer, settings: settingsOf(renderer, sorted) }))
-  const groups = concerned(sorted, groupsOf(sorted, rendered))
+  const groups = concerned(sorted, sharedGroups(before, groupsOf(sorted, rendered)))
   const guests = Object.assign({}, ...renderers.map(({ making }) => making?.(sorted) ?? {})) as PerHost<NewGuest>
   const held = holdings(fingerprints)
   const found = foundIn(lab)

@@ -1,5 +1,5 @@
 /** A lab that is compared with another one has mostly the same settings: what comes of those is taken over, and not rendered again. */
-import type { Json, Lab, Renderer } from '../../../renderers/renderer.ts'
+import type { Group, Json, Lab, Renderer } from '../../../renderers/renderer.ts'
 import type { DeclaredSecret, PartManifest, Rendering } from './rendering.ts'
 
 /** A lab and what it was rendered to, by the same renderers and without an error. */
@@ -34,6 +34,13 @@ export function takenOver(
     if (bundle === undefined || was === undefined || !isEqual(was.settings, own.settings)) return own
     return { ...own, settings: was.settings, known: bundle.parts.filter((part) => part.service === service) }
   }
+}
+
+/** The same groups; those that the other lab has too are kept in memory once. */
+export function sharedGroups(before: RenderedLab | undefined, groups: readonly Group[]): readonly Group[] {
+  const bundles = Object.values(before?.rendering.hosts ?? {})
+  const known = new Map(bundles.flatMap((bundle) => bundle.groups.map((group) => [group.id, group] as const)))
+  return groups.map((group) => (isEqual(known.get(group.id), group) ? known.get(group.id)! : group))
 }
 
 /** Of JSON whose maps have their keys in order. */
