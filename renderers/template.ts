@@ -89,14 +89,13 @@ interface Held {
 }
 
 const environment = strictEnvironment()
-const held = new Map<string, Held>()
+/** By text, then by name: a key made of both would have to be read through at every use. */
+const held = new Map<string, Map<string, Held>>()
 
 function hold(file: Template): Held {
-  const key = `${file.name}\n${file.text}`
-  const known = held.get(key)
-  if (known !== undefined) return known
-  const made = compile(file)
-  held.set(key, made)
+  const named = held.get(file.text) ?? new Map<string, Held>()
+  const made = named.get(file.name) ?? compile(file)
+  held.set(file.text, named.set(file.name, made))
   return made
 }
 

@@ -52,10 +52,10 @@ type Lines = Pick<FileDiff, 'added' | 'removed' | 'hunks'> & { readonly tight: s
 
 /** Equal pairs of contents are compared once, however many hosts have them. */
 function rememberedLines(before: Rendering, after: Rendering): (change: Change) => Lines {
-  const known = new Map<string, Lines>()
+  const [known, byHunks] = [new Map<string, Lines>(), new Map<string, Lines>()]
   return ({ contentBefore, contentAfter }) => {
     const key = `${contentBefore} ${contentAfter}`
-    const lines = known.get(key) ?? linesOf(shown(before, contentBefore), shown(after, contentAfter))
+    const lines = known.get(key) ?? linesOf(shown(before, contentBefore), shown(after, contentAfter), byHunks)
     known.set(key, lines)
     return lines
   }
@@ -68,11 +68,19 @@ function shown(rendering: Rendering, content: string | null): string | null {
   return text === undefined ? null : shownText(text)
 }
 
-function linesOf(before: string | null, after: string | null): Lines {
+/** `byHunks`: what was found so far. Files that differ from host to host mostly change alike. */
+function linesOf(before: string | null, after: string | null, byHunks: Map<string, Lines>): Lines {
   const hunks = hunksBetween(before, after, 3)
   if (hunks === null) return { added: count(after ?? ''), removed: count(before ?? ''), hunks, tight: null }
   const lines = hunks.split('\n')
-  return { added: starting(lines, '+'), removed: starting(lines, '-'), hunks, tight: hunksBetween(before, after, 0) }
+  const found = byHunks.get(hunks) ?? {
+    added: starting(lines, '+'),
+    removed: starting(lines, '-'),
+    hunks,
+    tight: hunksBetween(before, after, 0),
+  }
+  byHunks.set(hunks, found)
+  return found
 }
 
 /** The difference of two texts in unified form, with so many lines around; null where one is not known, or where they are too different. */
@@ -108,6 +116,7 @@ function notesOf(before: Rendering, after: Rendering, change: Change): readonly 
   const onDisk = old.file.store === 'disk' && young.file.store === 'disk'
   if (onDisk && old.file.mode !== young.file.mode) notes.push(`mode ${old.file.mode} → ${young.file.mode}`)
   if (onDisk && old.file.owner !== young.file.owner) notes.push(`owner ${old.file.owner} → ${young.file.owner}`)
+  if (Object.keys(young.file.secrets).length === 0) return notes
   return [...notes, ...secretNotes(before, after, change)]
 }
 

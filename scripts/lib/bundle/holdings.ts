@@ -135,5 +135,5 @@ function twoKinds(part: Owned, file: Named, secret: string, kinds: readonly stri
 }
 
 function sortedMap<T>(map: ReadonlyMap<string, T>): Readonly<Record<string, T>> {
-  return Object.fromEntries([...map].toSorted(([a], [b]) => byCodeUnits(a, b)))
+  return Object.fromEntries([...map.keys()].toSorted().map((key) => [key, map.get(key) as T]))
 }

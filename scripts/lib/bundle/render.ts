@@ -12,7 +12,7 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { TemplateError } from '../../../renderers/template.ts'
-import { settingsIn } from '../definition/service-settings.ts'
+import { groupsIn, settingsIn } from '../definition/service-settings.ts'
 import { foundIn } from './as-found.ts'
 import { byCodeUnits, sortedKeys } from './canonical.ts'
 import { clashes, fileFindings } from './file-rules.ts'
@@ -20,7 +20,7 @@ import { guestGroups } from './guest-groups.ts'
 import { holdings } from './holdings.ts'
 import type { Bundle, PartManifest, Rendering } from './rendering.ts'
 import type { ServicePart } from './service-part.ts'
-import { sharedGroups, takenOver, type HostService, type RenderedLab } from './taken-over.ts'
+import { takenOver, type HostService, type RenderedLab } from './taken-over.ts'
 import { wayTo } from './way.ts'
 
 interface Rendered {
@@ -45,7 +45,7 @@ export function renderLab(
     .filter(({ service }) => Object.hasOwn(sorted.services, service))
     .toSorted((a, b) => byCodeUnits(a.service, b.service))
     .map((renderer) => ({ renderer, settings: settingsOf(renderer, sorted) }))
-  const groups = concerned(sorted, sharedGroups(before, groupsOf(sorted, rendered)))
+  const groups = concerned(sorted, groupsOf(sorted, rendered))
   const guests = Object.assign({}, ...renderers.map(({ making }) => making?.(sorted) ?? {})) as PerHost<NewGuest>
   const held = holdings(fingerprints)
   const found = foundIn(lab)
@@ -122,7 +122,7 @@ function partsOfService(host: string, renderer: Renderer, settings: Json, findin
 }
 
 function groupsOf(lab: Lab, rendered: readonly Rendered[]): readonly Group[] {
-  const groups = rendered.flatMap(({ renderer, settings }) => renderer.groups(settings))
+  const groups = rendered.flatMap(({ renderer }) => groupsIn(lab, renderer))
   return [...groups, ...guestGroups(lab)].toSorted((a, b) => byCodeUnits(a.id, b.id))
 }
 

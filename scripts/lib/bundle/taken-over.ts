@@ -1,5 +1,5 @@
 /** A lab that is compared with another one has mostly the same settings: what comes of those is taken over, and not rendered again. */
-import type { Group, Json, Lab, Renderer } from '../../../renderers/renderer.ts'
+import type { Json, Lab, Renderer } from '../../../renderers/renderer.ts'
 import type { DeclaredSecret, PartManifest, Rendering } from './rendering.ts'
 
 /** A lab and what it was rendered to, by the same renderers and without an error. */
@@ -36,22 +36,15 @@ export function takenOver(
   }
 }
 
-/** The same groups; those that the other lab has too are kept in memory once. */
-export function sharedGroups(before: RenderedLab | undefined, groups: readonly Group[]): readonly Group[] {
-  const bundles = Object.values(before?.rendering.hosts ?? {})
-  const known = new Map(bundles.flatMap((bundle) => bundle.groups.map((group) => [group.id, group] as const)))
-  return groups.map((group) => (isEqual(known.get(group.id), group) ? known.get(group.id)! : group))
-}
-
 /** Of JSON whose maps have their keys in order. */
 function isEqual(one: unknown, other: unknown): boolean {
   if (one === other) return true
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false
   if (Array.isArray(one) !== Array.isArray(other)) return false
-  const [mine, theirs] = [Object.entries(one as Members), Object.entries(other as Members)]
+  const [mine, theirs] = [Object.keys(one), Object.keys(other)]
   return (
     mine.length === theirs.length &&
-    mine.every(([key, value], at) => key === theirs[at]![0] && isEqual(value, theirs[at]![1]))
+    mine.every((key, at) => key === theirs[at] && isEqual((one as Members)[key], (other as Members)[key]))
   )
 }
 

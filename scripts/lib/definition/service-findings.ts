@@ -13,7 +13,7 @@ import {
 import { doubt, mistake } from '../../../renderers/mistake.ts'
 import type { Draft, Unsure } from './draft.ts'
 import { nearest } from '../../../renderers/nearest.ts'
-import { settingsIn } from './service-settings.ts'
+import { groupsIn } from './service-settings.ts'
 
 /**
  * Asks the services that the lab runs. What they say only because of a mistake that `general` names already is left out: a service takes the
@@ -87,7 +87,7 @@ export function uncarriedNetworks(lab: Lab, renderers: readonly Renderer[]): rea
 }
 
 function providedBy(lab: Lab, renderers: readonly Renderer[]): ReadonlySet<string> {
-  const groups = renderers.flatMap((renderer) => renderer.groups(settingsIn(lab, renderer)))
+  const groups = renderers.flatMap((renderer) => groupsIn(lab, renderer))
   return new Set(groups.flatMap(({ members }) => members.flatMap(({ provides }) => provides)))
 }
 

@@ -24,6 +24,10 @@ function sortedList(list: readonly unknown[], known: Map<object, unknown>): read
 
 function sortedMembers(map: Readonly<Record<string, unknown>>, known: Map<object, unknown>) {
   const keys = Object.keys(map)
+  const isInOrder = keys.every(
+    (key, index) => (index === 0 || keys[index - 1]! < key) && sortedWithin(map[key], known) === map[key],
+  )
+  if (isInOrder) return map
   const members = keys.toSorted().map((key) => [key, sortedWithin(map[key], known)] as const)
   const isSame = members.every(([key, member], index) => key === keys[index] && member === map[key])
   return isSame ? map : Object.fromEntries(members)

@@ -1,5 +1,5 @@
 /** The files of a lab's folder, as text. */
-import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
 import { FailureError } from '../failure.ts'
 import { harmless } from './shown.ts'
@@ -39,18 +39,23 @@ export function isRead(path: string): boolean {
 }
 
 function readFolder(root: string, folder: string): readonly Source[] {
-  return readdirSync(join(root, folder)).flatMap((name) => {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const { name } = entry
     const path = folder === '' ? name : `${folder}/${name}`
     if (!isRead(path)) return []
     if (!legalName.test(name)) return [illegalName(path)]
-    return lstatSync(join(root, path)).isDirectory() ? readFolder(root, path) : [readSource(root, path)]
+    if (entry.isSymbolicLink() && leadsOutside(root, path)) return [linkOutside(path)]
+    return entry.isDirectory() ? readFolder(root, path) : [readSource(root, path)]
   })
 }
 
-function readSource(root: string, path: string): Source {
+function leadsOutside(root: string, path: string): boolean {
   const target = realpathOrNull(join(root, path))
   const way = target === null ? '..' : relative(root, target)
-  if (way === '..' || way.startsWith(`..${sep}`)) return linkOutside(path)
+  return way === '..' || way.startsWith(`..${sep}`)
+}
+
+function readSource(root: string, path: string): Source {
   const facts = statSync(join(root, path))
   if (!facts.isFile()) return noFile(path)
   if (facts.size > largest) return tooLarge(path, facts.size)

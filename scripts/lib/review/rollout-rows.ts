@@ -29,12 +29,14 @@ export interface Row {
 
 export function rolloutRows(rollout: Rollout, lines: Lines): readonly Row[] {
   return rollout.waves.flatMap((wave, index) => {
-    const rows = new Map<string, Row>()
+    const rows = new Map<string, Row & { steps: Step[]; hosts: string[] }>()
     for (const step of wave) {
       const row = rowOf(step, index + 1, lines)
       const key = sameness(step, row)
-      const known = rows.get(key)
-      rows.set(key, known === undefined ? row : joined(known, row))
+      const known = rows.get(key) ?? { ...row, steps: [] as Step[], hosts: [] as string[] }
+      known.steps.push(step)
+      known.hosts.push(...row.hosts)
+      rows.set(key, known)
     }
     return [...rows.values()]
   })
@@ -62,10 +64,6 @@ function rowOf(step: Step, wave: number, lines: Lines): Row {
 function sameness(step: Step, row: Row): string {
   const isQuiet = step.interrupts.length === 0 && step.groups.every((group) => group.during === group.before)
   return JSON.stringify([step.part, row.changes, row.acts, isQuiet ? '' : step.id])
-}
-
-function joined(row: Row, more: Row): Row {
-  return { ...row, steps: [...row.steps, ...more.steps], hosts: [...row.hosts, ...more.hosts] }
 }
 
 function changeText(change: Change, lines: Lines): string {

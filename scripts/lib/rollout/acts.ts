@@ -11,7 +11,8 @@ const ranks = { stop: 0, disable: 1, enable: 2, start: 3, reload: 4, restart: 4 
  */
 export function mergedActs(lists: readonly (readonly Act[])[]): readonly Act[] {
   const restarted = new Set(lists.flat().flatMap((act) => ('unit' in act && act.do === 'restart' ? [act.unit] : [])))
-  const chains = lists.map((list) => list.map((act) => superseded(act, restarted)))
+  // The files of a part mostly share one list.
+  const chains = [...new Set(lists)].map((list) => list.map((act) => superseded(act, restarted)))
   const acts = new Map(chains.flat().map((act) => [canonicalJson(act), act]))
   return ordered([...acts.keys()], edges(chains, acts)).map((key) => acts.get(key) as Act)
 }

@@ -128,13 +128,12 @@ function inTurn(wave: readonly Draft[]): readonly Draft[] {
 /** The groups of the new side by the step after which none of their members changes any more. `all`: in the order in which they begin. */
 function completions(world: World, all: readonly Draft[]): ReadonlyMap<Draft, readonly Id[]> {
   const completed = new Map<Draft, Id[]>()
+  const lastAt = new Map(all.flatMap(({ own }, index) => own.map((id) => [id, index] as const)))
   for (const id of groupIds(world)) {
     const after = world.after.groups.get(id)
     if (after === undefined) continue
-    const members = new Set(
-      [...after.members, ...(world.before.groups.get(id)?.members ?? [])].map((member) => member.id),
-    )
-    const final = all.findLast((draft) => draft.own.some((own) => members.has(own)))
+    const members = [...after.members, ...(world.before.groups.get(id)?.members ?? [])]
+    const final = all[Math.max(-1, ...members.map((member) => lastAt.get(member.id) ?? -1))]
     if (final !== undefined) completed.set(final, [...(completed.get(final) ?? []), id])
   }
   return completed

@@ -102,7 +102,8 @@ function safetyIn(world: World, drafts: readonly Draft[], { acceptOutage = [] }:
   )
   const moving = new Map(held.map((group) => [group, movingIn(world, group)]))
   const isMoved = (group: Id, { own }: Draft) => own.some((id) => moving.get(group)?.has(id))
-  const moved = new Map(drafts.map((draft) => [draft, held.filter((group) => isMoved(group, draft))]))
+  const changing = held.filter((group) => moving.get(group)?.size !== 0)
+  const moved = new Map(drafts.map((draft) => [draft, changing.filter((group) => isMoved(group, draft))]))
   const moves = (draft: Draft) => moved.get(draft) ?? []
   const after = (done: ReadonlySet<Draft>) => {
     const now = progress(world, drafts, done)

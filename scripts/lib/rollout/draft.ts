@@ -163,7 +163,7 @@ function isShared(world: World, { host, path }: Change, stores: Stores): boolean
 /** Units are told one after another, so different effects add up; equal ones are one. */
 function seconds(effects: readonly Effect[]): number {
   const longest = new Map<string, number>()
-  for (const effect of effects) {
+  for (const effect of new Set(effects)) {
     const acts = canonicalJson(effect.acts)
     longest.set(acts, Math.max(longest.get(acts) ?? 0, effect.maxSeconds))
   }
