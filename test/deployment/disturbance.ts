@@ -1,5 +1,4 @@
 /** One run of a deployer that meets a fault at a message. */
-import { setTimeout as wall } from 'node:timers/promises'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { Connect, Remote } from '../../scripts/lib/deployment/ssh/remote.ts'
@@ -11,7 +10,7 @@ export type Fault = 'killed' | 'dropped' | 'frozen' | 'restarted'
 
 export type Disturbance = { readonly at: At } & (
   | { readonly kind: 'fault'; readonly fault: Fault; readonly when: 'before' | 'after' }
-  /** `late`: how much later than the host's timer fires its confirmation is sent, by the wall clock. Milliseconds. */
+  /** `late`: how much later than the host's timer fires its confirmation is sent, in the lab's time. Milliseconds. */
   | { readonly kind: 'race'; readonly late: number }
 )
 
@@ -42,14 +41,15 @@ export async function disturbed(
   let isMet = false
   let due = Infinity
   const step: Between = async (message, send, remote) => {
-    if (message.host === at.host && message.verb === 'arm')
+    if (disturbance.kind === 'race' && message.host === at.host && message.verb === 'arm') {
+      const answer = await send()
       due = lab.clock.now() + Number(message.call.split(' ').at(-1)) * 1000
+      return answer
+    }
     if (isMet || !isSame(message, at)) return send()
     isMet = true
     if (disturbance.kind === 'fault') return meet(message, disturbance, send, remote)
-    const pace = lab.bench.lab.clock.pace ?? 1
-    await lab.clock.sleep(due - lab.clock.now() - headStartMs * pace)
-    await wall(Math.max(0, (due - lab.clock.now()) / pace + disturbance.late))
+    await lab.clock.sleep(due + disturbance.late - lab.clock.now())
     return send()
   }
   const meet = async <T>(
@@ -78,9 +78,6 @@ export async function disturbed(
   lab.bench.lab.node(at.host).thaw()
   return { isMet, outcome }
 }
-
-/** The timer is waited for as fast as the lab's time passes, but for its last stretch. By the wall clock. Milliseconds. */
-const headStartMs = 1600
 
 async function plant(lab: Disturbable, host: string, fault: Exclude<Fault, 'killed'>): Promise<void> {
   const node = lab.bench.lab.node(host)

@@ -31,7 +31,7 @@ const reading = ['inspect', 'look', 'probe', 'validate']
 /** Verbs that are sent to several hosts at the same time. */
 const together = ['fence', 'lease renew', 'lease drop']
 /** Milliseconds before and after the timer. However busy this machine is, the first comes before it, and the last after it. */
-const lateness = [-1500, -200, -50, -20, -10, 0, 10, 20, 50, 200, 1500]
+const lateness = [-20_000, -200, -50, -20, -10, 0, 10, 20, 50, 200, 20_000]
 
 test('whatever breaks at whatever message, one more run makes every host wholly new or wholly old', async () => {
   const labs: WatchedLab[] = []
