@@ -74,6 +74,21 @@ test('the lease is renewed every third of its time while a step runs', async () 
   )
 })
 
+test('of 300 nodes few are asked at a time, and once for all steps that begin together', async () => {
+  const { asked, clock, session, pass, slow } = bench()
+  const nodes = Array.from({ length: 300 }, (_, index) => `n${index}`)
+  const kept = keepLease(session, { ...clock, after: () => () => {} }, nodes, 300, holder)
+  await pass(21)
+  const answered = slow()
+  const steps = Promise.all([kept.keep(), kept.keep()])
+  await pass(1)
+  assert.is(asked.length, 32)
+  answered()
+  await steps
+  await pass(1)
+  assert.is(asked.length, 300)
+})
+
 test('after the release nothing is renewed any more', async () => {
   const { asked, clock, session, pass, waiting } = bench()
   const kept = keepLease(session, clock, ['n1'], 1, holder)

@@ -30,6 +30,7 @@ export function keepLease(
   let ended = false
   let cancel = () => {}
   let underWay: Promise<unknown> = Promise.resolve()
+  let asking: Promise<number> | null = null
   let lost: FailureError | null = null
 
   const needed = nodes === 0 ? 0 : majorityOf(nodes)
@@ -58,7 +59,8 @@ export function keepLease(
       if (lost !== null) throw lost
       moved = clock.now()
       if (clock.now() < renewed + pause) return
-      const still = await renew()
+      // Steps that begin together ask once.
+      const still = await (asking ??= renew().finally(() => (asking = null)))
       if (still < needed)
         throw new FailureError(stopped(`the lease could be renewed on ${still} of ${nodes} nodes only`), 4)
       renewed = clock.now()
