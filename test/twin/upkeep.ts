@@ -88,10 +88,8 @@ assert.equal([await versions(), await guests()], ['3.0 3.0 3.0', before])
 const ended = Date.now()
 const { series } = await sampling.stop()
 // A node that runs and gives no answer may only be forming a ring. Whether it lost the quorum meanwhile is in its log, from before and after its restart.
-for (const log of await onAll(
-  nodes,
-  `journalctl --merge -u corosync --since @${Math.floor(began / 1000)} | grep -F '[QUORUM]'`,
-)) {
+const quorumLog = `journalctl --merge -u corosync --since @${Math.floor(began / 1000)} | grep -F '[QUORUM]'`
+for (const log of await onAll(nodes, quorumLog)) {
   assert.ok(new Set(log.match(/corosync\[\d+\]/g)).size >= 2, log)
   assert.not.match(log, 'non-primary', log)
 }
@@ -123,4 +121,8 @@ assert.equal(
   [],
   'no longer than a planned step may take them',
 )
+// A quorum that is really lost does show in that log.
+await onAll(['pve2', 'pve3'], 'systemctl stop corosync')
+const lost = await sh('pve1', `for _ in $(seq 30); do ${quorumLog} | grep non-primary && break; sleep 1; done`)
+assert.match(lost, 'non-primary')
 await pass()
