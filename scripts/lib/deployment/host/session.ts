@@ -48,6 +48,8 @@ export function openSession(
   const idle = new Set<string>()
   /** Where each host was come in at last, or is to be come in at now. */
   const preferred = new Map<string, readonly Entry[]>()
+  /** Nodes with the lease are asked again and again: to log in to hundreds of them each time would leave no time for steps. */
+  const leased = new Set<string>()
   let fence = 0
 
   const remote = (host: string): Promise<Remote> => {
@@ -103,14 +105,17 @@ export function openSession(
     }
   }
   const rest = (host: string) => {
+    if (leased.has(host)) return
     idle.add(host)
     const [longest] = idle
     if (idle.size <= mostIdle || longest === undefined) return
     idle.delete(longest)
     renew(longest)
   }
-  const ask: Session['ask'] = (host, verb, args, input, ms) =>
-    through(host, (current) => callHost(host, current, verb, args, input, ms))
+  const ask: Session['ask'] = (host, verb, args, input, ms) => {
+    if (verb === 'lease') leased.add(host)
+    return through(host, (current) => callHost(host, current, verb, args, input, ms))
+  }
 
   return {
     ask,

@@ -112,7 +112,7 @@ export async function dropLease(session: Session, hosts: readonly string[], hold
   await Promise.all(hosts.map(askerFor(session, 'drop', holder)))
 }
 
-/** Null for a host that does not answer. Few at a time: most of many hosts have to be logged in to again, and all at once none is in time. */
+/** Null for a host that does not answer. Few at a time: of hundreds at once none may be in time. */
 function askerFor(session: Session, verb: 'renew' | 'drop', holder: Holder) {
   const limit = pLimit(atOnce)
   return (host: string) =>
