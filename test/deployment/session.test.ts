@@ -67,6 +67,10 @@ test('however many hosts there are, few connections wait for their turn', async 
   assert.is(most, 65)
   await session.ask('n0', 'probe', [], [], 1000)
   assert.is(opened, names.length + 1)
+  for (const name of names) await session.ask(name, 'lease', ['take'], [], 1000)
+  const before = opened
+  for (const name of names) await session.ask(name, 'lease', ['renew'], [], 1000)
+  assert.is(opened, before, 'nodes that hold the lease are not logged in to again')
   session.close()
 })
 
