@@ -147,16 +147,16 @@ const compiledTemplates = {
   },
 }
 
-/** What lib/definition/prepared-checks.ts is in a build. @type {import('esbuild').Plugin} */
+/** What lib/definition/schema/prepared-checks.ts is in a build. @type {import('esbuild').Plugin} */
 const preparedChecks = {
   name: 'prepared-checks',
   setup({ esbuild, onLoad }) {
-    onLoad({ filter: /[\\/]definition[\\/]prepared-checks\.ts$/ }, async () => {
-      const { preparedChecksCode } = await import('./lib/definition/prepare-checks.js')
+    onLoad({ filter: /[\\/]schema[\\/]prepared-checks\.ts$/ }, async () => {
+      const { preparedChecksCode } = await import('./lib/definition/schema/prepare-checks.js')
       const { schema } = await exportsOf(
         esbuild,
         `import { renderers } from './renderers/index.ts'
-         import { assembleSchema } from './scripts/lib/definition/schema.ts'
+         import { assembleSchema } from './scripts/lib/definition/schema/schema.ts'
          export const schema = assembleSchema(renderers)`,
       )
       const { code } = await esbuild.transform(preparedChecksCode(schema), { minifyIdentifiers: true })

@@ -1,7 +1,7 @@
 /** `quorate comment`: the one comment on a pull request, from what the other verbs printed. */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { isCode, isTrust } from './lib/bundle/code-changes.ts'
+import { isCode, isTrust } from './lib/bundle/revisions/code-changes.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { commentBody } from './lib/review/markdown/comment.ts'
 import { isLinkable, isRepository } from './lib/review/github/github-names.ts'

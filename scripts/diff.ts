@@ -1,10 +1,10 @@
 /** `quorate diff`: what changes on which host, compared with another revision. */
 import { reachChange } from './lib/analysis/reach.ts'
 import { renamedText } from './lib/analysis/renamed.ts'
-import { bothSides } from './lib/bundle/both-sides.ts'
-import { codeChanges } from './lib/bundle/code-changes.ts'
+import { bothSides } from './lib/bundle/revisions/both-sides.ts'
+import { codeChanges } from './lib/bundle/revisions/code-changes.ts'
 import { diffChanges } from './lib/bundle/diff.ts'
-import { sinceDeployed } from './lib/bundle/since-deployed.ts'
+import { sinceDeployed } from './lib/bundle/revisions/since-deployed.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { changesMarkdown } from './lib/review/markdown/changes-markdown.ts'
 import { changesText } from './lib/review/text/changes-text.ts'

@@ -1,8 +1,8 @@
 /** `quorate explain`: what the lab's files, services and keys mean, from the schema that the editor and `check` read. */
 import { resolve } from 'node:path'
-import { explanations, type Explanation } from './lib/definition/explanation.ts'
+import { explanations, type Explanation } from './lib/definition/schema/explanation.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
-import { assembleSchema } from './lib/definition/schema.ts'
+import { assembleSchema } from './lib/definition/schema/schema.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { explanationText, topicsText } from './lib/review/text/explanation-text.ts'
 import { repoRootOf } from './lib/roots.ts'

@@ -2,7 +2,7 @@
 import { relative, resolve, sep } from 'node:path'
 import { nextAddresses, nextPort, nextRouterId, nextVmid } from './lib/analysis/next-free.ts'
 import { define } from './lib/definition/definition.ts'
-import type { Draft } from './lib/definition/draft.ts'
+import type { Draft } from './lib/definition/resolve/draft.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { readSources } from './lib/definition/source.ts'
 import type { Exit } from './lib/failure.ts'

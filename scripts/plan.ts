@@ -1,9 +1,9 @@
 /** `quorate plan`: the rollout that takes the lab from a base revision to what is in the working tree. */
 import { renamedText } from './lib/analysis/renamed.ts'
-import { bothSides } from './lib/bundle/both-sides.ts'
-import { currentRevision } from './lib/bundle/current-revision.ts'
+import { bothSides } from './lib/bundle/revisions/both-sides.ts'
+import { currentRevision } from './lib/bundle/revisions/current-revision.ts'
 import { diffChanges } from './lib/bundle/diff.ts'
-import { sinceDeployed } from './lib/bundle/since-deployed.ts'
+import { sinceDeployed } from './lib/bundle/revisions/since-deployed.ts'
 import type { Exit } from './lib/failure.ts'
 import { linesOf } from './lib/review/line-counts.ts'
 import { rolloutDocument } from './lib/review/rollout-document.ts'

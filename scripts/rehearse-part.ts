@@ -7,7 +7,7 @@ import { repoRootOf } from './lib/roots.ts'
 import { followOrder } from './lib/twin/deployer.ts'
 import { rehearse } from './lib/twin/rehearsal.ts'
 import type { RehearsalRequest } from './lib/twin/request.ts'
-import { visit } from './lib/twin/visitor.ts'
+import { visit } from './lib/twin/sampling/visitor.ts'
 import type { InsideWord } from './rehearse.ts'
 import type { Terminal } from './terminal.ts'
 

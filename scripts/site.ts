@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path'
 import { aftermaths } from './lib/analysis/aftermath.ts'
 import { evaluate } from './lib/analysis/evaluate.ts'
-import { currentRevision } from './lib/bundle/current-revision.ts'
+import { currentRevision } from './lib/bundle/revisions/current-revision.ts'
 import { requireLab } from './lib/bundle/lab-rendering.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { FailureError, type Exit } from './lib/failure.ts'

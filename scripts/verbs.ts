@@ -2,7 +2,7 @@
 import { Argument, type Command, Option } from 'commander'
 import type { Exit } from './lib/failure.ts'
 import type { CompletionOptions } from './completion.ts'
-import { faultNames } from './lib/twin/fault.ts'
+import { faultNames } from './lib/twin/faults/fault.ts'
 import { reverts } from './lib/review/github/revert-branch.ts'
 import type { Terminal } from './terminal.ts'
 

@@ -1,7 +1,7 @@
 /** The files below /etc/pve. Proxmox VE and its web interface write most of them too; its daemons see a change by themselves. */
 import { quiet, servicePlace, template, type File, type Own } from '../renderer.ts'
-import { restartFor } from './guest-restart.ts'
-import { placesOf, type GuestSettings } from './guests.ts'
+import { restartFor } from './guests/guest-restart.ts'
+import { placesOf, type GuestSettings } from './guests/guests.ts'
 import lines from './lines.njk'
 import type { Section } from './section.ts'
 import sections from './sections.njk'

@@ -10,20 +10,20 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
-import { backupAdvice, backupProblems } from './backup-problems.ts'
-import { failover } from './failover.ts'
+import { backupAdvice, backupProblems } from './ha/backup-problems.ts'
+import { failover } from './ha/failover.ts'
 import { guestFile, haFiles, sharedFiles } from './files.ts'
-import { homeOf, partOf } from './guest-part.ts'
-import { guestTransition } from './guest-transition.ts'
-import { making } from './making.ts'
-import { makingProblems } from './making-problems.ts'
+import { homeOf, partOf } from './guests/guest-part.ts'
+import { guestTransition } from './guests/guest-transition.ts'
+import { making } from './guests/making.ts'
+import { makingProblems } from './guests/making-problems.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { settings, type ProxmoxSettings } from './settings.ts'
-import { survivorProblems } from './survivor-problems.ts'
+import { survivorProblems } from './ha/survivor-problems.ts'
 import { users } from './users.ts'
 import { watchParts } from './watch.ts'
-import { watchdog } from './watchdog.ts'
+import { watchdog } from './ha/watchdog.ts'
 
 export const proxmox: Renderer<ProxmoxSettings> = {
   service: 'proxmox',
@@ -51,7 +51,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   transition: guestTransition,
   failover,
   checks: { users },
-  reader: async () => (await import('./read.ts')).reader,
+  reader: async () => (await import('./read/read.ts')).reader,
 }
 
 /** What their own files ask of Proxmox VE. */

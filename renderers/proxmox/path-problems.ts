@@ -1,6 +1,6 @@
 import { mistake, servicePlace, type Finding, type Lab } from '../renderer.ts'
 import { remedyForName } from '../nearest.ts'
-import { guestsOf } from './guests-of.ts'
+import { guestsOf } from './guests/guests-of.ts'
 import type { ProxmoxService } from './schema.ts'
 
 /**

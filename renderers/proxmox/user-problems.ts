@@ -1,6 +1,6 @@
 import { doubt, mistake, mistakenKey, servicePlace, type Finding, type Lab, type Place } from '../renderer.ts'
 import { remedyForName } from '../nearest.ts'
-import { guestsOf } from './guests-of.ts'
+import { guestsOf } from './guests/guests-of.ts'
 import { privileges } from './privileges.ts'
 import type { ProxmoxService } from './schema.ts'
 

@@ -1,11 +1,11 @@
 /** What a node does for its guests while no deployer runs: it looks after copies, backups and disks, and keeps what it had when it died. */
 import { quiet, servicePlace, type Act, type File, type Lab, type Part } from '../renderer.ts'
 import { unitGone } from '../unit-gone.ts'
-import { guestsOf } from './guests-of.ts'
+import { guestsOf } from './guests/guests-of.ts'
 import health from './health.py'
 import rescue from './rescue.sh'
 import type { ProxmoxService } from './schema.ts'
-import { copiesOf, survivors } from './survivors.ts'
+import { copiesOf, survivors } from './ha/survivors.ts'
 
 /** What health.py holds the node against. */
 export type Promises = {

@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import type { Renderer } from '../../renderers/renderer.ts'
-import type { BothSides } from '../lib/bundle/both-sides.ts'
+import type { BothSides } from '../lib/bundle/revisions/both-sides.ts'
 import { compare } from '../lib/bundle/compare.ts'
 import { renderFolder } from '../lib/bundle/lab-rendering.ts'
 import type { Rendering } from '../lib/bundle/rendering.ts'

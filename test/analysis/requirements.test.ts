@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { checks } from '../../scripts/lib/analysis/checks.ts'
 import { evaluate, type Evaluated, requirementFindings } from '../../scripts/lib/analysis/evaluate.ts'
-import { assembleSchema } from '../../scripts/lib/definition/schema.ts'
+import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { type Edits, variant } from './variant.ts'
 
 async function held(edits: Edits = {}) {

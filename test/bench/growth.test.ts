@@ -8,7 +8,7 @@ import { labSources, type LabQuestion } from '../../scripts/lib/bench/lab-source
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { define } from '../../scripts/lib/definition/definition.ts'
 import { lookAt } from '../../scripts/lib/deployment/state/inspect.ts'
-import { stage, type StagedFile } from '../../scripts/lib/deployment/step/stage.ts'
+import { stage, type StagedFile } from '../../scripts/lib/deployment/step/files/stage.ts'
 import { localHost, manifest } from '../deployment/local-host.ts'
 import { apart } from './apart.ts'
 import type { Counts } from './counted-previews.ts'

@@ -6,7 +6,7 @@ import { benchCells, labSources } from '../../scripts/lib/bench/lab-sources.ts'
 import { compare } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { define } from '../../scripts/lib/definition/definition.ts'
-import { cells } from '../../scripts/lib/rollout/cells.ts'
+import { cells } from '../../scripts/lib/rollout/ordering/cells.ts'
 import { plan } from '../../scripts/lib/rollout/plan.ts'
 import { worldOf } from '../../scripts/lib/rollout/world.ts'
 

@@ -3,7 +3,7 @@ import { chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { openGit, type Git } from '../../scripts/lib/bundle/git.ts'
+import { openGit, type Git } from '../../scripts/lib/bundle/revisions/git.ts'
 import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suite<{ repository: TemporaryRepository }>('git')

@@ -2,7 +2,7 @@ import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { renderByOwnTool } from '../../scripts/lib/bundle/own-tool.ts'
+import { renderByOwnTool } from '../../scripts/lib/bundle/revisions/own-tool.ts'
 import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suite<{ repository: TemporaryRepository }>("a revision's own quorate")

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { schemaCheck } from '../../scripts/lib/definition/schema-check.ts'
+import { schemaCheck } from '../../scripts/lib/definition/schema/schema-check.ts'
 
 const check = schemaCheck(renderers)
 

@@ -5,9 +5,9 @@ import { format, resolveConfig } from 'prettier'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { schemaCheck } from '../../scripts/lib/definition/schema-check.ts'
-import { schemaModule } from '../../scripts/lib/definition/schema-type.ts'
-import { assembleSchema } from '../../scripts/lib/definition/schema.ts'
+import { schemaCheck } from '../../scripts/lib/definition/schema/schema-check.ts'
+import { schemaModule } from '../../scripts/lib/definition/schema/schema-type.ts'
+import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 
 const kinds = ['lab', 'networks', 'requirements', 'node', 'guest']

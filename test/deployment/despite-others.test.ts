@@ -1,7 +1,7 @@
 /** When a step that met somebody else at a shared file is carried out again, and when it is not. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { despiteOthers } from '../../scripts/lib/deployment/step/shared-files.ts'
+import { despiteOthers } from '../../scripts/lib/deployment/step/files/shared-files.ts'
 import type { StepEnd } from '../../scripts/lib/deployment/step/step-end.ts'
 
 const undone = (more: Partial<Extract<StepEnd, { readonly kind: 'undone' }>> = {}): StepEnd => ({

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { stage, type StagedFile } from '../../scripts/lib/deployment/step/stage.ts'
+import { stage, type StagedFile } from '../../scripts/lib/deployment/step/files/stage.ts'
 import { localHost, manifest, type LocalHost } from './local-host.ts'
 
 const test = suite<{ host: LocalHost }>('among others')

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspect } from '../../scripts/lib/deployment/state/inspect.ts'
-import { stage, type StagedFile } from '../../scripts/lib/deployment/step/stage.ts'
+import { stage, type StagedFile } from '../../scripts/lib/deployment/step/files/stage.ts'
 import { localHost, type LocalHost } from './local-host.ts'
 
 const test = suite<{ host: LocalHost }>('copies of what is shared')

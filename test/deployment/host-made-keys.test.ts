@@ -6,7 +6,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspect, type MadeKey } from '../../scripts/lib/deployment/state/inspect.ts'
 import { HostRefusal } from '../../scripts/lib/deployment/host/session.ts'
-import { stage, type Stage } from '../../scripts/lib/deployment/step/stage.ts'
+import { stage, type Stage } from '../../scripts/lib/deployment/step/files/stage.ts'
 import { localHost, manifest, type LocalHost } from './local-host.ts'
 
 const test = suite<{ host: LocalHost }>('keys that a host makes')

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stage, type StagedFile } from '../../scripts/lib/deployment/step/stage.ts'
+import { stage, type StagedFile } from '../../scripts/lib/deployment/step/files/stage.ts'
 import { localHost, manifest, type LocalHost } from './local-host.ts'
 
 const test = suite<{ host: LocalHost }>('many files on a host')

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stage, type StagedFile } from '../../scripts/lib/deployment/step/stage.ts'
+import { stage, type StagedFile } from '../../scripts/lib/deployment/step/files/stage.ts'
 import { localHost, manifest, type LocalHost } from './local-host.ts'
 
 const test = suite<{ host: LocalHost }>('what a person saves in the moment of a step')

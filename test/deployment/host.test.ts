@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { inspect } from '../../scripts/lib/deployment/state/inspect.ts'
 import { HostRefusal } from '../../scripts/lib/deployment/host/session.ts'
-import { stage, validate, type Stage, type StagedFile } from '../../scripts/lib/deployment/step/stage.ts'
+import { stage, validate, type Stage, type StagedFile } from '../../scripts/lib/deployment/step/files/stage.ts'
 import { localHost, manifest, type LocalHost } from './local-host.ts'
 
 const test = suite<{ host: LocalHost }>('host side')

@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import type { Clock } from '../../scripts/lib/deployment/clock.ts'
-import { keepLease } from '../../scripts/lib/deployment/run/keep-lease.ts'
+import { keepLease } from '../../scripts/lib/deployment/run/lease/keep-lease.ts'
 import type { Session } from '../../scripts/lib/deployment/host/session.ts'
 
 const holder = { owner: 'somebody', run: 'by hand', token: 't', seconds: 60 }

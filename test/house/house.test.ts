@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { assembleSchema } from '../../scripts/lib/definition/schema.ts'
+import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { renderers } from '../../renderers/index.ts'
 import { filesBelow, top } from './source-tree.ts'
 

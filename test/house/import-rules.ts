@@ -124,7 +124,7 @@ function deploymentProblem(from: string, to: string): string | null {
   return `${deploymentRooms[other]} comes after ${deploymentRooms[room]}`
 }
 
-/** "bundle" of scripts/lib/bundle/git.ts; "" of a file directly in lib. */
+/** "bundle" of scripts/lib/bundle/revisions/git.ts; "" of a file directly in lib. */
 function roomOf(path: string): string {
   const parts = path.split('/')
   return parts.length > 3 ? (parts[2] ?? '') : ''

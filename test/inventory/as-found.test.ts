@@ -5,7 +5,7 @@ import type { SecretHole } from '../../renderers/renderer.ts'
 import { fill } from '../../scripts/lib/bundle/fill.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { asFoundOn } from '../../scripts/lib/inventory/as-found.ts'
-import { foundValues } from '../../scripts/lib/inventory/found-values.ts'
+import { foundValues } from '../../scripts/lib/inventory/secrets/found-values.ts'
 import { file, host, lab, part, toy } from '../bundle/sample.ts'
 
 const hole = (secret: string): SecretHole => ({ secret, kind: 'text', half: 'whole' })

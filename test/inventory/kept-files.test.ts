@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { keepingOf } from '../../scripts/lib/definition/keeping.ts'
+import { keepingOf } from '../../scripts/lib/definition/resolve/keeping.ts'
 import type { FailureError } from '../../scripts/lib/failure.ts'
-import { dueNodes, keepFile, keptFiles } from '../../scripts/lib/inventory/kept-files.ts'
+import { dueNodes, keepFile, keptFiles } from '../../scripts/lib/inventory/node-copies/kept-files.ts'
 
 const noon = Date.parse('2026-12-24T12:00:00Z')
 const hour = 3_600_000

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { maySecret, whyPrivate } from '../../scripts/lib/inventory/secretive.ts'
+import { maySecret, whyPrivate } from '../../scripts/lib/inventory/secrets/secretive.ts'
 
 const secret = [
   'auth_pass hunter2',

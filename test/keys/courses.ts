@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Json } from '../../renderers/lab.ts'
 import { renderers } from '../../renderers/index.ts'
-import { assembleSchema } from '../../scripts/lib/definition/schema.ts'
+import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { everyKey, type SchemaKey } from './every-key.ts'
 import { labFilesIn, merged, valueAt, withValue, type LabFiles, type Path } from './lab-files.ts'
 import { anotherValue, placesOf } from './places.ts'

@@ -1,7 +1,7 @@
 /** What differs between two labs, place by place, so that differences of several can be put together. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Json } from '../../renderers/lab.ts'
-import { isMap } from '../../scripts/lib/definition/schema-keys.ts'
+import { isMap } from '../../scripts/lib/definition/schema/schema-keys.ts'
 import { withValue, type LabFiles, type Path } from './lab-files.ts'
 
 export interface Edit {

@@ -1,7 +1,7 @@
 /** Every key that the schema has, and where it stands in a lab. */
-import { keysWithin, resolved, type Defs, type Schema } from '../../scripts/lib/definition/schema-keys.ts'
-import type { LabSchema } from '../../scripts/lib/definition/schema.ts'
-import { definitionOf, topicNames } from '../../scripts/lib/definition/topics.ts'
+import { keysWithin, resolved, type Defs, type Schema } from '../../scripts/lib/definition/schema/schema-keys.ts'
+import type { LabSchema } from '../../scripts/lib/definition/schema/schema.ts'
+import { definitionOf, topicNames } from '../../scripts/lib/definition/schema/topics.ts'
 
 export interface SchemaKey {
   /** "haproxy.backends.NAME.port": NAME is any name that the user gives. */

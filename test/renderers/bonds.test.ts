@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { interfaces } from '../../renderers/interfaces/index.ts'
 import type { Json, Lab } from '../../renderers/renderer.ts'
 import { shownText } from '../../scripts/lib/bundle/text.ts'
-import base from '../../scripts/lib/definition/base.schema.json' with { type: 'json' }
+import base from '../../scripts/lib/definition/schema/base.schema.json' with { type: 'json' }
 import { changed } from './changed.ts'
 import { labIn } from './lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { watchParts } from '../../renderers/proxmox/watch.ts'
-import { watchdog } from '../../renderers/proxmox/watchdog.ts'
+import { watchdog } from '../../renderers/proxmox/ha/watchdog.ts'
 import { withCluster, type Cluster } from '../deployment/stand-in-cluster.ts'
 import { inNamespaceOfRoot, missing } from './namespace.ts'
 

@@ -1,5 +1,5 @@
 /** Deployments that are over, as they are announced. */
-import { heldOutcome } from '../../scripts/lib/deployment/run/hold.ts'
+import { heldOutcome } from '../../scripts/lib/deployment/run/after-failure/hold.ts'
 import type { HostOutcome, Outcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { Surroundings } from '../../scripts/lib/review/github/deployment-announcement.ts'
 import type { Ending } from '../../scripts/lib/review/text/deployment-end.ts'

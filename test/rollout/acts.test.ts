@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Act } from '../../renderers/renderer.ts'
-import { mergedActs } from '../../scripts/lib/rollout/acts.ts'
+import { mergedActs } from '../../scripts/lib/rollout/steps/acts.ts'
 
 type Do = Extract<Act, { unit: string }>['do']
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Transition } from '../../renderers/renderer.ts'
-import { withheld } from '../../scripts/lib/rollout/withheld.ts'
+import { withheld } from '../../scripts/lib/rollout/steps/withheld.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { planned, refusals, renderer, rolled, shape, threeNodes } from './lab.ts'
 

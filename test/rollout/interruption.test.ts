@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Member } from '../../renderers/renderer.ts'
-import { hostLosses, interruptionAmong } from '../../scripts/lib/rollout/interruption.ts'
+import { hostLosses, interruptionAmong } from '../../scripts/lib/rollout/safety/interruption.ts'
 
 function member(id: string, needs: Member['needs'], ...provides: readonly string[]): Member {
   return { id, host: id.split('@')[1] ?? '', votes: 1, needs, provides, up: [] }

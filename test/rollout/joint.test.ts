@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { rolloutSeconds } from '../../scripts/lib/rollout/duration.ts'
-import { jointsOf, together } from '../../scripts/lib/rollout/joint.ts'
+import { jointsOf, together } from '../../scripts/lib/rollout/steps/joint.ts'
 import { planned, rolled, shape } from './lab.ts'
 import { type PartSketch, rendering } from './sketch.ts'
 

@@ -1,7 +1,7 @@
 /** What holds of every rollout beyond its safety; and that the simulator, which judges that, finds a planner that errs. */
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'esbuild'
 import { test } from 'uvu'
@@ -193,7 +193,9 @@ function deadMaster(): Case {
 
 /** The planner with one text of a file replaced by another. */
 async function planted(outfile: string, file: string, text: string, instead: string): Promise<typeof plan> {
-  const path = join(packageRoot, 'scripts/lib/rollout', file)
+  const folder = join(packageRoot, 'scripts/lib/rollout')
+  const all = await readdir(folder, { recursive: true })
+  const path = join(folder, all.find((each) => basename(each) === file) ?? file)
   const source = await readFile(path, 'utf8')
   assert.ok(source.includes(text), `${file} has no ${text}: bring the planted faults up to date`)
   const faulty: Plugin = {

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { alone, type Claims } from '../../scripts/lib/rollout/claims.ts'
+import { alone, type Claims } from '../../scripts/lib/rollout/safety/claims.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
-import { strandsOf } from '../../scripts/lib/rollout/strands.ts'
-import { waves } from '../../scripts/lib/rollout/waves.ts'
+import { strandsOf } from '../../scripts/lib/rollout/ordering/strands.ts'
+import { waves } from '../../scripts/lib/rollout/ordering/waves.ts'
 
 /** The definition, pair by pair; the planner keeps the latest wave per claim instead. */
 function clash(a: Claims, b: Claims): boolean {

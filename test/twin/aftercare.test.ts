@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Event, Phase } from '../../scripts/lib/deployment/event.ts'
-import { aftercareOf } from '../../scripts/lib/twin/aftercare.ts'
+import { aftercareOf } from '../../scripts/lib/twin/sampling/aftercare.ts'
 
 const step = (id: number, host: string, unit: string) => ({
   id,

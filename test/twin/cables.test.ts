@@ -10,8 +10,8 @@ import {
   wan,
   visitorNamespace,
   namespaceLines,
-} from '../../scripts/lib/twin/wan.ts'
-import { wiringOf } from '../../scripts/lib/twin/wiring.ts'
+} from '../../scripts/lib/twin/machines/wan.ts'
+import { wiringOf } from '../../scripts/lib/twin/machines/wiring.ts'
 import { labIn } from '../renderers/lab-folder.ts'
 
 /** Runs sh in mount, network and process namespaces that end with it. */

@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Phase } from '../../scripts/lib/deployment/event.ts'
-import { timersFired } from '../../scripts/lib/twin/damage.ts'
+import { timersFired } from '../../scripts/lib/twin/faults/damage.ts'
 import { healthyMs } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { untilHealthy } from '../../scripts/lib/twin/whole.ts'
+import { untilHealthy } from '../../scripts/lib/twin/sampling/group-health.ts'
 import { ownStage } from './own-stage.ts'
 
 export interface Changed {

@@ -1,10 +1,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { Fault } from '../../scripts/lib/twin/fault.ts'
+import type { Fault } from '../../scripts/lib/twin/faults/fault.ts'
 import { reportOf, type Seen } from '../../scripts/lib/twin/findings.ts'
 import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
-import type { Sampled } from '../../scripts/lib/twin/sample-addresses-and-groups.ts'
+import type { Sampled } from '../../scripts/lib/twin/sampling/sample-addresses-and-groups.ts'
 import type { Left } from '../../scripts/lib/twin/rolled.ts'
 
 const rendering = { lab: 'x', hosts: {} }

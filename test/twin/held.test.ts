@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { wantedFile } from '../../scripts/lib/deployment/state/wanted.ts'
-import { heldByAll, type Sided } from '../../scripts/lib/twin/held.ts'
+import { heldByAll, type Sided } from '../../scripts/lib/twin/machines/held.ts'
 import { secretsFor } from '../../scripts/lib/twin/sides.ts'
 import { meshRendering } from '../deployment/mesh-lab.ts'
 

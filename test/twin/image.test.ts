@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { imageOf, imagesFor } from '../../scripts/lib/twin/image.ts'
+import { imageOf, imagesFor } from '../../scripts/lib/twin/machines/image.ts'
 import { renderEdited } from './edited-lab.ts'
 
 const path = process.env['PATH'] ?? ''

@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group } from '../../renderers/renderer.ts'
-import { nodeInCharge } from '../../scripts/lib/twin/damage.ts'
-import type { Machine } from '../../scripts/lib/twin/machine.ts'
+import { nodeInCharge } from '../../scripts/lib/twin/faults/damage.ts'
+import type { Machine } from '../../scripts/lib/twin/machines/machine.ts'
 
 const member = (host: string) => ({ id: `router@${host}`, host, votes: 1, needs: [], provides: [], up: [] })
 const group = (...hosts: readonly string[]): Pick<Group, 'agree' | 'members'> => ({

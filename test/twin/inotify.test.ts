@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { makeRoom } from '../../scripts/lib/twin/inotify.ts'
+import { makeRoom } from '../../scripts/lib/twin/machines/inotify.ts'
 
 test('the limit of a new Linux is raised and that is said; one that is high enough stays as it is', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-inotify-'))

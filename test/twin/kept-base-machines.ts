@@ -3,9 +3,9 @@
  * QUORATE_TEST_BASES names. Prints a JSON document with what was seen.
  */
 import { join } from 'node:path'
-import { heldByAll } from '../../scripts/lib/twin/held.ts'
+import { heldByAll } from '../../scripts/lib/twin/machines/held.ts'
 import { deployBase, openContext, wakeBase } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { wiringOf } from '../../scripts/lib/twin/wiring.ts'
+import { wiringOf } from '../../scripts/lib/twin/machines/wiring.ts'
 import { top } from '../house/source-tree.ts'
 import { renderEdited } from './edited-lab.ts'
 import type { StageOrder } from './own-stage.ts'

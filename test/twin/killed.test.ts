@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { closeEnclosure, openEnclosure } from '../../scripts/lib/twin/enclosure.ts'
+import { closeEnclosure, openEnclosure } from '../../scripts/lib/twin/machines/enclosure.ts'
 import { inRepository, leftBehind, machinesOf, startRehearsal, twin } from './rehearse.ts'
 
 twin('a rehearsal that is killed leaves no machine, and the next one removes the rest', () =>

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { breakLine } from '../../scripts/lib/twin/line-fault.ts'
-import { lineLines, nodeLines, wan, wanLines, type LineState } from '../../scripts/lib/twin/wan.ts'
-import { wiringOf, type NodeWires } from '../../scripts/lib/twin/wiring.ts'
+import { breakLine } from '../../scripts/lib/twin/faults/line-fault.ts'
+import { lineLines, nodeLines, wan, wanLines, type LineState } from '../../scripts/lib/twin/machines/wan.ts'
+import { wiringOf, type NodeWires } from '../../scripts/lib/twin/machines/wiring.ts'
 import { labIn } from '../renderers/lab-folder.ts'
 
 /** Runs sh in mount, network and process namespaces that end with it. */

@@ -1,8 +1,8 @@
 /** Runs enclosed: a guest's node dies between two copies, and its backup is tried. The guest, HA and the copies are played by pve-guests.py. */
 import * as assert from 'uvu/assert'
-import { failover } from '../../renderers/proxmox/failover.ts'
+import { failover } from '../../renderers/proxmox/ha/failover.ts'
 import { restarts } from '../../scripts/lib/analysis/restart.ts'
-import { untilHealthy } from '../../scripts/lib/twin/whole.ts'
+import { untilHealthy } from '../../scripts/lib/twin/sampling/group-health.ts'
 import { renderEdited, type Edit } from './edited-lab.ts'
 import { operator } from './operator.ts'
 

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { excused, longestSkip, watchLoad } from '../../scripts/lib/twin/load.ts'
-import type { Machine } from '../../scripts/lib/twin/machine.ts'
+import { excused, longestSkip, watchLoad } from '../../scripts/lib/twin/sampling/load.ts'
+import type { Machine } from '../../scripts/lib/twin/machines/machine.ts'
 
 // As corosync 3.1.9 writes it.
 const skip = (ms: string) =>

@@ -5,7 +5,7 @@
 import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
 import type { Event } from '../../scripts/lib/deployment/event.ts'
 import type { Failure } from '../../scripts/lib/failure.ts'
-import { heldByAll } from '../../scripts/lib/twin/held.ts'
+import { heldByAll } from '../../scripts/lib/twin/machines/held.ts'
 import { deployBase } from '../../scripts/lib/twin/rehearsal-context.ts'
 import type { Edit } from './edited-lab.ts'
 import { ownStage } from './own-stage.ts'

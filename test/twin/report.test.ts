@@ -9,7 +9,7 @@ import {
   measuredSteps,
   type Window,
 } from '../../scripts/lib/twin/report.ts'
-import type { Series } from '../../scripts/lib/twin/series.ts'
+import type { Series } from '../../scripts/lib/twin/sampling/series.ts'
 
 const step = (id: number, interrupts: readonly string[], maxSeconds: number): Step => ({
   id,

@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { Fault } from '../../scripts/lib/twin/fault.ts'
+import type { Fault } from '../../scripts/lib/twin/faults/fault.ts'
 import { roundsOf } from '../../scripts/lib/twin/rounds.ts'
 import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
 import { emptyContext } from './stage.ts'

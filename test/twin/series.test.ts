@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import * as fc from 'fast-check'
-import { pingSamples } from '../../scripts/lib/twin/ping.ts'
-import { gapsIn, longest, lostIn } from '../../scripts/lib/twin/series.ts'
+import { pingSamples } from '../../scripts/lib/twin/sampling/ping.ts'
+import { gapsIn, longest, lostIn } from '../../scripts/lib/twin/sampling/series.ts'
 
 const every = 100
 /** "1" answered, "0" asked and not answered, " " not asked; one a tenth of a second. */

@@ -2,7 +2,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Act } from '../../renderers/renderer.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { unitFaultFiles, unitIn } from '../../scripts/lib/twin/unit-fault.ts'
+import { unitFaultFiles, unitIn } from '../../scripts/lib/twin/faults/unit-fault.ts'
 
 const rollout = (acts: readonly Act[]) =>
   ({ waves: [[{ id: 1, writes: [{ host: 'a', changes: [], acts }] }]] }) as unknown as Rollout

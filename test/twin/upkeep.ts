@@ -1,7 +1,7 @@
 /** Runs enclosed: updates with real apt, dpkg and restarts, from an archive on each machine. What Proxmox VE does with guests is played by pve-guests.py. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { gapsIn, longest, type Gap, type Series } from '../../scripts/lib/twin/series.ts'
+import { gapsIn, longest, type Gap, type Series } from '../../scripts/lib/twin/sampling/series.ts'
 import { operator } from './operator.ts'
 import { sampleArchive } from './sample-package.ts'
 

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { healthyMs } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { untilHealthy } from '../../scripts/lib/twin/whole.ts'
+import { untilHealthy } from '../../scripts/lib/twin/sampling/group-health.ts'
 import { ownStage } from './own-stage.ts'
 
 export interface Found {

@@ -1,8 +1,8 @@
 /** Runs enclosed: the example lab's nodes with WireGuard beside tinc, through every kind of change and every broken line. Prints how long pings went unanswered. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { pingEvery, startPing } from '../../scripts/lib/twin/ping.ts'
-import { gapsIn, longest } from '../../scripts/lib/twin/series.ts'
+import { pingEvery, startPing } from '../../scripts/lib/twin/sampling/ping.ts'
+import { gapsIn, longest } from '../../scripts/lib/twin/sampling/series.ts'
 import { otherAddress, otherPort, secondLink, withoutThird, withWireguard } from '../renderers/wireguard-lab.ts'
 import type { Edit } from './edited-lab.ts'
 import { operator } from './operator.ts'

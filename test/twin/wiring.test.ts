@@ -2,8 +2,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../renderers/renderer.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { guestPortLines, lineCommands, nodeLines, powerOffLines, wanLines } from '../../scripts/lib/twin/wan.ts'
-import { wiringOf } from '../../scripts/lib/twin/wiring.ts'
+import { guestPortLines, lineCommands, nodeLines, powerOffLines, wanLines } from '../../scripts/lib/twin/machines/wan.ts'
+import { wiringOf } from '../../scripts/lib/twin/machines/wiring.ts'
 import { labIn } from '../renderers/lab-folder.ts'
 
 test('servers on unrelated networks have a segment each, with their own provider’s gateways', async () => {

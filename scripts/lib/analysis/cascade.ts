@@ -1,7 +1,7 @@
 /** What is away with dead hosts, and with a carrier that failed. */
 import type { Id, Lab, Member } from '../../../renderers/renderer.ts'
 import { grouped } from '../rollout/grouped.ts'
-import { hostLosses, hostOf, interruptionAmong } from '../rollout/interruption.ts'
+import { hostLosses, hostOf, interruptionAmong } from '../rollout/safety/interruption.ts'
 
 /** Of nodes with all guests on them, and of anything else by its id. */
 export type Fall = (dead: readonly string[], failed: readonly Id[]) => ReadonlySet<Id>

@@ -2,7 +2,7 @@
 import type { Json } from '../../../renderers/lab.ts'
 import { remedyForName } from '../../../renderers/nearest.ts'
 import { freeAddress } from '../definition/address.ts'
-import type { Draft } from '../definition/draft.ts'
+import type { Draft } from '../definition/resolve/draft.ts'
 import { FailureError } from '../failure.ts'
 
 /** One address for each subnet of the network, in their order, clear of ranges. Throws a FailureError where there is none. */

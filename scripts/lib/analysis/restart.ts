@@ -10,7 +10,7 @@ import {
   type Lab,
   type Refugee,
 } from '../../../renderers/renderer.ts'
-import { written } from '../definition/mebibytes.ts'
+import { written } from '../definition/resolve/mebibytes.ts'
 
 /** A guest that another node is to start. */
 export interface Restart {

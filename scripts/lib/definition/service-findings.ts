@@ -11,7 +11,7 @@ import {
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { doubt, mistake } from '../../../renderers/mistake.ts'
-import type { Draft, Unsure } from './draft.ts'
+import type { Draft, Unsure } from './resolve/draft.ts'
 import { nearest } from '../../../renderers/nearest.ts'
 import { groupsIn } from './service-settings.ts'
 

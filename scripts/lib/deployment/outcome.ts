@@ -1,5 +1,5 @@
 /** How a deployment ended, per host and per step: never guessed. */
-import type { Commit } from '../bundle/git.ts'
+import type { Commit } from '../bundle/revisions/git.ts'
 import type { Exit, Failure } from '../failure.ts'
 import type { Adopted } from './state/adopted.ts'
 import type { Edit } from './state/edits.ts'

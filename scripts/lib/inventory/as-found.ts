@@ -6,8 +6,8 @@ import { accessFile, accessText, type Access } from '../bundle/found-access.ts'
 import type { FileManifest, PartManifest, Rendering } from '../bundle/rendering.ts'
 import { shownText } from '../bundle/text.ts'
 import type { ComparedFile } from './compared-file.ts'
-import { foundValues, valueIn } from './found-values.ts'
-import { whyPrivate } from './secretive.ts'
+import { foundValues, valueIn } from './secrets/found-values.ts'
+import { whyPrivate } from './secrets/secretive.ts'
 
 /** A file that no repository can hold, and is left to its host. */
 export interface LeftToHost {

@@ -7,7 +7,7 @@ import { fileId, viewOfGuest } from '../bundle/guest-file.ts'
 import { sameMeaning } from '../bundle/meaning/same-meaning.ts'
 import type { Rendering } from '../bundle/rendering.ts'
 import { shownText } from '../bundle/text.ts'
-import { foundValues, valueIn } from './found-values.ts'
+import { foundValues, valueIn } from './secrets/found-values.ts'
 import { shownChanges } from './shown-changes.ts'
 
 export interface ComparedFile {

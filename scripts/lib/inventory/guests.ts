@@ -1,7 +1,7 @@
 /** The guests that the nodes know of. */
 import type { Attachment, Host, Lab, Remark } from '../../../renderers/renderer.ts'
 import type { FactOf } from './facts-of.ts'
-import { withPrefix } from './with-prefix.ts'
+import { withPrefix } from './networks/with-prefix.ts'
 
 /** A guest whose node was not named, or does not know its address, is left out and named in `remarks`. `nodes`: those of the lab. */
 export function guestsIn(

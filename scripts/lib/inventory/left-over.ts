@@ -3,7 +3,7 @@ import type { Reader, RunningHost } from '../../../renderers/renderer.ts'
 import type { Rendering } from '../bundle/rendering.ts'
 import { matches } from './pattern.ts'
 import type { FoundHost } from './running-host.ts'
-import { whyPrivate } from './secretive.ts'
+import { whyPrivate } from './secrets/secretive.ts'
 
 export interface LeftFile {
   readonly host: string

@@ -1,7 +1,7 @@
 /** How a host's file and the lab's differ, for people's eyes: a value that nobody understood may be a secret, and is not shown. */
 import { hunksBetween } from '../bundle/diff.ts'
 import { masked } from '../deployment/secrets/mask.ts'
-import { maySecret } from './secretive.ts'
+import { maySecret } from './secrets/secretive.ts'
 
 /**
  * The lines that only the host's text has ("-…") and those that only the lab's has ("+…"), without blank ones and with single blanks; null where the

@@ -3,8 +3,8 @@ import type { Attachment, Host, Json, Lab, Network } from '../../../renderers/re
 import { foundFolder, hostFile, labFile, networksFile } from '../../../renderers/lab.ts'
 import { subnetOf } from '../definition/address.ts'
 import { newestFormat } from '../definition/format.ts'
-import { written } from '../definition/mebibytes.ts'
-import { writtenCreation } from '../definition/resolve-creation.ts'
+import { written } from '../definition/resolve/mebibytes.ts'
+import { writtenCreation } from '../definition/resolve/resolve-creation.ts'
 import type { Source } from '../definition/source.ts'
 import { yamlWithSchema } from '../definition/yaml/yaml-text.ts'
 

@@ -1,5 +1,5 @@
 /** A node as a person names it in one line: "pve1=198.51.100.11/24,198.51.100.1". */
-import base from '../definition/base.schema.json' with { type: 'json' }
+import base from '../definition/schema/base.schema.json' with { type: 'json' }
 import { addressAt, hostRange, readAddress } from '../definition/address.ts'
 import type { NewNode } from './answers.ts'
 import { refusal } from './refusal.ts'

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
-import { openGit } from '../bundle/git.ts'
+import { openGit } from '../bundle/revisions/git.ts'
 import { migrated, migrations, type Migrated, type Migration } from '../definition/format.ts'
 import { readSources } from '../definition/source.ts'
 import { FailureError } from '../failure.ts'

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { openGit, startHistory } from '../bundle/git.ts'
+import { openGit, startHistory } from '../bundle/revisions/git.ts'
 import { FailureError } from '../failure.ts'
 
 /** What became of git: "begun" here; "there" already, in the folder or around it; "missing" on this machine. */

@@ -3,7 +3,7 @@ import type { Disagreement, Spot } from '../../../renderers/renderer.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { ComparedFile } from '../inventory/compared-file.ts'
 import type { Inventory } from '../inventory/inventory.ts'
-import type { KeptSecrets } from '../inventory/kept-secrets.ts'
+import type { KeptSecrets } from '../inventory/secrets/kept-secrets.ts'
 import type { LeftFile } from '../inventory/left-over.ts'
 
 export interface InventoryDocument {

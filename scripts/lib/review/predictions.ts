@@ -1,7 +1,7 @@
 /** Holds what a rehearsal measured when a node died against what the failure analysis says of it. Pure. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
 import type { Aftermath } from '../analysis/aftermath.ts'
-import { excused } from '../twin/load.ts'
+import { excused } from '../twin/sampling/load.ts'
 import type { MeasuredFault, RehearsalReport } from '../twin/report.ts'
 
 /**

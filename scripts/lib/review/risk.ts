@@ -1,6 +1,6 @@
 /** How much a change can break, and what its units are told, as the plan says. */
 import type { FileDiff } from '../bundle/diff.ts'
-import { hostOf } from '../rollout/interruption.ts'
+import { hostOf } from '../rollout/safety/interruption.ts'
 import type { Plan, Refusal, Step } from '../rollout/rollout.ts'
 import { type Row, rolloutRows } from './rollout-rows.ts'
 

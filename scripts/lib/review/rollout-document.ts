@@ -2,8 +2,8 @@
 import type { PerHost } from '../../../renderers/renderer.ts'
 import { sortedKeys } from '../bundle/canonical.ts'
 import type { Bundle, Rendering } from '../bundle/rendering.ts'
-import { apart } from '../rollout/apart.ts'
-import { together } from '../rollout/joint.ts'
+import { apart } from '../rollout/ordering/apart.ts'
+import { together } from '../rollout/steps/joint.ts'
 import type { Planned } from '../rollout/plan.ts'
 
 /** `before`, `after`: what was planned between. */

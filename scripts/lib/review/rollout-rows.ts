@@ -3,7 +3,7 @@ import type { Act } from '../../../renderers/renderer.ts'
 import type { Change } from '../bundle/change.ts'
 import { harmless } from '../definition/shown.ts'
 import { grouped } from '../rollout/grouped.ts'
-import { hostOf } from '../rollout/interruption.ts'
+import { hostOf } from '../rollout/safety/interruption.ts'
 import type { Lockstep, Rollout, Step, Write } from '../rollout/rollout.ts'
 
 /** Keeps a number with its unit; the table prints a blank. */

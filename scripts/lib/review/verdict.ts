@@ -1,5 +1,5 @@
 /** What a pull request comes to, in one line. */
-import { isTrust } from '../bundle/code-changes.ts'
+import { isTrust } from '../bundle/revisions/code-changes.ts'
 import type { Problem } from '../definition/problem.ts'
 import type { Plan, Rollout } from '../rollout/rollout.ts'
 import { changesSummary } from './changes-summary.ts'

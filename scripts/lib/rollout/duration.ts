@@ -1,6 +1,6 @@
 /** How long a rollout takes: nearly all of it is watching whether what changed stays well. */
 import type { Id } from '../../../renderers/renderer.ts'
-import type { Draft } from './draft.ts'
+import type { Draft } from './steps/draft.ts'
 import type { Rollout } from './rollout.ts'
 import { bundleOf, type World } from './world.ts'
 

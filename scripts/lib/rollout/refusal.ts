@@ -1,6 +1,6 @@
 /** Why no safe order exists, and the ways out. */
 import { byCodeUnits } from '../bundle/canonical.ts'
-import type { Draft } from './draft.ts'
+import type { Draft } from './steps/draft.ts'
 import type { Missed } from './missed.ts'
 import type { GroupMargin, Refusal } from './rollout.ts'
 import type { Id } from '../../../renderers/renderer.ts'

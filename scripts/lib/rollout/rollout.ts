@@ -1,7 +1,7 @@
 /** A rollout: the ordered waves of steps that take the hosts from one set of bundles to another. Plain data, sorted, with a digest. */
 import type { Act, Id, Layer, PerHost } from '../../../renderers/renderer.ts'
 import type { Change } from '../bundle/change.ts'
-import type { WayIn } from './management-path.ts'
+import type { WayIn } from './safety/management-path.ts'
 
 export type Plan =
   | { readonly kind: 'rollout'; readonly rollout: Rollout }

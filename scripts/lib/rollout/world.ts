@@ -3,9 +3,9 @@ import type { Group, Id, Member } from '../../../renderers/renderer.ts'
 import { byCodeUnits, canonicalJson } from '../bundle/canonical.ts'
 import type { PartManifest, Rendering } from '../bundle/rendering.ts'
 import { groupsOf } from './groups.ts'
-import { hostLosses, type Interruption, interruptionAmong, withoutLost } from './interruption.ts'
+import { hostLosses, type Interruption, interruptionAmong, withoutLost } from './safety/interruption.ts'
 import { abandonedIn, type Missed, missedIn } from './missed.ts'
-import { type Near, nearIn } from './near.ts'
+import { type Near, nearIn } from './safety/near.ts'
 
 export interface World {
   readonly before: Side

@@ -1,6 +1,6 @@
 /** The front page: what the lab is, whether it is as it has to be, and its machines. */
 import { nodesIn } from '../../../renderers/renderer.ts'
-import { listed } from '../definition/draft.ts'
+import { listed } from '../definition/resolve/draft.ts'
 import { mustsText, type RequirementReport } from '../review/text/requirements-text.ts'
 import { groupsOf } from '../rollout/groups.ts'
 import { counted } from '../review/step-numbers.ts'

@@ -1,7 +1,7 @@
 /** Everything that a rehearsal saw → its report. Pure. */
 import type { Group } from '../../../renderers/renderer.ts'
-import type { Killed, Struck } from './damage.ts'
-import { faultText, faultTime, type Fault } from './fault.ts'
+import type { Killed, Struck } from './faults/damage.ts'
+import { faultText, faultTime, type Fault } from './faults/fault.ts'
 import { notRehearsed, standIns } from './limits.ts'
 import {
   behindOffers,
@@ -18,10 +18,10 @@ import {
 import type { RehearsalRequest } from './request.ts'
 import type { Left, Rolled } from './rolled.ts'
 import type { Round, Rounds } from './rounds.ts'
-import type { Sampled } from './sample-addresses-and-groups.ts'
-import type { Series } from './series.ts'
-import { withoutQuorum } from './without-quorum.ts'
-import type { Wiring } from './wiring.ts'
+import type { Sampled } from './sampling/sample-addresses-and-groups.ts'
+import type { Series } from './sampling/series.ts'
+import { withoutQuorum } from './sampling/without-quorum.ts'
+import type { Wiring } from './machines/wiring.ts'
 
 export interface Seen extends Rounds {
   readonly killed: readonly Killed[]

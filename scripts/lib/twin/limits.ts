@@ -1,8 +1,8 @@
 /** What a rehearsal only plays, and what it leaves out. Pure. */
 import type { Group, Line } from '../../../renderers/renderer.ts'
 import type { RehearsalRequest } from './request.ts'
-import { unaskable, type Sampled } from './sample-addresses-and-groups.ts'
-import type { Wiring } from './wiring.ts'
+import { unaskable, type Sampled } from './sampling/sample-addresses-and-groups.ts'
+import type { Wiring } from './machines/wiring.ts'
 
 /** What is no more than a stand-in. */
 export function standIns({ before, after }: RehearsalRequest): readonly string[] {

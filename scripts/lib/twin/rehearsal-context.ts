@@ -11,7 +11,7 @@ import type { RehearsalRequest, Tell } from './request.ts'
 import { findBase, keepBase, placeOf, unusable } from './kept-base.ts'
 import { secretsFor, type Furnished } from './sides.ts'
 import { newTwin, type Twin } from './twin.ts'
-import { untilHealthy } from './whole.ts'
+import { untilHealthy } from './sampling/group-health.ts'
 
 export interface RehearsalContext {
   readonly twin: Twin

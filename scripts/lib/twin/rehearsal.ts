@@ -1,13 +1,13 @@
 /** A rehearsal: the base revision on bare machines, then the change, with everything watched that a user or a quorum depends on. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FailureError } from '../failure.ts'
-import { killInTurn } from './damage.ts'
+import { killInTurn } from './faults/damage.ts'
 import { reportOf } from './findings.ts'
 import type { RehearsalReport } from './report.ts'
 import type { RehearsalRequest, Tell } from './request.ts'
 import { roundsOf } from './rounds.ts'
-import { excused, watchLoad } from './load.ts'
-import { startSampling } from './sample-addresses-and-groups.ts'
+import { excused, watchLoad } from './sampling/load.ts'
+import { startSampling } from './sampling/sample-addresses-and-groups.ts'
 import { deployBase, openContext, wakeBase } from './rehearsal-context.ts'
 
 /** How long everything is watched before the rollout. Milliseconds. */

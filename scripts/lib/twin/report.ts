@@ -2,8 +2,8 @@
 import type { Exit, Failure } from '../failure.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
 import { netId, type Group } from '../../../renderers/renderer.ts'
-import type { Said } from './host-sampler.ts'
-import { gapsIn, longest, lostIn, type Gap, type Series, type Silence } from './series.ts'
+import type { Said } from './sampling/host-sampler.ts'
+import { gapsIn, longest, lostIn, type Gap, type Series, type Silence } from './sampling/series.ts'
 
 export interface RehearsalReport {
   readonly format: 1

@@ -1,17 +1,17 @@
 /** Both sides of a change → what a rehearsal of it is asked to do; images that are missing are made. */
 import { resolve } from 'node:path'
-import type { BothSides } from '../bundle/both-sides.ts'
+import type { BothSides } from '../bundle/revisions/both-sides.ts'
 import type { Rendering } from '../bundle/rendering.ts'
-import { openGit } from '../bundle/git.ts'
+import { openGit } from '../bundle/revisions/git.ts'
 import { FailureError } from '../failure.ts'
 import { jumpHosts } from '../rollout/order.ts'
 import { repoRootOf } from '../roots.ts'
-import { servicesByHand, withoutServices } from './by-hand.ts'
-import { readFault } from './fault.ts'
-import { imagesFor } from './image.ts'
-import { hostsWithBonds, withPlainPorts } from './plain-ports.ts'
+import { servicesByHand, withoutServices } from './machines/by-hand.ts'
+import { readFault } from './faults/fault.ts'
+import { imagesFor } from './machines/image.ts'
+import { hostsWithBonds, withPlainPorts } from './machines/plain-ports.ts'
 import type { RehearsalRequest } from './request.ts'
-import { wiringOf } from './wiring.ts'
+import { wiringOf } from './machines/wiring.ts'
 
 export interface Tool {
   /** How this quorate is started. */

@@ -1,9 +1,9 @@
 /** What a rehearsal is asked to do, and what it tells meanwhile: plain data, for it runs in a process of its own. */
 import type { Rendering } from '../bundle/rendering.ts'
 import type { Event } from '../deployment/event.ts'
-import type { Fault } from './fault.ts'
-import type { Image } from './image.ts'
-import type { Wiring } from './wiring.ts'
+import type { Fault } from './faults/fault.ts'
+import type { Image } from './machines/image.ts'
+import type { Wiring } from './machines/wiring.ts'
 
 export interface RehearsalRequest {
   readonly wiring: Wiring

@@ -3,13 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Event } from '../deployment/event.ts'
 import type { Outcome } from '../deployment/outcome.ts'
 import type { Rollout } from '../rollout/rollout.ts'
-import { aftercareOf, type Aftercare } from './aftercare.ts'
-import { fix, strike, timersFired, type Struck } from './damage.ts'
+import { aftercareOf, type Aftercare } from './sampling/aftercare.ts'
+import { fix, strike, timersFired, type Struck } from './faults/damage.ts'
 import type { DeployerRun } from './deployer.ts'
-import { faultText, ofUnit, type Fault } from './fault.ts'
-import { heldByAll } from './held.ts'
+import { faultText, ofUnit, type Fault } from './faults/fault.ts'
+import { heldByAll } from './machines/held.ts'
 import { noFullSoaks, type RehearsalContext } from './rehearsal-context.ts'
-import { unitFaultCame, unitIn, unitState } from './unit-fault.ts'
+import { unitFaultCame, unitIn, unitState } from './faults/unit-fault.ts'
 
 export interface Rolled {
   /** Null where the deployer was killed. */

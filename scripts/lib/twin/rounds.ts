@@ -2,12 +2,12 @@
  * The change on a twin, once for every fault on its way: before the next of those the hosts go back to the base, so that no fault hides another. What goes
  * wrong after the rollout needs none of its own.
  */
-import type { Fault } from './fault.ts'
-import { heldByAll } from './held.ts'
+import type { Fault } from './faults/fault.ts'
+import { heldByAll } from './machines/held.ts'
 import { rollOut, type Rolled } from './rolled.ts'
 import { groupsOf } from '../bundle/groups-of.ts'
 import { noFullSoaks, healthyMs, type RehearsalContext } from './rehearsal-context.ts'
-import { untilHealthy } from './whole.ts'
+import { untilHealthy } from './sampling/group-health.ts'
 
 export interface Round {
   readonly rolled: Rolled

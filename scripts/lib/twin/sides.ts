@@ -1,7 +1,7 @@
 /** Both sides of a rehearsal with values for every secret, made up. What is made on hosts the machines make, too. */
 import type { Rendering } from '../bundle/rendering.ts'
 import { standInSecrets } from '../deployment/secrets/secrets.ts'
-import type { Sided } from './held.ts'
+import type { Sided } from './machines/held.ts'
 
 /** A side with the values that were made up for it. */
 export type Furnished = Sided & { readonly made: ReadonlyMap<string, string> }

@@ -6,13 +6,13 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Bundle } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
-import { bareGuest, bareNode, type BareFile } from './bare.ts'
+import { bareGuest, bareNode, type BareFile } from './machines/as-installed.ts'
 import { command, run } from './command.ts'
 import { newKeyPair } from './embedded/server.ts'
-import type { Image } from './image.ts'
+import type { Image } from './machines/image.ts'
 import type { Belongings, KeptBase } from './kept-base.ts'
-import { newMachine, type Machine } from './machine.ts'
-import { proxmoxFiles } from './proxmox-node.ts'
+import { newMachine, type Machine } from './machines/machine.ts'
+import { proxmoxFiles } from './machines/proxmox-node.ts'
 import {
   cutLines,
   guestPortLines,
@@ -27,8 +27,8 @@ import {
   visitorUnplugLines,
   wan,
   wanLines,
-} from './wan.ts'
-import type { GuestWires, NodeWires, Visitor, Wiring } from './wiring.ts'
+} from './machines/wan.ts'
+import type { GuestWires, NodeWires, Visitor, Wiring } from './machines/wiring.ts'
 
 export interface TwinOptions {
   readonly wiring: Wiring

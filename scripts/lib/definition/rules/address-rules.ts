@@ -3,7 +3,7 @@ import type { Network } from '../../../../renderers/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { freeAddress, isIn, subnetOf, unusable } from '../address.ts'
 import { mistake } from '../../../../renderers/mistake.ts'
-import type { Draft, PlacedAddress } from '../draft.ts'
+import type { Draft, PlacedAddress } from '../resolve/draft.ts'
 
 /** Addresses against their network's subnets and the rules of their family. */
 export function addressesFit(draft: Draft): readonly Finding[] {

@@ -2,7 +2,7 @@
 import { hostPlace, type Host } from '../../../../renderers/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { mistake, mistakenKey } from '../../../../renderers/mistake.ts'
-import type { Draft } from '../draft.ts'
+import type { Draft } from '../resolve/draft.ts'
 
 /** A bond has a name of its own, is in a physical network, and has ports that nobody else has. */
 export function bondsFit({ lab }: Draft): readonly Finding[] {

@@ -2,7 +2,7 @@
 import { hostPlace, labFile } from '../../../../renderers/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { mistake } from '../../../../renderers/mistake.ts'
-import { isNetwork, listed, type Draft } from '../draft.ts'
+import { isNetwork, listed, type Draft } from '../resolve/draft.ts'
 import { remedyForName } from '../../../../renderers/nearest.ts'
 import { shown } from '../shown.ts'
 

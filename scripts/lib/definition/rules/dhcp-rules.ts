@@ -2,7 +2,7 @@
 import { hostPlace } from '../../../../renderers/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { mistakenKey } from '../../../../renderers/mistake.ts'
-import type { Draft } from '../draft.ts'
+import type { Draft } from '../resolve/draft.ts'
 
 /** Only a physical network has such a server; and beside an address from it there is no other: see the transition of interfaces. */
 export function leasesFit({ lab }: Draft): readonly Finding[] {

@@ -2,7 +2,7 @@
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { isIn, subnetOf } from '../address.ts'
 import { mistake } from '../../../../renderers/mistake.ts'
-import type { Draft, PlacedGateway } from '../draft.ts'
+import type { Draft, PlacedGateway } from '../resolve/draft.ts'
 
 /** RFC 4291: there on every link, whatever its subnets; providers name fe80::1 as the router of rented servers. */
 const linkLocal = 'fe80::/10'

@@ -2,7 +2,7 @@
 import { hostPlace, type Host } from '../../../../renderers/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { mistake, mistakenKey } from '../../../../renderers/mistake.ts'
-import { isUnsureNetwork, type Draft } from '../draft.ts'
+import { isUnsureNetwork, type Draft } from '../resolve/draft.ts'
 import { remedyForName } from '../../../../renderers/nearest.ts'
 import { shown } from '../shown.ts'
 

@@ -2,7 +2,7 @@
 import { builtinGroups, hostPlace, type Host } from '../../../../renderers/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { mistake } from '../../../../renderers/mistake.ts'
-import type { Draft } from '../draft.ts'
+import type { Draft } from '../resolve/draft.ts'
 
 /** Node ids and VMIDs stand for one host each. */
 export function numbersAreUnique(draft: Draft): readonly Finding[] {

@@ -2,7 +2,7 @@
 import { hostPlace, networkPlace } from '../../../../renderers/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { mistake, mistakenKey } from '../../../../renderers/mistake.ts'
-import type { Draft } from '../draft.ts'
+import type { Draft } from '../resolve/draft.ts'
 
 /** A node names its port, and its line, in a physical network, in no other, and no port twice. */
 export function portsFit(draft: Draft): readonly Finding[] {

@@ -1,6 +1,6 @@
 /** Everything that a lab has to be beyond the schema, whichever services it runs. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import type { Draft, Rule } from '../draft.ts'
+import type { Draft, Rule } from '../resolve/draft.ts'
 import { addressesAreUnique, addressesFit } from './address-rules.ts'
 import { bondsFit } from './bond-rules.ts'
 import { managementIsApart, nodesExist } from './cluster-rules.ts'

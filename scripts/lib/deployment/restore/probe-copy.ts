@@ -5,7 +5,7 @@ import { FailureError } from '../../failure.ts'
 import { rowsIn, textOf } from '../guests/api.ts'
 import { fault, type Answered } from '../host/probe.ts'
 import { untilClear } from '../host/until.ts'
-import type { Workplace } from '../run/locked.ts'
+import type { Workplace } from '../run/lease/locked.ts'
 import type { Copy } from './copy.ts'
 
 const bootSeconds = 300

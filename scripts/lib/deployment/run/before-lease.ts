@@ -2,11 +2,11 @@
 import { agree } from './agree.ts'
 import { refuseNewcomer } from '../cluster/newcomer.ts'
 import type { Facts } from '../state/inspect.ts'
-import { withMadeKeys } from '../step/made-keys.ts'
+import { withMadeKeys } from '../step/files/made-keys.ts'
 import { unseenGuests } from '../guests/seen.ts'
 import { lackingHosts } from './packages.ts'
 import { behindOf, isHeld } from './record.ts'
-import { pending } from './finish-killed-run.ts'
+import { pending } from './after-failure/finish-killed-run.ts'
 import type { Run } from './run.ts'
 import type { Course } from '../step/course.ts'
 

@@ -1,9 +1,9 @@
 /** With which exit code a run ends, and what it says: 3 where all is as before, 4 where a person has to look first. */
-import { jointsOf, type Joint } from '../../rollout/joint.ts'
+import { jointsOf, type Joint } from '../../rollout/steps/joint.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import type { Ending } from '../outcome.ts'
 import type { Course } from '../step/course.ts'
-import { leftDisarmed } from '../step/disarm-ha.ts'
+import { leftDisarmed } from '../step/ha/disarm-ha.ts'
 import type { StepEnd } from '../step/step-end.ts'
 import type { Progress } from './run.ts'
 

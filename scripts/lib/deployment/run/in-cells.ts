@@ -1,12 +1,12 @@
 /** Some cells of a lab, for a run of their own beside others: none of them has a host, a group or a step in common with the rest. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import { compare } from '../../bundle/compare.ts'
-import { deployedRef } from '../../bundle/git.ts'
+import { deployedRef } from '../../bundle/revisions/git.ts'
 import { onlyHosts } from '../../bundle/only-hosts.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import { renderRevision, type RevisionRequest } from '../../bundle/revision.ts'
+import { renderRevision, type RevisionRequest } from '../../bundle/revisions/revision.ts'
 import { FailureError } from '../../failure.ts'
-import { apart } from '../../rollout/apart.ts'
+import { apart } from '../../rollout/ordering/apart.ts'
 import { jumpHosts } from '../../rollout/order.ts'
 import { plan } from '../../rollout/plan.ts'
 

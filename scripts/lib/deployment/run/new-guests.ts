@@ -2,7 +2,7 @@
 import pLimit, { type LimitFunction } from 'p-limit'
 import type { NewGuest } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
-import { madeFor } from '../../rollout/new-guests.ts'
+import { madeFor } from '../../rollout/steps/new-guests.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import { allOf } from '../all-of.ts'
 import { makeGuest, stopGuest } from '../guests/make.ts'

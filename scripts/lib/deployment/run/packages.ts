@@ -10,7 +10,7 @@ import type { DeployRequest } from '../request.ts'
 import type { Facts } from '../state/inspect.ts'
 import { lackedPackages } from '../state/needs.ts'
 import { atOnce } from '../state/survey.ts'
-import { withMadeKeys } from '../step/made-keys.ts'
+import { withMadeKeys } from '../step/files/made-keys.ts'
 import { agree } from './agree.ts'
 import type { Begun } from './run.ts'
 

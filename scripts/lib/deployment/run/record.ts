@@ -9,10 +9,10 @@ import type { Facts } from '../state/inspect.ts'
 import { generationName } from '../step/generation-name.ts'
 import type { Run } from './run.ts'
 import type { Session } from '../host/session.ts'
-import { stage } from '../step/stage.ts'
+import { stage } from '../step/files/stage.ts'
 import { atOnce, survey } from '../state/survey.ts'
 import { wantedFile, type WantedFile } from '../state/wanted.ts'
-import { keptFile, theirPaths } from '../step/staged-files.ts'
+import { keptFile, theirPaths } from '../step/files/staged-files.ts'
 import type { Course } from '../step/course.ts'
 
 /** Writes manifests that are behind, and removes generations that nobody needs any more. A host that is up to date is left alone. */

@@ -1,11 +1,11 @@
 /** The next steps' files, sent to their hosts and checked there while the steps before them are watched. Nothing of them takes effect before its turn. */
 import { isDeepStrictEqual } from 'node:util'
 import pLimit from 'p-limit'
-import type { Joint } from '../../rollout/joint.ts'
+import type { Joint } from '../../rollout/steps/joint.ts'
 import { allOf } from '../all-of.ts'
 import type { Course } from '../step/course.ts'
 import { jobOf, type Job } from '../step/job.ts'
-import { checkStep, discardStep, stageStep, type Checked } from '../step/stage-step.ts'
+import { checkStep, discardStep, stageStep, type Checked } from '../step/files/stage-step.ts'
 import type { Begun } from './run.ts'
 
 export interface Ahead {

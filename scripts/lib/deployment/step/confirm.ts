@@ -1,5 +1,5 @@
 /** The end of a step on one host: what it wrote stays. */
-import type { Laid } from './stage.ts'
+import type { Laid } from './files/stage.ts'
 import type { Tools } from './tools.ts'
 
 /** Tells, too, where the bytes are kept that somebody else had written. Throws a FailureError where the host does not say that it is confirmed. */

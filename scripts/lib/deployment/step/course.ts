@@ -1,7 +1,7 @@
 /** One way through a rollout: forward, or taking it back; and how far it has come. */
-import type { Joint } from '../../rollout/joint.ts'
+import type { Joint } from '../../rollout/steps/joint.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
-import type { Strand } from '../../rollout/strands.ts'
+import type { Strand } from '../../rollout/ordering/strands.ts'
 import type { Formation } from '../cluster/formation.ts'
 import type { PerHost, Id } from '../../../../renderers/lab.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'

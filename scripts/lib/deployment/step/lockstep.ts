@@ -6,7 +6,7 @@ import { FailureError } from '../../failure.ts'
 import type { Lockstep } from '../../rollout/rollout.ts'
 import { allOf } from '../all-of.ts'
 import { confirm } from './confirm.ts'
-import type { Stage } from './stage.ts'
+import type { Stage } from './files/stage.ts'
 import type { Job } from './job.ts'
 import type { Tools } from './tools.ts'
 

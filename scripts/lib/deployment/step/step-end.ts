@@ -1,7 +1,7 @@
 /** How a step ended. */
 import type { Exit } from '../../failure.ts'
 import type { Reverted } from './take-back.ts'
-import type { HaEnd } from './disarm-ha.ts'
+import type { HaEnd } from './ha/disarm-ha.ts'
 
 export type StepEnd =
   /** `generation`: the name under which its hosts keep what was there before. */

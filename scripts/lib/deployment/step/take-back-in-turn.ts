@@ -5,7 +5,7 @@ import { allOf } from '../all-of.ts'
 import { turnOf } from './lockstep.ts'
 import { revertHosts, stateOf, type Reverted } from './take-back.ts'
 import { HostRefusal } from '../host/session.ts'
-import type { Stage } from './stage.ts'
+import type { Stage } from './files/stage.ts'
 import type { Job } from './job.ts'
 import type { Tools } from './tools.ts'
 

@@ -6,7 +6,7 @@ import { inspect, type GenerationState } from '../state/inspect.ts'
 import { HostRefusal } from '../host/session.ts'
 import { remedyFor, standsText, stuckIn, triesText, type Stuck } from '../state/stuck.ts'
 import { type Job, numbersOf } from './job.ts'
-import type { Laid } from './stage.ts'
+import type { Laid } from './files/stage.ts'
 import type { Tools } from './tools.ts'
 
 export interface Reverted {

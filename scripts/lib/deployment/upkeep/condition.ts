@@ -1,7 +1,7 @@
 /** Calls of upkeep.sh, and how a host says that it is. */
 import { printed } from '../host/commands.ts'
 import { garbled } from '../host/garbled.ts'
-import type { Workplace } from '../run/locked.ts'
+import type { Workplace } from '../run/lease/locked.ts'
 import { noteIn, type Note } from './note.ts'
 import { pendingIn, type Pending } from './pending.ts'
 import script from './upkeep.sh'

@@ -2,7 +2,7 @@
 import type { Group } from '../../../../renderers/renderer.ts'
 import { groupsOf } from '../../bundle/groups-of.ts'
 import { FailureError } from '../../failure.ts'
-import { hostAway } from '../../rollout/host-away.ts'
+import { hostAway } from '../../rollout/safety/host-away.ts'
 import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
 import { untilClear } from '../host/until.ts'

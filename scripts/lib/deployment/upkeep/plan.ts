@@ -1,7 +1,7 @@
 /** Whose turn it is, in which order, what it interrupts, and who has to wait. Pure. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { groupsOf } from '../../bundle/groups-of.ts'
-import { hostAway, inTurn, type HostAway } from '../../rollout/host-away.ts'
+import { hostAway, inTurn, type HostAway } from '../../rollout/safety/host-away.ts'
 import type { Condition } from './condition.ts'
 import { bringsKernel, objectionsTo, oneByOne, type Pending, type Update } from './pending.ts'
 import type { UpkeepRequest } from './request.ts'

@@ -1,7 +1,7 @@
 /** What a run of updates is asked to do, and by what means. */
 import type { Group, Id, Lab, Program } from '../../../../renderers/renderer.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import type { Workplace } from '../run/locked.ts'
+import type { Workplace } from '../run/lease/locked.ts'
 
 export interface UpkeepRequest extends Workplace {
   readonly lab: Lab

@@ -1,6 +1,6 @@
 /** What people are told of a deployment on GitHub: one text for the job's summary, the merged pull request and the issue. Pure. */
-import { unfinishedRef } from '../../bundle/git.ts'
-import { fewFiles } from '../../deployment/run/hold.ts'
+import { unfinishedRef } from '../../bundle/revisions/git.ts'
+import { fewFiles } from '../../deployment/run/after-failure/hold.ts'
 import { markerFor } from './comment-marker.ts'
 import { endOf, isWell, type End, type Ending } from '../text/deployment-end.ts'
 import { code, shortCode } from '../markdown/markdown.ts'

@@ -2,7 +2,7 @@
 import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { SinceDeployed } from '../../bundle/since-deployed.ts'
+import type { SinceDeployed } from '../../bundle/revisions/since-deployed.ts'
 import { harmless } from '../../definition/shown.ts'
 import type { Problem } from '../../definition/problem.ts'
 import { FailureError } from '../../failure.ts'

@@ -1,5 +1,5 @@
 /** That code, or whom it trusts, changes with a pull request, by name: whoever reads the rest of the review has to know by what it was worked out. */
-import { isTrust } from '../../bundle/code-changes.ts'
+import { isTrust } from '../../bundle/revisions/code-changes.ts'
 import { rest } from './fitting.ts'
 import { shortCode } from './markdown.ts'
 

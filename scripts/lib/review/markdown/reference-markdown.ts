@@ -1,5 +1,5 @@
 /** docs/services.md: the reference of the lab's files and services, from the schema. */
-import type { Explanation } from '../../definition/explanation.ts'
+import type { Explanation } from '../../definition/schema/explanation.ts'
 import { presence } from '../text/explanation-text.ts'
 import { table } from './markdown.ts'
 

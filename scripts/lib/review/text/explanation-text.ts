@@ -1,5 +1,5 @@
 /** The reference of the lab's files and services, for a terminal. */
-import type { Explanation } from '../../definition/explanation.ts'
+import type { Explanation } from '../../definition/schema/explanation.ts'
 import { textTable } from './text-table.ts'
 
 /** What there is, a line for each. `columns`: width to fit, in characters. */

@@ -1,6 +1,6 @@
 /** Which commit the hosts are at, and what lies between it and another one, for a terminal. */
-import { deployedRef, unfinishedRef, type Commit } from '../../bundle/git.ts'
-import type { SinceDeployed } from '../../bundle/since-deployed.ts'
+import { deployedRef, unfinishedRef, type Commit } from '../../bundle/revisions/git.ts'
+import type { SinceDeployed } from '../../bundle/revisions/since-deployed.ts'
 import { counted } from '../step-numbers.ts'
 import { visible } from '../visible.ts'
 

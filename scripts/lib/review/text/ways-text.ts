@@ -1,7 +1,7 @@
 /** The deployer's own ways in that a rollout touches, as a person reads them: which step, which way, and what it is confirmed by. */
 import { entriesText } from '../../bundle/entry.ts'
 import { harmless } from '../../definition/shown.ts'
-import type { WayIn } from '../../rollout/management-path.ts'
+import type { WayIn } from '../../rollout/safety/management-path.ts'
 import { grouped } from '../../rollout/grouped.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import { stepWords } from '../step-numbers.ts'

@@ -1,0 +1,111 @@
+/** What the nodes of Proxmox VE share → lab/services/proxmox.yaml. Taken is what the lab would write the very same way; all else stays as it is. */
+import type { Disagreement, Json, Lab, PerHost, Reader, ReadService, Remark, RunningHost } from '../../renderer.ts'
+import { problems } from '../problems.ts'
+import { guestFacts } from './read-guests.ts'
+import { foundHa } from './read-ha.ts'
+import { recordMeaning, sectionMeaning } from './read-meaning.ts'
+import { foundOptions } from './read-options.ts'
+import { foundRealms, foundStorage } from './read-sections.ts'
+import { foundUsers } from './read-users.ts'
+import { settings, type ProxmoxSettings } from '../settings.ts'
+import type { ProxmoxService } from '../schema.ts'
+
+/** One thing that was found, and the word that the lab has for it. */
+export interface Found {
+  readonly path: string
+  readonly line: number
+  /** "the storage "nas"". */
+  readonly what: string
+  /** What the files have to say afterwards. */
+  readonly means: readonly string[]
+  /** The service with it; null where the lab has no word for it. */
+  readonly into: (service: ProxmoxService) => ProxmoxService | null
+}
+
+export const reader: Reader = {
+  paths: [
+    '/etc/pve/*.cfg',
+    '/etc/pve/firewall/*.fw',
+    '/etc/pve/ha/*.cfg',
+    '/etc/pve/nodes/*/lxc/*.conf',
+    '/etc/pve/nodes/*/qemu-server/*.conf',
+  ],
+  facts: guestFacts,
+  service,
+}
+
+/** By the major version of Debian that they are made for. */
+const versions: Readonly<Record<string, ProxmoxService['version']>> = { 12: 8, 13: 9 }
+
+function service(hosts: readonly RunningHost[], lab: Lab, isLegal: (service: Json) => boolean): ReadService {
+  const nodes = hosts.filter(({ name, platform }) => platform === 'proxmox' && lab.hosts[name]?.kind === 'node')
+  const [node] = nodes
+  const version = versions[node?.debian.split('.')[0] ?? '']
+  if (node === undefined || version === undefined) return { service: null }
+  const remarks: Remark[] = []
+  let taken: ProxmoxService = { version }
+  for (const found of foundOn(node, lab)) {
+    const next = found.into(taken)
+    if (next !== null && isLegal(next) && saysIt(lab, next, found)) taken = next
+    else {
+      const message = `${found.what} stays as it is: a lab cannot describe all of it`
+      remarks.push({ at: { host: node.name, path: found.path, line: found.line }, message })
+    }
+  }
+  // Guests that say how they are made are this service's, too.
+  const isNeeded =
+    Object.keys(taken).length > 1 || Object.values(lab.hosts).some(({ guest }) => guest?.create !== undefined)
+  return { service: isNeeded ? taken : null, remarks, disagreements: differing(nodes) }
+}
+
+/** Nodes of one cluster have the same files: those of others are not one lab yet. */
+function differing(nodes: readonly RunningHost[]): readonly Disagreement[] {
+  return shared.flatMap((name) => {
+    const path = `/etc/pve/${name}`
+    const texts = nodes.map(({ name: host, files }) => ({ host, text: files[path]?.text ?? '' }))
+    const others = texts.filter(({ text }) => text !== texts[0]?.text)
+    if (others.length === 0) return []
+    const places = [texts[0]!, ...others].map(({ host }, index) => {
+      return { at: { host, path, line: 0 }, says: index === 0 ? 'one thing' : 'another' }
+    })
+    return [{ what: name, places }]
+  })
+}
+
+const shared = [
+  'datacenter.cfg',
+  'storage.cfg',
+  'domains.cfg',
+  'user.cfg',
+  'ha/resources.cfg',
+  'ha/groups.cfg',
+  'ha/rules.cfg',
+]
+
+/** What is named comes before what names it. */
+function foundOn({ files }: RunningHost, lab: Lab): readonly Found[] {
+  const texts = (name: string) => ({ path: `/etc/pve/${name}`, text: files[`/etc/pve/${name}`]?.text ?? '' })
+  return [
+    ...foundOptions(texts('datacenter.cfg'), lab),
+    ...foundStorage(texts('storage.cfg'), lab),
+    ...foundRealms(texts('domains.cfg')),
+    ...foundUsers(texts('user.cfg'), lab),
+    ...foundHa(texts('ha/resources.cfg'), [texts('ha/groups.cfg'), texts('ha/rules.cfg')], lab),
+  ]
+}
+
+/** Whether the lab is without a mistake then, and would write what was found. */
+function saysIt(lab: Lab, proxmox: ProxmoxService, { means }: Found): boolean {
+  const whole: Lab = { ...lab, services: { proxmox } }
+  if (problems(whole).some(({ severity }) => severity === 'error')) return false
+  const said = meaningsOf(settings(whole))
+  return means.every((one) => said.has(one))
+}
+
+function meaningsOf(all: PerHost<ProxmoxSettings>): ReadonlySet<string> {
+  const [mine] = Object.values(all)
+  if (mine === undefined) return new Set()
+  const { datacenter, storage, realms, users, ha } = mine
+  const sections = [...storage, ...realms, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
+  return new Set([...[...datacenter, ...users].map(recordMeaning), ...sections.map(sectionMeaning)])
+}

@@ -1,0 +1,28 @@
+/** What a lab takes on for the first time, and the hosts are not ready for. */
+import type { Rendering } from '../../../bundle/rendering.ts'
+import { risksOf } from '../../../bundle/risks.ts'
+import { FailureError } from '../../../failure.ts'
+import { allOf } from '../../all-of.ts'
+import { faultsOn } from '../../host/probe.ts'
+import type { Run } from '../run.ts'
+
+/** `before`: what the hosts hold. Throws a FailureError for a risk that is new, not accepted, and whose probe is not healthy on every host. */
+export async function refuseRisks(
+  { session, acceptOutage, without }: Run,
+  before: Rendering,
+  target: Rendering,
+): Promise<void> {
+  const taken = new Set([...acceptOutage, ...risksOf(before).map(({ id }) => id)])
+  const asked = risksOf(target).filter(({ id, host }) => !taken.has(id) && !without.includes(host))
+  await allOf(asked, async ({ id, host, what, unless }) => {
+    const [fault] = await faultsOn(host, session, [unless])
+    if (fault === undefined) return
+    const failure = {
+      what: `${what}; ${host} cannot show that ${fault.replace(unless.run.join(' '), 'the check')}`,
+      where: host,
+      now: 'no step was begun',
+      next: `deploy this once ${unless.title}; or take the risk with --accept-outage ${id}`,
+    }
+    throw new FailureError(failure, 4)
+  })
+}

@@ -1,0 +1,38 @@
+/** The files of a step on all its hosts: sent, accepted by the checkers there, or removed again. Nothing of them is in place. */
+import { FailureError } from '../../../failure.ts'
+import { allOf } from '../../all-of.ts'
+import { HostRefusal } from '../../host/session.ts'
+import type { Job } from '../job.ts'
+import { stage, validate, type Laid } from './stage.ts'
+import type { Tools } from '../tools.ts'
+
+/** How the checkers saw the files. */
+export type Checked = Awaited<ReturnType<typeof validate>>
+
+export async function stageStep({ session }: Tools, { stages }: Job): Promise<void> {
+  await allOf(stages, (wanted) => stage(session, wanted))
+}
+
+/** Throws a FailureError where a host does not accept them. */
+export async function checkStep({ session }: Tools, { stages, checks }: Job): Promise<Checked> {
+  const seen = await allOf(stages, ({ host, generation }) => validate(session, host, generation, checks[host] ?? []))
+  return { real: seen.every(({ real }) => real) }
+}
+
+/** What cannot be removed now is removed by the next run. */
+export async function discardStep(tools: Tools, stages: readonly Laid[]): Promise<void> {
+  await allOf(stages, (laid) => discard(tools, laid))
+}
+
+async function discard({ session }: Tools, { host, generation }: Laid): Promise<void> {
+  for (const isLast of [false, true]) {
+    try {
+      await session.write(host, 'discard', [generation], [], 30_000)
+      return
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+      if (isLast || error instanceof HostRefusal) return
+      session.renew(host)
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/** What a twin's node has besides Debian to be as the installer of Proxmox VE leaves it: alone, with an /etc/pve of its own, pvecm, qm and pct. */
+import type { BareFile } from './as-installed.ts'
+import clusterSetup from '../proxmox/cluster_setup.py'
+import corosyncConf from '../proxmox/corosync_conf.py'
+import group from '../proxmox/group.py'
+import guests from '../embedded/bin/guests.sh'
+import newGuests from '../embedded/bin/new-guests.sh'
+import replication from '../embedded/bin/replication.sh'
+import members from '../proxmox/members.py'
+import pmxcfs from '../proxmox/pmxcfs.py'
+import pvecm from '../proxmox/pvecm.py'
+import tree from '../proxmox/tree.py'
+
+const folder = '/usr/local/lib/quorate-twin'
+const modules = {
+  'cluster_setup.py': clusterSetup,
+  'corosync_conf.py': corosyncConf,
+  'group.py': group,
+  'members.py': members,
+  'pmxcfs.py': pmxcfs,
+  'tree.py': tree,
+}
+
+const cluster = `[Unit]
+Description=Stand-in for the Proxmox VE cluster file system
+Wants=corosync.service
+Before=corosync.service ssh.service
+
+[Service]
+Environment=PYTHONDONTWRITEBYTECODE=1
+ExecStartPre=/bin/mkdir -p /etc/pve /var/lib/pve-cluster
+ExecStart=/usr/bin/python3 ${folder}/pmxcfs.py /var/lib/pve-cluster/config.db /etc/corosync/corosync.conf /etc/pve
+ExecStartPost=/bin/sh -c 'until test -e /etc/pve/.version; do kill -0 $MAINPID || exit 1; sleep 0.1; done'
+ExecStopPost=-/bin/umount -l /etc/pve
+Restart=on-failure
+RestartSec=1
+TimeoutStopSec=10
+`
+
+/** The web interface does it at every start; here once, so that root's keys are where they are on Proxmox VE before anybody logs in. */
+const firstStart = `[Unit]
+Description=What the first start of the Proxmox VE web interface leaves
+ConditionPathIsSymbolicLink=!/root/.ssh/authorized_keys
+Requires=pve-cluster.service
+After=pve-cluster.service
+Before=ssh.service
+
+[Service]
+Type=oneshot
+ExecStart=/usr/bin/pvecm updatecerts --silent
+`
+
+/** As those of simulated hosts are. */
+const guestTool = (name: 'pct' | 'qm') => `#!/bin/sh
+case \${1-} in set) script=guests.sh ;; *) script=new-guests.sh ;; esac
+guest_program=${name} exec /bin/sh ${folder}/$script "$@"
+`
+
+/** What is asked of all nodes' guests goes to the node of each, which a twin need not do. */
+const api = `#!/bin/sh
+case "\${1-} \${2-}" in *' /cluster/replication'*) exec /bin/sh ${folder}/replication.sh "$@" ;; esac
+echo 'a twin has no such part of the API' >&2
+exit 255
+`
+
+/** There is one template, and nothing to fetch it from. */
+const templates = `#!/bin/sh
+case \${1-} in
+list) set -- /var/lib/vz/template/cache/* && [ ! -f "$1" ] || for file; do echo "local:vztmpl/\${file##*/} 1.00MB"; done ;;
+available) echo 'system debian-13-standard_13.1-2_amd64.tar.zst'; echo 'system debian-12-standard_12.12-1_amd64.tar.zst' ;;
+download) mkdir -p /var/lib/vz/template/cache && : >"/var/lib/vz/template/cache/$3" ;;
+esac
+`
+
+/** Goes on top of a bare node's files; it has no key of corosync's. */
+export const proxmoxFiles: readonly BareFile[] = [
+  ...Object.entries(modules).map(([name, { text }]) => ({ path: `${folder}/${name}`, mode: 0o644, content: text })),
+  { path: '/usr/bin/pvecm', mode: 0o755, content: pvecm.text },
+  { path: `${folder}/guests.sh`, mode: 0o644, content: guests.text },
+  { path: `${folder}/new-guests.sh`, mode: 0o644, content: newGuests.text },
+  { path: `${folder}/replication.sh`, mode: 0o644, content: replication.text },
+  { path: '/usr/bin/pvesh', mode: 0o755, content: api },
+  { path: '/usr/sbin/qm', mode: 0o755, content: guestTool('qm') },
+  { path: '/usr/sbin/pct', mode: 0o755, content: guestTool('pct') },
+  { path: '/usr/bin/pveam', mode: 0o755, content: templates },
+  { path: '/etc/systemd/system/pve-cluster.service', mode: 0o644, content: cluster },
+  { path: '/etc/systemd/system/twin-first-start.service', mode: 0o644, content: firstStart },
+  {
+    path: '/etc/systemd/system/multi-user.target.d/proxmox.conf',
+    mode: 0o644,
+    content: '[Unit]\nWants=pve-cluster.service twin-first-start.service\n',
+  },
+  // As Proxmox's own package of corosync has it.
+  {
+    path: '/usr/lib/systemd/system/corosync.service.d/proxmox.conf',
+    mode: 0o644,
+    content: '[Unit]\nConditionPathExists=/etc/corosync/corosync.conf\n',
+  },
+]
