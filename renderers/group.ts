@@ -79,7 +79,7 @@ export interface Agreement {
   readonly across: 'same' | 'one'
 }
 
-/** The id by which a host's foot in a network is known to members that need it. */
+/** The id by which a host's attachment to a network is known to members that need it. */
 export function netId(network: string, host: string): Id {
   return `net:${network}@${host}`
 }

@@ -146,7 +146,7 @@ export interface Creation {
   readonly restart?: boolean
 }
 
-/** A host's foot in a network. */
+/** A host's attachment to a network. */
 export interface Attachment {
   readonly network: string
   /** In the order of the definition, IPv4 and IPv6. */

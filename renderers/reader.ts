@@ -135,7 +135,7 @@ export interface LinkFact {
   readonly byDhcp?: true
 }
 
-/** A foot of that host in a network that a service carries. */
+/** An attachment of that host to a network that a service carries. */
 export interface CarriedFact {
   readonly kind: 'carried'
   readonly network: string

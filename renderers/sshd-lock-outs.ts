@@ -45,10 +45,10 @@ function addresses(lab: Lab, host: Host, lines: readonly SshdLine[]): readonly L
 }
 
 /** Addresses that the deployer comes to: a guest's are those that the node which carries it reaches. */
-function waysTo(lab: Lab, { guest, addresses: feet }: Host): readonly string[] {
+function waysTo(lab: Lab, { guest, addresses: attachments }: Host): readonly string[] {
   const networks =
     guest === null ? [lab.management.network] : Object.keys(lab.hosts[guest.node]?.addresses ?? {}).toSorted()
-  return networks.flatMap((network) => feet[network]?.addresses.map(({ ip }) => ip) ?? [])
+  return networks.flatMap((network) => attachments[network]?.addresses.map(({ ip }) => ip) ?? [])
 }
 
 function users({ management: { user } }: Lab, lines: readonly SshdLine[]): readonly LockOut[] {

@@ -55,6 +55,6 @@ export function hostOf({ name, rings }: Pick<Member, 'name' | 'rings'>, lab: Lab
   const ips = new Set(rings.map(({ ip }) => ip))
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
   const isHere = ({ addresses }: Host) =>
-    Object.values(addresses).some((foot) => foot.addresses.some(({ ip }) => ips.has(ip)))
+    Object.values(addresses).some((attachment) => attachment.addresses.some(({ ip }) => ips.has(ip)))
   return (nodes.find(isHere) ?? nodes.find((node) => node.name === name.split('.')[0]?.toLowerCase()))?.name ?? null
 }

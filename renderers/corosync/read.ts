@@ -39,7 +39,7 @@ function service(hosts: readonly RunningHost[], lab: Lab): ReadService {
   }
   const name = one('totem.cluster_name')
   const [first] = clusters
-  const remarks = clusters.flatMap(({ settings }) => settings.filter(isStrange).map(remarkOn))
+  const remarks = clusters.flatMap(({ settings }) => settings.filter(isUnknown).map(remarkOn))
   if (first === undefined) return { service: null, remarks }
   const members = membersOf(first, hosts).map((member) => ({ ...member, host: hostOf(member, lab) }))
   const links = linksOf(members, first.links, lab)
@@ -100,10 +100,10 @@ function linksOf(
   const numbers = [...new Set(members.flatMap(({ rings }) => rings.map(({ number }) => number)))].toSorted(
     (a, b) => a - b,
   )
-  const feet = Object.values(lab.hosts).flatMap(({ addresses }) => Object.values(addresses))
+  const attachments = Object.values(lab.hosts).flatMap(({ addresses }) => Object.values(addresses))
   return numbers.flatMap((number, index): readonly Json[] => {
     const ips = members.flatMap(({ rings }) => rings.filter((ring) => ring.number === number).map(({ ip }) => ip))
-    const network = feet.find(({ addresses }) => addresses.some(({ ip }) => ips.includes(ip)))?.network
+    const network = attachments.find(({ addresses }) => addresses.some(({ ip }) => ips.includes(ip)))?.network
     if (network === undefined) return []
     const links = own.filter((one) => numberOf(one) === number)
     // The last one counts.
@@ -179,7 +179,7 @@ const written: Readonly<Record<string, RegExp | null>> = {
   'totem.version': /^2$/,
 }
 
-function isStrange({ key, value }: Setting): boolean {
+function isUnknown({ key, value }: Setting): boolean {
   if (/^nodelist\.node\.ring[0-7]_addr$/.test(key)) return false
   const usual = Object.hasOwn(written, key) ? written[key] : undefined
   return usual === undefined || (usual !== null && !usual.test(value))

@@ -134,14 +134,14 @@ function networkOf({ known, options }: Server, lab: Lab): string {
   const found = Object.values(lab.networks).find(
     ({ subnets }) => lent !== undefined && subnetOf(lent, subnets) !== null,
   )
-  const feet = Object.values(known.addresses)
+  const attachments = Object.values(known.addresses)
   const heard = options.filter(({ key }) => key === 'listen-address').flatMap(({ value }) => value.split(','))
   const names = options.filter(({ key }) => key === 'interface').map(({ value }) => value)
-  const foot =
-    feet.find(({ addresses }) => addresses.some(({ ip }) => heard.includes(ip))) ??
-    feet.find(({ network }) => names.includes(nodeInterface(lab, known, network) ?? '')) ??
-    feet[0]
-  return found?.name ?? foot?.network ?? ''
+  const attachment =
+    attachments.find(({ addresses }) => addresses.some(({ ip }) => heard.includes(ip))) ??
+    attachments.find(({ network }) => names.includes(nodeInterface(lab, known, network) ?? '')) ??
+    attachments[0]
+  return found?.name ?? attachment?.network ?? ''
 }
 
 function serverOf({ known, options }: Server, network: string, lab: Lab): Readonly<Record<string, Json>> {

@@ -14,7 +14,7 @@ export type HaproxySettings = {
   readonly kind: 'node' | 'guest'
   /** Its place in the order of changes, from 0. */
   readonly rank: number
-  /** Networks that it has a foot in and listens or speaks to servers in, sorted. */
+  /** Networks that it is attached to, and listens or speaks to servers in, sorted. */
   readonly networks: readonly string[]
   readonly timeouts: Timeouts
   /** Sorted by name. */

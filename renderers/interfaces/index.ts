@@ -31,7 +31,7 @@ export type InterfacesSettings = {
   readonly links: readonly Link[]
   /** Absent where there are none. */
   readonly bonds?: readonly BondSettings[]
-  /** Networks whose foot on this host is one of the links. */
+  /** Networks whose attachment on this host is one of the links. */
   readonly networks: readonly string[]
   /** By interface. Absent where there are none. */
   readonly own?: OwnLines

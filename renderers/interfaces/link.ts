@@ -21,7 +21,7 @@ export type Link = {
   readonly byDhcp?: true
 }
 
-/** The link of a node's foot in a network; none where a VPN carries the network and no bridge is wanted: there its tap holds the address. */
+/** The link of a node's attachment to a network; none where a VPN carries the network and no bridge is wanted: there its tap holds the address. */
 export function linkOf(lab: Lab, host: string, attachment: Attachment): readonly Link[] {
   const network = lab.networks[attachment.network]
   if (network === undefined) return []

@@ -81,7 +81,7 @@ function service(
   const own = hosts.filter(({ name, files }) => files[path] !== undefined && lab.hosts[name]?.kind === 'node')
   const remarks = own.flatMap((host) =>
     stanzasOn(host).flatMap((stanza): readonly Remark[] =>
-      strangeIn(stanza).map(({ line, message }) => ({ at: { host: host.name, path: stanza.path, line }, message })),
+      unknownIn(stanza).map(({ line, message }) => ({ at: { host: host.name, path: stanza.path, line }, message })),
     ),
   )
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
@@ -131,12 +131,12 @@ function besides(text: string, written: string): Readonly<Record<string, readonl
   return Object.fromEntries(found)
 }
 
-interface Strange {
+interface Unknown {
   readonly line: number
   readonly message: string
 }
 
-function strangeIn({ kind, words, line }: PlacedStanza): readonly Strange[] {
+function unknownIn({ kind, words, line }: PlacedStanza): readonly Unknown[] {
   if (['auto', 'allow-hotplug', 'allow-auto', 'source', 'source-directory'].includes(kind)) return []
   const [name, family = '', method = ''] = words
   if (kind !== 'iface') return [{ line, message: `a lab has no setting for "${kind}"` }]

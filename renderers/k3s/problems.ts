@@ -83,9 +83,9 @@ function ranges(lab: Lab, service: K3sService): readonly Finding[] {
   const networks = Object.values(lab.networks).flatMap(({ name, subnets }) =>
     subnets.map((subnet) => ({ subnet, of: `network "${name}"` })),
   )
-  const hosts = Object.values(lab.hosts).flatMap(({ name, addresses: feet }) =>
-    Object.values(feet).flatMap((foot) =>
-      foot.addresses.map(({ ip }) => ({ subnet: `${ip}/${ip.includes(':') ? 128 : 32}`, of: name })),
+  const hosts = Object.values(lab.hosts).flatMap(({ name, addresses: attachments }) =>
+    Object.values(attachments).flatMap((attachment) =>
+      attachment.addresses.map(({ ip }) => ({ subnet: `${ip}/${ip.includes(':') ? 128 : 32}`, of: name })),
     ),
   )
   return (

@@ -159,7 +159,7 @@ const known: Readonly<Record<string, readonly string[] | 'anything'>> = {
 function remarksOn({ name: host, files }: RunningHost): readonly Remark[] {
   const all = statementsOf(files[path]?.text)
   const first = sectionsIn(all, 'vrrp_instance')[0]?.line ?? Infinity
-  return strangeIn(all, []).map(({ text, line }) => {
+  return unknownIn(all, []).map(({ text, line }) => {
     const isLate = text.startsWith('vrrp_script ') && line > first
     const message = isLate
       ? `"${text}" stands behind the vrrp_instance, where keepalived does not find it (2.2.7): move it before`
@@ -168,12 +168,12 @@ function remarksOn({ name: host, files }: RunningHost): readonly Remark[] {
   })
 }
 
-function strangeIn(statements: readonly Statement[], words: readonly string[]): readonly Statement[] {
+function unknownIn(statements: readonly Statement[], words: readonly string[]): readonly Statement[] {
   return statements.flatMap((statement) => {
     const word = statement.text.split(' ')[0] ?? ''
     if (statement.body === null) return words.includes(word) ? [] : [statement]
     const inside = Object.hasOwn(known, word) ? known[word] : undefined
     if (inside === undefined) return [statement]
-    return inside === 'anything' ? [] : strangeIn(statement.body, inside)
+    return inside === 'anything' ? [] : unknownIn(statement.body, inside)
   })
 }

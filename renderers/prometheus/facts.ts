@@ -42,7 +42,7 @@ function reachedAt(host: Host, other: Host, network: string): string | null {
   return null
 }
 
-/** The nodes with a foot in a network; guests hang on its bridge instead. */
+/** The nodes with an attachment to a network; guests hang on its bridge instead. */
 export function nodesIn(lab: Lab, network: string): readonly Host[] {
   return allNodes(lab).filter(({ addresses }) => addresses[network] !== undefined)
 }

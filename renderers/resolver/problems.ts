@@ -35,7 +35,7 @@ function isOfLab(lab: Lab, ip: string): boolean {
   const networks = Object.values(lab.networks)
   const taken = [
     ...Object.values(lab.hosts).flatMap(({ addresses }) =>
-      Object.values(addresses).flatMap((foot) => foot.addresses.map((address) => address.ip)),
+      Object.values(addresses).flatMap((attachment) => attachment.addresses.map((address) => address.ip)),
     ),
     ...networks.flatMap(({ router, virtual = {} }) => [...router, ...Object.values(virtual).flat()]),
   ]

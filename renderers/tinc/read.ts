@@ -24,11 +24,11 @@ export const reader: Reader = {
   paths: ['tinc.conf', 'tinc-up', 'tinc-down', 'host-up', 'host-down', 'rsa_key.priv', 'hosts/*'].map(
     (path) => `/etc/tinc/*/${path}`,
   ),
-  facts: (hosts) => hosts.flatMap((host) => vpnsOn(host).map((vpn) => footOf(host, vpn))),
+  facts: (hosts) => hosts.flatMap((host) => vpnsOn(host).map((vpn) => attachmentOf(host, vpn))),
   service,
 }
 
-function footOf(host: RunningHost, vpn: RunningVpn): Fact {
+function attachmentOf(host: RunningHost, vpn: RunningVpn): Fact {
   const name = valuesOf(vpn.conf, 'Interface')[0] ?? vpn.network
   const { addresses, bridge, mtu } = upIn(host.files[vpn.spot('tinc-up', 0).path]?.text ?? '', name)
   const at = vpn.spot('tinc-up', 0)
@@ -115,8 +115,8 @@ function carrierOf(vpns: readonly RunningVpn[], lab: Lab): string {
   const known = new Set(
     vpns.flatMap(({ peers }) => Object.values(peers).flatMap((text) => valuesOf(variablesIn(text), 'Address'))),
   )
-  const feet = Object.values(lab.hosts).flatMap(({ addresses }) => Object.values(addresses))
-  const found = feet.find(({ network, addresses }) => {
+  const attachments = Object.values(lab.hosts).flatMap(({ addresses }) => Object.values(addresses))
+  const found = attachments.find(({ network, addresses }) => {
     return lab.networks[network]?.carrier === 'physical' && addresses.some(({ ip }) => known.has(ip))
   })
   return found?.network ?? lab.management.network
@@ -139,7 +139,7 @@ function remarksOn(hosts: readonly RunningHost[], vpn: RunningVpn): readonly Rem
   const text = hosts.find(({ name }) => name === vpn.host)?.files[vpn.spot('tinc-up', 0).path]?.text ?? ''
   const up = upIn(text, valuesOf(vpn.conf, 'Interface')[0] ?? vpn.network)
   return [
-    ...vpn.conf.filter(isStrange).map(({ name, line }) => {
+    ...vpn.conf.filter(isUnknown).map(({ name, line }) => {
       const message = `a lab has no setting for "${name}" of the VPN "${vpn.network}", or not for this value`
       return { at: vpn.spot('tinc.conf', line), message }
     }),
@@ -150,7 +150,7 @@ function remarksOn(hosts: readonly RunningHost[], vpn: RunningVpn): readonly Rem
   ]
 }
 
-function isStrange({ name, value }: Variable): boolean {
+function isUnknown({ name, value }: Variable): boolean {
   const written: Readonly<Record<string, RegExp>> = {
     connectto: /./,
     mode: /^(?:switch|router)$/i,

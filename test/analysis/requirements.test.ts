@@ -91,7 +91,7 @@ version: 9
 realms:
   office: { servers: [ldap.example.com], baseDn: 'dc=example,dc=com', userAttribute: uid }
 `
-const foot = (octet: number) => [[/ {2}services: .*\n/, `$&  storage: 10.0.2.${octet}\n`]] as const
+const attachment = (octet: number) => [[/ {2}services: .*\n/, `$&  storage: 10.0.2.${octet}\n`]] as const
 
 test('what could be holds once it is there, and is only listed while it is not', async () => {
   const of = async (check: (one: Evaluated) => boolean, edits: Edits) => (await held(edits)).evaluated.find(check)?.kept
@@ -99,11 +99,11 @@ test('what could be holds once it is there, and is only listed while it is not',
   const shared: Edits = {
     'networks.yaml': [[/$/, storage]],
     'services/tinc.yaml': [[/$/, '  storage:\n    port: 657\n']],
-    'nodes/pve1.yaml': foot(11),
-    'nodes/pve2.yaml': foot(12),
+    'nodes/pve1.yaml': attachment(11),
+    'nodes/pve2.yaml': attachment(12),
   }
   assert.equal(
-    [await of(isStorage, shared), await of(isStorage, { ...shared, 'nodes/pve3.yaml': foot(13) })],
+    [await of(isStorage, shared), await of(isStorage, { ...shared, 'nodes/pve3.yaml': attachment(13) })],
     [false, true],
     'a node without an address in it does not share it',
   )

@@ -6,7 +6,7 @@ import { TemplateError } from '../../renderers/template.ts'
 import { canonicalJson, sortedKeys } from '../../scripts/lib/bundle/canonical.ts'
 import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { file, foot, guest, host, lab, part, toy } from './sample.ts'
+import { file, attachment, guest, host, lab, part, toy } from './sample.ts'
 
 const secret = { secret: 'toy.password', kind: 'vrrp-password', half: 'whole' } as const
 
@@ -230,7 +230,7 @@ test('a secret used as two kinds is a finding', () => {
 })
 
 test('a host that gets files but has no address to reach it by is a finding; one without files is not', () => {
-  const far = host('far', { addresses: { inner: foot('inner', '10.0.0.1') } })
+  const far = host('far', { addresses: { inner: attachment('inner', '10.0.0.1') } })
   const parts = (name: string) => (name === 'far' ? [part('toy', [file('/etc/a')])] : [])
   assert.equal(
     renderLab(lab([far]), [toy(parts)], {}).findings.map(({ rule }) => rule),
@@ -267,7 +267,7 @@ test('a renderer whose service the lab does not run is not asked', () => {
 })
 
 test('a node is reached at its management addresses, a guest through its own node first and then the others in its network', () => {
-  const outside = host('n0', { addresses: { public: foot('public', '198.51.100.9') } })
+  const outside = host('n0', { addresses: { public: attachment('public', '198.51.100.9') } })
   const { rendering } = renderLab(lab([outside, host('n1'), host('n2'), host('n3'), guest('g', 'n2')]), [], {})
   assert.equal(rendering.hosts['n1']?.way, {
     addresses: ['198.51.100.2'],
@@ -285,7 +285,7 @@ test('a node is reached at its management addresses, a guest through its own nod
   })
 })
 
-test("a guest's feet hang on its node, and its groups are kept with both", () => {
+test("a guest's attachments hang on its node, and its groups are kept with both", () => {
   const { rendering } = renderLab(lab([host('n1'), host('n2'), guest('g', 'n2')]), [], {})
   const member = rendering.hosts['g']?.groups[0]?.members[0]
   assert.equal(member?.needs, [[netId('inner', 'n2')]])

@@ -5,7 +5,11 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { renderRevision, type RevisionRendering, type RevisionRequest } from '../../scripts/lib/bundle/revisions/revision.ts'
+import {
+  renderRevision,
+  type RevisionRendering,
+  type RevisionRequest,
+} from '../../scripts/lib/bundle/revisions/revision.ts'
 import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suite<{ repository: TemporaryRepository }>('rendering a revision')

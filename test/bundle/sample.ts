@@ -3,18 +3,18 @@ import type { File, Host, Lab, Part, Renderer, Text } from '../../renderers/rend
 
 export function host(name: string, over: Partial<Host> = {}): Host {
   const addresses = {
-    public: foot('public', `198.51.100.${name.length}`),
-    inner: foot('inner', `10.0.0.${name.length}`),
+    public: attachment('public', `198.51.100.${name.length}`),
+    inner: attachment('inner', `10.0.0.${name.length}`),
   }
   return { name, kind: 'node', title: name, platform: 'debian', id: 1, tags: [], addresses, guest: null, ...over }
 }
 
 export function guest(name: string, node: string): Host {
-  const addresses = { inner: foot('inner', '10.0.0.99') }
+  const addresses = { inner: attachment('inner', '10.0.0.99') }
   return host(name, { kind: 'guest', id: null, addresses, guest: { type: 'lxc', vmid: 100, node } })
 }
 
-export function foot(network: string, ip: string): Host['addresses'][string] {
+export function attachment(network: string, ip: string): Host['addresses'][string] {
   return { network, addresses: [{ ip, prefix: 24, family: 4 }], gateways: [], port: null, line: null }
 }
 

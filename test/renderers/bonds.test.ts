@@ -13,8 +13,8 @@ const example = await labIn('example')
 
 /** The example lab with pve1 on that port, and the file that pve1 gets. */
 function fileWith(port: string, bond: Json): string {
-  const foot = ['hosts', 'pve1', 'addresses', 'public']
-  const lab: Lab = changed(changed(example, [...foot, 'port'], port), [...foot, 'bond'], bond)
+  const attachment = ['hosts', 'pve1', 'addresses', 'public']
+  const lab: Lab = changed(changed(example, [...attachment, 'port'], port), [...attachment, 'bond'], bond)
   const [part] = interfaces.parts('pve1', interfaces.settings(lab)['pve1']!)
   return shownText(part!.files[0]!.text)
 }

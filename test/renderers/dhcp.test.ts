@@ -6,10 +6,10 @@ import { changed } from './changed.ts'
 import { labIn } from './lab-folder.ts'
 
 const example = await labIn('example')
-const foot = ['hosts', 'pve1', 'addresses', 'public']
+const attachment = ['hosts', 'pve1', 'addresses', 'public']
 const both = example.hosts['pve1']!.addresses['public']!
-const fixed = changed(example, [...foot, 'addresses'], [{ ...both.addresses[0]! }])
-const leased = changed(fixed, [...foot, 'byDhcp'], true)
+const fixed = changed(example, [...attachment, 'addresses'], [{ ...both.addresses[0]! }])
+const leased = changed(fixed, [...attachment, 'byDhcp'], true)
 const way = (before: typeof example, after: typeof example) =>
   interfaces.transition(interfaces.settings(before), interfaces.settings(after)).kind
 

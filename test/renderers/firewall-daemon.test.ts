@@ -9,7 +9,7 @@ import type { Outcome } from './firewall-traffic.ts'
 import { labIn } from './lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
 
-/** The host's two feet, and on their other ends everybody else in a namespace of their own. */
+/** The host's two attachments, and on their other ends everybody else in a namespace of their own. */
 const stage = `set -e
 mount -t tmpfs tmpfs /mnt
 mkdir /mnt/upper /mnt/work

@@ -32,7 +32,7 @@ test('many nodes are listed, one below the other', () => {
   assert.ok(lines.every((line) => line.length <= 120 && !line.endsWith(' ')))
 })
 
-test('a node that is not in a network has no foot in it', () => {
+test('a node that is not in a network has no attachment in it', () => {
   const pve2 = example.hosts['pve2'] as Host
   const { services: _, ...addresses } = pve2.addresses
   const lines = labPicture({ ...example, hosts: { ...example.hosts, pve2: { ...pve2, addresses } } })

@@ -50,9 +50,9 @@ test('a line that the lab says nothing of is named', () => {
 })
 
 test('a bond is one cable on a twin, which is said', async () => {
-  const foot = ['hosts', 'pve1', 'addresses', 'public']
+  const attachment = ['hosts', 'pve1', 'addresses', 'public']
   const bond = { ports: ['eno1', 'eno2'], mode: 'active-backup' }
-  const lab = changed(changed(await labIn('example'), [...foot, 'port'], 'bond0'), [...foot, 'bond'], bond)
+  const lab = changed(changed(await labIn('example'), [...attachment, 'port'], 'bond0'), [...attachment, 'bond'], bond)
   const { rendering } = renderLab(lab, renderers, {})
   assert.equal(hostsWithBonds(rendering), ['pve1'])
   assert.equal(sentences({ a: slow }, [], ['pve1']), ['the bonds of pve1: each is a single port on the copies'])
@@ -68,14 +68,14 @@ test('a bond is one cable on a twin, which is said', async () => {
 })
 
 test('what a DHCP server outside of the lab gives a host, its copy has by itself', async () => {
-  const foot = ['hosts', 'pve1', 'addresses', 'public']
+  const attachment = ['hosts', 'pve1', 'addresses', 'public']
   const [address] = (await labIn('example')).hosts['pve1']!.addresses['public']!.addresses
   const fixed = changed(
-    changed(await labIn('example'), [...foot, 'addresses'], [{ ...address! }]),
-    [...foot, 'gateways'],
+    changed(await labIn('example'), [...attachment, 'addresses'], [{ ...address! }]),
+    [...attachment, 'gateways'],
     [],
   )
-  const lab = changed(fixed, [...foot, 'byDhcp'], true)
+  const lab = changed(fixed, [...attachment, 'byDhcp'], true)
   const textOf = ({ hosts, contents }: Rendering) => {
     const files = hosts['pve1']?.parts.flatMap((part) => part.files) ?? []
     return shownText(contents[files.find(({ path }) => path.endsWith('/interfaces'))!.content]!)

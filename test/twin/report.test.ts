@@ -40,8 +40,12 @@ function series(id: string, kind: Series['kind'], from: number, to: number): Ser
 
 const during = (first: Step): Window => ({ step: first, from: 4000, to: 12_000 })
 const found = (interrupts: readonly string[], maxSeconds: number, from: number, to: number) =>
-  measuredSteps([during(step(1, interrupts, maxSeconds))], [series('net:cluster@a', 'foot', from, to)], new Map(), 0)
-    .violations
+  measuredSteps(
+    [during(step(1, interrupts, maxSeconds))],
+    [series('net:cluster@a', 'attachment', from, to)],
+    new Map(),
+    0,
+  ).violations
 
 test('an interruption that was declared, and is as short as declared, is none of anybody’s business', () => {
   assert.equal(found(['net:cluster@a'], 5, 5, 8), [])
@@ -93,7 +97,7 @@ test('what a busy machine makes by itself is no interruption', () => {
 test('what was measured stands beside what was predicted', () => {
   const { steps } = measuredSteps(
     [during(step(1, ['net:cluster@a'], 5))],
-    [series('net:cluster@a', 'foot', 5, 8)],
+    [series('net:cluster@a', 'attachment', 5, 8)],
     new Map(),
     1000,
   )

@@ -2,7 +2,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../renderers/renderer.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { guestPortLines, lineCommands, nodeLines, powerOffLines, wanLines } from '../../scripts/lib/twin/machines/wan.ts'
+import {
+  guestPortLines,
+  lineCommands,
+  nodeLines,
+  powerOffLines,
+  wanLines,
+} from '../../scripts/lib/twin/machines/wan.ts'
 import { wiringOf } from '../../scripts/lib/twin/machines/wiring.ts'
 import { labIn } from '../renderers/lab-folder.ts'
 
@@ -26,8 +32,8 @@ test('a lab with the addresses that a rehearsal needs for itself is told so', as
   const lab = await labIn('example')
   const host = lab.hosts['pve2']!
   const addresses = [{ ip: '198.18.4.12', prefix: 24, family: 4 as const }]
-  const foot = { ...host.addresses['public']!, addresses, gateways: [] }
-  const taken = { ...host, addresses: { ...host.addresses, public: foot } }
+  const attachment = { ...host.addresses['public']!, addresses, gateways: [] }
+  const taken = { ...host, addresses: { ...host.addresses, public: attachment } }
   try {
     wiringOf([{ ...lab, hosts: { ...lab.hosts, pve2: taken } }])
     assert.unreachable()
@@ -40,10 +46,10 @@ test('a lab with the addresses that a rehearsal needs for itself is told so', as
 test('servers in one subnet share a segment', async () => {
   const lab = await labIn('example')
   const host = lab.hosts['pve2']
-  const foot = host?.addresses['public']
-  if (host === undefined || foot === undefined) throw new Error('pve2 has no public address')
+  const attachment = host?.addresses['public']
+  if (host === undefined || attachment === undefined) throw new Error('pve2 has no public address')
   const moved = {
-    ...foot,
+    ...attachment,
     addresses: [{ ip: '198.51.100.12', prefix: 24, family: 4 as const }],
     gateways: ['198.51.100.1'],
   }
@@ -65,10 +71,10 @@ test('a host that only one of two revisions knows is wired too, and an address t
     wiringOf([{ ...lab, hosts: others }, lab]).nodes.map(({ name }) => name),
     ['pve1', 'pve2', 'pve3'],
   )
-  const foot = pve3.addresses['public']
-  if (foot === undefined) throw new Error('pve3 has no public address')
+  const attachment = pve3.addresses['public']
+  if (attachment === undefined) throw new Error('pve3 has no public address')
   const moved = {
-    ...foot,
+    ...attachment,
     addresses: [{ ip: '100.64.0.13', prefix: 24, family: 4 as const }],
     gateways: ['100.64.0.1'],
   }
@@ -89,9 +95,9 @@ test('a visitor stands on a node without guests, at an address that nobody has, 
   assert.is(visitor?.address, '10.0.1.55/24')
 })
 
-test('what a foot in a VPN answers is asked of the others, and the way in by the runner', async () => {
-  const { feet } = wiringOf([await labIn('example')])
-  const from = (id: string) => feet.find((foot) => foot.id === id)?.from
+test('what an attachment in a VPN answers is asked of the others, and the way in by the runner', async () => {
+  const { attachments } = wiringOf([await labIn('example')])
+  const from = (id: string) => attachments.find((attachment) => attachment.id === id)?.from
   assert.equal(from('net:cluster@pve2'), ['pve3', 'pve1'])
   assert.equal(from('net:public@pve2'), [])
 })
@@ -99,9 +105,9 @@ test('what a foot in a VPN answers is asked of the others, and the way in by the
 test('a lab that uses the twin’s own addresses is refused, not half wired', async () => {
   const lab = await labIn('example')
   const host = lab.hosts['pve1']
-  const foot = host?.addresses['public']
-  if (host === undefined || foot === undefined) throw new Error('pve1 has no public address')
-  const clash = { ...foot, addresses: [{ ip: '198.18.0.7', prefix: 24, family: 4 as const }] }
+  const attachment = host?.addresses['public']
+  if (host === undefined || attachment === undefined) throw new Error('pve1 has no public address')
+  const clash = { ...attachment, addresses: [{ ip: '198.18.0.7', prefix: 24, family: 4 as const }] }
   const clashing: Lab = { ...lab, hosts: { ...lab.hosts, pve1: { ...host, addresses: { public: clash } } } }
   assert.throws(() => wiringOf([clashing]), /198\.18\.0\.0\/24/)
 })
@@ -127,9 +133,9 @@ test('no name of a cable is longer than the kernel takes, whatever the hosts are
 test('a cable is as slow and as lossy as the lab says, at both of its ends; one that the lab says nothing of is left alone', async () => {
   const lab = await labIn('example')
   const host = lab.hosts['pve2']
-  const foot = host?.addresses['public']
-  if (host === undefined || foot === undefined) throw new Error('pve2 has no public address')
-  const slow = { ...foot, line: { latencyMs: 12.5, lossPercent: 0.5 } }
+  const attachment = host?.addresses['public']
+  if (host === undefined || attachment === undefined) throw new Error('pve2 has no public address')
+  const slow = { ...attachment, line: { latencyMs: 12.5, lossPercent: 0.5 } }
   const after: Lab = {
     ...lab,
     hosts: { ...lab.hosts, pve2: { ...host, addresses: { ...host.addresses, public: slow } } },

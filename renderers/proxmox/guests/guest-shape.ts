@@ -1,7 +1,7 @@
 /** What a guest that the lab says how to make has, with everything that its file leaves to us. */
 import { serviceOf, type Creation, type Lab } from '../../renderer.ts'
 import type { Storage } from '../definition.ts'
-import { feetOf, type Foot } from './network-cards.ts'
+import { cardsOf, type Card } from './network-cards.ts'
 import type { Guest } from './guests-of.ts'
 import type { ProxmoxService } from '../schema.ts'
 
@@ -17,7 +17,7 @@ export interface Shape {
   /** "nesting=1"; empty for none, and for a VM. */
   readonly features: string
   readonly mounts: readonly { readonly folder: string; readonly diskGiB: number; readonly backup: boolean }[]
-  readonly feet: readonly Foot[]
+  readonly feet: readonly Card[]
   readonly onboot: 0 | 1
   /** "order=2"; null for none. */
   readonly startup: string | null
@@ -49,7 +49,7 @@ export function shapeOf(lab: Lab, host: MadeGuest): Shape {
     swapMiB: create.swapMiB ?? null,
     features: type === 'vm' ? '' : features.map((feature) => `${feature}=1`).join(','),
     mounts: Object.entries(mounts).map(([folder, { diskGiB, backup = true }]) => ({ folder, diskGiB, backup })),
-    feet: feetOf(lab, host),
+    feet: cardsOf(lab, host),
     onboot: create.boot === false ? 0 : 1,
     startup: order === undefined ? null : `order=${order}`,
     tags: host.tags.join(';'),

@@ -3,14 +3,14 @@ import { subnetOf } from '../../subnet.ts'
 import type { Address, Lab } from '../../renderer.ts'
 import type { Guest } from './guests-of.ts'
 
-export interface Foot {
+export interface Card {
   readonly network: string
   readonly bridge: string
   /** As pct(1) and qm(1) take it, sorted: "gw=10.0.1.1", "ip=10.0.1.60/24", "mtu=1400". */
   readonly at: readonly string[]
 }
 
-export function feetOf(lab: Lab, host: Guest): readonly Foot[] {
+export function cardsOf(lab: Lab, host: Guest): readonly Card[] {
   const leading = { 4: gatewayOf(lab, host, 4), 6: gatewayOf(lab, host, 6) }
   return Object.values(host.addresses).map(({ network, addresses }) => {
     const { bridge, mtu } = lab.networks[network]!
@@ -34,9 +34,11 @@ function written({ ip, prefix }: Address): string {
 /** The next hop that the guest names, or else the virtual router of the first of its networks that has one. */
 function gatewayOf(lab: Lab, { addresses }: Guest, family: 4 | 6) {
   const isOf = (address: string) => address.includes(':') === (family === 6)
-  const feet = Object.values(addresses)
-  const named = feet.flatMap(({ network, gateways }) => gateways.filter(isOf).map((address) => ({ network, address })))
-  const routers = feet.flatMap(({ network }) => {
+  const attachments = Object.values(addresses)
+  const named = attachments.flatMap(({ network, gateways }) =>
+    gateways.filter(isOf).map((address) => ({ network, address })),
+  )
+  const routers = attachments.flatMap(({ network }) => {
     const { router, subnets } = lab.networks[network]!
     return router
       .filter((address) => isOf(address) && subnetOf(address, subnets) !== null)

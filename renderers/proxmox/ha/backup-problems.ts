@@ -1,5 +1,14 @@
 /** Backups that nobody would make, or that die with what they are of. */
-import { doubt, hostPlace, mistake, mistakenKey, serviceOf, servicePlace, type Finding, type Lab } from '../../renderer.ts'
+import {
+  doubt,
+  hostPlace,
+  mistake,
+  mistakenKey,
+  serviceOf,
+  servicePlace,
+  type Finding,
+  type Lab,
+} from '../../renderer.ts'
 import { remedyForName } from '../../nearest.ts'
 import { guestsOf } from '../guests/guests-of.ts'
 import type { ProxmoxService } from '../schema.ts'

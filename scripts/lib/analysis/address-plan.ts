@@ -70,16 +70,20 @@ export function writtenIn(lab: Lab): readonly Written[] {
 }
 
 function ownUses(lab: Lab, network: Network): readonly Taken[] {
-  const feet = standingIn(lab, network.name).map(({ name, addresses }) => ({
+  const attachments = standingIn(lab, network.name).map(({ name, addresses }) => ({
     host: name,
-    foot: addresses[network.name]!,
+    attachment: addresses[network.name]!,
   }))
-  const held = feet.flatMap(({ host, foot }) => foot.addresses.map(({ ip }) => one(ip, { kind: 'host', host })))
+  const held = attachments.flatMap(({ host, attachment }) =>
+    attachment.addresses.map(({ ip }) => one(ip, { kind: 'host', host })),
+  )
   const moving = Object.entries({ router: network.router, ...network.virtual }).flatMap(([name, addresses]) =>
     addresses.map((ip) => one(ip, { kind: 'moving', name })),
   )
   const known = new Set([...held, ...moving].map(({ range }) => range.first))
-  const gateways = [...new Set(feet.flatMap(({ foot }) => foot.gateways))].map((ip) => one(ip, { kind: 'gateway' }))
+  const gateways = [...new Set(attachments.flatMap(({ attachment }) => attachment.gateways))].map((ip) =>
+    one(ip, { kind: 'gateway' }),
+  )
   return [...held, ...moving, ...gateways.filter(({ range }) => !known.has(range.first))]
 }
 

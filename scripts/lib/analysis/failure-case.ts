@@ -50,8 +50,10 @@ export function death(kind: FailureCase['kind'], hosts: readonly string[]): Fail
 
 /** Rented servers stand in networks of their own, which do not fail together: such a one has no subnet in the lab. */
 function sharedNetworks({ networks, hosts }: Lab, nodes: readonly string[]): readonly FailureCase[] {
-  const feet = nodes.flatMap((node) => Object.keys(hosts[node]?.addresses ?? {}).map((network) => ({ network, node })))
-  const standing = grouped(feet, ({ network }) => network)
+  const attachments = nodes.flatMap((node) =>
+    Object.keys(hosts[node]?.addresses ?? {}).map((network) => ({ network, node })),
+  )
+  const standing = grouped(attachments, ({ network }) => network)
   return Object.values(networks).flatMap(({ name, subnets }) => {
     const there = (standing.get(name) ?? []).map(({ node }) => node)
     return there.length < 2 || subnets.length === 0

@@ -58,8 +58,11 @@ function notShared(lab: Lab, { name }: Network, by: readonly string[]): Verdict 
 function notIsolated(lab: Lab, { name, carrier }: Network): Verdict | null {
   if (carrier !== 'physical') return null
   const open = Object.values(lab.hosts).filter(({ addresses }) => {
-    const foot = addresses[name]
-    return foot !== undefined && (foot.gateways.length > 0 || foot.addresses.some(({ ip }) => !isPrivate(ip)))
+    const attachment = addresses[name]
+    return (
+      attachment !== undefined &&
+      (attachment.gateways.length > 0 || attachment.addresses.some(({ ip }) => !isPrivate(ip)))
+    )
   })
   if (open.length === 0) return null
   const found = `"${name}" is a physical network in which ${having(open.map((host) => host.name))} a gateway or a public address`

@@ -75,7 +75,7 @@ function sourcesOf(lab: Lab, { from, network }: Flow): readonly string[] {
 }
 
 function namesIn({ hosts, networks }: Lab): ReadonlyMap<string, string> {
-  const addressesOf = ({ addresses }: Host) => Object.values(addresses).flatMap((foot) => foot.addresses)
+  const addressesOf = ({ addresses }: Host) => Object.values(addresses).flatMap((attachment) => attachment.addresses)
   const own = Object.values(hosts).flatMap((host) => addressesOf(host).map(({ ip }) => [ip, host.name] as const))
   const shared = Object.values(networks).flatMap(({ router, virtual }) => [
     ...router,

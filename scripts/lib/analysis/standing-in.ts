@@ -6,13 +6,15 @@ const known = new WeakMap<Lab['hosts'], ReadonlyMap<string, readonly Host[]>>()
 
 /** In the lab's order. Asked for every network: the hosts are looked through once. */
 export function standingIn({ hosts }: Lab, network: string): readonly Host[] {
-  const byNetwork = known.get(hosts) ?? feetIn(hosts)
+  const byNetwork = known.get(hosts) ?? attachmentsIn(hosts)
   known.set(hosts, byNetwork)
   return byNetwork.get(network) ?? []
 }
 
-function feetIn(hosts: Lab['hosts']): ReadonlyMap<string, readonly Host[]> {
-  const feet = Object.values(hosts).flatMap((host) => Object.keys(host.addresses).map((name) => ({ name, host })))
-  const all = [...grouped(feet, ({ name }) => name)]
+function attachmentsIn(hosts: Lab['hosts']): ReadonlyMap<string, readonly Host[]> {
+  const attachments = Object.values(hosts).flatMap((host) =>
+    Object.keys(host.addresses).map((name) => ({ name, host })),
+  )
+  const all = [...grouped(attachments, ({ name }) => name)]
   return new Map(all.map(([name, there]) => [name, there.map(({ host }) => host)]))
 }

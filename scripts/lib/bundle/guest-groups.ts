@@ -1,4 +1,4 @@
-/** Guests hang on their nodes: said as groups, so that the planner sees who loses its feet when a node or a carrier goes. */
+/** Guests hang on their nodes: said as groups, so that the planner sees who loses its attachments when a node or a carrier goes. */
 import { netId, type Group, type Host, type Lab, type Member } from '../../../renderers/renderer.ts'
 import { sharedNetworks } from './way.ts'
 
@@ -11,12 +11,12 @@ export function guestGroups(lab: Lab): readonly Group[] {
       kind: 'pool',
       minimum: 0,
       soakSeconds: 0,
-      members: feet(lab, guest),
+      members: attachments(lab, guest),
       agree: [],
     }))
 }
 
-function feet(lab: Lab, guest: Host): readonly Member[] {
+function attachments(lab: Lab, guest: Host): readonly Member[] {
   const node = guest.guest?.node ?? ''
   return sharedNetworks(lab, guest, node).map((network) => ({
     id: `guest.${network}@${guest.name}`,

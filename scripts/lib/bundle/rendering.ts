@@ -71,7 +71,7 @@ export interface Way {
   readonly carriers?: readonly Carrier[]
 }
 
-/** A foot in a network, on the host itself or on the node that a guest is reached through. */
+/** An attachment to a network, on the host itself or on the node that a guest is reached through. */
 export interface Carrier {
   /** "net:public@pve1". */
   readonly net: Id

@@ -27,13 +27,13 @@ export function sharedNetworks(lab: Lab, guest: Host, node: string): readonly st
     .toSorted(byCodeUnits)
 }
 
-/** The feet, of the node that is come in by, in these networks. */
+/** The attachments, of the node that is come in by, in these networks. */
 function carriersOf(lab: Lab, node: Host | undefined, networks: readonly string[]): readonly Carrier[] {
   return networks.flatMap((name) => {
-    const foot = node === undefined ? undefined : own(node.addresses, name)
-    if (node === undefined || foot === undefined) return []
+    const attachment = node === undefined ? undefined : own(node.addresses, name)
+    if (node === undefined || attachment === undefined) return []
     const network = own(lab.networks, name)
-    return [{ net: netId(name, node.name), interface: network?.bridge ?? network?.interface ?? foot.port }]
+    return [{ net: netId(name, node.name), interface: network?.bridge ?? network?.interface ?? attachment.port }]
   })
 }
 

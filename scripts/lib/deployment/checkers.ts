@@ -119,7 +119,7 @@ function textOf({ content }: FileManifest, { contents }: Rendering, secrets: Sec
 /** As as-host.sh reads them. What a guest calls its own is known to its services only. */
 function interfacesOf(lab: Lab, rendering: Rendering, name: string): string {
   const host = lab.hosts[name]
-  const feet = Object.values(host?.addresses ?? {}).flatMap(({ network, port, addresses }, index) => {
+  const attachments = Object.values(host?.addresses ?? {}).flatMap(({ network, port, addresses }, index) => {
     const net = lab.networks[network]
     const own = addresses.map(({ ip, prefix }) => `${ip}/${prefix}`).join(' ')
     if (host?.kind === 'guest') return [`eth${index} veth ${own}`]
@@ -129,9 +129,9 @@ function interfacesOf(lab: Lab, rendering: Rendering, name: string): string {
     return [`${bridge} bridge ${own}`, ...(carried === null ? [] : [`${carried} veth`])]
   })
   const named = host?.kind === 'guest' ? interfacesNamedIn(rendering.hosts[name]?.services ?? {}) : []
-  const there = new Set(feet.map((foot) => foot.split(' ')[0]))
+  const there = new Set(attachments.map((attachment) => attachment.split(' ')[0]))
   const others = [...new Set(named)].filter((each) => !there.has(each)).map((each) => `${each} veth`)
-  return [...feet, ...others].map((line) => `${line}\n`).join('')
+  return [...attachments, ...others].map((line) => `${line}\n`).join('')
 }
 
 function interfacesNamedIn(value: unknown): readonly string[] {

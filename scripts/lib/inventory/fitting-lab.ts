@@ -19,7 +19,7 @@ export function fittingLab(lab: Lab, { at: { file, path } }: Finding): Fitting |
     return Object.hasOwn(lab.hosts, name) ? { lab: { ...lab, hosts }, what: `the guest "${name}"` } : null
   }
   const host = lab.hosts[name]
-  if (host !== undefined) return withoutFoot(lab, host, second, third)
+  if (host !== undefined) return withoutAttachment(lab, host, second, third)
   if (file === networksFile && first !== undefined) return withoutValue(lab, lab.networks[first], second, third)
   if (file === labFile && first === 'domain' && lab.domain !== null)
     return { lab: { ...lab, domain: null }, what: 'the domain' }
@@ -38,13 +38,13 @@ export function withoutCreation(lab: Lab, name: string): Lab {
   return { ...lab, hosts: Object.fromEntries(all) }
 }
 
-function withoutFoot(lab: Lab, host: Host, network = '', key = ''): Fitting | null {
-  const foot = host.addresses[network]
-  if (foot === undefined) return null
+function withoutAttachment(lab: Lab, host: Host, network = '', key = ''): Fitting | null {
+  const attachment = host.addresses[network]
+  if (attachment === undefined) return null
   const { [network]: _, ...others } = host.addresses
-  const isGateway = key === 'gateway' && foot.gateways.length > 0
+  const isGateway = key === 'gateway' && attachment.gateways.length > 0
   if (!isGateway && (network === lab.management.network || Object.keys(others).length === 0)) return null
-  const addresses = isGateway ? { ...others, [network]: { ...foot, gateways: [] } } : others
+  const addresses = isGateway ? { ...others, [network]: { ...attachment, gateways: [] } } : others
   const hosts = { ...lab.hosts, [host.name]: { ...host, addresses } }
   const what = isGateway ? `the gateway of ${host.name}` : `the address of ${host.name} in "${network}"`
   return { lab: withoutEmpty({ ...lab, hosts }), what }

@@ -10,7 +10,7 @@ export function guestsIn(
   networks: Lab['networks'],
   remarks: Remark[],
 ): readonly Host[] {
-  return facts.flatMap(({ at, name, type, vmid, node, feet, create, memoryMiB }): readonly Host[] => {
+  return facts.flatMap(({ at, name, type, vmid, node, feet: cards, create, memoryMiB }): readonly Host[] => {
     // It becomes the name of a file.
     if (!/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)) {
       remarks.push({ at, message: `the guest ${vmid} was left out: no host of a lab can have its name` })
@@ -23,7 +23,7 @@ export function guestsIn(
       })
       return []
     }
-    const attachments = feet.flatMap(({ bridge, tag, addresses, gateways }): readonly Attachment[] => {
+    const attachments = cards.flatMap(({ bridge, tag, addresses, gateways }): readonly Attachment[] => {
       // In a VLAN of the bridge it is in another network.
       const network = tag === undefined ? Object.values(networks).find((one) => one.bridge === bridge) : undefined
       const known = addresses.flatMap(withPrefix)
@@ -35,7 +35,7 @@ export function guestsIn(
       remarks.push({ at, message })
       return []
     }
-    const addresses = Object.fromEntries(attachments.map((foot) => [foot.network, foot]))
+    const addresses = Object.fromEntries(attachments.map((attachment) => [attachment.network, attachment]))
     const guest = { type, vmid, node, ...(create === undefined ? {} : { create }) }
     const memory = memoryMiB === undefined ? {} : { memoryMiB }
     return [{ name, kind: 'guest', title: name, platform: 'debian', id: null, tags: [], ...memory, addresses, guest }]

@@ -4,11 +4,11 @@ import { agreed, releaseIn } from '../../../renderers/renderer.ts'
 import type { Way } from '../bundle/rendering.ts'
 import { factsOf, type FactOf } from './facts-of.ts'
 import { readAddress } from '../definition/address.ts'
-import { feetOf } from './networks/attachments.ts'
-import type { Foot } from './networks/attachment.ts'
+import { attachmentsOf } from './networks/attachments.ts'
+import type { Attachment } from './networks/attachment.ts'
 import { guestsIn } from './guests.ts'
 import { movingIn } from './networks/moving.ts'
-import { namedFeet } from './networks/named-attachments.ts'
+import { namedAttachments } from './networks/named-attachments.ts'
 import { networksOf } from './networks/networks.ts'
 import { withPrefix } from './networks/with-prefix.ts'
 
@@ -24,20 +24,22 @@ export function mergedLab(hosts: readonly RunningHost[], facts: readonly Fact[],
   const remarks: Remark[] = []
   const guests = factsOf(facts, 'guest')
   const nodes = hosts.filter(({ name }) => !guests.some((guest) => guest.name === name))
-  const found = nodes.map((host) => feetOf(host, facts, reachedBy(ways[host.name]), remarks))
+  const found = nodes.map((host) => attachmentsOf(host, facts, reachedBy(ways[host.name]), remarks))
   const carried = found.flatMap((each) => each.carried)
-  const named = namedFeet(
+  const named = namedAttachments(
     found.flatMap((each) => each.physical),
     new Set(carried.map(({ network }) => network)),
   )
   const management = managementIn(named)
-  const physical = named.map((foot) => (isForGuests(foot, management) ? foot : { ...foot, bridge: null }))
-  const feet = [...physical, ...carried]
+  const physical = named.map((attachment) =>
+    isForGuests(attachment, management) ? attachment : { ...attachment, bridge: null },
+  )
+  const attachments = [...physical, ...carried]
   const bridges = new Set(guests.flatMap((guest) => guest.feet.map(({ bridge }) => bridge)))
-  const networks = networksOf(feet, bridges, disagreements)
-  const ids = idsOf(nodes, feet, factsOf(facts, 'node'), disagreements, remarks)
+  const networks = networksOf(attachments, bridges, disagreements)
+  const ids = idsOf(nodes, attachments, factsOf(facts, 'node'), disagreements, remarks)
   const all = [
-    ...nodes.map((node) => nodeOf(node, ids[node.name] ?? 0, feet, networks, reachedBy(ways[node.name]))),
+    ...nodes.map((node) => nodeOf(node, ids[node.name] ?? 0, attachments, networks, reachedBy(ways[node.name]))),
     ...guestsIn(
       guests,
       nodes.map(({ name }) => name),
@@ -62,7 +64,7 @@ export function mergedLab(hosts: readonly RunningHost[], facts: readonly Fact[],
 }
 
 /** To a lab a bridge without a port is one for guests alone; where it is more, it is a port. */
-function isForGuests({ port, bridge, network, gateways }: Foot, management: string): boolean {
+function isForGuests({ port, bridge, network, gateways }: Attachment, management: string): boolean {
   return port !== bridge || (gateways.length === 0 && network !== management)
 }
 
@@ -74,7 +76,7 @@ function reachedBy(way: Way | undefined): string | null {
 /** Whatever anybody has for a gateway. */
 function routersIn(hosts: Lab['hosts'], facts: readonly Fact[]): ReadonlySet<string> {
   const gateways = Object.values(hosts).flatMap(({ addresses }) =>
-    Object.values(addresses).flatMap((foot) => foot.gateways),
+    Object.values(addresses).flatMap((attachment) => attachment.gateways),
   )
   return new Set([...gateways, ...factsOf(facts, 'router').map(({ address }) => address)])
 }
@@ -86,12 +88,12 @@ function claimsOf<K extends string>(facts: readonly ({ at: Fact['at'] } & Readon
 function nodeOf(
   { name, platform }: RunningHost,
   id: number,
-  feet: readonly Foot[],
+  attachments: readonly Attachment[],
   networks: Lab['networks'],
   reached: string | null,
 ): Host {
-  const own = feet.filter(({ host }) => host === name)
-  const attachments = own.map(({ network, port, bridge, addresses, gateways, byDhcp }) => {
+  const own = attachments.filter(({ host }) => host === name)
+  const entries = own.map(({ network, port, bridge, addresses, gateways, byDhcp }) => {
     // Where the lab has another bridge there, or none, its own is where the host stands.
     const place = port === null || bridge === null || bridge === networks[network]?.bridge ? port : bridge
     const leased = byDhcp === undefined || addresses.length !== 1 ? {} : { byDhcp }
@@ -105,9 +107,10 @@ function nodeOf(
     }
     return [network, attachment] as const
   })
-  const addresses = Object.fromEntries(attachments.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  const addresses = Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)))
   const isOwn =
-    reached === null || own.some((foot) => foot.addresses.flatMap(withPrefix).some(({ ip }) => ip === reached))
+    reached === null ||
+    own.some((attachment) => attachment.addresses.flatMap(withPrefix).some(({ ip }) => ip === reached))
   const outside = isOwn ? {} : { reachedAt: reached }
   return { name, kind: 'node', title: name, platform, id, tags: [], ...outside, addresses, guest: null }
 }
@@ -127,14 +130,14 @@ function withReleases(all: readonly Host[], nodes: readonly RunningHost[]): Lab[
 /** The cluster's numbers; free ones for nodes that are in none. */
 function idsOf(
   nodes: readonly RunningHost[],
-  feet: readonly Foot[],
+  attachments: readonly Attachment[],
   facts: readonly FactOf<'node'>[],
   disagreements: Disagreement[],
   remarks: Remark[],
 ): Readonly<Record<string, number>> {
   const names = nodes.map(({ name }) => name)
   const owners = new Map(
-    feet.flatMap(({ host, addresses }) => addresses.flatMap(withPrefix).map(({ ip }) => [ip, host])),
+    attachments.flatMap(({ host, addresses }) => addresses.flatMap(withPrefix).map(({ ip }) => [ip, host])),
   )
   const meant = facts.map((fact) => {
     const known = fact.name.split('.')[0]?.toLowerCase() ?? ''
@@ -167,17 +170,17 @@ function labName(text: string): string {
 }
 
 /** The physical network by whose addresses most hosts were reached; else the one with the way to the internet, or any. */
-function managementIn(feet: readonly Foot[]): string {
-  const hostsIn = (own: readonly Foot[]) => new Set(own.map(({ host }) => host)).size
+function managementIn(attachments: readonly Attachment[]): string {
+  const hostsIn = (own: readonly Attachment[]) => new Set(own.map(({ host }) => host)).size
   const weight = (network: string) => {
-    const own = feet.filter((foot) => foot.network === network)
+    const own = attachments.filter((attachment) => attachment.network === network)
     return [
       hostsIn(own),
       own.filter(({ isReached }) => isReached === true).length,
       own.filter(({ gateways }) => gateways.length > 0).length,
     ]
   }
-  const networks = [...new Set(feet.map(({ network }) => network))].map((network) => ({
+  const networks = [...new Set(attachments.map(({ network }) => network))].map((network) => ({
     network,
     weight: weight(network),
   }))

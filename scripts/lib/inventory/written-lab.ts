@@ -52,19 +52,19 @@ function networkOf(network: Network): Json {
 
 function hostOf(lab: Lab, host: Host, usual: Usual): Json {
   const { id, guest, platform, kind, addresses } = host
-  const feet = mapped(addresses, (foot) => footOf(lab.networks[foot.network], foot))
+  const attachments = mapped(addresses, (attachment) => attachmentOf(lab.networks[attachment.network], attachment))
   if (guest !== null) {
     const { type, vmid, node, create } = guest
     const memory = host.memoryMiB === undefined ? {} : { memory: written(host.memoryMiB) }
     const made = create === undefined ? {} : { create: writtenCreation(create) }
-    return { type, vmid, node, ...memory, addresses: feet, ...made }
+    return { type, vmid, node, ...memory, addresses: attachments, ...made }
   }
   const own = {
     ...(kind === 'node' && platform !== usual.platform ? { platform } : {}),
     ...(host.debian === usual.debian ? {} : releaseOf(host)),
   }
   const outside = host.reachedAt === undefined ? {} : { reachedAt: host.reachedAt }
-  return { id, ...own, ...outside, addresses: feet }
+  return { id, ...own, ...outside, addresses: attachments }
 }
 
 function releaseOf(host: Host | undefined): Pick<Host, 'debian'> {
@@ -72,7 +72,7 @@ function releaseOf(host: Host | undefined): Pick<Host, 'debian'> {
 }
 
 /** The prefix is left out where the network says it. */
-function footOf(network: Network | undefined, { addresses, gateways, port, byDhcp }: Attachment): Json {
+function attachmentOf(network: Network | undefined, { addresses, gateways, port, byDhcp }: Attachment): Json {
   const texts = addresses.map(({ ip, prefix }) =>
     network?.subnets.includes(subnetOf({ ip, prefix })) === true ? ip : `${ip}/${prefix}`,
   )

@@ -75,9 +75,9 @@ function nodeFiles({ nodes, port, vpn, guests }: Answers): Files<object> {
   }
   const entries = nodes.map(({ name, addresses, gateways }, index) => {
     const gateway = gateways.length === 0 ? {} : { gateway: alone(gateways) }
-    const foot = { port, address: alone(addresses), ...gateway }
-    const feet = { [management]: foot, ...nextIn(between, vpn), ...nextIn(forGuests, guests) }
-    return [`nodes/${name}.yaml`, { id: index + 1, addresses: feet }] as const
+    const attachment = { port, address: alone(addresses), ...gateway }
+    const attachments = { [management]: attachment, ...nextIn(between, vpn), ...nextIn(forGuests, guests) }
+    return [`nodes/${name}.yaml`, { id: index + 1, addresses: attachments }] as const
   })
   return Object.fromEntries(entries)
 }

@@ -77,11 +77,11 @@ function factsOf({ lab }: Documentation, host: Host): readonly (readonly [string
 }
 
 function addressRows({ lab }: Documentation, { addresses }: Host): readonly (readonly Value[])[] {
-  return Object.values(addresses).map((foot) => [
-    link('network', foot.network),
-    stacked(foot.addresses.map(({ ip, prefix }) => mono(`${ip}/${prefix}`))),
-    foot.port ?? lab.networks[foot.network]?.interface ?? '',
-    stacked(foot.gateways.map(mono)),
+  return Object.values(addresses).map((attachment) => [
+    link('network', attachment.network),
+    stacked(attachment.addresses.map(({ ip, prefix }) => mono(`${ip}/${prefix}`))),
+    attachment.port ?? lab.networks[attachment.network]?.interface ?? '',
+    stacked(attachment.gateways.map(mono)),
   ])
 }
 

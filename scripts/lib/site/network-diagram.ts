@@ -23,14 +23,14 @@ export function networkDiagram(lab: Lab): Markup {
   const first = 30 + Math.max(90, ...hosts.map((host) => widthOf(host.name, 'plain') + indent))
   const columns = columnsFrom(first, lab)
   const moving = columns.flatMap(({ network }) => movingIn(network))
-  const feetOf = (host: Host) => Object.keys(host.addresses)
+  const attachmentsOf = (host: Host) => Object.keys(host.addresses)
   const standing = grouped(
-    hosts.flatMap((host) => feetOf(host).map((network) => ({ network, host: host.name }))),
+    hosts.flatMap((host) => attachmentsOf(host).map((network) => ({ network, host: host.name }))),
     ({ network }) => network,
   )
   const byName = new Map(columns.map((column) => [column.network.name, column]))
   const columnsOf = (host: Host) =>
-    feetOf(host)
+    attachmentsOf(host)
       .flatMap((name) => byName.get(name) ?? [])
       .toSorted((a, b) => a.x - b.x)
   const bottom = head + (hosts.length + moving.length) * rowHeight
@@ -47,7 +47,7 @@ export function networkDiagram(lab: Lab): Markup {
       content: [
         hosts.map((host, index) => wire(host, head + (index + 0.5) * rowHeight, columnsOf(host))),
         columns.map((column) => bar(column, bottom)),
-        hosts.map((host, index) => feet(host, head + (index + 0.5) * rowHeight, columnsOf(host))),
+        hosts.map((host, index) => attachments(host, head + (index + 0.5) * rowHeight, columnsOf(host))),
         moving.map((each, index) => movingRow(each, head + (hosts.length + index + 0.5) * rowHeight, columns)),
       ],
     },
@@ -58,7 +58,7 @@ export function networkDiagram(lab: Lab): Markup {
 function columnsFrom(left: number, lab: Lab): readonly Column[] {
   const networks = Object.values(lab.networks)
   const widths = networks.map((network) => {
-    const texts = standingIn(lab, network.name).map((host) => widthOf(footOf(host, network), 'address'))
+    const texts = standingIn(lab, network.name).map((host) => widthOf(attachmentOf(host, network), 'address'))
     return 34 + Math.max(120, widthOf(subnetsOf(network), 'address'), widthOf(network.name, 'name'), ...texts)
   })
   const rest = pageWidth - left - widths.reduce((sum, width) => sum + width, 0)
@@ -90,8 +90,11 @@ function wire(host: Host, y: number, columns: readonly Column[]): Markup {
     >${last === undefined ? null : line(start + (isGuest ? 0 : 10), y, last.x, y, 'wire')}`
 }
 
-function feet(host: Host, y: number, columns: readonly Column[]): readonly Markup[] {
-  return columns.flatMap(({ network, x, room }) => [dot(x, y), backed(x + 12, y, footOf(host, network), room - 22)])
+function attachments(host: Host, y: number, columns: readonly Column[]): readonly Markup[] {
+  return columns.flatMap(({ network, x, room }) => [
+    dot(x, y),
+    backed(x + 12, y, attachmentOf(host, network), room - 22),
+  ])
 }
 
 /** Text over a wire, which is hidden behind it. */
@@ -106,7 +109,7 @@ function dot(x: number, y: number): Markup {
 }
 
 /** "10.0.0.11", "198.51.100.11 +1" */
-function footOf(host: Host, { name }: Network): string {
+function attachmentOf(host: Host, { name }: Network): string {
   const [first, ...more] = host.addresses[name]?.addresses ?? []
   if (first === undefined) return ''
   return more.length === 0 ? first.ip : `${first.ip} +${more.length}`

@@ -29,12 +29,12 @@ export function networkPage({ lab }: Documentation, network: Network): PageConte
   const moving = Object.entries({ router, ...virtual }).filter(([, addresses]) => addresses.length > 0)
   const flows = (lab.flows ?? []).filter((flow) => flow.network === name)
   const rows = standingIn(lab, name).map((host): readonly Value[] => {
-    const foot = host.addresses[name]
+    const attachment = host.addresses[name]
     return [
       link('host', host.name),
       host.title,
-      stacked((foot?.addresses ?? []).map(({ ip, prefix }) => mono(`${ip}/${prefix}`))),
-      foot?.port ?? network.interface ?? '',
+      stacked((attachment?.addresses ?? []).map(({ ip, prefix }) => mono(`${ip}/${prefix}`))),
+      attachment?.port ?? network.interface ?? '',
     ]
   })
   const content = html`<h1>${name}</h1>

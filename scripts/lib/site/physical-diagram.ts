@@ -110,15 +110,15 @@ function columnsFor(nodes: number): number {
 
 function nodeBox(lab: Lab, node: Host, x: number, y: number, width: number, height: number): Markup {
   const inside = width - 2 * padding
-  const feet = feetOf(lab, node)
+  const attachments = attachmentsOf(lab, node)
   const guests = guestsOn(lab, node)
   const columns = guestColumns(guests.length, width)
   const guestWidth = (inside - (columns - 1) * 8) / columns
-  const first = y + 52 + feet.length * addressLine + 10
+  const first = y + 52 + attachments.length * addressLine + 10
   return html`${box(x, y, width, height, 'box')}
     <a href="${pageOf('host', node.name)}">${label(x + padding, y + 26, node.name, 'name', inside / 2)}</a>
     ${label(x + padding, y + 44, node.title === node.name ? '' : node.title, 'small', inside)}
-    ${feet.map((foot, index) => label(x + padding, y + 66 + index * addressLine, foot, 'address', inside))}
+    ${attachments.map((attachment, index) => label(x + padding, y + 66 + index * addressLine, attachment, 'address', inside))}
     ${guests.map((guest, index) => {
       const at = x + padding + (index % columns) * (guestWidth + 8)
       return guestBox(guest, at, first + Math.floor(index / columns) * (guestHeight + 6), guestWidth)
@@ -138,7 +138,7 @@ function guestBox(guest: Host, x: number, y: number, width: number): Markup {
 function heightOf(lab: Lab, node: Host, width: number): number {
   const guests = guestsOn(lab, node).length
   const rows = Math.ceil(guests / guestColumns(guests, width))
-  return 52 + feetOf(lab, node).length * addressLine + (rows === 0 ? 12 : 10 + rows * (guestHeight + 6) + 8)
+  return 52 + attachmentsOf(lab, node).length * addressLine + (rows === 0 ? 12 : 10 + rows * (guestHeight + 6) + 8)
 }
 
 function guestColumns(guests: number, width: number): number {
@@ -146,7 +146,7 @@ function guestColumns(guests: number, width: number): number {
 }
 
 /** "eno1  198.51.100.11", of the networks that need a cable. */
-function feetOf(lab: Lab, node: Host): readonly string[] {
+function attachmentsOf(lab: Lab, node: Host): readonly string[] {
   const isMain = (network: string) => network === lab.management.network
   return Object.values(node.addresses)
     .filter(({ network }) => lab.networks[network]?.carrier === 'physical')

@@ -23,7 +23,7 @@ export function searchPage(all: Documentation, services: readonly RunningService
 
 function hostRows({ lab }: Documentation): readonly (readonly Value[])[] {
   return Object.values(lab.hosts).map((host) => {
-    const addresses = Object.values(host.addresses).flatMap((foot) => foot.addresses.map(({ ip }) => ip))
+    const addresses = Object.values(host.addresses).flatMap((attachment) => attachment.addresses.map(({ ip }) => ip))
     const about = [host.title, ...addresses, ...host.tags, ...(host.guest === null ? [] : [host.guest.vmid])]
     return [link('host', host.name), host.kind, about.join(', ')]
   })

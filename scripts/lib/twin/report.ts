@@ -148,8 +148,8 @@ export function behindOffers(
 ): ReadonlyMap<string, readonly string[]> {
   const all = groups.flatMap(({ members, offers = [] }) =>
     offers.map(({ title, network }) => {
-      const feet = visitors.filter((each) => each.network === network).map(({ node }) => netId(network, node))
-      return [title, [...members.map(({ id }) => id), ...feet]] as const
+      const attachments = visitors.filter((each) => each.network === network).map(({ node }) => netId(network, node))
+      return [title, [...members.map(({ id }) => id), ...attachments]] as const
     }),
   )
   return new Map(all)

@@ -19,8 +19,8 @@ const quoting = /["'`\\]/
  */
 export function statementsIn(syntax: Syntax, text: string): readonly Statement[] | null {
   const lines = text.split('\n')
-  const isStrange = (line: string) => line.length > longestLine || /\\[ \t\r]*$/.test(line) || line.includes('\0')
-  if (lines.at(-1) !== '' || lines.some(isStrange)) return null
+  const isUnreadable = (line: string) => line.length > longestLine || /\\[ \t\r]*$/.test(line) || line.includes('\0')
+  if (lines.at(-1) !== '' || lines.some(isUnreadable)) return null
   const statements: Statement[] = []
   let pem: string[] | null = null
   for (const [index, raw] of lines.entries()) {

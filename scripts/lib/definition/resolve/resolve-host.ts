@@ -56,7 +56,7 @@ export interface ResolvedHost {
   readonly findings: readonly Finding[]
 }
 
-/** `networkOf` gives the network of a name; null where it is not understood: such a foot is left out. */
+/** `networkOf` gives the network of a name; null where it is not understood: such an attachment is left out. */
 export function resolveHost(
   identity: Pick<Host, 'name' | 'kind'>,
   written: WrittenHost,
@@ -64,9 +64,9 @@ export function resolveHost(
   networkOf: (name: string) => Network | null,
 ): ResolvedHost {
   const findings: Finding[] = []
-  const feet = sortedByKey(Object.entries(written.addresses)).flatMap(([name, attachment]) => {
+  const attachments = sortedByKey(Object.entries(written.addresses)).flatMap(([name, attachment]) => {
     const network = networkOf(name)
-    return network === null ? [] : [resolveFoot(identity, network, attachment, findings)]
+    return network === null ? [] : [resolveAttachment(identity, network, attachment, findings)]
   })
   const debian = written.debian ?? usual.debian
   const outside = readAddress(written.reachedAt ?? '')?.ip ?? null
@@ -82,13 +82,13 @@ export function resolveHost(
     tags: (written.tags ?? []).toSorted(),
     ...(written.memory === undefined ? {} : { memoryMiB: mebibytes(written.memory) }),
     ...(outside === null ? {} : { reachedAt: outside }),
-    addresses: Object.fromEntries(feet.map(({ attachment }) => [attachment.network, attachment])),
+    addresses: Object.fromEntries(attachments.map(({ attachment }) => [attachment.network, attachment])),
     guest: guestFacts(identity, written),
   })
   return {
     host,
-    addresses: feet.flatMap(({ addresses }) => addresses),
-    gateways: feet.flatMap(({ gateways }) => gateways),
+    addresses: attachments.flatMap(({ addresses }) => addresses),
+    gateways: attachments.flatMap(({ gateways }) => gateways),
     findings,
   }
 }
@@ -115,18 +115,18 @@ function minutes(text: string): number {
   return Number.parseInt(text, 10) * (text.endsWith('h') ? 60 : 1)
 }
 
-interface Foot {
+interface ReadAttachment {
   readonly attachment: Attachment
   readonly addresses: readonly PlacedAddress[]
   readonly gateways: readonly PlacedGateway[]
 }
 
-function resolveFoot(
+function resolveAttachment(
   identity: Pick<Host, 'name' | 'kind'>,
   network: Network,
   written: WrittenAttachment,
   findings: Finding[],
-): Foot {
+): ReadAttachment {
   const long =
     typeof written === 'object' && !Array.isArray(written)
       ? (written as Exclude<WrittenAttachment, string | readonly string[]>)
@@ -136,7 +136,7 @@ function resolveFoot(
   const written1 =
     long === null ? placed(written as string | readonly string[], at) : placed(long.address, below(at, 'address'))
   const addresses = written1.flatMap((place) =>
-    readFoot(place, network, findings).map((read) => ({ ...ofHost, ...read })),
+    readAttachment(place, network, findings).map((read) => ({ ...ofHost, ...read })),
   )
   const hops = long?.gateway === undefined ? [] : placed(long.gateway, below(at, 'gateway'))
   const gateways = hops.flatMap(({ text, at: place }) => {
@@ -170,7 +170,7 @@ function below(place: Place, ...path: readonly (string | number)[]): Place {
   return { ...place, path: [...place.path, ...path] }
 }
 
-function readFoot(
+function readAttachment(
   { text, at }: PlacedText,
   network: Network,
   findings: Finding[],

@@ -13,14 +13,14 @@ export function guestsFit(draft: Draft): readonly Finding[] {
   return Object.values(lab.hosts).flatMap((guest) => {
     if (guest.guest === null) return []
     const home = nodes.find(({ name }) => name === guest.guest!.node)
-    if (home !== undefined) return feetFit(draft, guest, home)
-    if (unsure.hosts.has(guest.guest.node)) return feetFit(draft, guest, null)
+    if (home !== undefined) return attachmentsFit(draft, guest, home)
+    if (unsure.hosts.has(guest.guest.node)) return attachmentsFit(draft, guest, null)
     const help = remedyForName(guest.guest.node, [...nodes.map(({ name }) => name), ...unsure.hosts], 'node')
     return [mistake('unknown-node', hostPlace(guest, 'node'), `there is no node ${shown(guest.guest.node)}`, help)]
   })
 }
 
-function feetFit({ lab, unsure }: Draft, guest: Host, home: Host | null): readonly Finding[] {
+function attachmentsFit({ lab, unsure }: Draft, guest: Host, home: Host | null): readonly Finding[] {
   return Object.keys(guest.addresses).flatMap((name) => {
     const at = hostPlace(guest, 'addresses', name)
     if (home !== null && !Object.hasOwn(home.addresses, name) && !isUnsureNetwork(unsure, name)) {

@@ -68,7 +68,7 @@ export async function along<T>(
 ): Promise<T> {
   if (way.via.length === 0) return use(options.dial ?? dialTcp, () => {}, null)
   const tried: string[] = []
-  let isStrange = false
+  let hasOtherKey = false
   for (const via of way.via) {
     const jumpWay = options.ways[via]
     if (jumpWay === undefined || jumpWay.via.length > 0) continue
@@ -84,11 +84,11 @@ export async function along<T>(
     } catch (error) {
       jump?.close()
       if (!(error instanceof FailureError) || error.failure.where === host) throw error
-      isStrange ||= error instanceof HostKeyError
+      hasOtherKey ||= error instanceof HostKeyError
       tried.push(`through ${via}: ${error.failure.what}`)
     }
   }
-  throw away(host, way, tried.join('; '), isStrange)
+  throw away(host, way, tried.join('; '), hasOtherKey)
 }
 
 /** A node that is gone through. */
@@ -118,7 +118,7 @@ async function knowing(host: string, way: Route, node: Node, options: Opening): 
 
 async function direct(host: string, way: Route, dial: Dial, options: Opening): Promise<Connection> {
   const tried: string[] = []
-  let isStrange = false
+  let hasOtherKey = false
   const entries = way.entries ?? entriesOf(way)
   const isOnePort = new Set(entries.map(({ port }) => port)).size === 1
   for (const entry of entries) {
@@ -129,12 +129,12 @@ async function direct(host: string, way: Route, dial: Dial, options: Opening): P
       // A key that is not the pinned one, or is refused, is no better by another address.
       if (!(error instanceof FailureError) || error.failure.where === host) throw error
       if (error instanceof HostKeyError && entries.length === 1) throw error
-      isStrange ||= error instanceof HostKeyError
+      hasOtherKey ||= error instanceof HostKeyError
       const place = isOnePort ? address : `${address} port ${port}`
       tried.push(`${place}: ${error.failure.what.replace(unreached(host, address), '')}`)
     }
   }
-  throw away(host, way, tried.length > 0 ? tried.join('; ') : 'it has no management address', isStrange)
+  throw away(host, way, tried.length > 0 ? tried.join('; ') : 'it has no management address', hasOtherKey)
 }
 
 export type Dial = (address: string, port: number) => Promise<Duplex>

@@ -90,11 +90,11 @@ export function unreached(host: string, address: string): string {
   return `${host} (${address}) cannot be reached: `
 }
 
-/** `isStrange`: somebody answered, whose key is not the pinned one. */
-export function away(host: string, way: Way, why: string, isStrange = false): FailureError {
+/** `hasOtherKey`: somebody answered, whose key is not the pinned one. */
+export function away(host: string, way: Way, why: string, hasOtherKey = false): FailureError {
   const what = `${host} cannot be reached: ${why}`
   const where = `${host} (${way.addresses.join(', ')})`
-  if (isStrange) return new HostKeyError({ what, where, now: 'nothing was sent to it', next: pinning }, 4)
+  if (hasOtherKey) return new HostKeyError({ what, where, now: 'nothing was sent to it', next: pinning }, 4)
   return new FailureError(
     {
       what,

@@ -1,7 +1,7 @@
 /** A host's interface, as its way into a network. */
 import type { LinkFact, Spot } from '../../../../renderers/renderer.ts'
 
-export interface Foot {
+export interface Attachment {
   readonly host: string
   readonly network: string
   readonly carrier: string
@@ -21,13 +21,13 @@ export interface Foot {
 }
 
 /** One on a port, of a network that has no name yet. */
-export type PhysicalFoot = Foot & { readonly port: string; readonly carrier: 'physical' }
+export type PhysicalAttachment = Attachment & { readonly port: string; readonly carrier: 'physical' }
 
 /** A bridge without a port has its own name for one. */
-export function physicalFoot(host: string, link: LinkFact & { readonly at: Spot }): PhysicalFoot {
+export function physicalAttachment(host: string, link: LinkFact & { readonly at: Spot }): PhysicalAttachment {
   const { interface: name, ports, addresses, gateways, mtu, at } = link
   const place = { bridge: ports === null ? null : name, port: ports?.[0] ?? name }
-  const foot = {
+  const attachment = {
     host,
     network: name,
     carrier: 'physical',
@@ -38,5 +38,5 @@ export function physicalFoot(host: string, link: LinkFact & { readonly at: Spot 
     mtu,
     at,
   } as const
-  return link.byDhcp === undefined ? foot : { ...foot, byDhcp: link.byDhcp }
+  return link.byDhcp === undefined ? attachment : { ...attachment, byDhcp: link.byDhcp }
 }

@@ -1,18 +1,23 @@
-/** Where a node stands: its interfaces, each as a foot in a network. */
+/** Where a node stands: its interfaces, each as an attachment to a network. */
 import type { CarriedFact, Fact, LinkFact, Remark, RunningHost, Spot } from '../../../../renderers/renderer.ts'
 import { isIn, readAddress, subnetOf, unusable } from '../../definition/address.ts'
-import { physicalFoot, type Foot, type PhysicalFoot } from './attachment.ts'
-import { reachedFoot } from './reached-attachment.ts'
+import { physicalAttachment, type Attachment, type PhysicalAttachment } from './attachment.ts'
+import { reachedAttachment } from './reached-attachment.ts'
 import { withPrefix } from './with-prefix.ts'
 
-export interface Feet {
-  readonly physical: readonly PhysicalFoot[]
+export interface Attachments {
+  readonly physical: readonly PhysicalAttachment[]
   /** In networks that a service carries. */
-  readonly carried: readonly Foot[]
+  readonly carried: readonly Attachment[]
 }
 
-/** A node's feet. `reached`: the address by which it was reached; null where only a name is known. What has no place in a lab is named in `remarks`. */
-export function feetOf(host: RunningHost, facts: readonly Fact[], reached: string | null, remarks: Remark[]): Feet {
+/** A node's attachments. `reached`: the address by which it was reached; null where only a name is known. What has no place in a lab is named in `remarks`. */
+export function attachmentsOf(
+  host: RunningHost,
+  facts: readonly Fact[],
+  reached: string | null,
+  remarks: Remark[],
+): Attachments {
   const own = facts.filter(({ at }) => at.host === host.name)
   const links = own.filter((fact) => fact.kind === 'link')
   // Some have the VPN's interface joined by what sets up the bridge.
@@ -22,10 +27,14 @@ export function feetOf(host: RunningHost, facts: readonly Fact[], reached: strin
     .map((fact) => ({ ...fact, bridge: fact.bridge ?? joined(fact.interface) }))
   const taken = new Set(carried.flatMap((fact) => [fact.interface, fact.bridge ?? fact.interface]))
   const rest = links.filter((link) => !taken.has(link.interface)).map((link) => withLease(link, host))
-  const standing = rest.filter(({ addresses }) => addresses.length > 0).map((link) => physicalFoot(host.name, link))
-  const feet = reachedFoot(host, rest, standing, reached, remarks)
-  const physical = oneWayOut(feet.map((foot) => usable(foot, remarks)).filter(({ addresses }) => addresses.length > 0))
-  const inVpns = carried.map((fact) => usable(carriedFoot(host.name, fact, links), remarks))
+  const standing = rest
+    .filter(({ addresses }) => addresses.length > 0)
+    .map((link) => physicalAttachment(host.name, link))
+  const attachments = reachedAttachment(host, rest, standing, reached, remarks)
+  const physical = oneWayOut(
+    attachments.map((attachment) => usable(attachment, remarks)).filter(({ addresses }) => addresses.length > 0),
+  )
+  const inVpns = carried.map((fact) => usable(carriedAttachment(host.name, fact, links), remarks))
   for (const { addresses, network, at } of inVpns)
     if (addresses.length === 0)
       remarks.push({ at, message: `${host.name} has no fixed address in "${network}": the lab does not have it there` })
@@ -44,7 +53,7 @@ function withLease<T extends LinkFact>(link: T, { standing = [] }: RunningHost):
 }
 
 /** A bridge has the addresses that its VPN's tap has not. */
-function carriedFoot(host: string, fact: CarriedFact & { at: Spot }, links: readonly LinkFact[]): Foot {
+function carriedAttachment(host: string, fact: CarriedFact & { at: Spot }, links: readonly LinkFact[]): Attachment {
   const { network, carrier, bridge, at } = fact
   const own = links.filter((link) => link.interface === (bridge ?? fact.interface))
   return {
@@ -62,9 +71,9 @@ function carriedFoot(host: string, fact: CarriedFact & { at: Spot }, links: read
 }
 
 /** Without addresses that no host can have, and next hops that it cannot reach. */
-function usable<T extends Foot>(foot: T, remarks: Remark[]): T {
-  const { at } = foot
-  const addresses = foot.addresses.filter((text) => {
+function usable<T extends Attachment>(attachment: T, remarks: Remark[]): T {
+  const { at } = attachment
+  const addresses = attachment.addresses.filter((text) => {
     const [address] = withPrefix(text)
     // Every interface has one.
     if (address !== undefined && isIn(address.ip, 'fe80::/10')) return false
@@ -73,26 +82,26 @@ function usable<T extends Foot>(foot: T, remarks: Remark[]): T {
     return why === null
   })
   const known = addresses.flatMap(withPrefix)
-  const gateways = foot.gateways.flatMap((text) => {
+  const gateways = attachment.gateways.flatMap((text) => {
     const hop = readAddress(text)
     const mine = known.filter(({ family }) => family === hop?.family)
     const isNear = mine.some((one) => one.prefix === (one.family === 4 ? 32 : 128) || isIn(text, subnetOf(one)))
     if (hop !== null && mine.every(({ ip }) => ip !== hop.ip) && (isNear || isIn(hop.ip, 'fe80::/10'))) return [hop.ip]
     remarks.push({
       at,
-      message: `the gateway ${text} is outside of the subnets of ${foot.port ?? foot.interface}: it is not in the lab`,
+      message: `the gateway ${text} is outside of the subnets of ${attachment.port ?? attachment.interface}: it is not in the lab`,
     })
     return []
   })
-  return { ...foot, addresses, gateways }
+  return { ...attachment, addresses, gateways }
 }
 
 /** The first gateway of each family; another one is its interface's own. */
-function oneWayOut(feet: readonly PhysicalFoot[]): readonly PhysicalFoot[] {
+function oneWayOut(attachments: readonly PhysicalAttachment[]): readonly PhysicalAttachment[] {
   const families = new Set<boolean>()
-  return feet.map((foot) => ({
-    ...foot,
-    gateways: foot.gateways.filter((ip) => {
+  return attachments.map((attachment) => ({
+    ...attachment,
+    gateways: attachment.gateways.filter((ip) => {
       const isSecond = families.has(ip.includes(':'))
       families.add(ip.includes(':'))
       return !isSecond

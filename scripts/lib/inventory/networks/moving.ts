@@ -19,7 +19,7 @@ export function movingIn(
 ): Lab['networks'] {
   const standing = new Set(
     Object.values(hosts).flatMap(({ addresses }) =>
-      Object.values(addresses).flatMap((foot) => foot.addresses.map(({ ip }) => ip)),
+      Object.values(addresses).flatMap((attachment) => attachment.addresses.map(({ ip }) => ip)),
     ),
   )
   const known = Object.fromEntries(
@@ -93,9 +93,9 @@ function isInside(address: string, subnet: string): boolean {
 
 /** By the address; where several networks have such a subnet, by the host's interface. */
 function networkOf(host: Host | undefined, name: string, ip: string, networks: Lab['networks']): Network | undefined {
-  const feet = Object.values(host?.addresses ?? {})
-  const own = feet
-    .flatMap((foot) => networks[foot.network] ?? [])
+  const attachments = Object.values(host?.addresses ?? {})
+  const own = attachments
+    .flatMap((attachment) => networks[attachment.network] ?? [])
     .filter(({ subnets }) => subnets.some((subnet) => isIn(ip, subnet)))
   const isBehind = (network: Network) =>
     (network.bridge ?? network.interface ?? host?.addresses[network.name]?.port) === name

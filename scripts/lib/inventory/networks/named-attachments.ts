@@ -1,13 +1,16 @@
-/** Feet on ports → networks: what is one follows from the subnet, for every server names its cards another way. */
+/** Attachments on ports → networks: what is one follows from the subnet, for every server names its cards another way. */
 import { meet, rangeOf, subnetOf } from '../../definition/address.ts'
-import type { PhysicalFoot } from './attachment.ts'
+import type { PhysicalAttachment } from './attachment.ts'
 import { withPrefix } from './with-prefix.ts'
 
 /** `taken`: names of networks that services carry. */
-export function namedFeet(feet: readonly PhysicalFoot[], taken: ReadonlySet<string>): readonly PhysicalFoot[] {
+export function namedAttachments(
+  attachments: readonly PhysicalAttachment[],
+  taken: ReadonlySet<string>,
+): readonly PhysicalAttachment[] {
   const names = new Set(taken)
   // Rented servers stand in subnets of their own, and lead to the same internet.
-  const networks = joined(joined(bySubnet(feet), isManaged(feet)), ({ gateways }) => gateways.length > 0)
+  const networks = joined(joined(bySubnet(attachments), isManaged(attachments)), ({ gateways }) => gateways.length > 0)
   // Who gets an address by DHCP gets the gateway with it.
   const outward =
     networks.find((own) => own.some(({ gateways }) => gateways.length > 0)) ??
@@ -17,24 +20,27 @@ export function namedFeet(feet: readonly PhysicalFoot[], taken: ReadonlySet<stri
     const wanted = own === outward ? (names.has('public') ? 'uplink' : 'public') : networkName(own[0]?.network ?? '')
     const network = free(wanted, names)
     names.add(network)
-    return own.map((foot) => ({ ...foot, network }))
+    return own.map((attachment) => ({ ...attachment, network }))
   })
 }
 
-type Network = readonly PhysicalFoot[]
+type Network = readonly PhysicalAttachment[]
 
-function bySubnet(feet: readonly PhysicalFoot[]): readonly Network[] {
-  const networks: PhysicalFoot[][] = []
-  for (const foot of feet) {
-    const near = networks.find((own) => isApart(own, [foot]) && own.some((other) => isNear(other, foot)))
-    if (near === undefined) networks.push([foot])
-    else near.push(foot)
+function bySubnet(attachments: readonly PhysicalAttachment[]): readonly Network[] {
+  const networks: PhysicalAttachment[][] = []
+  for (const attachment of attachments) {
+    const near = networks.find((own) => isApart(own, [attachment]) && own.some((other) => isNear(other, attachment)))
+    if (near === undefined) networks.push([attachment])
+    else near.push(attachment)
   }
   return networks
 }
 
-/** Those with such a foot, as one where no host would stand in it twice. */
-function joined(networks: readonly Network[], isMeant: (foot: PhysicalFoot) => boolean): readonly Network[] {
+/** Those with such an attachment, as one where no host would stand in it twice. */
+function joined(
+  networks: readonly Network[],
+  isMeant: (attachment: PhysicalAttachment) => boolean,
+): readonly Network[] {
   const [first, ...others] = networks.filter((own) => own.some(isMeant))
   if (first === undefined) return networks
   let whole: Network = first
@@ -47,32 +53,32 @@ function joined(networks: readonly Network[], isMeant: (foot: PhysicalFoot) => b
   return networks.filter((own) => !gone.has(own)).map((own) => (own === first ? whole : own))
 }
 
-/** The foot by which each host was reached, or else its way out: in the same network all of them can be managed. */
-function isManaged(feet: readonly PhysicalFoot[]): (foot: PhysicalFoot) => boolean {
+/** The attachment by which each host was reached, or else its way out: in the same network all of them can be managed. */
+function isManaged(attachments: readonly PhysicalAttachment[]): (attachment: PhysicalAttachment) => boolean {
   const chosen = new Set(
-    [...new Set(feet.map(({ host }) => host))].map((host) => {
-      const own = feet.filter((foot) => foot.host === host)
+    [...new Set(attachments.map(({ host }) => host))].map((host) => {
+      const own = attachments.filter((attachment) => attachment.host === host)
       return (
         own.find(({ isReached }) => isReached === true) ?? own.find(({ gateways }) => gateways.length > 0) ?? own[0]
       )
     }),
   )
-  return (foot) => chosen.has(foot)
+  return (attachment) => chosen.has(attachment)
 }
 
 /** No host is in both, and no address: bridges that each host has for itself look the same everywhere. */
 function isApart(one: Network, other: Network): boolean {
   const hosts = new Set(one.map(({ host }) => host))
   const ips = new Set(one.flatMap(ipsOf))
-  return other.every((foot) => !hosts.has(foot.host) && ipsOf(foot).every((ip) => !ips.has(ip)))
+  return other.every((attachment) => !hosts.has(attachment.host) && ipsOf(attachment).every((ip) => !ips.has(ip)))
 }
 
-function ipsOf({ addresses }: PhysicalFoot): readonly string[] {
+function ipsOf({ addresses }: PhysicalAttachment): readonly string[] {
   return addresses.flatMap(withPrefix).map(({ ip }) => ip)
 }
 
-function isNear(one: PhysicalFoot, other: PhysicalFoot): boolean {
-  const ranges = ({ addresses }: PhysicalFoot) =>
+function isNear(one: PhysicalAttachment, other: PhysicalAttachment): boolean {
+  const ranges = ({ addresses }: PhysicalAttachment) =>
     addresses.flatMap(withPrefix).map((address) => rangeOf(subnetOf(address)))
   return ranges(one).some((a) => ranges(other).some((b) => meet(a, b)))
 }

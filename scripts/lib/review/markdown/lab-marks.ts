@@ -32,7 +32,7 @@ export interface MarkedHost {
 
 /** `changes`: from the one rendering to the other. */
 export function labMarks(before: Rendering, after: Rendering, changes: readonly Change[]): LabMarks {
-  const [feetBefore, feetAfter] = [feetIn(before), feetIn(after)]
+  const [attachmentsBefore, attachmentsAfter] = [attachmentsIn(before), attachmentsIn(after)]
   const parts = new Map<string, Set<string>>()
   for (const { host, part } of changes) parts.set(host, (parts.get(host) ?? new Set()).add(part))
   const hosts = unionOf(Object.keys(before.hosts), Object.keys(after.hosts)).map((name): MarkedHost => {
@@ -41,10 +41,12 @@ export function labMarks(before: Rendering, after: Rendering, changes: readonly 
     const on = (now ?? old)?.way.via[0] ?? null
     const isMoved = on !== (old?.way.via[0] ?? null)
     const mark = markOf(old !== undefined, now !== undefined) ?? (changed.length > 0 || isMoved ? 'changed' : null)
-    const networks = [...((now === undefined ? feetBefore : feetAfter).get(name) ?? [])].toSorted(byCodeUnits)
+    const networks = [...((now === undefined ? attachmentsBefore : attachmentsAfter).get(name) ?? [])].toSorted(
+      byCodeUnits,
+    )
     return { name, on, networks, mark, parts: changed }
   })
-  const [netsBefore, netsAfter] = [netsIn(feetBefore), netsIn(feetAfter)]
+  const [netsBefore, netsAfter] = [netsIn(attachmentsBefore), netsIn(attachmentsAfter)]
   const networks = unionOf(netsBefore, netsAfter).map((name) => ({
     name,
     mark: markOf(netsBefore.includes(name), netsAfter.includes(name)),
@@ -52,8 +54,8 @@ export function labMarks(before: Rendering, after: Rendering, changes: readonly 
   return { networks, hosts }
 }
 
-function netsIn(feet: ReadonlyMap<string, ReadonlySet<string>>): readonly string[] {
-  return [...new Set([...feet.values()].flatMap((names) => [...names]))]
+function netsIn(attachments: ReadonlyMap<string, ReadonlySet<string>>): readonly string[] {
+  return [...new Set([...attachments.values()].flatMap((names) => [...names]))]
 }
 
 function markOf(was: boolean, is: boolean): 'added' | 'removed' | null {
@@ -61,16 +63,17 @@ function markOf(was: boolean, is: boolean): 'added' | 'removed' | null {
 }
 
 /** By host, the networks that ids such as "net:cluster@pve1" tell of. */
-function feetIn(rendering: Rendering): ReadonlyMap<string, ReadonlySet<string>> {
-  const feet = new Map<string, Set<string>>()
+function attachmentsIn(rendering: Rendering): ReadonlyMap<string, ReadonlySet<string>> {
+  const attachments = new Map<string, Set<string>>()
   const hear = (id: string) => {
     const [, network, host] = /^net:([^@]+)@(.+)$/.exec(id) ?? []
-    if (network !== undefined && host !== undefined) feet.set(host, (feet.get(host) ?? new Set()).add(network))
+    if (network !== undefined && host !== undefined)
+      attachments.set(host, (attachments.get(host) ?? new Set()).add(network))
   }
   for (const { way } of Object.values(rendering.hosts)) for (const { net } of way.carriers ?? []) hear(net)
   for (const { members } of groupsOf(rendering).values())
     for (const { needs, provides } of members) for (const id of [...needs.flat(), ...provides]) hear(id)
-  return feet
+  return attachments
 }
 
 function unionOf(a: readonly string[], b: readonly string[]): readonly string[] {

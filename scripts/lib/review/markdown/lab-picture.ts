@@ -26,7 +26,7 @@ function listed(lab: Lab, node: Host): string {
 }
 
 function band(lab: Lab, network: Network, nodes: readonly Host[]): string[] {
-  const feet = nodes.map((node) => centred(node.addresses[network.name] === undefined ? ' ' : '│', columnWidth))
+  const attachments = nodes.map((node) => centred(node.addresses[network.name] === undefined ? ' ' : '│', columnWidth))
   const width = Math.min(nodes.length, mostColumns) * columnWidth
   const title = ` ${network.name} ${network.subnets.join(' ')}${network.carrier === 'physical' ? '' : `, carried by ${network.carrier}`} `
   const rail = `══${title}`.padEnd(width - 1, '═')
@@ -39,7 +39,7 @@ function band(lab: Lab, network: Network, nodes: readonly Host[]): string[] {
     ...guests.map((guest) => `${guest.name} ${firstAddress(guest, network.name)} (on ${guest.guest?.node})`),
   ]
   return [
-    ...(nodes.length > mostColumns ? [] : [feet.join('')]),
+    ...(nodes.length > mostColumns ? [] : [attachments.join('')]),
     ` ${rail}`,
     ...(hanging.length > 0 ? [`     └─ ${hanging.join(' · ')}`] : []),
   ]

@@ -16,8 +16,8 @@ export interface Wiring {
   readonly beyond: string
   /** Somebody who uses what the lab offers, one per network that guests hang on. */
   readonly visitors: readonly Visitor[]
-  /** By id ("net:cluster@pve1"): the address by which a node's foot is reached, and the nodes that ask for it. */
-  readonly feet: readonly Reach[]
+  /** By id ("net:cluster@pve1"): the address by which a node's attachment is reached, and the nodes that ask for it. */
+  readonly attachments: readonly Reach[]
 }
 
 export interface NodeWires {
@@ -89,7 +89,7 @@ export interface Reach {
   readonly from: readonly string[]
 }
 
-/** Neighbours that ask for a foot in a VPN: all of three nodes, and of many still enough to tell whose foot it is. */
+/** Neighbours that ask for an attachment in a VPN: all of three nodes, and of many still enough to tell whose attachment it is. */
 const neighbours = 2
 
 /** For traffic between networks in a laboratory (RFC 2544), and for the same in IPv6 (RFC 5180). */
@@ -105,7 +105,7 @@ export function wiringOf(labs: readonly Lab[]): Wiring {
   const segments: { readonly network: string; readonly subnets: Set<string>; readonly gateways: Set<string> }[] = []
   const wired = nodes.map(({ host }) => ({
     name: host.name,
-    cables: Object.values(host.addresses).flatMap((foot) => cable(labs, host, foot, segments)),
+    cables: Object.values(host.addresses).flatMap((attachment) => cable(labs, host, attachment, segments)),
   }))
   return {
     nodes: wired,
@@ -113,7 +113,7 @@ export function wiringOf(labs: readonly Lab[]): Wiring {
     segments: segments.map(({ gateways }) => ({ gateways: [...gateways] })),
     ...beyondAll(segments.flatMap(({ subnets }) => [...subnets])),
     visitors: visitors(labs),
-    feet: feetOf(labs.at(-1) as Lab),
+    attachments: attachmentsOf(labs.at(-1) as Lab),
   }
 }
 
@@ -132,17 +132,17 @@ function cable(
 ): readonly Cable[] {
   // A bridge that has its own name for a port has none.
   if (port === null || labs.some((lab) => lab.networks[network]?.bridge === port)) return []
-  const feet = labs.flatMap((lab) => lab.hosts[name]?.addresses[network] ?? [])
-  const subnets = feet.flatMap(({ addresses }) => addresses.map(subnetOf))
+  const attachments = labs.flatMap((lab) => lab.hosts[name]?.addresses[network] ?? [])
+  const subnets = attachments.flatMap(({ addresses }) => addresses.map(subnetOf))
   const found = segments.find((each) => each.network === network && subnets.some((subnet) => each.subnets.has(subnet)))
   const segment = found ?? { network, subnets: new Set(), gateways: new Set() }
   if (found === undefined) segments.push(segment)
   for (const subnet of subnets) segment.subnets.add(subnet)
-  for (const gateway of feet.flatMap(({ gateways }) => gateways)) {
+  for (const gateway of attachments.flatMap(({ gateways }) => gateways)) {
     const subnet = subnets.find((each) => isIn(gateway, each))
     if (subnet !== undefined) segment.gateways.add(`${gateway}/${subnet.split('/')[1] ?? ''}`)
   }
-  const first = feet[0]
+  const first = attachments[0]
   const settings = labs.flatMap((lab) => lab.networks[network] ?? []).at(-1)
   return [
     {
@@ -153,27 +153,27 @@ function cable(
       addresses: first?.addresses ?? [],
       gateways: first?.gateways ?? [],
       mtu: settings?.mtu ?? null,
-      line: feet.at(-1)?.line ?? null,
+      line: attachments.at(-1)?.line ?? null,
     },
   ]
 }
 
 function guestWires(lab: Lab, { name, guest, addresses }: Host): readonly GuestWires[] {
   if (guest === null) return []
-  const ports = Object.values(addresses).flatMap((foot) => {
-    const network = lab.networks[foot.network]
-    return network?.bridge === null || network === undefined ? [] : [{ foot, network, bridge: network.bridge }]
+  const ports = Object.values(addresses).flatMap((attachment) => {
+    const network = lab.networks[attachment.network]
+    return network?.bridge === null || network === undefined ? [] : [{ attachment, network, bridge: network.bridge }]
   })
   return [
     {
       name,
       node: guest.node,
-      ports: ports.map(({ foot, network, bridge }, index) => ({
+      ports: ports.map(({ attachment, network, bridge }, index) => ({
         port: `eth${index}`,
         peer: `veth${guest.vmid}i${index}`,
         bridge,
-        addresses: foot.addresses,
-        gateways: foot.gateways.length > 0 ? foot.gateways : network.router,
+        addresses: attachment.addresses,
+        gateways: attachment.gateways.length > 0 ? attachment.gateways : network.router,
         mtu: network.mtu,
       })),
     },
@@ -233,7 +233,7 @@ function visitors(labs: readonly Lab[]): readonly Visitor[] {
   })
 }
 
-function feetOf(lab: Lab): readonly Reach[] {
+function attachmentsOf(lab: Lab): readonly Reach[] {
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
   return Object.values(lab.networks).flatMap((network) => {
     const there = nodes.flatMap((node) => {

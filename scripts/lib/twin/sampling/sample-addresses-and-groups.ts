@@ -43,7 +43,7 @@ export function startSampling({ twin, wiring, groups, visitor }: SamplingOptions
   }
   for (const { host } of questions) if (twin.machine(host).on) resume(host)
 
-  const feet = wiring.feet.map(({ id, address, from }) => ({
+  const attachments = wiring.attachments.map(({ id, address, from }) => ({
     id,
     pings: (from.length === 0 ? [null] : from).map((namespace) => startPing(namespace, address)),
   }))
@@ -64,12 +64,12 @@ export function startSampling({ twin, wiring, groups, visitor }: SamplingOptions
   return {
     resume,
     async stop() {
-      const [answers, footSeries, pingSeries, visited] = await Promise.all([
+      const [answers, attachmentSeries, pingSeries, visited] = await Promise.all([
         Promise.all(hosts.map((each) => each.stop())),
         Promise.all(
-          feet.map(async ({ id, pings }): Promise<Series> => ({
+          attachments.map(async ({ id, pings }): Promise<Series> => ({
             id,
-            kind: 'foot',
+            kind: 'attachment',
             every: pingEvery,
             samples: merged((await Promise.all(pings.map((ping) => ping.stop()))).map((samples) => ({ samples }))),
           })),
@@ -85,14 +85,19 @@ export function startSampling({ twin, wiring, groups, visitor }: SamplingOptions
         Promise.all(visits.map((each) => each.stop())),
       ])
       return {
-        series: [...joined(answers.flatMap(({ series }) => series)), ...footSeries, ...pingSeries, ...visited.flat()],
+        series: [
+          ...joined(answers.flatMap(({ series }) => series)),
+          ...attachmentSeries,
+          ...pingSeries,
+          ...visited.flat(),
+        ],
         said: joinedSaid(answers.flatMap(({ said }) => said)),
       }
     },
   }
 }
 
-/** A foot is there while any neighbour hears it: a neighbour that is away itself says nothing about it. */
+/** An attachment is there while any neighbour hears it: a neighbour that is away itself says nothing about it. */
 function merged(all: readonly Pick<Series, 'samples'>[]): Series['samples'] {
   const samples = all.flatMap(({ samples: own }) => own).toSorted((a, b) => a.at - b.at)
   const good = samples.filter(({ well }) => well)

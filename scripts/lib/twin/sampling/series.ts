@@ -10,7 +10,7 @@ export interface Sample {
 export interface Series {
   /** "net:cluster@pve1", "corosync@pve1", or an offer's title. */
   readonly id: string
-  readonly kind: 'foot' | 'member' | 'offer'
+  readonly kind: 'attachment' | 'member' | 'offer'
   /** Milliseconds between two questions, about. */
   readonly every: number
   /** In order of time. */
