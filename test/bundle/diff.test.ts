@@ -9,7 +9,7 @@ import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { shownText } from '../../scripts/lib/bundle/text.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { meshRendering } from '../deployment/mesh-lab.ts'
+import { meshRendering } from '../deployment/labs/mesh-lab.ts'
 import { file, host, lab, part, toy } from './sample.ts'
 
 const hole = { secret: 'toy.key', kind: 'rsa-key-pair', half: 'private' } as const

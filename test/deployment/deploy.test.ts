@@ -8,8 +8,8 @@ import { outcomeText } from '../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startBench, startDeployed, type Bench } from './bench.ts'
 import { enableUnit } from './enabled-unit.ts'
-import { voting } from './ha-lab.ts'
-import { smallRendering, web } from './small-lab.ts'
+import { voting } from './labs/ha-lab.ts'
+import { smallRendering, web } from './labs/small-lab.ts'
 
 const test = suite<{ bench: Bench }>('deploy')
 

@@ -16,7 +16,7 @@ import { releaseDocument } from '../../scripts/release.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startBench, type Bench } from './bench.ts'
 import { differences, stateOf, type Inventory } from './remains.ts'
-import { smallRendering, web } from './small-lab.ts'
+import { smallRendering, web } from './labs/small-lab.ts'
 
 const test = suite<{ bench: Bench }>('release')
 const one = smallRendering({ body: 'one' })

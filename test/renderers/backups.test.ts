@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { guestLab } from '../deployment/guest-lab.ts'
+import { guestLab } from '../deployment/labs/guest-lab.ts'
 
 const guest = (vmid: number, backup: string) =>
   `type: lxc\nvmid: ${vmid}\nnode: pve1\naddresses: { public: 192.0.2.${vmid} }\nbackup: ${backup}\n`

@@ -8,7 +8,7 @@ import { settings } from '../../renderers/k3s/settings.ts'
 import { transition } from '../../renderers/k3s/transition.ts'
 import { sha256 } from '../../scripts/lib/bundle/canonical.ts'
 import { variant } from '../analysis/variant.ts'
-import { withCluster } from '../deployment/stand-in-cluster.ts'
+import { withCluster } from '../deployment/labs/stand-in-cluster.ts'
 import { changed } from './changed.ts'
 
 const binary = (version: string) => `#!/bin/sh\necho 'k3s version ${version} (0a)'\n`

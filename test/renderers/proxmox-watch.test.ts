@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { watchParts } from '../../renderers/proxmox/watch.ts'
 import { watchdog } from '../../renderers/proxmox/ha/watchdog.ts'
-import { withCluster, type Cluster } from '../deployment/stand-in-cluster.ts'
+import { withCluster, type Cluster } from '../deployment/labs/stand-in-cluster.ts'
 import { inNamespaceOfRoot, missing } from './namespace.ts'
 
 const conf = 'etc/pve/nodes/pve1/lxc/110.conf'

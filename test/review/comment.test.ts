@@ -30,7 +30,7 @@ for (const [name, make] of Object.entries(reviews)) {
 }
 
 async function assertGolden(name: string, body: string): Promise<void> {
-  const file = new URL(`comment-${name}.md.txt`, import.meta.url)
+  const file = new URL(`golden/comment-${name}.md.txt`, import.meta.url)
   if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await writeFile(file, undigested(body))
   assert.fixture(undigested(body), await readFile(file, 'utf8'))
 }

@@ -24,7 +24,7 @@ for (const [name, ending] of Object.entries(endings)) {
     assertWhole(deploymentBody(ending, around, null), mostCharacters)
     assert.not.match(deploymentTitle(ending) + closingText(ending), /evil|someone|\n./)
     assert.ok(statusText(endOf(ending)).length <= 140)
-    const file = new URL(`deployment-${name}.md.txt`, import.meta.url)
+    const file = new URL(`golden/deployment-${name}.md.txt`, import.meta.url)
     if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await writeFile(file, summary)
     assert.fixture(summary, await readFile(file, 'utf8'))
   })

@@ -9,7 +9,7 @@ import { driftDocument } from '../../scripts/drift.ts'
 import { stateOfLab } from '../../scripts/lib/deployment/drift.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startBench } from '../deployment/bench.ts'
-import { smallRendering, web } from '../deployment/small-lab.ts'
+import { smallRendering, web } from '../deployment/labs/small-lab.ts'
 import { standIn } from './github-stand-in.ts'
 
 test('one issue is open from the first edit on a host until every file is as deployed again', async () => {

@@ -17,7 +17,7 @@ for (const [name, report] of Object.entries({ sound, broken })) {
 }
 
 async function golden(name: string, text: string): Promise<void> {
-  const file = join(top, 'test/review', name)
+  const file = join(top, 'test/review/golden', name)
   if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await writeFile(file, text)
   assert.fixture(text, await readFile(file, 'utf8'))
 }

@@ -23,7 +23,7 @@ function undigested(text: string): string {
 }
 
 async function assertGolden(name: string, text: string): Promise<void> {
-  const file = new URL(`rollout-${name}`, import.meta.url)
+  const file = new URL(`golden/rollout-${name}`, import.meta.url)
   if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await writeFile(file, text)
   assert.fixture(text, await readFile(file, 'utf8'))
 }

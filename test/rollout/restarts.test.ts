@@ -7,7 +7,7 @@ import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Order } from '../../scripts/lib/rollout/order.ts'
 import { plan } from '../../scripts/lib/rollout/plan.ts'
 import { rolloutText } from '../../scripts/lib/review/text/rollout-text.ts'
-import { guestLab, labFile } from '../deployment/guest-lab.ts'
+import { guestLab, labFile } from '../deployment/labs/guest-lab.ts'
 
 const dns = (vmid: number, more: string) =>
   `type: lxc\nvmid: ${vmid}\nnode: pve${vmid - 110}\naddresses: { public: 192.0.2.${vmid} }\ncreate: { ${more} }\n`

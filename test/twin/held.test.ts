@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert'
 import { wantedFile } from '../../scripts/lib/deployment/state/wanted.ts'
 import { heldByAll, type Sided } from '../../scripts/lib/twin/machines/held.ts'
 import { secretsFor } from '../../scripts/lib/twin/sides.ts'
-import { meshRendering } from '../deployment/mesh-lab.ts'
+import { meshRendering } from '../deployment/labs/mesh-lab.ts'
 
 const lab = meshRendering(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
 const made = meshRendering(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })

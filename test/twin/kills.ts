@@ -1,4 +1,4 @@
-/** Kills of deployment/every-message.test.ts on real machines, around arming, telling and confirming. */
+/** Kills of deployment/faults/every-message.test.ts on real machines, around arming, telling and confirming. */
 import * as assert from 'uvu/assert'
 import type { Edit } from './edited-lab.ts'
 import { inRepository, leftBehind, rehearse, twin } from './rehearse.ts'

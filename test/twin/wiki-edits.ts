@@ -1,5 +1,5 @@
 /** The demo lab with a wiki, and back to the lab before it. */
-import { wikiFiles, wikiName, type Surroundings } from '../deployment/wiki-lab.ts'
+import { wikiFiles, wikiName, type Surroundings } from '../deployment/labs/wiki-lab.ts'
 import type { Edit } from './edited-lab.ts'
 
 const around: Surroundings = {

@@ -1,4 +1,4 @@
-/** One pull request and one deployment on real machines: see test/deployment/wiki.test.ts. The container itself is played by its node's stand-ins. */
+/** One pull request and one deployment on real machines: see test/deployment/guests/wiki.test.ts. The container itself is played by its node's stand-ins. */
 import * as assert from 'uvu/assert'
 import { leftBehind, runInside, twin } from './rehearse.ts'
 import { withWiki } from './wiki-edits.ts'

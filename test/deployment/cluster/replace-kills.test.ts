@@ -1,0 +1,84 @@
+/**
+ * The deployer is killed while a new server takes the place of a dead one: when guests' definitions are moved, the old one is taken out and the new one begins to
+ * join, before that is carried out and after it was. At every message that changes something for the cluster, which takes many times as long:
+ *
+ *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- replace-kills
+ */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { between, never, type Message } from '../between.ts'
+import { allVote, votesIn } from '../labs/fresh-cluster.ts'
+import { replaced, startReplaced, type ReplacedLab } from '../labs/replaced-lab.ts'
+
+const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
+const pace = 20
+const leaseSeconds = 60
+
+type At = Pick<Message, 'host' | 'verb' | 'nth'>
+
+const turns = ['cluster-rescue', 'cluster-tell', 'cluster-move']
+
+async function messages(): Promise<readonly At[]> {
+  const lab = await startReplaced(pace)
+  const all: At[] = []
+  try {
+    const connect = between(lab.bench.connect, ({ host, verb, nth }, send) => {
+      if (verb.startsWith('cluster-')) all.push({ host, verb, nth })
+      return send()
+    })
+    assert.is((await replaced(lab, connect)).exit, 0)
+    return all
+  } finally {
+    await lab.close()
+  }
+}
+
+/** A deployer that is heard of no more from this message on. */
+async function killedAt(lab: ReplacedLab, at: At, when: 'before' | 'after'): Promise<void> {
+  let isDead = false
+  await new Promise<void>((resolve, reject) => {
+    const connect: Connect = between(lab.bench.connect, async (message, send) => {
+      if (isDead) return never
+      if (message.host !== at.host || message.verb !== at.verb || message.nth !== at.nth) {
+        const answer = await send()
+        return isDead ? never : answer
+      }
+      if (when === 'after') await send()
+      isDead = true
+      resolve()
+      return never
+    })
+    replaced(lab, connect).then(() => reject(new Error(`${at.verb} ${at.nth} to ${at.host} never came`)), reject)
+  })
+}
+
+test('whenever the deployer is killed while a dead node is replaced, one more run puts the new server into its place', async () => {
+  const all = await messages()
+  assert.ok(turns.every((verb) => all.some((at) => at.verb === verb)))
+  const cases = all
+    .filter(({ verb, nth }) => isWhole || (nth === 1 && turns.includes(verb)))
+    .flatMap((at) => (['before', 'after'] as const).map((when) => ({ at, when })))
+  const faults: string[] = []
+  for (const { at, when } of cases) {
+    const lab = await startReplaced(pace)
+    try {
+      await killedAt(lab, at, when)
+      await lab.bench.lab.clock.sleep((leaseSeconds + 5) * 1000)
+      const outcome = await replaced(lab)
+      const votes = await votesIn(lab.bench, lab.target)
+      const words = `${when} ${at.verb} ${at.nth} to ${at.host}`
+      if (outcome.exit !== 0) faults.push(`${words}: ${outcome.failure?.what}`)
+      else if (votes.join() !== allVote.join()) faults.push(`${words}: ${votes.join('; ')}`)
+      const kept = join(lab.bench.lab.folder('pve1'), 'etc/pve/replaced/pve2/lxc/110.conf')
+      if (!existsSync(kept)) faults.push(`${words}: the definition of 110 is lost`)
+    } finally {
+      await lab.close()
+    }
+  }
+  assert.equal(faults, [])
+})
+
+test.run()

@@ -1,0 +1,219 @@
+/**
+ * What happens to hosts in the middle of a step, at random moments: the power, the memory or the disk is gone, the network or the deployer, something
+ * is slow, or a person saves a file. Whatever it was, every file is wholly old or new and known to `status`, nothing that a person wrote is lost, and
+ * the next deployment gets to the end.
+ *
+ * A failure prints the seed of its accident. That one alone, or those of a part of the runs:
+ *
+ *   QUORATE_SEED=123 npm run -s test:unit -- deployment/faults/accidents
+ *   QUORATE_SEED=100-199 npm run -s test:unit -- deployment/faults/accidents
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { env } from 'node:process'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { allOf } from '../../../scripts/lib/deployment/all-of.ts'
+import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
+import { diceOf } from '../../rollout/simulator/dice.ts'
+import { drawn, phases, suffered, type Accident, type Happened, type Kind, type Phase } from './accident.ts'
+import { between } from '../between.ts'
+import { remainsOn, untilQuiet } from '../remains.ts'
+import { smallRendering } from '../labs/small-lab.ts'
+import { layTripwires, tripwire } from './tripwire.ts'
+import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
+
+const runs = 500
+const sideBySide = 3
+const pace = 100
+const all = Object.keys(phases) as readonly Phase[]
+
+type Programs = Readonly<Record<Phase, number>>
+
+test('whatever happens in the middle of a step, nothing is lost, and the next deployment gets to the end', async () => {
+  const wanted = env['QUORATE_SEED']
+  const [first = 0, last] = (wanted ?? `0-${runs - 1}`).split('-').map(Number)
+  const chosen = upTo(first, last)
+  const seeds = chosen.values()
+  const met = new Map<Phase, number>()
+  const violations: string[] = []
+  await allOf(Array.from({ length: Math.min(sideBySide, chosen.length) }), async () => {
+    let lab = await startLab()
+    try {
+      const programs = await programsOf(lab)
+      for (const seed of seeds) {
+        const { accident, happened, found } = await tryOut(lab, seed, programs)
+        if (happened.isMet) met.set(accident.phase, (met.get(accident.phase) ?? 0) + 1)
+        if (found.length === 0) continue
+        violations.push(`QUORATE_SEED=${seed}, ${words(accident)}: ${found.join('; ')}`)
+        // What came after in this lab might only be its consequence.
+        await lab.close()
+        lab = await startLab()
+      }
+    } finally {
+      await lab.close()
+    }
+  })
+  const counts = all.map((phase) => `${met.get(phase) ?? 0} while it was ${phases[phase]}`)
+  process.stdout.write(`${chosen.length} accidents in a step: ${counts.join(', ')}; ${violations.length} violations\n`)
+  assert.equal(violations, [])
+  if (wanted === undefined)
+    assert.ok(
+      all.every((phase) => (met.get(phase) ?? 0) >= 20),
+      counts.join(),
+    )
+})
+
+test('a host that does not see what a person saves in the last moment is found out', async () => {
+  const lab = await startLab({ sha256sum: 'case "$*" in *--check*) exit 0 ;; esac' })
+  try {
+    const programs = await programsOf(lab)
+    for (let seed = 0; seed < 40; seed += 1) {
+      const { found } = await tryOut(lab, seed, programs, 'activate', ['edit'])
+      if (found.some((what) => what.includes('is lost'))) return
+    }
+    assert.unreachable('40 edits, and none was missed')
+  } finally {
+    await lab.close()
+  }
+})
+
+function upTo(first: number, last = first): readonly number[] {
+  return Array.from({ length: last - first + 1 }, (_, index) => first + index)
+}
+
+/** `faults`: what a program does instead, where that is to be seen. */
+async function startLab(faults: Readonly<Record<string, string>> = {}): Promise<WatchedLab> {
+  const lab = await startWatchedLab(pace)
+  layTripwires(lab.bench.lab, 'n1', faults)
+  return lab
+}
+
+/** How many programs each phase starts on a host, at most. */
+async function programsOf(lab: WatchedLab): Promise<Programs> {
+  const counted: Partial<Record<string, number>> = {}
+  const connect = between(lab.bench.connect, async ({ host, verb }, send) => {
+    const wire = tripwire(lab.bench.lab.folder(host), 10_000)
+    try {
+      return await send()
+    } finally {
+      counted[verb] = Math.max(counted[verb] ?? 0, wire.passed())
+      wire.release()
+    }
+  })
+  const old = lab.sideOf('n1') as Side
+  const more = { connect, clock: lab.clock, leaseSeconds }
+  assert.is((await lab.bench.deploy(failing(other(old)), more)).exit, 3)
+  assert.is((await lab.bench.deploy(sides[other(old)], more)).exit, 0)
+  return Object.fromEntries(all.map((phase) => [phase, counted[phase] ?? 0])) as unknown as Programs
+}
+
+/** The side's files, with a probe that says no. */
+function failing(side: Side): Rendering {
+  return smallRendering({ body: side, tells: 'restart', more: side === 'two', asks: 'missing.service' })
+}
+
+interface Tried {
+  readonly accident: Accident
+  readonly happened: Happened
+  /** What is wrong; nothing where all is well. */
+  readonly found: readonly string[]
+}
+
+async function tryOut(
+  lab: WatchedLab,
+  seed: number,
+  programs: Programs,
+  phase = all[seed % all.length] as Phase,
+  of?: readonly Kind[],
+): Promise<Tried> {
+  const old = lab.sideOf('n1') as Side
+  // A rollout that fails takes its first step back, and begins no other.
+  const accident = drawn(
+    diceOf(seed),
+    phase === 'revert' ? ['n1'] : hosts,
+    phase,
+    programs[phase],
+    `by hand ${seed}`,
+    of,
+  )
+  const happened = await suffered(lab, accident, phase === 'revert' ? failing(other(old)) : sides[other(old)])
+  await untilQuiet(lab.bench.lab, hosts)
+  const edit = happened.isEdited ? accident : null
+  const found = await atRest(lab, edit)
+  return { accident, happened, found: [...found, ...(await afterwards(lab, old, edit))] }
+}
+
+/** Before anybody does anything about it. `edit`: what a person wrote. */
+async function atRest(lab: WatchedLab, edit: Accident | null): Promise<readonly string[]> {
+  const state = await stateOfLab(sides.one, [], lab.bench.connect)
+  return hosts.flatMap((host) => {
+    const { reachable, why, drift } = state.hosts[host] ?? { reachable: false, why: 'not asked', drift: [] }
+    if (!reachable) return [`status does not know ${host}: ${why}`]
+    const own = edit?.host === host ? edit.edit : null
+    const isThere = own !== null && isIn(join(lab.bench.lab.folder(host), own.path), own.line)
+    const called = drift.map(({ path }) => path.slice(1))
+    return [
+      ...(lab.filesAs(host, own?.path ?? null) === null ? [`${host} is as no side has it`] : []),
+      ...called.filter((path) => path !== own?.path).map((path) => `${host}: ${path} is called changed by somebody`),
+      ...(isThere && !called.includes(own.path) ? [`${host}: nobody notices the edit of ${own.path}`] : []),
+      ...(own !== null || lab.isFresh(host) ? [] : [`the daemon of ${host} runs on other bytes than its files`]),
+    ]
+  })
+}
+
+async function afterwards(lab: WatchedLab, old: Side, edit: Accident | null): Promise<readonly string[]> {
+  const { lab: embedded, connect } = lab.bench
+  // To the nearer side, as both have to be possible.
+  const side = hosts.filter((host) => lab.filesAs(host, null) === old).length > 1 ? old : other(old)
+  const ordinary = { clock: lab.clock, leaseSeconds }
+  let { exit, failure } = await lab.bench.deploy(sides[side], ordinary)
+  if (exit !== 0 && edit !== null) {
+    const override = [`${edit.host}:/${edit.edit.path}`]
+    ;({ exit, failure } = await lab.bench.deploy(sides[side], { ...ordinary, override, adopt: true }))
+  }
+  const state = await stateOfLab(sides.one, [], connect)
+  // What is half written in a generation goes with it.
+  const found = hosts.flatMap((host) =>
+    [
+      ...lab.notHeld(host, side).map((path) => `${path} is not as side ${side} has it`),
+      ...(state.hosts[host]?.drift ?? []).map(({ path }) => `${path} is called changed in the end`),
+      ...lab
+        .touched(host)
+        .filter((path) => !path.startsWith('var/lib/quorate/adopted'))
+        .map((path) => `${path} is somebody else's, and not as it was`),
+      ...remainsOn(embedded.folder(host))
+        .filter((what) => !what.includes('/generations/'))
+        .map((what) => `${what} is left`),
+    ].map((what) => `${host}: ${what}`),
+  )
+  return [
+    ...(exit === 0 ? [] : [`the next deployment ended with exit ${exit}: ${failure?.what}`]),
+    ...(edit === null || isKept(embedded.folder(edit.host), edit.edit.line) ? [] : [`"${edit.edit.line}" is lost`]),
+    ...found,
+  ]
+}
+
+function isKept(folder: string, line: string): boolean {
+  return ['etc/web', 'var/lib/quorate/adopted'].some((below) =>
+    [...filesBelow(join(folder, below))].some((file) => isIn(file, line)),
+  )
+}
+
+function filesBelow(folder: string): readonly string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true, encoding: 'utf8' })
+    .filter((each) => each.isFile())
+    .map((each) => join(each.parentPath, each.name))
+}
+
+function isIn(file: string, line: string): boolean {
+  return existsSync(file) && readFileSync(file, 'utf8').split('\n').includes(line)
+}
+
+function words({ host, phase, at, kind, edit }: Accident): string {
+  const what = kind === 'edit' ? `edit of ${edit.path}` : kind
+  return `${what} on ${host} before program ${at} while it was ${phases[phase]}`
+}
+
+test.run()

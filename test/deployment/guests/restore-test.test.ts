@@ -1,0 +1,92 @@
+/** A backup is tried beside its guest, and touches nothing of it. */
+import { readdirSync } from 'node:fs'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { backUp } from '../../../scripts/lib/deployment/guests/back-up.ts'
+import { restoreTest, type RestoreRequest } from '../../../scripts/lib/deployment/restore/restore-test.ts'
+import { variant } from '../../analysis/variant.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { hastyClock, withCluster, type Cluster } from '../labs/stand-in-cluster.ts'
+
+const { lab, rendering } = await variant()
+const common = 'memory: 512\nonboot: 1\nprotection: 1\nhookscript: local:snippets/hook\nnovel: 1\n'
+const originals = {
+  lxc: `${common}rootfs: tank:subvol-101-disk-0,size=8G\nmp0: /srv/live,mp=/srv\ndev0: /dev/dri\nlxc.mount.entry: /srv srv none bind\nnet0: name=eth0,bridge=vmbr1,ip=10.0.1.53/24\n`,
+  'qemu-server': `${common}scsi0: tank:vm-101-disk-0,size=8G\nscsi1: /dev/sdb,backup=0\nscsi2: tank:vm-200-disk-0,backup=0\nargs: -netdev tap\nhostpci0: 01:00\nserial0: /dev/ttyS0\nnet3: virtio,bridge=vmbr1\nipconfig3: ip=10.0.1.53/24\n`,
+}
+const guestsIn = ({ root }: Cluster, folder = 'lxc') => readdirSync(`${root}/etc/pve/nodes/pve3/${folder}`)
+
+/** It has moved away from where the lab has it. */
+async function backedUp(cluster: Cluster, folder = 'lxc', text = originals.lxc): Promise<void> {
+  cluster.write(`etc/pve/nodes/pve3/${folder}/101.conf`, text)
+  cluster.write('etc/pve/jobs.cfg', 'vzdump: nightly\n\tstorage safe\n\tvmid 100,101\n')
+  await backUp(cluster.commands, 'pve1', 101)
+}
+
+function tried({ commands }: Cluster, more: Partial<RestoreRequest> = {}, program = 'true') {
+  const bundle = rendering.hosts['dns1']!
+  const parts = [{ ...bundle.parts[0]!, probe: [{ title: 'it serves', run: [program], exit: [0], withinSeconds: 1 }] }]
+  const target = { ...rendering, hosts: { ...rendering.hosts, dns1: { ...bundle, parts } } }
+  return restoreTest(
+    { commands, clock: hastyClock(300_000), target, apply: true, token: 'a1', tell: () => {}, ...more },
+    lab.hosts['dns1']!,
+  )
+}
+
+for (const [folder, original] of Object.entries(originals)) {
+  withCluster(
+    `${folder}: the newest backup starts with its own disk and nothing else, and is removed`,
+    async (cluster) => {
+      await backedUp(cluster, folder, original)
+      await backedUp(cluster, folder, original)
+      const result = await tried(cluster)
+      assert.equal(result, {
+        guest: 'dns1',
+        backup: 'safe:backup/101-1',
+        passed: ['it boots', 'it serves'],
+        failure: null,
+      })
+      assertContract('restore-test', { format: 1, lab: lab.name, guests: [result] })
+      assert.match(
+        cluster.state()['started']?.['900000000'] ?? '',
+        /^memory: 512\nonboot: 0\nprotection: 0\n\w+: tank:\w+-900000000-disk-0,size=8G\ntags: \S+\n$/,
+      )
+      assert.match((await tried(cluster, {}, 'false')).failure?.what ?? '', 'it serves: false exited with 1')
+      assert.equal(guestsIn(cluster, folder), ['101.conf'])
+      assert.is(cluster.read(`etc/pve/nodes/pve3/${folder}/101.conf`), original)
+    },
+  )
+}
+
+withCluster(
+  'nothing is restored without --apply, without memory, or without room for its full size',
+  async (cluster) => {
+    const commands = { ...cluster.commands, run: () => Promise.reject(new Error('something was changed')) }
+    await backedUp(cluster)
+    assert.is((await tried(cluster, { commands, apply: false })).failure, null)
+    await backedUp(cluster, 'lxc', originals.lxc.replace('512', '12000'))
+    assert.match((await tried(cluster, { commands })).failure?.what ?? '', '11.7 GiB of memory')
+    await backedUp(cluster, 'lxc', `${originals.lxc}mp1: tank:subvol-101-disk-1,backup=1,size=50G\n`)
+    assert.match((await tried(cluster, { commands })).failure?.what ?? '', '58.0 GiB on "tank"')
+  },
+)
+
+withCluster(
+  "a guest that takes the copy's number meanwhile is not destroyed, nor is an earlier run's copy",
+  async (cluster) => {
+    await backedUp(cluster)
+    const tell = () => cluster.write('etc/pve/nodes/pve3/lxc/900000000.conf', 'tags: quorate-restore-test-other\n')
+    assert.match((await tried(cluster, { tell })).failure?.what ?? '', 'does not have the mark of this run')
+    assert.match((await tried(cluster)).failure?.next ?? '', 'pct destroy 900000000')
+    assert.equal(guestsIn(cluster), ['101.conf', '900000000.conf'])
+  },
+)
+
+withCluster('a copy that could not be isolated is never started', async (cluster) => {
+  await backedUp(cluster)
+  cluster.write('bin/mv', '#!/bin/sh\nrm "$1"\n')
+  assert.match((await tried(cluster)).failure?.what ?? '', 'still has hookscript')
+  assert.equal([cluster.state()['started'], guestsIn(cluster)], [{}, ['101.conf']])
+})
+
+test.run()

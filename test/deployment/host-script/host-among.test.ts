@@ -1,0 +1,76 @@
+/** The host side with a file that others write too, at the moments in which they do. */
+import { createHash } from 'node:crypto'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { localHost, manifest, type LocalHost } from '../local-host.ts'
+
+const test = suite<{ host: LocalHost }>('among others')
+const path = '/etc/web/shared.cfg'
+const [old, ours, theirs] = ['# top\n\nold\n', 'ours\n\n', '\ntheirs\n']
+const sha = (content: string) => createHash('sha256').update(content).digest('hex')
+const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
+
+test.before.each(async (context) => {
+  const host = await localHost()
+  context.host = host
+  host.write(path, old)
+  const file: StagedFile = {
+    path,
+    mode: '0644',
+    owner: 'root:root',
+    store: 'disk',
+    expect: sha(old),
+    amongOthers: true,
+    op: 'put',
+    hash: sha(ours + old),
+    renderHash: sha('rendered'),
+    source: Buffer.from(ours + old),
+    serial: null,
+  }
+  const record = { manifest, deployed: '{"commit":null}\n' }
+  await stage(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied: [], record })
+  await call(host, 'arm', 'g1', '600')
+})
+test.after.each(({ host }) => host.close())
+
+test('what is written in the moment before the new file comes into its place is not lost, and the step stops', async ({
+  host,
+}) => {
+  host.replace('sync', `case "$*" in *~) printf 'theirs\\n' >>${host.root}${path} ;; esac`)
+  const failed = await call(host, 'activate', 'g1').then(
+    () => null,
+    (error: unknown) => error,
+  )
+  assert.instance(failed, FailureError)
+  assert.match((failed as FailureError).failure.what, '/etc/web/shared.cfg changed since it was staged')
+  host.replace('sync', '')
+  const { records } = await call(host, 'revert', 'g1')
+  assert.equal(records.at(-1), ['reverted', 'deployer'])
+  assert.is(host.read(path), `${old}theirs\n`)
+})
+
+test('a revert takes ours out and leaves what was written since, also when it is asked for twice', async ({ host }) => {
+  await call(host, 'activate', 'g1')
+  host.write(path, ours + old + theirs)
+  await call(host, 'revert', 'g1')
+  const { records } = await call(host, 'revert', 'g1')
+  assert.equal(records, [['reverted', 'already']])
+  assert.is(host.read(path), old + theirs)
+})
+
+test('where somebody has changed ours, the file is left as it is, and that is said each time', async ({ host }) => {
+  await call(host, 'activate', 'g1')
+  host.write(path, `theirs${ours}${old}`)
+  for (const how of ['deployer', 'already']) {
+    const { records } = await call(host, 'revert', 'g1')
+    assert.equal(records.slice(-2), [
+      ['left', path],
+      ['reverted', how],
+    ])
+  }
+  assert.is(host.read(path), `theirs${ours}${old}`)
+})
+
+test.run()

@@ -1,0 +1,220 @@
+/** A disk that has lost what the host side keeps: the real host side over a folder. */
+import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { driftOf } from '../../../scripts/lib/deployment/state/assess.ts'
+import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
+import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
+
+const test = suite('a disk that has lost something')
+
+const names = ['a', 'b'] as const
+const pathOf = (name: string) => `/etc/web/${name}.conf`
+const state = '/var/lib/quorate'
+const sha = (content: string) => createHash('sha256').update(content).digest('hex')
+const nothing = { paths: [], needs: [], serials: [] }
+const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
+
+function put(name: string, before: string, after: string): StagedFile {
+  const place = { path: pathOf(name), mode: '0644', owner: 'root:root', store: 'disk', expect: sha(before) } as const
+  return { ...place, op: 'put', hash: sha(after), renderHash: sha(after), source: Buffer.from(after), serial: null }
+}
+
+const text = (name: string, version: number) => `${name} ${version}\n`.repeat(5)
+
+async function activated(host: LocalHost, version: number): Promise<void> {
+  const files = names.map((name) => put(name, text(name, version - 1), text(name, version)))
+  const acts = [{ unit: 'web.service', do: 'restart' }] as const
+  const record = { manifest, deployed: `{"commit":null,"rollout":"${version}"}\n` }
+  const generation = `00000${version}-s0001`
+  await stage(host.session, { host: 'host', generation, files, acts, copied: [], record })
+  await call(host, 'arm', generation, '600')
+  await call(host, 'activate', generation)
+}
+
+/** At version 1 of two files, confirmed; `versions`: at a later one. */
+async function deployed(versions = 1): Promise<LocalHost> {
+  const host = await localHost()
+  for (const name of names) host.write(pathOf(name), text(name, 0))
+  for (let version = 1; version <= versions; version += 1) {
+    await activated(host, version)
+    await call(host, 'confirm', `00000${version}-s0001`)
+  }
+  return host
+}
+
+const inPlace = (host: LocalHost) => names.map((name) => host.read(pathOf(name)))
+const at = (version: number) => names.map((name) => text(name, version))
+
+const damages: Readonly<Record<string, (file: string) => void>> = {
+  emptied: (file) => writeFileSync(file, ''),
+  'cut short': (file) => writeFileSync(file, readFileSync(file).subarray(0, Math.floor(statSync(file).size * 0.6))),
+  'filled with zeros': (file) => writeFileSync(file, Buffer.alloc(statSync(file).size)),
+  gone: (file) => rmSync(file),
+}
+
+/** Files in a folder and below it, relative to it, that hold anything. */
+function filesIn(folder: string): readonly string[] {
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => statSync(join(folder, name)).isFile() && statSync(join(folder, name)).size > 0)
+    .toSorted()
+}
+
+/** The host's own script is what its timer calls: systemd would find none. */
+const pendingFiles = [
+  'plan',
+  'plan.sum',
+  'plan.copy',
+  'journal',
+  'units',
+  'deadline',
+  'old/0',
+  'old/0.is',
+  'old/1',
+  'new/0',
+]
+
+/** Returns what brings the host back to how it is now. */
+function saved(host: LocalHost): () => void {
+  const copy = `${host.root}-saved`
+  const laid = (from: string, to: string) => execFileSync('cp', ['-a', from, to])
+  laid(host.root, copy)
+  return () => {
+    rmSync(host.root, { recursive: true })
+    laid(copy, host.root)
+    host.session.setFence(1)
+  }
+}
+
+for (const [how, damage] of Object.entries(damages)) {
+  test(`whatever file of a step on trial is ${how}, all goes back, and its unit is told`, async () => {
+    const host = await deployed()
+    try {
+      await activated(host, 2)
+      const restore = saved(host)
+      for (const name of pendingFiles) {
+        restore()
+        damage(join(host.root, state, 'generations/000002-s0001', name))
+        const restarts = () => host.told().filter((line) => line === 'restart web.service').length
+        const before = restarts()
+        const { records } = await call(host, 'revert', '000002-s0001')
+        assert.equal([inPlace(host), records.at(-1)], [at(1), ['reverted', 'deployer']], `${name} ${how}`)
+        assert.is(restarts(), before + 1, `${name} ${how}`)
+      }
+    } finally {
+      host.close()
+    }
+  })
+
+  test(`whatever is ${how} of what is known of a host, it is known all the same, and the next step finds its way`, async () => {
+    const host = await deployed(2)
+    try {
+      const known = filesIn(join(host.root, state)).filter((name) => !/^(generations|adopted)\//.test(name))
+      assert.ok(known.includes('files') && known.includes('fence'), known.join())
+      const before = await inspect('host', host.session, nothing)
+      const restore = saved(host)
+      // What form the state has nobody may guess: that is said, with what to do.
+      for (const name of known.filter((each) => each !== 'format')) {
+        restore()
+        host.write(pathOf('b'), 'by hand\n')
+        damage(join(host.root, state, name))
+        const after = await inspect('host', host.session, nothing)
+        const drift = driftOf(new Map([['host', after]]))
+        assert.equal(drift, [{ host: 'host', path: pathOf('b'), kind: 'edited' }], `${name} ${how}`)
+        assert.equal([after.manifest, after.deployed], [before.manifest, before.deployed], `${name} ${how}`)
+        host.write(pathOf('b'), text('b', 2))
+        const raised = await host.session.ask('host', 'fence', [], [['raise', '3', 'token']], 10_000)
+        assert.is(raised.refused, null, `${name} ${how}`)
+        host.session.setFence(3)
+        await activated(host, 3)
+        await call(host, 'confirm', '000003-s0001')
+        assert.equal(inPlace(host), at(3))
+      }
+    } finally {
+      host.close()
+    }
+  })
+}
+
+test('a run that was overtaken is not let in by a fence that is lost', async () => {
+  const host = await deployed(2)
+  try {
+    await host.session.ask('host', 'fence', [], [['raise', '2', 'other']], 10_000)
+    writeFileSync(join(host.root, state, 'fence'), '')
+    const refused = await call(host, 'prune').then(
+      () => null,
+      (error: Error) => error.message,
+    )
+    assert.match(refused ?? '', 'the fence here is 2')
+  } finally {
+    host.close()
+  }
+})
+
+test('where nobody has the old bytes any more the new file stays, and is named with the way to write it anew', async () => {
+  const host = await localHost()
+  try {
+    for (const name of names) host.write(pathOf(name), text(name, 0))
+    await activated(host, 1)
+    writeFileSync(join(host.root, state, 'generations/000001-s0001/old/1'), '')
+    const clock = { now: () => 0, sleep: () => Promise.resolve() }
+    const tools = { session: host.session, clock, report: () => {} } as unknown as Tools
+    const job = {
+      step: { ids: [1] },
+      steps: 1,
+      stages: [{ host: 'host', generation: '000001-s0001' }],
+    } as unknown as Job
+    const { host: end } = await revertHosts(tools, job, 0)
+    assert.is(end?.state, 'unknown')
+    assert.match(end?.detail ?? '', `${pathOf('b')}: the copy of what stood there is damaged`)
+    assert.match(end?.detail ?? '', `--override host:${pathOf('b')}`)
+    assert.equal(inPlace(host), [text('a', 0), text('b', 1)])
+  } finally {
+    host.close()
+  }
+})
+
+test('a confirmed step that is taken back lays nothing that is damaged', async () => {
+  const host = await deployed(2)
+  try {
+    writeFileSync(join(host.root, state, 'generations/000002-s0001/old/0'), '')
+    const file = { ...put('a', text('a', 2), ''), hash: '-', source: '000002-s0001/old/0' } as StagedFile
+    await stage(host.session, {
+      host: 'host',
+      generation: '000002-b0001',
+      files: [file],
+      acts: [],
+      copied: [],
+      record: null,
+    })
+    for (const verb of ['arm', 'activate']) await call(host, verb, '000002-b0001', ...(verb === 'arm' ? ['600'] : []))
+    assert.is(host.read(pathOf('a')), text('a', 1))
+  } finally {
+    host.close()
+  }
+})
+
+test('what an earlier version wrote after a later one counts, and not the copy', async () => {
+  const host = await deployed(2)
+  try {
+    const copy = (name: string) => host.read(`${state}/copy/${name}`) ?? ''
+    assert.is(copy('files'), host.read(`${state}/files`))
+    const [row = ''] = copy('files').split('\n')
+    // As a step leaves it that took the last file away.
+    host.write(`${state}/files`, `${row}\n`)
+    host.write(`${state}/deployed`, '{"commit":null,"rollout":"later"}\n')
+    const { managed, deployed: last } = await inspect('host', host.session, nothing)
+    assert.equal([managed.length, last?.rollout], [1, 'later'])
+  } finally {
+    host.close()
+  }
+})
+
+test.run()

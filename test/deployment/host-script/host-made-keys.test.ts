@@ -1,0 +1,133 @@
+/** Key pairs that the host side makes, by the real sh and the real openssl. */
+import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
+import { readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { inspect, type MadeKey } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { HostRefusal } from '../../../scripts/lib/deployment/host/session.ts'
+import { stage, type Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { localHost, manifest, type LocalHost } from '../local-host.ts'
+
+const test = suite<{ host: LocalHost }>('keys that a host makes')
+test.before.each(async (context) => {
+  context.host = await localHost()
+})
+test.after.each(({ host }) => host.close())
+
+const id = 'tinc.mesh.n1'
+const place = `/var/lib/quorate/keys/${id}.pem`
+const sha = (content: string) => createHash('sha256').update(content).digest('hex')
+
+const make = (host: LocalHost, name = id) => host.session.write('host', 'keys', [], [['key', name]], 60_000)
+const known = async (host: LocalHost): Promise<MadeKey | undefined> =>
+  (await inspect('host', host.session, { paths: [], needs: [], serials: [], keys: [id] })).keys[id]
+
+test('a key is made once, by whomever of two, and only its public half and a hash are told', async ({ host }) => {
+  assert.is(await known(host), undefined)
+  const answers = await Promise.all([make(host), make(host)])
+  const pem = host.read(place) ?? ''
+  const key = createPrivateKey(pem)
+  const publicHalf = createPublicKey(key).export({ type: 'pkcs1', format: 'der' }).toString('base64')
+  assert.match(pem, /^-----BEGIN RSA PRIVATE KEY-----\n/)
+  assert.is(key.asymmetricKeyDetails?.modulusLength, 2048)
+  for (const { records } of answers) assert.equal(records, [['key', id, sha(pem), publicHalf]])
+  assert.equal(await known(host), { hash: sha(pem), publicHalf })
+  const folder = join(host.root, 'var/lib/quorate/keys')
+  assert.equal(
+    [folder, join(folder, `${id}.pem`)].map((path) => statSync(path).mode & 0o777),
+    [0o700, 0o600],
+  )
+})
+
+test('killed anywhere while it is made, the next run has one whole key and nothing besides', async () => {
+  let kills = 0
+  for (let at = 1, killed = true; killed; at++) {
+    const host = await localHost()
+    try {
+      host.killAt(at)
+      await make(host).catch(() => {})
+      killed = host.wasKilled()
+      if (killed) kills++
+      const before = host.read(place)
+      await make(host)
+      const pem = host.read(place) ?? ''
+      assert.ok(createPrivateKey(pem))
+      assert.ok(before === null || before === pem, 'what was made stays')
+      assert.equal(readdirSync(join(host.root, 'var/lib/quorate/keys')), [`${id}.pem`])
+    } finally {
+      host.close()
+    }
+  }
+  assert.ok(kills > 3)
+})
+
+test('a key that somebody made there by hand is taken over, unless it is too short', async ({ host }) => {
+  const pem = (modulusLength: number) =>
+    generateKeyPairSync('rsa', { modulusLength }).privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
+  const byHand = pem(2048)
+  host.write('/etc/web/good.priv', byHand, 0o600)
+  host.write('/etc/web/short.priv', pem(1024), 0o600)
+  const input = [
+    ['key', 'good', '/etc/web/good.priv'],
+    ['key', 'short', '/etc/web/short.priv'],
+    ['key', 'none', '/etc/web/none.priv'],
+  ]
+  await host.session.write('host', 'keys', [], input, 60_000)
+  const made = ['good', 'short', 'none'].map((name) => host.read(`/var/lib/quorate/keys/${name}.pem`) ?? '')
+  assert.is(made[0], byHand)
+  assert.equal(
+    made.map((key) => createPrivateKey(key).asymmetricKeyDetails?.modulusLength),
+    [2048, 2048, 2048],
+  )
+})
+
+for (const name of ['../lease', '.x', 'a/b', 'a b']) {
+  test(`${JSON.stringify(name)} is no name of a key`, async ({ host }) => {
+    const refused = await make(host, name).catch((error: unknown) => error)
+    assert.instance(refused, HostRefusal)
+    assert.match((refused as Error).message, 'not the name of a key')
+  })
+}
+
+const wanted = (hash: string): Stage => ({
+  host: 'host',
+  generation: 'g1',
+  files: [
+    {
+      path: '/etc/web/key.priv',
+      mode: '0600',
+      owner: 'root:root',
+      store: 'disk',
+      expect: 'absent',
+      op: 'put',
+      hash,
+      renderHash: sha('key'),
+      source: `keys/${id}.pem`,
+      serial: null,
+    },
+  ],
+  acts: [],
+  copied: [],
+  record: { manifest, deployed: '{"commit":null}\n' },
+})
+
+test('its private half comes into a file on the host itself, and outlives what is discarded', async ({ host }) => {
+  await make(host)
+  const pem = host.read(place) ?? ''
+  await stage(host.session, wanted(sha(pem)))
+  await host.session.write('host', 'discard', ['g1'], [], 10_000)
+  assert.is(host.read(place), pem)
+  await stage(host.session, wanted(sha(pem)))
+  for (const verb of ['arm', 'activate', 'confirm'])
+    await host.session.write('host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
+  assert.is(host.read('/etc/web/key.priv'), pem)
+})
+
+test('a key that is another one by the time it is staged is refused', async ({ host }) => {
+  await make(host)
+  const refused = await stage(host.session, wanted(sha('another'))).catch((error: unknown) => error)
+  assert.match((refused as Error).message, '/etc/web/key.priv did not arrive as it was sent')
+})
+
+test.run()

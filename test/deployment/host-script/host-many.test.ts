@@ -1,0 +1,120 @@
+/** What hundreds of files on one host cost it: programs that are started, for nothing else there takes as long. */
+import { createHash } from 'node:crypto'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { localHost, manifest, type LocalHost } from '../local-host.ts'
+
+const test = suite<{ host: LocalHost }>('many files on a host')
+
+test.before.each(async (context) => {
+  context.host = await localHost()
+})
+test.after.each(({ host }) => host.close())
+
+const sha = (content: string) => createHash('sha256').update(content).digest('hex')
+const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
+
+const programs = 'awk base64 cat chmod cmp cp df grep head install ln mv rm sed sha256sum stat sync tail tr wc'.split(
+  ' ',
+)
+
+/** By name, how often each program was started meanwhile. */
+async function started(host: LocalHost, work: () => Promise<unknown>): Promise<Readonly<Record<string, number>>> {
+  for (const name of programs) host.replace(name, `echo ${name} >>"$QUORATE_ROOT/started"\nexec /usr/bin/${name} "$@"`)
+  host.write('/started', '')
+  await work()
+  const names = (host.read('/started') ?? '').split('\n').slice(0, -1)
+  return Object.fromEntries(programs.map((name) => [name, names.filter((each) => each === name).length]))
+}
+
+/** A third each is changed, added and removed. */
+function filesOf(host: LocalHost, generation: string, count: number): readonly StagedFile[] {
+  return Array.from({ length: count }, (_, index) => {
+    const path = `/etc/web/${generation}/${index}.conf`
+    const [before, after] = [`old ${index}\n`, `new ${index}\n`]
+    if (index % 3 !== 1) host.write(path, before)
+    const place = {
+      path,
+      mode: '0644',
+      owner: 'root:root',
+      store: 'disk',
+      expect: index % 3 === 1 ? 'absent' : sha(before),
+    } as const
+    if (index % 3 === 2) return { ...place, op: 'remove' }
+    return {
+      ...place,
+      op: 'put',
+      hash: sha(after),
+      renderHash: sha(`r ${after}`),
+      source: Buffer.from(after),
+      serial: null,
+    }
+  })
+}
+
+async function armed(host: LocalHost, generation: string, count: number): Promise<readonly StagedFile[]> {
+  const files = filesOf(host, generation, count)
+  await stage(host.session, {
+    host: 'host',
+    generation,
+    files,
+    acts: [],
+    copied: [],
+    record: { manifest, deployed: '{}\n' },
+  })
+  await call(host, 'arm', generation, '600')
+  return files
+}
+
+const total = (counts: Readonly<Record<string, number>>) => Object.values(counts).reduce((sum, count) => sum + count, 0)
+
+test('a file goes back by no more programs than it came by', async ({ host }) => {
+  const cost = async (generation: string, count: number) => {
+    const files = await armed(host, generation, count)
+    const before = files.map(({ path }) => host.read(path))
+    const there = await started(host, () => call(host, 'activate', generation))
+    assert.not.equal(
+      files.map(({ path }) => host.read(path)),
+      before,
+    )
+    const back = await started(host, () => call(host, 'revert', generation))
+    assert.equal(
+      files.map(({ path }) => host.read(path)),
+      before,
+    )
+    return { there, back }
+  }
+  const [few, many] = [await cost('g1', 3), await cost('g2', 15)]
+  const each = (way: 'there' | 'back') => (total(many[way]) - total(few[way])) / 12
+  assert.ok(each('back') <= each('there'), `${each('back')} for each instead of ${each('there')}`)
+  assert.is(many.back['sync'], few.back['sync'], 'the disk is waited for as often')
+})
+
+test('where files are shown, the lists of what was written are read once', async ({ host }) => {
+  const files = await armed(host, 'g1', 12)
+  for (const verb of ['activate', 'confirm']) await call(host, verb, 'g1')
+  const show = (count: number) =>
+    started(host, async () => {
+      const shown = files.filter(({ op }) => op === 'put').slice(0, count)
+      const { records } = await host.session.ask(
+        'host',
+        'show',
+        [],
+        shown.map(({ path }) => ['path', path]),
+        60_000,
+      )
+      const texts = shown.map(({ path }) => Buffer.from(host.read(path) ?? '').toString('base64'))
+      for (const kind of ['live', 'written'])
+        assert.equal(
+          records.filter(([first]) => first === kind).map((record) => record[4]),
+          texts,
+        )
+    })
+  const { base64: _, ...once } = await show(1)
+  const { base64, ...many } = await show(8)
+  assert.equal(many, once)
+  assert.is(base64, 16)
+})
+
+test.run()

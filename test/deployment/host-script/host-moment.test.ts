@@ -1,0 +1,129 @@
+/** What a person saves in the very moment of a step: the real host side over a folder. */
+import { createHash } from 'node:crypto'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { localHost, manifest, type LocalHost } from '../local-host.ts'
+
+const test = suite<{ host: LocalHost }>('what a person saves in the moment of a step')
+
+const names = ['a', 'b', 'gone'] as const
+const pathOf = (name: string) => `/etc/web/${name}.conf`
+
+test.before.each(async (context) => {
+  context.host = await localHost()
+  for (const name of names) context.host.write(pathOf(name), `old ${name}\n`)
+})
+test.after.each(({ host }) => host.close())
+
+const sha = (content: string) => createHash('sha256').update(content).digest('hex')
+const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
+
+const files = names.map((name): StagedFile => {
+  const place = { path: pathOf(name), mode: '0644', owner: 'root:root', store: 'disk' } as const
+  const expect = sha(`old ${name}\n`)
+  if (name === 'gone') return { ...place, expect, op: 'remove' }
+  const after = `new ${name}\n`
+  return {
+    ...place,
+    expect,
+    op: 'put',
+    hash: sha(after),
+    renderHash: sha(after),
+    source: Buffer.from(after),
+    serial: null,
+  }
+})
+
+async function activated(host: LocalHost): Promise<void> {
+  const record = { manifest, deployed: '{}\n' }
+  await stage(host.session, { host: 'host', generation: 'g1', files, acts: [], copied: [], record })
+  await call(host, 'arm', 'g1', '600')
+  await call(host, 'activate', 'g1')
+}
+
+/** Right before a program moves what matches, somebody saves: `does`, in the folder of the files. */
+function saving(host: LocalHost, moved: string, does: string): void {
+  host.replace('mv', `case "$*" in ${moved}) (cd '${host.root}/etc/web' && ${does}) ;; esac\nexec /bin/mv "$@"`)
+}
+
+const inPlace = (host: LocalHost) => names.map((name) => host.read(pathOf(name)))
+/** By name: everything that is kept for good. */
+const kept = (host: LocalHost) =>
+  readdirSync(join(host.root, 'var/lib/quorate/adopted'))
+    .filter((name) => name !== 'list')
+    .map((name) => host.read(`/var/lib/quorate/adopted/${name}`))
+const beside = (host: LocalHost) => readdirSync(join(host.root, 'etc/web')).filter((name) => name.endsWith('~'))
+
+for (const [how, does, saved] of [
+  ['into the file', 'echo mine >>b.conf', 'old b\nmine\n'],
+  ['by another file in its place', 'echo mine >b.new && /bin/mv b.new b.conf', 'mine\n'],
+] as const) {
+  test(`while others are put in place, and ${how}: a revert brings it back`, async ({ host }) => {
+    saving(host, '*/a.conf', does)
+    await activated(host)
+    assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
+    await call(host, 'revert', 'g1')
+    assert.equal(inPlace(host), ['old a\n', saved, 'old gone\n'])
+    assert.equal(beside(host), [])
+  })
+
+  test(`while others are put in place, and ${how}: a step that is confirmed keeps it for good, and names it`, async ({
+    host,
+  }) => {
+    saving(host, '*/a.conf', does)
+    await activated(host)
+    const { records } = await call(host, 'confirm', 'g1')
+    const [, , place = ''] =
+      records.find(([kind, path, at]) => kind === 'kept' && path === pathOf('b') && at?.endsWith('edited')) ?? []
+    assert.is(host.read(place), saved)
+    assert.equal(beside(host), [])
+  })
+}
+
+test('in the last moment before the file is removed', async ({ host }) => {
+  saving(host, '*/gone.conf*was~', 'echo mine >>gone.conf')
+  await activated(host)
+  await call(host, 'confirm', 'g1')
+  assert.is(host.read(pathOf('gone')), null)
+  assert.ok(kept(host).includes('old gone\nmine\n'))
+})
+
+test('in the last moment before the old file comes back, however often', async ({ host }) => {
+  await activated(host)
+  saving(host, '*back~*/b.conf', 'echo mine >>b.conf')
+  await call(host, 'revert', 'g1')
+  assert.equal(
+    inPlace(host),
+    names.map((name) => `old ${name}\n`),
+  )
+  assert.ok(kept(host).includes('new b\nmine\n'))
+  assert.equal(beside(host), [])
+})
+
+test('when the step is killed before anybody has looked', async ({ host }) => {
+  saving(host, '*/a.conf', 'echo mine >>b.conf')
+  host.replace('sha256sum', 'case "$*" in *replaced) kill -KILL 0 ;; esac\nexec /usr/bin/sha256sum "$@"')
+  await activated(host).catch(() => {})
+  assert.is(host.read(pathOf('b')), 'new b\n')
+  await call(host, 'revert', 'g1')
+  assert.equal(inPlace(host), ['old a\n', 'old b\nmine\n', 'old gone\n'])
+  assert.equal(beside(host), [])
+})
+
+test('under a path that has no file yet: theirs stays, and the step goes back', async ({ host }) => {
+  const added = { ...(files[0] as StagedFile & { op: 'put' }), path: pathOf('added'), expect: 'absent' }
+  await stage(host.session, { host: 'host', generation: 'g2', files: [added], acts: [], copied: [], record: null })
+  await call(host, 'arm', 'g2', '600')
+  saving(host, '*/added.conf', 'echo mine >added.conf')
+  await call(host, 'activate', 'g2').then(
+    () => assert.unreachable('it was overwritten'),
+    () => {},
+  )
+  await call(host, 'revert', 'g2')
+  assert.is(host.read(pathOf('added')), 'mine\n')
+})
+
+test.run()

@@ -1,0 +1,167 @@
+/** A host that is let go, by the real host side: what goes, what stays, and what a kill in the middle leaves. */
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { localHost, manifest, type LocalHost } from '../local-host.ts'
+
+const test = suite<{ host: LocalHost }>('host side that is let go')
+
+const sha = (content: string) => createHash('sha256').update(content).digest('hex')
+const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
+const guard = '/etc/systemd/system/quorate-guard.service'
+const key = '-----BEGIN RSA PRIVATE KEY-----\n'
+
+/** A host with one file deployed over another one, and with a key that was made there. */
+async function deployed(upTo: 'armed' | 'confirmed' = 'confirmed'): Promise<LocalHost> {
+  const host = await localHost()
+  host.write('/etc/web/web.conf', 'somebody\n')
+  const place = { path: '/etc/web/web.conf', mode: '0644', owner: 'root:root', store: 'disk' } as const
+  const content = { hash: sha('ours\n'), renderHash: sha('ours\n'), source: Buffer.from('ours\n'), serial: null }
+  const file = { ...place, op: 'put', expect: sha('somebody\n'), ...content } as const
+  const record = { manifest, deployed: '{"commit":null}\n' }
+  await stage(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied: [], record })
+  await call(host, 'arm', 'g1', '600')
+  if (upTo === 'armed') return host
+  await call(host, 'activate', 'g1')
+  await call(host, 'confirm', 'g1')
+  host.write('/var/lib/quorate/keys/vpn.host.pem', key, 0o600)
+  return host
+}
+
+/** The same state, written by hand: sooner there where it is needed many times. */
+async function written(): Promise<LocalHost> {
+  const host = await localHost()
+  const state = { 'manifest.json': manifest, deployed: '{}\n', files: '', 'host.sh': '', 'generations/g1/done': '' }
+  for (const [name, text] of Object.entries(state)) host.write(`/var/lib/quorate/${name}`, text)
+  host.write('/var/lib/quorate/adopted/list', 'g1-0\t/etc/web/web.conf\n')
+  host.write(adopted, 'somebody\n')
+  host.write('/var/lib/quorate/keys/vpn.host.pem', key, 0o600)
+  host.write('/etc/web/web.conf', 'ours\n')
+  host.write(guard, '')
+  return host
+}
+
+/** Why it does not let itself go. */
+async function refusal(host: LocalHost): Promise<string> {
+  const error = await call(host, 'release', 'apply').catch((thrown: unknown) => thrown)
+  return error instanceof Error ? error.message : 'it did'
+}
+
+const adopted = '/var/lib/quorate/adopted/g1-0'
+
+function assertLetGo(host: LocalHost): void {
+  assert.is(host.read('/etc/web/web.conf'), 'ours\n')
+  assert.is(host.read('/var/lib/quorate/keys/vpn.host.pem'), key)
+  assert.is(host.read(adopted), 'somebody\n')
+  assert.equal(readdirSync(join(host.root, 'var/lib/quorate')).toSorted(), ['adopted', 'keys'])
+  assert.is(host.read(guard), null)
+  assert.equal(readdirSync(join(host.root, 'run')), [])
+}
+
+test("nothing of ours is left but what is somebody's only copy, and no service is told anything", async () => {
+  const host = await deployed()
+  try {
+    assert.ok(host.read(guard))
+    mkdirSync(join(host.root, 'run/quorate.abc123'))
+    const told = host.told().length
+    const { records } = await call(host, 'release', 'apply')
+    assert.equal(records, [
+      ['kept', '/var/lib/quorate/keys/vpn.host.pem', '-'],
+      ['kept', adopted, '/etc/web/web.conf'],
+      ['state'],
+      ['released'],
+    ])
+    assertLetGo(host)
+    assert.equal(host.told().slice(told), [
+      'stop quorate-revert-*.timer quorate-arm-*.timer',
+      'disable quorate-guard.service',
+      'daemon-reload',
+    ])
+  } finally {
+    host.close()
+  }
+})
+
+test('of a file that still stands there as it was found no copy is kept', async () => {
+  const host = await deployed()
+  try {
+    host.write('/etc/web/theirs.conf', 'theirs\n')
+    host.write('/var/lib/quorate/adopted/g1-1', 'theirs\n')
+    host.write('/var/lib/quorate/adopted/list', 'g1-1\t/etc/web/theirs.conf\ng1-0\t/etc/web/web.conf\n')
+    const { records } = await call(host, 'release', 'apply')
+    assert.equal(
+      records.filter(([kind]) => kind === 'kept').map(([, path]) => path),
+      ['/var/lib/quorate/keys/vpn.host.pem', adopted],
+    )
+    assert.equal(readdirSync(join(host.root, 'var/lib/quorate/adopted')).toSorted(), ['g1-0', 'list'])
+    assert.is(host.read('/var/lib/quorate/adopted/list'), 'g1-0\t/etc/web/web.conf\n')
+  } finally {
+    host.close()
+  }
+})
+
+test('killed at any program that changes something, it is let go by the next call', async () => {
+  let calls = 0
+  let wasKilled = true
+  while (wasKilled) {
+    calls += 1
+    const host = await written()
+    try {
+      host.killAt(calls)
+      await call(host, 'release', 'apply').catch(() => {})
+      wasKilled = host.wasKilled()
+      if (wasKilled) {
+        assert.is(host.read('/etc/web/web.conf'), 'ours\n')
+        assert.is(host.read('/var/lib/quorate/keys/vpn.host.pem'), key)
+        assert.is(host.read(adopted), 'somebody\n')
+        await host.session.ask('host', 'fence', [], [['raise', '1', 'token']], 10_000)
+        await call(host, 'release', 'apply')
+      }
+      assertLetGo(host)
+    } finally {
+      host.close()
+    }
+  }
+  assert.ok(calls > 5, `it was over after ${calls} calls`)
+})
+
+test('a step that is not over keeps the host, and its way back', async () => {
+  const host = await deployed('armed')
+  try {
+    const why = await refusal(host)
+    assert.match(why, 'host refuses to release: generation g1 is still armed')
+    assert.ok(existsSync(join(host.root, 'var/lib/quorate/generations/g1/armed')))
+    assert.ok(host.read(guard))
+  } finally {
+    host.close()
+  }
+})
+
+test('a host where HA is to be armed again is kept', async () => {
+  const host = await written()
+  try {
+    host.write('/var/lib/quorate/ha', 'step 1 boot\n')
+    const why = await refusal(host)
+    assert.match(why, 'HA is disarmed for a step, and armed again from here')
+    assert.ok(host.read('/var/lib/quorate/ha'))
+  } finally {
+    host.close()
+  }
+})
+
+test('a run that another one has overtaken releases nothing', async () => {
+  const host = await written()
+  try {
+    host.session.setFence(0)
+    const why = await refusal(host)
+    assert.match(why, 'another run has taken over')
+    assert.ok(host.read('/var/lib/quorate/manifest.json'))
+  } finally {
+    host.close()
+  }
+})
+
+test.run()

@@ -1,0 +1,126 @@
+/** While a step is watched, the files of the next one are sent to their hosts and checked there: nothing of them takes effect before its turn. */
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { stableSeconds } from '../../../scripts/lib/rollout/duration.ts'
+import { startDeployed, type Bench } from '../bench.ts'
+import { between, type Message } from '../between.ts'
+import { remainsOn } from '../remains.ts'
+import { smallRendering, web } from '../labs/small-lab.ts'
+
+const test = suite<{ bench: Bench }>('files that are sent ahead')
+
+const one = smallRendering({ body: 'one' })
+const two = smallRendering({ body: 'two' })
+
+test.before.each(async (context) => {
+  context.bench = await startDeployed(one, 30, [web])
+})
+test.after.each(async ({ bench }) => {
+  await bench.close()
+})
+
+const steps = ['open', 'put', 'stage', 'validate', 'arm', 'activate', 'confirm', 'discard']
+
+/** Deploys two; gives what was asked of the hosts, "n1 open", and when. `at`: told of each such message once it was answered. */
+async function watched(bench: Bench, at: (message: Message) => void = () => {}) {
+  const asked: { readonly what: string; readonly seconds: number }[] = []
+  const connect = between(bench.connect, async (message, send) => {
+    const answer = await send()
+    if (!steps.includes(message.verb)) return answer
+    asked.push({ what: `${message.host} ${message.verb}`, seconds: bench.lab.clock.now() / 1000 })
+    at(message)
+    return answer
+  })
+  const outcome = await bench.deploy(two, { connect })
+  return { outcome, asked }
+}
+
+const file = (bench: Bench, host: string) => join(bench.lab.folder(host), 'etc/web/web.conf')
+const texts = (bench: Bench) => ['n1', 'n2', 'n3'].map((host) => readFileSync(file(bench, host), 'utf8').trim())
+const remains = (bench: Bench) => ['n1', 'n2', 'n3'].flatMap((host) => remainsOn(bench.lab.folder(host)))
+const generations = (bench: Bench, host: string) =>
+  readdirSync(join(bench.lab.folder(host), 'var/lib/quorate/generations')).toSorted()
+const isLast = (host: string, verb: string) => (message: Message) => message.host === host && message.verb === verb
+
+test('the next step is staged and checked while one is watched, and begins only after that one is over', async ({
+  bench,
+}) => {
+  const { outcome, asked } = await watched(bench)
+  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  assert.equal(
+    asked.map(({ what }) => what),
+    [
+      ...['open', 'put', 'stage', 'validate', 'arm', 'activate'].map((verb) => `n1 ${verb}`),
+      ...['open', 'put', 'stage', 'validate'].map((verb) => `n2 ${verb}`),
+      'n1 confirm',
+      'n2 arm',
+      'n2 activate',
+      ...['open', 'put', 'stage', 'validate'].map((verb) => `n3 ${verb}`),
+      'n2 confirm',
+      'n3 arm',
+      'n3 activate',
+      'n3 confirm',
+    ],
+  )
+  const when = (what: string) => asked.find((each) => each.what === what)?.seconds ?? 0
+  for (const host of ['n1', 'n2', 'n3']) {
+    const watchedFor = when(`${host} confirm`) - when(`${host} activate`)
+    assert.ok(watchedFor >= stableSeconds, `${host} was watched for ${watchedFor} s`)
+  }
+  assert.equal(texts(bench), ['two', 'two', 'two'])
+  assert.equal(remains(bench), [])
+})
+
+test('what somebody edits after it was staged ahead is noticed, and stays', async ({ bench }) => {
+  const isStaged = isLast('n2', 'validate')
+  const { outcome, asked } = await watched(bench, (message) => {
+    if (isStaged(message)) writeFileSync(file(bench, 'n2'), 'by hand\n')
+  })
+  assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
+  assert.match(outcome.failure?.what ?? '', '/etc/web/web.conf on n2 was changed by somebody')
+  assert.not.ok(asked.some(({ what }) => what === 'n2 arm'))
+  assert.equal(texts(bench), ['one', 'by hand', 'one'])
+  assert.equal(remains(bench), [])
+})
+
+test('where the step before fails, what was staged ahead leaves no trace', async ({ bench }) => {
+  const before = ['n2', 'n3'].map((host) => generations(bench, host))
+  const isStaged = isLast('n2', 'validate')
+  const { outcome, asked } = await watched(bench, (message) => {
+    if (isStaged(message))
+      writeFileSync(join(bench.lab.folder('n1'), 'run/sim/units/web.service'), 'ActiveState=failed\n')
+  })
+  assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
+  assert.ok(asked.some(({ what }) => what === 'n2 discard'))
+  assert.equal(outcomes(outcome), ['reverted', 'unchanged', 'unchanged'])
+  assert.equal(
+    ['n2', 'n3'].map((host) => generations(bench, host)),
+    before,
+  )
+  assert.equal(texts(bench), ['one', 'one', 'one'])
+  assert.equal(remains(bench), [])
+})
+
+test('what could not be removed at once is removed before the steps there are taken back', async ({ bench }) => {
+  const isOver = isLast('n3', 'activate')
+  const { outcome } = await watched(bench, (message) => {
+    if (!isOver(message)) return
+    // As if n1 had not answered then.
+    const lying = join(bench.lab.folder('n1'), 'var/lib/quorate/generations/000002-s0009')
+    for (const name of ['new', 'old']) mkdirSync(join(lying, name), { recursive: true })
+    writeFileSync(join(bench.lab.folder('n3'), 'run/sim/units/web.service'), 'ActiveState=failed\n')
+  })
+  assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
+  assert.equal(outcomes(outcome), ['reverted', 'reverted', 'reverted'])
+  assert.equal(texts(bench), ['one', 'one', 'one'])
+  assert.equal(remains(bench), [])
+})
+
+function outcomes({ hosts }: Outcome): readonly string[] {
+  return Object.values(hosts).map(({ outcome }) => outcome)
+}
+
+test.run()

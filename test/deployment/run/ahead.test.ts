@@ -1,0 +1,69 @@
+/** A run that finds everything as wanted writes nothing anywhere; one that may have company takes the lease first. */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { between } from '../between.ts'
+import { startDeployed, type Bench } from '../bench.ts'
+import { smallRendering, web } from '../labs/small-lab.ts'
+
+const one = smallRendering({ body: 'one' })
+
+/** Deploys what is there already; the verbs that were sent, and what became of it. */
+async function again(bench: Bench, token = 'again') {
+  const verbs: string[] = []
+  let begun = 0
+  const connect = between(bench.connect, async ({ verb }, send) => {
+    verbs.push(verb)
+    return send()
+  })
+  const { exit, hosts, steps, rollout } = await bench.deploy(one, {
+    connect,
+    token,
+    begins: () => Promise.resolve(void (begun += 1)),
+  })
+  const outcomes = new Set(Object.values(hosts).map(({ outcome }) => outcome))
+  return { verbs: [...new Set(verbs)], exit, outcomes: [...outcomes], steps, begun, isPlanned: rollout !== null }
+}
+
+test('where every host is as wanted each is asked once, and nobody takes the lease', async () => {
+  const bench = await startDeployed(one, 20, [web])
+  try {
+    const nothing = { exit: 0, outcomes: ['unchanged'], steps: [], isPlanned: true }
+    assert.equal(await again(bench), { ...nothing, verbs: ['inspect'], begun: 0 })
+
+    // As a run leaves it that has come and gone while the hosts were asked.
+    const file = join(bench.lab.folder('n2'), 'var/lib/quorate/fence')
+    writeFileSync(file, '900000 other\n')
+    const careful = await again(bench, 'careful')
+    assert.equal(careful, { ...nothing, verbs: ['inspect', 'lease take', 'fence', 'lease drop'], begun: 1 })
+    assert.equal((await again(bench)).verbs, ['inspect'], 'the numbers are the same again')
+
+    // A killed run staged a step.
+    const generation = join(bench.lab.folder('n3'), 'var/lib/quorate/generations/900000-s0001')
+    mkdirSync(generation)
+    writeFileSync(join(generation, 'staged'), '')
+    assert.ok((await again(bench, 'late')).verbs.includes('discard'))
+  } finally {
+    await bench.close()
+  }
+})
+
+test('while somebody else holds the lease nobody says that all is as wanted', async () => {
+  const bench = await startDeployed(one, 20, [web])
+  try {
+    const two = smallRendering({ body: 'two' })
+    let company: Awaited<ReturnType<typeof again>> | undefined
+    const connect = between(bench.connect, async ({ verb, host, nth }, send) => {
+      if (verb === 'open' && host === 'n1' && nth === 1) company = await again(bench, 'company')
+      return send()
+    })
+    const first = await bench.deploy(two, { connect, token: 'first' })
+    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    assert.is(company?.exit, 5)
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

@@ -1,0 +1,86 @@
+/** Parts of a lab that have nothing to do with each other: one that is slow keeps no other waiting, and each can be deployed by a run of its own. */
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { between } from '../between.ts'
+import { labOf, startGitLab, type GitLab } from '../labs/git-lab.ts'
+
+const test = suite<{ lab: GitLab }>('cells')
+
+const items = ['monitoring', 'vpn']
+  .map(
+    (layer) => `${layer}:\n  title: One of two\n  hosts: [nodes]\n  layer: ${layer}\n  files: [/etc/${layer}.conf]\n`,
+  )
+  .join('')
+const holding = (text: string) =>
+  labOf(['n1', 'n2', 'n3'], items, { 'nodes/etc/monitoring.conf': text, 'nodes/etc/vpn.conf': text })
+
+test.before.each(async (context) => {
+  context.lab = await startGitLab(holding('one\n'))
+  await context.lab.commit(holding('one\n'))
+})
+test.after.each(async ({ lab }) => lab.close())
+
+const held = ({ read }: GitLab, name: string) =>
+  ['n1', 'n2', 'n3'].map((host) => read(host, `etc/${name}.conf`)?.trim())
+
+test('a host that is slow keeps its own cell waiting, and no other', async ({ lab }) => {
+  let others = 0
+  let go = () => {}
+  const othersAreThrough = new Promise<void>((resolve) => (go = resolve))
+  const { exit, note } = await lab.deploy({}, (connect) =>
+    between(connect, async ({ host, verb }, send) => {
+      // n1 does not begin its first step before the other two have confirmed their second.
+      if (host === 'n1' && verb === 'open') await othersAreThrough
+      const answer = await send()
+      if (host !== 'n1' && verb === 'confirm') others += 1
+      if (others === 4) go()
+      return answer
+    }),
+  )
+  assert.is(exit, 0, note)
+  assert.equal(held(lab, 'vpn'), ['one', 'one', 'one'])
+})
+
+test('runs for different cells go side by side, and the one for all finds nothing left to do and moves the ref', async ({
+  lab,
+}) => {
+  const first = lab.repository.git('rev-parse', 'HEAD').trim()
+  assert.is((await lab.deploy()).exit, 0)
+  const second = await lab.commit(holding('two\n'))
+  const runs = await Promise.all([lab.deploy({ cells: ['n1'] }), lab.deploy({ cells: ['n3', 'n2'] })])
+  for (const { exit, note } of runs) assert.is(exit, 0, note)
+  assert.match(runs[0]?.note ?? '', 'n2, n3 were left out')
+  assert.equal(held(lab, 'vpn'), ['two', 'two', 'two'])
+  assert.is(lab.deployed(), first)
+  const whole = await lab.deploy()
+  assert.equal([whole.exit, lab.deployed()], [0, second])
+  assert.match(whole.note, 'nothing has to be done, and nothing was written')
+})
+
+test('without a word on where all hosts are, and for a name that is no host, nobody is contacted', async ({ lab }) => {
+  const refused = async (cells: readonly string[]) => {
+    try {
+      await lab.deploy({ cells })
+    } catch (error) {
+      assert.instance(error, FailureError)
+      return (error as FailureError).message
+    }
+    return assert.unreachable() as never
+  }
+  assert.match(await refused(['n1']), 'nothing says what all hosts are at')
+  assert.is((await lab.deploy()).exit, 0)
+  const before = lab.hosts.messages()
+  assert.match(await refused(['n7']), '"n7" is not a host of the lab')
+  // Another commit's deployment went to some hosts, and nobody knows to which.
+  const other = lab.repository.git('rev-parse', 'HEAD').trim()
+  const later = await lab.commit(holding('two\n'))
+  lab.repository.git('update-ref', 'refs/quorate/unfinished', other)
+  await lab.deploy({ cells: ['n1'], at: later }).then(
+    () => assert.unreachable(),
+    (error: Error) => assert.match(error.message, `the deployment of ${other.slice(0, 7)} has not ended`),
+  )
+  assert.is(lab.hosts.messages(), before)
+})
+
+test.run()

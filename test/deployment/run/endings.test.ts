@@ -1,0 +1,166 @@
+/** What a run that did not go through says of every host, and of the next step: on simulated hosts, with the next step taken. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { Event } from '../../../scripts/lib/deployment/event.ts'
+import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { startBench, startDeployed, type Bench } from '../bench.ts'
+import { smallLab, smallRendering, web, type Web } from '../labs/small-lab.ts'
+
+const one = smallRendering({ body: 'one' })
+const two = smallRendering({ body: 'two' })
+
+const details = ({ hosts }: Outcome) => Object.values(hosts).map(({ detail }) => detail)
+const behind = ({ hosts }: Outcome) => Object.keys(hosts).filter((host) => hosts[host]?.behind === true)
+const conf = ({ lab }: Bench, host: string) => join(lab.folder(host), 'etc/web/web.conf')
+
+async function onHosts(start: Promise<Bench>, act: (bench: Bench) => Promise<void>): Promise<void> {
+  const bench = await start
+  try {
+    await act(bench)
+  } finally {
+    await bench.close()
+  }
+}
+
+test('hosts that nothing was deployed to are not said to be up to date, and the named package is all that is missing', () =>
+  onHosts(startBench(one, 20, [web]), async (bench) => {
+    const program = join(bench.lab.folder('n2'), 'usr/sbin/web')
+    rmSync(program)
+    const refused = await bench.deploy(one)
+    assert.is(refused.exit, 4)
+    assert.equal(details(refused), ['not deployed yet', 'not deployed yet', 'not deployed yet'])
+    assert.equal(behind(refused), ['n1', 'n2', 'n3'])
+    assert.is(refused.failure?.where, 'n2')
+    assert.is(refused.failure?.next, 'on n2: apt-get install web; then deploy again')
+    writeFileSync(program, '')
+    writeFileSync(conf(bench, 'n2'), 'by hand\n')
+    const foreign = await bench.deploy(one)
+    assert.is(foreign.exit, 4)
+    assert.is(
+      foreign.failure?.now,
+      'nothing was changed on any host',
+      'the others need n2, and cannot go on without it',
+    )
+    rmSync(conf(bench, 'n2'))
+    assert.is((await bench.deploy(one)).exit, 0)
+  }))
+
+test('a host without systemd is refused alike by a run that only looks and by one that applies', () =>
+  onHosts(startBench(one, 20, [web]), async (bench) => {
+    const booted = join(bench.lab.folder('n2'), 'run/systemd/system')
+    rmSync(booted, { recursive: true })
+    for (const apply of [false, true]) {
+      const refused = await bench.deploy(one, { apply })
+      assert.is(refused.exit, 4)
+      assert.match(refused.failure?.what ?? '', 'n2 does not run systemd')
+      assert.match(refused.failure?.next ?? '', 'apt-get install systemd-sysv')
+    }
+    mkdirSync(booted)
+    assert.is((await bench.deploy(one)).exit, 0)
+  }))
+
+test('before a rollout is planned, each host is told apart by what it holds: up to date, edited, or another one', () =>
+  onHosts(startDeployed(one, 20, [web]), async (bench) => {
+    writeFileSync(conf(bench, 'n2'), 'by hand\n')
+    const same = await bench.deploy(one)
+    assert.equal(details(same), ['up to date', 'not up to date: /etc/web/web.conf', 'up to date'])
+    assert.equal(behind(same), ['n2'])
+    const other = await bench.deploy(two)
+    assert.equal(behind(other), ['n1', 'n2', 'n3'])
+    const some = await bench.deploy(two, { only: ['n1', 'n3'] })
+    assert.is(some.exit, 0, 'as the message says, --only goes on without the blocked host')
+    assert.equal(details(some), [
+      'step 1 confirmed',
+      'left out (--only), and not up to date: /etc/web/web.conf',
+      'step 2 confirmed',
+    ])
+    assert.is((await bench.deploy(two, { override: ['n2:/etc/web/web.conf'] })).exit, 0)
+  }))
+
+test('where a host that was set up by hand is blocked, the others go on without it, as the message says', () =>
+  onHosts(startBench(one, 20, [web], { configured: true }), async (bench) => {
+    writeFileSync(conf(bench, 'n2'), 'mine\n')
+    const refused = await bench.deploy(one)
+    assert.match(refused.failure?.now ?? '', 'only n2 is blocked, and --only n1 n3 goes on without')
+    assert.is((await bench.deploy(one, { only: ['n1', 'n3'] })).exit, 0)
+  }))
+
+/** The same service on hosts that do not need each other, so that their steps are carried out side by side. */
+const apart: Renderer = { ...web, groups: () => [] }
+const apartWith = (settings: Web) =>
+  renderLab({ ...smallLab(['n1', 'n2'], 'root'), services: { web: { ...settings } } }, [apart], {}).rendering
+
+test('of two steps that fail side by side, one that is not known to be undone has a person look at its host', () =>
+  onHosts(startDeployed(apartWith({ body: 'one' }), 20, [apart]), async (bench) => {
+    const report = (event: Event) => {
+      if (event.kind === 'phase' && event.phase === 'activated' && event.hosts.includes('n2'))
+        void bench.lab.node('n2').kill()
+    }
+    const failed = await bench.deploy(apartWith({ body: 'two', asks: 'missing.service' }), { report })
+    assert.is(failed.exit, 4, JSON.stringify(failed.failure))
+    assert.equal([failed.hosts['n1']?.outcome, failed.hosts['n2']?.outcome], ['reverted', 'unknown'])
+    assert.match(failed.failure?.now ?? '', 'n1: reverted by the deployer')
+    assert.match(failed.failure?.now ?? '', 'it takes the step back by itself, at the latest when it boots')
+    assert.is(failed.failure?.next, 'look at n2, then deploy again: what is pending there is finished first')
+    await bench.lab.node('n2').boot()
+    assert.is((await bench.deploy(apartWith({ body: 'two' }))).exit, 0)
+  }))
+
+test('while somebody deploys, a run that only looks says so, and one that applies changes nothing and says who was first', () =>
+  onHosts(startDeployed(one, 20, [web]), async (bench) => {
+    const looked: string[] = []
+    const others: Promise<Outcome>[] = []
+    const waiting = (event: Event) => void (event.kind === 'waiting' && looked.push(event.detail))
+    const going = await bench.deploy(two, {
+      report: (event) => {
+        if (event.kind !== 'lease') return
+        others.push(
+          bench.deploy(two, { apply: false, report: waiting }),
+          bench.deploy(two, { owner: 'the second', report: () => {} }),
+        )
+      },
+    })
+    assert.is(going.exit, 0)
+    const second = (await Promise.all(others))[1]
+    assert.match(looked.join(), 'test is deploying (by hand): until that run is over --apply does not begin')
+    assert.is(second?.exit, 5)
+    assert.match(second?.failure?.what ?? '', 'test is deploying, and holds the lease on n')
+    assert.is(second?.failure?.now, 'nothing was changed on any host')
+  }))
+
+test('a host that was left out is not said to be up to date where there was nothing to do', () =>
+  onHosts(startDeployed(one, 20, [web]), async (bench) => {
+    const look = await bench.deploy(one, { apply: false })
+    assert.match(outcomeText(look, false), /^nothing to do: every host is up to date\n/)
+    await bench.lab.node('n3').kill()
+    const without = await bench.deploy(one, { apply: false, without: ['n3'] })
+    assert.match(outcomeText(without, false), /^nothing to do here, but not every host is up to date\n/)
+  }))
+
+/** n3, as a guest that is reached through n1. */
+function withGuest(rendering: Rendering): Rendering {
+  const { n1, n2, n3 } = rendering.hosts
+  return { ...rendering, hosts: { n1: n1!, n2: n2!, n3: { ...n3!, kind: 'guest', way: { ...n3!.way, via: ['n1'] } } } }
+}
+
+test('of a guest that does not answer it is said that it may have to be created, and that works', () =>
+  onHosts(startBench(withGuest(one), 20, [web]), async (bench) => {
+    await bench.lab.node('n3').kill()
+    const refused = await bench.deploy(withGuest(one))
+    assert.is(refused.exit, 4)
+    assert.match(
+      refused.failure?.next ?? '',
+      'start n3, or create it first, with the address that the lab names; then deploy again',
+    )
+    assert.match(refused.failure?.next ?? '', '--without n3 counts it as lost')
+    await bench.lab.node('n3').boot()
+    assert.is((await bench.deploy(withGuest(one))).exit, 0)
+  }))
+
+test.run()

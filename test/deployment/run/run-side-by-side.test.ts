@@ -1,0 +1,52 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { Event } from '../../../scripts/lib/deployment/event.ts'
+import { startDeployed } from '../bench.ts'
+import { smallLab, web } from '../labs/small-lab.ts'
+
+const clusters = [
+  ['a1', 'a2', 'a3'],
+  ['b1', 'b2', 'b3'],
+]
+const hosts = clusters.flat()
+
+/** Each cluster has a quorum of its own. */
+const voting: Renderer = {
+  ...web,
+  groups: (all) =>
+    web.groups(all).flatMap((group) =>
+      clusters.map((names, index) => {
+        const members = group.members.filter(({ host }) => names.includes(host))
+        return { ...group, id: `web.${index}`, kind: 'quorum' as const, minimum: 2, members }
+      }),
+    ),
+}
+
+const rendering = (body: string) =>
+  renderLab({ ...smallLab(hosts), services: { web: { body, tells: 'restart' } } }, [voting], {}).rendering
+
+test('two quorums that have nothing to do with each other are watched at the same time, where no HA is to be disarmed', async () => {
+  const bench = await startDeployed(rendering('one'), 30, [voting])
+  try {
+    const watched = new Set<string>()
+    const most = new Map<string, number>()
+    const report = (event: Event) => {
+      if (event.kind !== 'phase') return
+      const cluster = event.hosts[0]?.slice(0, 1) ?? ''
+      if (event.phase === 'activated') watched.add(event.hosts[0] ?? '')
+      if (event.phase === 'probed') watched.delete(event.hosts[0] ?? '')
+      most.set('all', Math.max(most.get('all') ?? 0, watched.size))
+      const own = [...watched].filter((host) => host.startsWith(cluster)).length
+      most.set(cluster, Math.max(most.get(cluster) ?? 0, own))
+    }
+    const outcome = await bench.deploy(rendering('two'), { report })
+    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    assert.equal(Object.fromEntries(most), { a: 1, b: 1, all: 2 })
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

@@ -1,0 +1,48 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Event, Phase } from '../../../scripts/lib/deployment/event.ts'
+import { timeSpent } from '../../../scripts/lib/deployment/run/time-spent.ts'
+
+/** What a run says that told these, each at its second. */
+function said(...told: readonly (readonly [at: number, event: Event])[]): string {
+  let now = 0
+  const clock = { now: () => now * 1000, sleep: () => Promise.resolve(), after: () => () => {} }
+  const spent = timeSpent(clock, () => {})
+  for (const [at, event] of told) {
+    now = at
+    spent.report(event)
+  }
+  return spent.text()
+}
+
+const planned: Event = { kind: 'planned', rollout: { format: 1, digest: '', lab: 'x', waves: [] }, steps: 2 }
+const phase = (name: Phase, step = 1): Event => {
+  return { kind: 'phase', step, steps: 2, hosts: ['n1'], phase: name, detail: '', takingBack: false }
+}
+
+test('packages, new guests and files that are sent have a time of their own', () => {
+  assert.is(
+    said(
+      [2, { kind: 'inspected', hosts: [], away: [], drifted: 0 }],
+      [32, { kind: 'installing', host: 'n1', detail: 'Setting up web' }],
+      [33, planned],
+      [73, { kind: 'guest', host: 'dns1', detail: 'answers after 40 s' }],
+      [74, phase('staged')],
+      [76, phase('validated')],
+      [77, phase('activated')],
+      [89, phase('probed')],
+      [90, phase('confirmed')],
+    ),
+    '90 s: 3 s to look and plan, 30 s to install packages, 40 s to make guests, 3 s to send and check files, 12 s to watch what changed, 2 s for the rest',
+  )
+})
+
+test('what is done while a step is watched takes no time of its own, and after a failure all of it is for the way back', () => {
+  const failed: Event = { kind: 'failed', step: 1, steps: 2, hosts: ['n1'], why: 'web is not active' }
+  assert.is(
+    said([1, planned], [2, phase('activated')], [5, phase('staged', 2)], [12, failed], [20, phase('probed')]),
+    '20 s: 1 s to look and plan, 10 s to watch what changed, 8 s to take back, 1 s for the rest',
+  )
+})
+
+test.run()

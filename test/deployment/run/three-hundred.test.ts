@@ -1,0 +1,98 @@
+/** One deployer and three hundred hosts that have nothing to do with each other: one connection to each, flat memory, and nobody waits for a slow one. */
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { agentSources } from '../../../scripts/lib/bench/lab-sources.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { define } from '../../../scripts/lib/definition/definition.ts'
+import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { startBench } from '../bench.ts'
+import { between } from '../between.ts'
+
+const hosts = Array.from({ length: 300 }, (_, index) => `h${String(index + 1).padStart(4, '0')}`)
+const addresses = Object.fromEntries(
+  hosts.map((host, index) => [host, `10.9.${Math.floor(index / 250)}.${(index % 250) + 1}`]),
+)
+const slow = 'h0007'
+
+function rendered(edition: 0 | 1) {
+  const { lab, problems } = define(agentSources(addresses, 'root', edition), 'lab', renderers)
+  if (lab === null) throw new Error(JSON.stringify(problems[0]))
+  return renderLab(lab, renderers, {}).rendering
+}
+
+setFlagsFromString('--expose-gc')
+const collect = runInNewContext('gc') as () => void
+
+/** MiB in use, without garbage. */
+function inUse(): number {
+  collect()
+  return process.memoryUsage().heapUsed / 2 ** 20
+}
+
+/** Notes how many connections there are, and how many were there at most. */
+function counted(connect: Connect) {
+  const open = new Map<string, number>()
+  let [opening, atOnce, perHost] = [0, 0, 0]
+  const change = (host: string, by: number) => {
+    const now = (open.get(host) ?? 0) + by
+    open.set(host, now)
+    perHost = Math.max(perHost, now)
+  }
+  const counting: Connect = async (host, way) => {
+    atOnce = Math.max(atOnce, (opening += 1))
+    try {
+      const remote = await connect(host, way)
+      change(host, 1)
+      return {
+        ...remote,
+        close() {
+          change(host, -1)
+          remote.close()
+        },
+      }
+    } finally {
+      opening -= 1
+    }
+  }
+  return { connect: counting, most: () => ({ opening: atOnce, perHost }) }
+}
+
+test('three hundred hosts are deployed by one run', async () => {
+  const bench = await startBench(rendered(0), 5, renderers, { configured: true })
+  try {
+    const { connect, most } = counted(bench.connect)
+    let [confirmed, early] = [0, 0]
+    let go = () => {}
+    const othersAreThrough = new Promise<void>((resolve) => (go = resolve))
+    const { exit, failure, steps } = await bench.deploy(rendered(1), {
+      adopt: true,
+      // Nobody waits for those who will not come.
+      report: ({ kind }) => kind === 'failed' && go(),
+      connect: between(connect, async ({ host, verb }, send) => {
+        if (host === slow && verb === 'open') await othersAreThrough
+        const answer = await send()
+        if (verb !== 'confirm') return answer
+        confirmed += 1
+        if (confirmed === 100) early = inUse()
+        if (confirmed === hosts.length - 1) go()
+        return answer
+      }),
+    })
+    assert.is(exit, 0, JSON.stringify(failure))
+    assert.is(steps.length, hosts.length)
+    const { opening, perHost } = most()
+    const growth = inUse() / early
+    process.stdout.write(
+      `${opening} connections opened at once, ${perHost} to a host at most; memory ×${growth.toFixed(2)}\n`,
+    )
+    assert.ok(opening <= 32 && perHost <= 2)
+    assert.ok(growth < 1.5)
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

@@ -1,0 +1,101 @@
+/** Whether the keys that hosts made are those that were deployed: what is refused, and what a lost host's peers know. */
+import { createHash, generateKeyPairSync } from 'node:crypto'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { deployedAs } from '../../../scripts/lib/bundle/made-key.ts'
+import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
+import type { Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { withMadeKeys } from '../../../scripts/lib/deployment/step/files/made-keys.ts'
+import { noExceptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { meshRendering } from '../labs/mesh-lab.ts'
+
+const hosts = ['n1', 'n2', 'n3'] as const
+const target = meshRendering(hosts, {}, { keys: 'on-host' })
+const idOf = (host: string) => `tinc.mesh.${host}`
+
+function newHalf(): string {
+  const { publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
+  return publicKey.export({ type: 'pkcs1', format: 'der' }).toString('base64')
+}
+const halves = { n1: newHalf(), n2: newHalf(), n3: newHalf() }
+const other = newHalf()
+
+/** What a host was deployed with. */
+function deployed(host: string, known: Readonly<Record<string, string>> = halves): Bundle {
+  const { parts, ...bundle } = target.hosts[host] as Bundle
+  const pins = Object.fromEntries(Object.entries(known).map(([peer, half]) => [idOf(peer), deployedAs(half)]))
+  const pin = (ids: object) => Object.fromEntries(Object.keys(ids).map((id) => [id, pins[id] ?? 'on-host']))
+  return {
+    ...bundle,
+    parts: parts.map((part) => ({
+      ...part,
+      files: part.files.map((file) => ({ ...file, secrets: pin(file.secrets) })),
+    })),
+  }
+}
+
+function says(host: keyof typeof halves, half: string | null = halves[host], manifest: Bundle | null = deployed(host)) {
+  const keys = half === null ? {} : { [idOf(host)]: { hash: createHash('sha256').digest('hex'), publicHalf: half } }
+  return [host, { host, manifest, keys } as unknown as Facts] as const
+}
+
+const silent = { write: () => assert.unreachable('a host was written to') } as unknown as Session
+
+async function asked(facts: readonly (readonly [string, Facts])[], more: Partial<DeployRequest> = {}) {
+  const request = { ...noExceptions, target, secrets: null, apply: false, ...more } as DeployRequest
+  return withMadeKeys({ ...request, session: silent }, new Map(facts))
+}
+
+async function refusal(facts: readonly (readonly [string, Facts])[], more: Partial<DeployRequest> = {}) {
+  try {
+    await asked(facts, more)
+  } catch (error) {
+    if (error instanceof FailureError) return error
+    throw error
+  }
+  throw new Error('it was not refused')
+}
+
+test('the keys that were deployed are those that peers get', async () => {
+  const request = await asked([says('n1'), says('n2'), says('n3')])
+  assert.equal(request.target.hosts['n1'], deployed('n1'))
+  const pem = request.secrets?.value(idOf('n2'), 'rsa-key-pair', 'public') ?? ''
+  assert.is(pem.split('\n').slice(1, -2).join(''), halves.n2)
+  assert.throws(() => request.secrets?.value(idOf('n2'), 'rsa-key-pair', 'private'), /stays on its host/)
+})
+
+for (const [what, fact, said] of [
+  [
+    'another key',
+    says('n2', other),
+    /^n2 has another key "tinc\.mesh\.n2" than was deployed: SHA256:\S+ instead of SHA256:/,
+  ],
+  ['no key any more', says('n2', null), /^n2 has lost its key "tinc\.mesh\.n2", which was deployed as SHA256:/],
+  ['another key on an empty disk', says('n2', other, null), /^n2 has another key/],
+] as const) {
+  test(`${what} is refused until a person accepts it`, async () => {
+    const facts = [says('n1'), fact, says('n3')]
+    const { failure, exit } = await refusal(facts)
+    assert.is(exit, 4)
+    assert.match(failure.what, said)
+    assert.match(failure.next, '--accept-key tinc.mesh.n2')
+    assert.is((await refusal(facts, { acceptKey: [idOf('n1')] })).exit, 2)
+    assert.is((await refusal(facts, { acceptKey: [idOf('n2')], only: ['n2'] })).exit, 2)
+    const { target: wanted } = await asked(facts, { acceptKey: [idOf('n2')] })
+    assert.not.equal(wanted.hosts['n1'], deployed('n1'))
+  })
+}
+
+test("a lost host's public half is the one that its peers have; where they have none, or several, nothing goes on", async () => {
+  const without = { without: ['n3'] }
+  const request = await asked([says('n1'), says('n2')], without)
+  assert.equal(request.target.hosts['n1'], deployed('n1'))
+  const unknown = await refusal([says('n1', halves.n1, null), says('n2', halves.n2, null)], without)
+  assert.match(unknown.failure.what, 'nobody has the public half of its key "tinc.mesh.n3"')
+  const two = [says('n1'), says('n2', halves.n2, deployed('n2', { ...halves, n3: other }))]
+  assert.match((await refusal(two, without)).failure.what, 'its peers do not agree')
+})
+
+test.run()

@@ -1,0 +1,115 @@
+/** Key pairs that are made on their hosts, from the first deployment on; on simulated hosts. */
+import { createPrivateKey, createPublicKey } from 'node:crypto'
+import { mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { tinc } from '../../../renderers/tinc/index.ts'
+import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { formsOf } from '../../../scripts/lib/deployment/secrets/secret-forms.ts'
+import { startBench, type Bench } from '../bench.ts'
+import { disturbed } from '../faults/disturbance.ts'
+import { meshRendering } from '../labs/mesh-lab.ts'
+import { leaseSeconds } from '../labs/watched-lab.ts'
+
+const hosts = ['n1', 'n2'] as const
+const own = meshRendering(hosts, {}, { keys: 'on-host' })
+
+const test = suite<{ bench: Bench }>('keys made on their hosts')
+
+test.before(async (context) => {
+  context.bench = await startBench(own, 40, [tinc], { keepaliveMs: 150 })
+})
+test.after(({ bench }) => bench.close())
+
+const read = (bench: Bench, host: string, path: string) => readFileSync(join(bench.lab.folder(host), path), 'utf8')
+const keyOf = (bench: Bench, host: string) => read(bench, host, `var/lib/quorate/keys/tinc.mesh.${host}.pem`)
+
+/** Every host uses the private half that it made, and all have the public one. */
+function assertMatching(bench: Bench): void {
+  for (const host of hosts) {
+    const key = keyOf(bench, host)
+    assert.is(read(bench, host, 'etc/tinc/mesh/rsa_key.priv'), key, host)
+    const half = createPublicKey(createPrivateKey(key)).export({ type: 'pkcs1', format: 'pem' }).toString()
+    for (const each of hosts)
+      assert.ok(read(bench, each, `etc/tinc/mesh/hosts/${host}`).includes(half), `${host} on ${each}`)
+  }
+}
+
+/** Keeps all that passes between the deployer and the hosts. */
+function overheard(connect: Connect, heard: string[]): Connect {
+  return async (host, way) => {
+    const remote = await connect(host, way)
+    return {
+      ...remote,
+      async exec(command, stdin, ms) {
+        const ran = await remote.exec(command, stdin, ms)
+        heard.push(command, stdin, ran.stdout, ran.stderr)
+        return ran
+      },
+      put(files, ms) {
+        heard.push(...files.map(({ content }) => content.toString('latin1')))
+        return remote.put(files, ms)
+      },
+    }
+  }
+}
+
+test('a plan makes no key; after a run that was killed between making and using them, the next one uses the same', async ({
+  bench,
+}) => {
+  const plan = await bench.deploy(own, { apply: false })
+  assert.is(plan.exit, 0, JSON.stringify(plan.failure))
+  assert.throws(() => keyOf(bench, 'n1'), /ENOENT/)
+  const killed = { kind: 'fault', fault: 'killed', when: 'after', at: { host: 'n1', verb: 'keys', nth: 1 } } as const
+  const { isMet } = await disturbed({ bench, clock: bench.lab.clock, note: () => {} }, killed, own)
+  assert.ok(isMet)
+  await bench.lab.clock.sleep(leaseSeconds * 1000)
+  const made = keyOf(bench, 'n1')
+  const heard: string[] = []
+  const outcome = await bench.deploy(own, { connect: overheard(bench.connect, heard) })
+  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  assert.is(outcome.rollout, plan.rollout, 'what is reviewed is what is carried out')
+  assert.is(keyOf(bench, 'n1'), made)
+  assertMatching(bench)
+  const all = [...heard, JSON.stringify(bench.events), JSON.stringify(outcome)].join('\n')
+  for (const host of hosts) {
+    // The first lines hold the modulus, which the public half has too.
+    const lines = keyOf(bench, host).split('\n')
+    const telling = lines.slice(8, -2).join('\n')
+    assert.ok(all.includes(lines[3]?.slice(10, 40) ?? ''), 'what both halves have was heard')
+    for (const { text } of formsOf(telling)) assert.not.ok(all.includes(text), `the private half of ${host} went out`)
+  }
+})
+
+test('a second deployment has nothing to do', async ({ bench }) => {
+  const again = await bench.deploy(own)
+  assert.equal(again.steps, [])
+  assert.equal(
+    Object.values(again.hosts).map(({ outcome }) => outcome),
+    ['unchanged', 'unchanged'],
+  )
+})
+
+test('a host that was set up anew is refused, and gets in with another key once a person accepts that', async ({
+  bench,
+}) => {
+  const before = keyOf(bench, 'n2')
+  const root = bench.lab.folder('n2')
+  await bench.lab.node('n2').kill()
+  for (const path of ['var/lib/quorate', 'etc/tinc/mesh', 'etc/systemd/system']) {
+    rmSync(join(root, path), { recursive: true })
+  }
+  mkdirSync(join(root, 'etc/systemd/system'))
+  await bench.lab.node('n2').boot()
+  const refused = await bench.deploy(own)
+  assert.is(refused.exit, 4)
+  assert.match(refused.failure?.what ?? '', /^n2 has lost its key "tinc\.mesh\.n2", which was deployed as SHA256:/)
+  assert.throws(() => keyOf(bench, 'n2'), /ENOENT/)
+  const accepted = await bench.deploy(own, { acceptKey: ['tinc.mesh.n2'] })
+  assert.is(accepted.exit, 0, JSON.stringify(accepted.failure))
+  assert.is.not(keyOf(bench, 'n2'), before)
+  assertMatching(bench)
+})
+
+test.run()

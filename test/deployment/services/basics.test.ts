@@ -1,0 +1,60 @@
+/** What belongs to the host itself, on bare simulated hosts. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { labIn } from '../../renderers/lab-folder.ts'
+import { startBench } from '../bench.ts'
+
+const basics = await labIn('basics')
+
+for (const [name, what] of [
+  ['basics', 'bare hosts gets its basics'],
+  ['visited', 'people and visitors gets what serves and guards them'],
+] as const) {
+  test(`a lab of ${what}, and nothing is left to do`, async () => {
+    const { rendering } = renderLab(await labIn(name), renderers, {})
+    const bench = await startBench(rendering, 20, renderers)
+    try {
+      const first = await bench.deploy(rendering)
+      assert.is(first.exit, 0, JSON.stringify(first.failure))
+      const again = await bench.deploy(rendering)
+      assert.is(again.exit, 0, JSON.stringify(again.failure))
+      assert.is(again.steps.length, 0)
+    } finally {
+      await bench.close()
+    }
+  })
+}
+
+test('/etc/hosts and /etc/resolv.conf stay as they are when they leave the lab, and are nobody’s then', async () => {
+  const only = (services: readonly string[]) =>
+    renderLab(
+      { ...basics, services: Object.fromEntries(services.map((name) => [name, basics.services[name]!])) },
+      renderers,
+      {},
+    ).rendering
+  const [before, after] = [only(['hosts', 'resolver', 'sysctl']), only(['sysctl'])]
+  const bench = await startBench(before, 20, renderers)
+  const files = () =>
+    Object.keys(basics.hosts).flatMap((host) =>
+      ['etc/hosts', 'etc/resolv.conf'].map((path) => readFileSync(join(bench.lab.folder(host), path), 'utf8')),
+    )
+  try {
+    await bench.deploy(before)
+    const held = files()
+    const left = await bench.deploy(after)
+    assert.is(left.exit, 0, JSON.stringify(left.failure))
+    assert.ok(left.steps.length > 0)
+    assert.equal(files(), held)
+    const known = readFileSync(join(bench.lab.folder('host1'), 'var/lib/quorate/files'), 'utf8')
+    assert.match(known, '/etc/sysctl.d/')
+    assert.not.match(known, /^\/etc\/(?:hosts|resolv\.conf)\t/m)
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

@@ -1,0 +1,73 @@
+/** etcd from no quorum to a whole one, on simulated hosts where each ran alone before, and member by member from there on. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { etcd } from '../../../renderers/etcd/index.ts'
+import type { Json } from '../../../renderers/renderer.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { changed } from '../../renderers/changed.ts'
+import { labIn } from '../../renderers/lab-folder.ts'
+import { rolled } from '../../rollout/lab.ts'
+import { startBench, startDeployed, type Bench } from '../bench.ts'
+
+const trinity = await labIn('trinity')
+const { k1: _1, k2: _2, k3: _3, w1: _4, ...nodes } = trinity.hosts
+/** The nodes alone, with etcd in the network that they were delivered with. */
+const rendering = (more: Readonly<Record<string, Json>> = {}) => {
+  const lab = { ...trinity, hosts: nodes, services: { etcd: trinity.services['etcd'] as Json } }
+  const settings = { ...(lab.services.etcd as object), network: 'lan', ...more }
+  return renderLab(changed(lab, ['services', 'etcd'], settings), [etcd], {}).rendering
+}
+
+async function told({ connect, lab }: Bench, host: string, command: string): Promise<string> {
+  const remote = await connect(host, known.hosts[host]!.way)
+  const { stdout } = await remote.exec(command, '', 10_000)
+  remote.close()
+  await lab.clock.sleep(1000)
+  return stdout
+}
+
+const known = rendering()
+const names = Object.keys(nodes)
+
+test('members that ran alone since their package was installed become one cluster', async () => {
+  const bench = await startBench(known, 20, [etcd])
+  try {
+    for (const host of names) await told(bench, host, 'systemctl start etcd')
+    const first = await bench.deploy(known)
+    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    for (const [index, host] of names.entries()) {
+      const list = await told(bench, host, `etcdctl --endpoints=http://192.0.2.1${index + 1}:2379 member list`)
+      assert.equal(
+        [...list.matchAll(/started, (s\d)/g)].map(([, name]) => name),
+        names,
+      )
+    }
+  } finally {
+    await bench.close()
+  }
+})
+
+test('a cluster leaves the lab member by member, though what is left of it has no majority', async () => {
+  const bench = await startDeployed(known, 20, [etcd])
+  try {
+    const hosts = Object.entries(known.hosts).map(([host, bundle]) => {
+      return [host, { ...bundle, parts: [], groups: [], services: {} }] as const
+    })
+    const without = { ...known, hosts: Object.fromEntries(hosts) }
+    const gone = await bench.deploy(without, { acceptOutage: ['etcd'] })
+    assert.is(gone.exit, 0, JSON.stringify(gone.failure))
+    for (const host of names) assert.match(await told(bench, host, 'systemctl is-active etcd'), 'inactive')
+  } finally {
+    await bench.close()
+  }
+})
+
+test('members restart one after the other, each while the other two stay', () => {
+  const { waves } = rolled(known, rendering({ heartbeat: 200 }), {}, [etcd])
+  assert.equal(
+    waves.map((wave) => wave.map(({ interrupts, groups }) => [...interrupts, groups[0]?.during, groups[0]?.needs])),
+    names.map((host) => [[`etcd@${host}`, `port:2379@${host}`, 2, 2]]),
+  )
+})
+
+test.run()

@@ -1,0 +1,75 @@
+/** A change of the firewall among others: what opens goes before all else, what shuts after it, and a simulated host takes both. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { compare } from '../../../scripts/lib/bundle/compare.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { define } from '../../../scripts/lib/definition/definition.ts'
+import { plan } from '../../../scripts/lib/rollout/plan.ts'
+import { startBench } from '../bench.ts'
+
+const firewall = (port: number) => ({
+  'services/firewall.yaml': `hosts: [all]\nflows: { web: { from: [anywhere], to: [all], tcp: [${port}] } }\n`,
+})
+const page = (port: number) => ({
+  'services/custom.yaml': 'web: { title: A page, hosts: [all], layer: interfaces, files: [/etc/page] }\n',
+  'files/all/etc/page': `listens at ${port}\n`,
+})
+
+/** So many servers with these services. */
+function rendered(hosts: number, services: Readonly<Record<string, string>>): Rendering {
+  const nodes = Array.from({ length: hosts }, (_, index) => {
+    const address = `public: { port: eno1, address: 192.0.2.${11 + index}/24 }`
+    return [`nodes/n${index + 1}.yaml`, `id: ${index + 1}\naddresses: { ${address} }\n`] as const
+  })
+  const sources = {
+    'lab.yaml': 'name: walled\nplatform: debian\nmanagement: { network: public }\n',
+    'networks.yaml': 'public: { carrier: physical }\n',
+    ...Object.fromEntries(nodes),
+    ...services,
+  }
+  const files = Object.entries(sources).map(([path, text]) => ({ path, text }))
+  const { lab, problems } = define(files, 'lab', renderers)
+  if (lab === null) throw new Error(JSON.stringify(problems))
+  return renderLab(lab, renderers, {}).rendering
+}
+
+test('a flow is let in before anything else changes, and another one shut out after it, on one host first', () => {
+  const [before, after] = [80, 81].map((port) => rendered(3, { ...firewall(port), ...page(port) }))
+  assert.ok(before && after)
+  const planned = plan(before, after, compare(before, after), renderers, { last: [] })
+  const waves = planned.kind === 'rollout' ? planned.rollout.waves : []
+  assert.equal(
+    waves.map((wave) => wave.map(({ part, writes, ways }) => `${part}@${writes[0]?.host}: ${ways.length} ways in`)),
+    [
+      ['n1', 'n2', 'n3'].map((host) => `firewall.open@${host}: 0 ways in`),
+      ['custom.web@n1: 1 ways in'],
+      ['n2', 'n3'].map((host) => `custom.web@${host}: 1 ways in`),
+      ['firewall.shut@n1: 1 ways in'],
+      ['n2', 'n3'].map((host) => `firewall.shut@${host}: 1 ways in`),
+    ],
+  )
+})
+
+test('a host gets a firewall, lets in something else, and has none any more', async () => {
+  const bench = await startBench(rendered(1, firewall(80)), 20, renderers)
+  const rules = () => readFileSync(join(bench.lab.folder('n1'), 'run/sim/nft'), 'utf8').match(/^.*"web"$/gm)
+  try {
+    for (const port of [80, 81]) {
+      const { exit, failure } = await bench.deploy(rendered(1, firewall(port)))
+      assert.is(exit, 0, JSON.stringify(failure))
+      const rule = `tcp dport { ${port} } accept comment "web"`
+      assert.equal(rules(), [`    ${rule}`, rule])
+    }
+    const { exit, failure } = await bench.deploy(rendered(1, {}))
+    assert.is(exit, 0, JSON.stringify(failure))
+    assert.is(rules(), null)
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

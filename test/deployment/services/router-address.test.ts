@@ -1,0 +1,33 @@
+/** The address of a virtual router changes on simulated hosts, and further addresses come. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { keepalived } from '../../../renderers/keepalived/index.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { startBench } from '../bench.ts'
+import { smallLab } from '../labs/small-lab.ts'
+
+const hosts = ['n1', 'n2', 'n3']
+
+function withRouter(...router: readonly string[]) {
+  const plain = smallLab(hosts)
+  const main = { network: 'public', id: 10, priorities: { n1: 250, n2: 230, n3: 210 } }
+  const network = { ...plain.networks['public']!, interface: 'eth0', subnets: ['192.0.2.0/24'], router }
+  const lab = { ...plain, networks: { public: network }, services: { keepalived: { routers: { main } } } }
+  return renderLab(lab, [keepalived], {}).rendering
+}
+
+test('a router moves to another address and gets one more: until then its hosts are asked for the one that they have', async () => {
+  const first = withRouter('192.0.2.1')
+  const bench = await startBench(first, 50, [keepalived])
+  try {
+    for (const rendering of [first, withRouter('192.0.2.254'), withRouter('192.0.2.254', '192.0.2.253')]) {
+      const outcome = await bench.deploy(rendering)
+      assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+      assert.is((await bench.deploy(rendering)).steps.length, 0)
+    }
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

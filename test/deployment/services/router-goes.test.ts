@@ -1,0 +1,120 @@
+/** Virtual routers that change in every way and leave, as a person commits it, on simulated hosts. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { startEditedLab } from '../labs/edited-lab.ts'
+
+const conf = 'services/keepalived.yaml'
+
+test('a router leaves: not unseen while DHCP names its address, and by either way that the refusal names', async () => {
+  const lab = await startEditedLab(({ remove }) => remove('files', 'services/custom.yaml'))
+  try {
+    await lab.commit({ adopt: true })
+    const { hosts } = await lab.rendered()
+    assert.ok(hosts['pve1']?.parts.some(({ id }) => id === 'keepalived'))
+    const routers = `routers:
+  services: { network: services, id: 10, password: true, priorities: { pve1: 250, pve2: 230, pve3: 210 } }
+`
+    lab.remove(conf)
+    const refused = await lab.deploy()
+    assert.is(refused.exit, 4)
+    assert.match(
+      refused.failure?.what ?? '',
+      'no host has 10.0.1.1, and files of the lab still name it (/etc/dnsmasq.conf on',
+    )
+    await lab.commit({ acceptOutage: ['keepalived.services'] })
+    assert.is(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '')
+
+    lab.write(conf, routers)
+    await lab.commit()
+    assert.match(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '10.0.1.1/24')
+
+    lab.remove(conf)
+    lab.edit('networks.yaml', '  router: 10.0.1.1\n', '')
+    await lab.commit()
+  } finally {
+    await lab.close()
+  }
+})
+
+test('a second router comes to the same hosts, its addresses change places, it is called another name, and it goes', async () => {
+  const lab = await startEditedLab(({ remove, write }) => {
+    remove('files', 'guests', 'services/custom.yaml', 'services/dnsmasq.yaml')
+    write('services/sysctl.yaml', 'forwarding: [nodes]\n')
+  })
+  const owner = (address: string) => lab.told('pve1', `ip -o addr show to ${address}`)
+  try {
+    await lab.commit({ adopt: true })
+    lab.edit('networks.yaml', '  router: 10.0.1.1\n', '  router: 10.0.1.1\n  virtual: { wiki: [10.0.1.3, 10.0.1.4] }\n')
+    lab.edit(
+      conf,
+      'routers:\n',
+      'routers:\n  wiki: { network: services, address: wiki, id: 30, priorities: { pve1: 250, pve2: 230 } }\n',
+    )
+    await lab.commit()
+    assert.match(await owner('10.0.1.3/32'), '10.0.1.3/24')
+    lab.edit('networks.yaml', '[10.0.1.3, 10.0.1.4]', '[10.0.1.4, 10.0.1.3]')
+    const turned = await lab.commit()
+    assert.is(turned.steps.length, 2, 'one host after the other: they go on hearing each other')
+    lab.edit(conf, '  wiki: {', '  pages: {')
+    await lab.commit()
+    // Its hosts have more to do when it has left.
+    lab.remove('services/sysctl.yaml')
+    lab.edit(conf, /\n {2}pages: .*/, '')
+    lab.edit('networks.yaml', /\n {2}virtual: .*/, '')
+    await lab.commit()
+    assert.is(await owner('10.0.1.3/32'), '')
+    assert.match(await owner('10.0.1.1/32'), '10.0.1.1/24')
+  } finally {
+    await lab.close()
+  }
+})
+
+test('a router’s own address becomes another one in the three commits that the refusal names', async () => {
+  const lab = await startEditedLab(({ remove }) =>
+    remove('files', 'guests', 'services/custom.yaml', 'services/dnsmasq.yaml'),
+  )
+  const stand = (from: string, to: string) => lab.edit('nodes/pve2.yaml', `services: ${from}\n`, `services: ${to}\n`)
+  try {
+    await lab.commit({ adopt: true })
+    stand('10.0.1.12', '10.0.1.22')
+    const refused = await lab.deploy()
+    assert.is(refused.exit, 4)
+    assert.match(refused.failure?.next ?? '', 'services: [10.0.1.12, 10.0.1.22]')
+    stand('10.0.1.22', '[10.0.1.12, 10.0.1.22]')
+    await lab.commit()
+    stand('[10.0.1.12, 10.0.1.22]', '[10.0.1.22, 10.0.1.12]')
+    await lab.commit()
+    stand('[10.0.1.22, 10.0.1.12]', '10.0.1.22')
+    await lab.commit()
+    assert.match(await lab.told('pve1', 'ip -o addr show to 10.0.1.1/32'), '10.0.1.1/24')
+  } finally {
+    await lab.close()
+  }
+})
+
+test('a backup leaves, and comes back in the place of the one that has the address, in the two commits that the refusal names', async () => {
+  const lab = await startEditedLab(({ remove }) =>
+    remove('files', 'guests', 'services/custom.yaml', 'services/dnsmasq.yaml'),
+  )
+  const owner = (node: string) => lab.told(node, 'ip -o addr show to 10.0.1.1/32')
+  try {
+    await lab.commit({ adopt: true })
+    lab.edit(conf, /\n {6}pve3: 210/, '')
+    await lab.commit()
+    lab.edit(conf, 'pve1: 250', 'pve3: 210')
+    const refused = await lab.deploy()
+    assert.is(refused.exit, 4)
+    assert.match(refused.failure?.next ?? '', "first this change with pve1 still among the router's priorities")
+    lab.edit(conf, 'pve3: 210', 'pve3: 210\n      pve1: 250')
+    await lab.commit()
+    assert.match(await owner('pve1'), '10.0.1.1/24')
+    lab.edit(conf, '\n      pve1: 250', '')
+    await lab.commit()
+    assert.is(await owner('pve1'), '')
+    assert.match(await owner('pve2'), '10.0.1.1/24')
+  } finally {
+    await lab.close()
+  }
+})
+
+test.run()

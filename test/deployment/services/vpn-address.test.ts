@@ -1,0 +1,25 @@
+/** Nodes get other addresses in a VPN, on simulated hosts. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { startEditedLab } from '../labs/edited-lab.ts'
+
+test('the others ask for a node at the address that it has: one changes, then two at once', async () => {
+  const lab = await startEditedLab(({ remove }) =>
+    remove('files', 'guests', ...['custom', 'dnsmasq', 'keepalived'].map((name) => `services/${name}.yaml`)),
+  )
+  const move = (node: string, from: string, to: string) =>
+    lab.edit(`nodes/${node}.yaml`, `services: ${from}\n`, `services: ${to}\n`)
+  try {
+    await lab.commit({ adopt: true })
+    move('pve2', '10.0.1.12', '10.0.1.22')
+    await lab.commit()
+    move('pve1', '10.0.1.11', '10.0.1.21')
+    move('pve3', '10.0.1.13', '10.0.1.23')
+    await lab.commit()
+    assert.match(await lab.told('pve3', 'ip -o -4 addr show to 10.0.1.23/32'), '10.0.1.23/24')
+  } finally {
+    await lab.close()
+  }
+})
+
+test.run()

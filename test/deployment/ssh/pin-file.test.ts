@@ -1,0 +1,80 @@
+import {
+  chmodSync,
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { openPinFile } from '../../../scripts/lib/deployment/trust/pin-file.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+
+async function inFolder(does: (folder: string, file: string) => Promise<void>): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-pins-'))
+  try {
+    await does(folder, join(folder, 'known_hosts'))
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
+async function failureOf(promise: Promise<unknown>): Promise<FailureError> {
+  const error = await promise.catch((thrown: unknown) => thrown)
+  if (error instanceof FailureError) return error
+  throw new Error(`it should have been refused, and came to ${String(error)}`)
+}
+
+test('a file that is not there is empty, and is made', async () => {
+  await inFolder(async (folder, file) => {
+    const pins = await openPinFile(file)
+    assert.is(pins.text, '')
+    await pins.replace('new\n')
+    assert.is(readFileSync(file, 'utf8'), 'new\n')
+    assert.equal(readdirSync(folder), ['known_hosts'])
+  })
+})
+
+test('bytes that are no UTF-8 survive, and so do the mode and a link to the file', async () => {
+  await inFolder(async (folder, file) => {
+    const old = Buffer.from([0x23, 0xe9, 0xff, 0x0a])
+    writeFileSync(join(folder, 'kept'), old)
+    chmodSync(join(folder, 'kept'), 0o600)
+    symlinkSync('kept', file)
+    const pins = await openPinFile(file)
+    await pins.replace(`${pins.text}new\n`)
+    assert.ok(lstatSync(file).isSymbolicLink())
+    assert.equal(readFileSync(file), Buffer.concat([old, Buffer.from('new\n')]))
+    assert.is(statSync(file).mode & 0o777, 0o600)
+  })
+})
+
+test('what somebody else wrote meanwhile is not overwritten', async () => {
+  await inFolder(async (folder, file) => {
+    const pins = await openPinFile(file)
+    writeFileSync(file, 'theirs\n')
+    const { message, exit } = await failureOf(pins.replace('ours\n'))
+    assert.is(message, `somebody else wrote the file at the same moment (${file}); it is as they left it; run again`)
+    assert.is(exit, 4)
+    assert.is(readFileSync(file, 'utf8'), 'theirs\n')
+    assert.equal(readdirSync(folder), ['known_hosts'])
+  })
+})
+
+test('a folder that is not there is said in words', async () => {
+  await inFolder(async (folder) => {
+    const pins = await openPinFile(join(folder, 'no/known_hosts'))
+    const { message } = await failureOf(pins.replace('x\n'))
+    assert.match(message, 'the pins cannot be written: ENOENT')
+    assert.match(message, 'name a file that you may write with --known-hosts')
+    assert.match((await failureOf(openPinFile(folder))).message, "the hosts' pinned keys cannot be read: EISDIR")
+  })
+})
+
+test.run()

@@ -1,0 +1,119 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
+import { matched } from '../../../scripts/lib/deployment/host/pattern.ts'
+import { answersOf, fault, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
+import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
+import { localHost } from '../local-host.ts'
+
+for (const [title, records] of [
+  ['no exit code', [['ran', '0', '', '0', '0']]],
+  ['no number', [['ran', '0', 'ok', '0', '0']]],
+  ['no length', [['ran', '0', '0', '', '0']]],
+  ['no words where some should be', [['ran', '0', '0', '3', '0']]],
+  [
+    'more words than it says',
+    [
+      ['ran', '0', '0', '3', '0'],
+      ['said', 'd29yZA=='],
+    ],
+  ],
+  ['nothing but its name', [['ran']]],
+  ['too few answers', []],
+  [
+    'too many answers',
+    [
+      ['ran', '0', '0', '0', '0'],
+      ['ran', '1', '0', '0', '0'],
+    ],
+  ],
+] as const) {
+  test(`an answer with ${title} is a failure to be told, and no success`, () => {
+    try {
+      answersOf('n1', records, 1)
+      assert.unreachable()
+    } catch (error) {
+      assert.instance(error, FailureError)
+      assert.match((error as FailureError).message, 'the answer of n1 cannot be understood')
+    }
+  })
+}
+
+test('what a command said is cut between two words, so that no half of a secret is shown', () => {
+  const probe = { title: 'reads', run: ['x'], exit: [0], withinSeconds: 0 }
+  const said = (stderr: string) => fault(probe, { exit: 1, stdout: '', stderr }) ?? ''
+  assert.not.match(said(`${'word '.repeat(39)}s3cret-s3cret`), 's3cr')
+  assert.match(said(`${'word '.repeat(39)}s3cret-s3cret`), 'word …')
+  assert.not.match(said('s3cret'.repeat(40)), 's3cret')
+})
+
+/** Answers every command with its own words, and keeps what it was asked. */
+function echo(): { readonly session: Session; readonly calls: (readonly [string, number])[] } {
+  const calls: (readonly [string, number])[] = []
+  const ask = (host: string, _verb: string, _args: Fields, input: readonly Fields[]) => {
+    calls.push([host, input.length])
+    const words = input.map((line) => line.slice(1).join(' '))
+    const records = words.map((said, index) => ['ran', String(index), '0', String(said.length), '0'])
+    const all = Buffer.from(words.join('')).toString('base64')
+    return Promise.resolve({ records: [...records, ['said', all]], refused: null })
+  }
+  return { session: { ask } as unknown as Session, calls }
+}
+
+test('what is asked of a host in the same moment goes in one call, each command once, and everybody gets his own answers', async () => {
+  const { session, calls } = echo()
+  const said = async (host: string, ...runs: readonly string[]) =>
+    (
+      await runOn(
+        host,
+        session,
+        runs.map((run) => run.split(' ')),
+      )
+    ).map(({ stdout }) => stdout)
+  const all = await Promise.all([said('n1', 'a 1', 'b 2'), said('n2', 'b 2'), said('n1', 'b 2', 'c 3', 'a 1')])
+  assert.equal(all, [['a 1', 'b 2'], ['b 2'], ['b 2', 'c 3', 'a 1']])
+  assert.equal(
+    calls.toSorted(([a], [b]) => (a < b ? -1 : 1)),
+    [
+      ['n1', 3],
+      ['n2', 1],
+    ],
+  )
+  assert.equal(await said('n1', 'a 1'), ['a 1'])
+  assert.is(calls.length, 3, 'a later question is asked again: an answer is not kept')
+})
+
+test('a pattern that never ends is given up, and said to be the reason', () => {
+  const probe = { title: 'it is a word', run: ['x'], exit: [0], stdout: '^(a+)+$', withinSeconds: 0 }
+  const said = (stdout: string) => fault(probe, { exit: 0, stdout, stderr: '' })
+  assert.is(said('aaa\n'), null)
+  assert.match(said('b\n') ?? '', 'did not print')
+  assert.match(said(`${'a'.repeat(40)}!`) ?? '', 'takes more than a second')
+})
+
+test('every word of a command arrives as it is, also one that is empty or has several lines', async () => {
+  const host = await localHost()
+  try {
+    const words = ['', 'a\tb', 'two\nlines\n', 'base64:', 'base64:eA==', '$HOME "\'', '']
+    const [plain, odd] = await runOn('host', host.session, [
+      ['printf', '<%s>', 'plain'],
+      ['printf', '<%s>', ...words],
+    ])
+    assert.equal([plain?.stdout, odd?.stdout], ['<plain>', words.map((word) => `<${word}>`).join('')])
+  } finally {
+    host.close()
+  }
+})
+
+test('a pattern with nothing to choose from is not ended, however long a busy machine takes for it', () => {
+  const busy = () => {
+    for (const end = performance.now() + 1100; performance.now() < end;);
+    return 'done'
+  }
+  const long = 'x'.repeat(1000)
+  assert.is(matched('comment "lets in 6e77"', 'm', long, busy), 'done')
+  assert.is(matched('comment "(lets|keeps) in"', 'm', long, busy), null)
+})
+
+test.run()

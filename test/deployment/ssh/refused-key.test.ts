@@ -1,0 +1,70 @@
+/** Keys that let nobody in are named as what they are, each by a real OpenSSH. */
+import { execFileSync, spawn } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir, userInfo } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { answering, freePort, sshdPath } from '../../../scripts/lib/bench/openssh.ts'
+import { access } from '../../../scripts/lib/deployment/trust/access.ts'
+import { AnsweredError } from '../../../scripts/lib/deployment/ssh/answered.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { openSshSkip } from '../openssh-skip.ts'
+
+const real =
+  openSshSkip === null ? test : (name: string, ..._rest: readonly unknown[]) => test.skip(`${name} (${openSshSkip})`)
+
+const folder = mkdtempSync(join(tmpdir(), 'quorate-refused-'))
+test.after(() => rmSync(folder, { recursive: true }))
+
+function keyPair(name: string, passphrase: string, ...format: readonly string[]): string {
+  const file = join(folder, name)
+  execFileSync('ssh-keygen', ['-q', '-t', 'rsa', '-b', '2048', '-N', passphrase, ...format, '-f', file])
+  return file
+}
+
+async function refused(action: () => Promise<unknown>): Promise<FailureError> {
+  const error: unknown = await action().then(
+    () => null,
+    (caught: unknown) => caught,
+  )
+  assert.instance(error, FailureError)
+  return error as FailureError
+}
+
+for (const format of [[], ['-m', 'PEM'], ['-m', 'PKCS8']]) {
+  real(`a key with a passphrase is said to be one: ${format.at(-1) ?? 'OpenSSH'}`, async () => {
+    const identity = keyPair(`locked-${format.at(-1)}`, 'hunter2', ...format)
+    const knownHosts = join(folder, 'nobody')
+    writeFileSync(knownHosts, '')
+    const { failure, exit } = await refused(() => access({}, { lab: folder, identity, knownHosts }, undefined))
+    assert.equal([exit, failure.what], [2, 'the key has a passphrase, and quorate asks for none'])
+    assert.match(failure.next, `ssh-add ${identity}`)
+  })
+}
+
+real('a server that looks at no more keys has answered, and its reason is told', async () => {
+  const [host, identity] = [keyPair('host', ''), keyPair('stranger', '')]
+  const port = await freePort()
+  const settings = [`Port ${port}`, 'ListenAddress 127.0.0.1', `HostKey ${host}`, 'AuthorizedKeysFile none']
+  const config = [...settings, 'PasswordAuthentication no', 'UsePAM no', 'PidFile none', 'MaxAuthTries 1', '']
+  writeFileSync(join(folder, 'config'), config.join('\n'))
+  const child = spawn(sshdPath ?? '', ['-D', '-f', join(folder, 'config')], { stdio: 'ignore' })
+  const gone = new Promise((resolve) => child.once('close', resolve))
+  try {
+    await answering(port, () => 'see its configuration')
+    const knownHosts = join(folder, 'known')
+    writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${host}.pub`, 'utf8')}`)
+    const way = { addresses: ['127.0.0.1'], port, user: userInfo().username, via: [], carriers: [] }
+    const connect = await access({ n1: way }, { lab: folder, identity, knownHosts }, undefined)
+    const error = await refused(() => connect('n1', way))
+    assert.instance(error, AnsweredError)
+    assert.match(error.failure.what, 'looks at no more (MaxAuthTries')
+    assert.match(error.failure.next, '--identity')
+  } finally {
+    child.kill()
+    await gone
+  }
+})
+
+test.run()

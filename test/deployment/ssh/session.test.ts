@@ -1,0 +1,126 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { openSession } from '../../../scripts/lib/deployment/host/session.ts'
+import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
+
+const ways = { n1: { addresses: ['192.0.2.1'], port: 22, user: 'root', via: [] } }
+const turn = () => new Promise((resolve) => setImmediate(resolve))
+
+/** Connections whose calls end when they are told to, and never once they are closed. */
+function bench() {
+  const connections: { closed: boolean; readonly waiting: (() => void)[] }[] = []
+  const connect: Connect = () => {
+    const own = { closed: false, waiting: [] as (() => void)[] }
+    connections.push(own)
+    return Promise.resolve({
+      entry: { address: '192.0.2.1', port: 22, user: 'root' },
+      exec: () => new Promise((resolve) => own.waiting.push(() => resolve({ exit: 0, stdout: 'end\n', stderr: '' }))),
+      put: () => Promise.resolve(),
+      keys: () => Promise.resolve([]),
+      close: () => {
+        own.closed = true
+      },
+    })
+  }
+  return { connections, session: openSession(connect, ways, 'token', wallClock) }
+}
+
+test('a connection that is renewed is closed only when nobody is at work on it any more', async () => {
+  const { connections, session } = bench()
+  const probe = session.ask('n1', 'probe', [], [], 1000)
+  await turn()
+  session.renew('n1')
+  await turn()
+  assert.is(connections[0]?.closed, false)
+  const next = session.ask('n1', 'probe', [], [], 1000)
+  await turn()
+  assert.is(connections.length, 2)
+  connections[0]?.waiting[0]?.()
+  await probe
+  await turn()
+  assert.is(connections[0]?.closed, true)
+  assert.is(connections[1]?.closed, false)
+  connections[1]?.waiting[0]?.()
+  await next
+})
+
+test('however many hosts there are, few connections wait for their turn', async () => {
+  const names = Array.from({ length: 300 }, (_, index) => `n${index}`)
+  let [opened, now, most] = [0, 0, 0]
+  const connect: Connect = () => {
+    opened += 1
+    now += 1
+    most = Math.max(most, now)
+    return Promise.resolve({
+      entry: { address: '192.0.2.1', port: 22, user: 'root' },
+      exec: () => Promise.resolve({ exit: 0, stdout: 'end\n', stderr: '' }),
+      put: () => Promise.resolve(),
+      keys: () => Promise.resolve([]),
+      close: () => void (now -= 1),
+    })
+  }
+  const session = openSession(connect, Object.fromEntries(names.map((name) => [name, ways.n1])), 'token', wallClock)
+  for (const name of names) await session.ask(name, 'probe', [], [], 1000)
+  for (const name of names.slice(-60)) await session.ask(name, 'probe', [], [], 1000)
+  assert.is(opened, names.length, 'those that were used last are kept')
+  assert.is(most, 65)
+  await session.ask('n0', 'probe', [], [], 1000)
+  assert.is(opened, names.length + 1)
+  for (const name of names) await session.ask(name, 'lease', ['take'], [], 1000)
+  const before = opened
+  for (const name of names) await session.ask(name, 'lease', ['renew'], [], 1000)
+  assert.is(opened, before, 'nodes that hold the lease are not logged in to again')
+  session.close()
+})
+
+test('the way in for files is begun when a generation is opened, and not before', async () => {
+  const begun: string[] = []
+  const connect: Connect = () =>
+    Promise.resolve({
+      entry: { address: '192.0.2.1', port: 22, user: 'root' },
+      exec: (_, text) => {
+        begun.push(/\nmain '([a-z]+)/.exec(text)?.[1] ?? '')
+        return Promise.resolve({ exit: 0, stdout: 'end\n', stderr: '' })
+      },
+      put: () => Promise.resolve(),
+      expectFiles: () => void begun.push('files'),
+      keys: () => Promise.resolve([]),
+      close: () => {},
+    })
+  const session = openSession(connect, ways, 'token', wallClock)
+  await session.ask('n1', 'inspect', [], [], 1000)
+  await session.write('n1', 'open', ['g1'], [], 1000)
+  await session.write('n1', 'stage', ['g1'], [], 1000)
+  assert.equal(begun, ['inspect', 'files', 'open', 'stage'])
+  session.close()
+})
+
+test('at the end everything is closed, also what was retired', async () => {
+  const { connections, session } = bench()
+  void session.ask('n1', 'probe', [], [], 1000)
+  await turn()
+  session.renew('n1')
+  void session.ask('n1', 'probe', [], [], 1000)
+  await turn()
+  session.close()
+  await turn()
+  assert.equal(
+    connections.map(({ closed }) => closed),
+    [true, true],
+  )
+})
+
+test('the time goes on evenly when somebody sets the clock', () => {
+  const { now } = Date
+  const before = wallClock.now()
+  try {
+    Date.now = () => 0
+    const after = wallClock.now()
+    assert.ok(after >= before && after < before + 60_000)
+  } finally {
+    Date.now = now
+  }
+})
+
+test.run()

@@ -1,0 +1,230 @@
+import { execFileSync, spawn } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir, userInfo } from 'node:os'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { answering, freePort, startOpenSsh, sshdPath, type OpenSshLab } from '../../../scripts/lib/bench/openssh.ts'
+import { deploy } from '../../../scripts/lib/deployment/deploy.ts'
+import { fingerprintOf, parseKnownHosts, typeOf } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { noExceptions } from '../../../scripts/lib/deployment/request.ts'
+import { standInSecrets } from '../../../scripts/lib/deployment/secrets/secrets.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { trust, type TrustOptions } from '../../../scripts/trust.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { openSshSkip } from '../openssh-skip.ts'
+import { smallRendering, web } from '../labs/small-lab.ts'
+import { keyReader } from '../../../scripts/lib/deployment/ssh/key-reader.ts'
+import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+
+interface Context {
+  readonly lab: OpenSshLab
+  /** A definition of the same hosts. */
+  readonly folder: string
+}
+
+const test = suite<Context>('trust over OpenSSH')
+const real =
+  openSshSkip === null ? test : (name: string, ..._rest: readonly unknown[]) => test.skip(`${name} (${openSshSkip})`)
+
+const addresses = { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' }
+const { username } = userInfo()
+
+if (openSshSkip === null) {
+  test.before(async (context) => {
+    const lab = await startOpenSsh(addresses, ['etc/web', 'usr/sbin'])
+    const folder = join(mkdtempSync(join(tmpdir(), 'quorate-trust-')), 'lab')
+    Object.assign(context, { lab, folder })
+    mkdirSync(join(folder, 'nodes'), { recursive: true })
+    const management = `management: { network: public, user: ${username} }`
+    writeFileSync(join(folder, 'lab.yaml'), `name: small\nplatform: debian\n${management}\n`)
+    writeFileSync(join(folder, 'networks.yaml'), 'public: { carrier: physical }\n')
+    for (const [index, [host, address]] of Object.entries(addresses).entries()) {
+      writeFileSync(join(lab.root(host), 'usr/sbin/web'), '')
+      const text = `id: ${index + 1}\naddresses: { public: { port: eth0, address: ${address}/24 } }\n`
+      writeFileSync(join(folder, `nodes/${host}.yaml`), text)
+    }
+  })
+  test.after(async ({ lab, folder }: Partial<Context>) => {
+    await lab?.close()
+    if (folder !== undefined) rmSync(join(folder, '..'), { recursive: true })
+  })
+}
+
+/** Calls the verb, and gives what it printed. */
+async function called({ lab, folder }: Context, words: readonly string[], more: Partial<TrustOptions> = {}) {
+  let out = ''
+  const terminal = {
+    out: (text: string) => void (out += text),
+    note: () => {},
+    colour: false,
+    columns: 80,
+    live: false,
+  }
+  const options = { lab: folder, json: false, words, replace: [], ...more }
+  const exit = await trust(options, terminal, (ways, knownHosts) =>
+    Promise.resolve(keyReader({ ways, knownHosts, identity: { privateKey: lab.privateKey }, dial: lab.dial })),
+  )
+  return { exit, out }
+}
+
+const keyIn = ({ lab }: Context, host: keyof typeof addresses) =>
+  Buffer.from(
+    lab.knownHosts
+      .split('\n')
+      .find((line) => line.startsWith(addresses[host]))
+      ?.split(' ')[2] ?? '',
+    'base64',
+  )
+const pinsOf = ({ folder }: Context) => readFileSync(join(folder, 'known_hosts'), 'utf8')
+
+real('shows the key of every host, pins none and needs a person', async (context: Context) => {
+  const { exit, out } = await called(context, [])
+  assert.is(exit, 4)
+  for (const host of ['n1', 'n2', 'n3'] as const)
+    assert.match(
+      out,
+      `${host} (${addresses[host]})  not pinned\n  ssh-ed25519  ${fingerprintOf(keyIn(context, host))}\n`,
+    )
+  assert.match(out, 'ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')
+  assert.throws(() => pinsOf(context), /ENOENT/)
+  const { out: json } = await called(context, [], { json: true })
+  assertContract('trust', JSON.parse(json))
+})
+
+real('pins nothing where one of three fingerprints is wrong', async (context: Context) => {
+  const print = (host: 'n1' | 'n2') => fingerprintOf(keyIn(context, host))
+  const words = [`n1=${print('n1')}`, `n2=${print('n2')}`, `n3=${print('n2')}`]
+  const error = await called(context, words).catch((thrown: unknown) => thrown)
+  assert.instance(error, FailureError)
+  assert.match((error as FailureError).message, `n3 has no key ${print('n2')}`)
+  assert.throws(() => pinsOf(context), /ENOENT/)
+})
+
+real('what it pins is what a deployment accepts, and nothing else', async (context: Context) => {
+  const { lab } = context
+  const rendering = smallRendering({ body: 'one' }, {}, Object.keys(addresses), username)
+  const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
+  const deployed = async () =>
+    await deploy({
+      target: rendering,
+      renderers: [web],
+      secrets: standInSecrets(),
+      commit: null,
+      apply: true,
+      ...noExceptions,
+      last: [],
+      connect: connector({
+        ways,
+        knownHosts: parseKnownHosts(pinsOf(context)),
+        identity: { privateKey: lab.privateKey },
+        dial: lab.dial,
+      }),
+      clock: clock(),
+      report: () => {},
+      owner: 'test',
+      run: 'test',
+      token: 'trust',
+    })
+  const one = await called(context, ['n1'], { fingerprint: fingerprintOf(keyIn(context, 'n1')) })
+  assert.is(one.exit, 0, one.out)
+  assert.match((await deployed()).failure?.what ?? '', 'the key of n2 (192.0.2.12) is not pinned')
+  const words = (['n2', 'n3'] as const).map((host) => `${host}=${fingerprintOf(keyIn(context, host))}`)
+  const { exit, out } = await called(context, words, { json: true })
+  assert.is(exit, 0)
+  assertContract('trust', JSON.parse(out))
+  const outcome = await deployed()
+  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+})
+
+real('a host that was installed anew is refused until somebody says so', async (context: Context) => {
+  const { folder } = context
+  const file = join(folder, 'known_hosts')
+  const before = `# mine\n${pinsOf(context).replace(/^192\.0\.2\.12 (.*)$/m, `192.0.2.12,n2 ssh-ed25519 ${keyIn(context, 'n1').toString('base64')}`)}`
+  writeFileSync(file, before)
+  assert.match((await called(context, ['n2'])).out, 'n2 (192.0.2.12)  CHANGED: ')
+  const fingerprint = fingerprintOf(keyIn(context, 'n2'))
+  const error = await called(context, ['n2'], { fingerprint }).catch((thrown: unknown) => thrown)
+  assert.match((error as FailureError).message, 'THE KEY OF n2 HAS CHANGED')
+  assert.is(pinsOf(context), before)
+  const { exit, out } = await called(context, ['n2'], { fingerprint, replace: ['n2'] })
+  assert.is(exit, 0, out)
+  assert.match(out, `removed: ${fingerprintOf(keyIn(context, 'n1'))} of n2 (192.0.2.12)`)
+  assert.match(pinsOf(context), /^# mine$/m)
+  assert.match(pinsOf(context), /^n2 ssh-ed25519 /m)
+  assert.is((await called(context, [])).exit, 0)
+})
+
+real('takes keys over from a known_hosts that has them, with hashed names', async (context: Context) => {
+  const [mine, pins] = ['mine', 'pins'].map((name) => join(context.folder, '..', name)) as [string, string]
+  writeFileSync(mine, context.lab.knownHosts)
+  execFileSync('ssh-keygen', ['-q', '-H', '-f', mine], { stdio: 'ignore' })
+  assert.not.match(readFileSync(mine, 'utf8'), '192.0.2')
+  const { exit, out } = await called(context, [], { from: mine, knownHosts: pins })
+  assert.is(exit, 0, out)
+  assert.is(readFileSync(pins, 'utf8').split('\n').length, 4)
+})
+
+real('a guest is asked through a node, once that node is pinned', async ({ lab }: Context) => {
+  const way = { addresses: ['127.0.0.1'], port: lab.port(addresses.n2), user: username, via: ['n1'], carriers: [] }
+  const ways = { n1: { ...way, addresses: [addresses.n1], port: 22, via: [] } }
+  const identity = { privateKey: lab.privateKey }
+  const read = (pins: string) => keyReader({ ways, knownHosts: parseKnownHosts(pins), identity, dial: lab.dial })
+  const [shown] = await read(lab.knownHosts)('guest', way)
+  const key = lab.knownHosts.split('\n')[1]?.split(' ')[2]
+  assert.equal(
+    shown?.keys.map((each) => each.toString('base64')),
+    [key],
+  )
+  const error = await read('')('guest', way).catch((thrown: unknown) => thrown)
+  assert.match(
+    (error as FailureError).message,
+    'guest cannot be reached: through n1: the key of n1 (192.0.2.11) is not',
+  )
+})
+
+real('sees every key that ssh-keyscan sees, and ssh accepts what is pinned for another port', async () => {
+  await withKeyServer(async (port, folder) => {
+    const scanned = execFileSync('ssh-keyscan', ['-p', String(port), '127.0.0.1'], {
+      stdio: ['ignore', 'pipe', 'ignore'],
+    })
+    const way = { addresses: ['127.0.0.1'], port, user: username, via: [], carriers: [] }
+    const read = keyReader({ ways: {}, knownHosts: parseKnownHosts(''), identity: { agent: '' } })
+    const [shown] = await read('here', way)
+    const lines = (shown?.keys ?? []).map((key) => `[127.0.0.1]:${port} ${typeOf(key)} ${key.toString('base64')}`)
+    assert.is(lines.length, 3)
+    assert.equal(lines.toSorted(), scanned.toString().trim().split('\n').toSorted())
+    const pins = join(folder, 'pins')
+    writeFileSync(pins, `${lines[0]}\n`)
+    assert.match(execFileSync('ssh-keygen', ['-F', `[127.0.0.1]:${port}`, '-f', pins]).toString(), 'found: line 1')
+  })
+})
+
+/** Time that only passes when somebody waits for it. */
+function clock() {
+  let now = 0
+  return { now: () => now, sleep: (ms: number) => Promise.resolve(void (now += ms)), after: () => () => {} }
+}
+
+/** A server with a key of each kind, which lets nobody in. */
+async function withKeyServer(does: (port: number, folder: string) => Promise<void>): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-keys-'))
+  const port = await freePort()
+  const keys = ['ed25519', 'ecdsa', 'rsa'].map((type) => join(folder, type))
+  for (const key of keys) execFileSync('ssh-keygen', ['-q', '-t', key.slice(folder.length + 1), '-N', '', '-f', key])
+  const settings = [`Port ${port}`, 'ListenAddress 127.0.0.1', 'AuthorizedKeysFile none', 'PasswordAuthentication no']
+  const config = [...settings, 'UsePAM no', 'PidFile none', ...keys.map((key) => `HostKey ${key}`), ''].join('\n')
+  writeFileSync(join(folder, 'config'), config)
+  const child = spawn(sshdPath ?? '', ['-D', '-f', join(folder, 'config')], { stdio: 'ignore' })
+  const gone = new Promise((resolve) => child.once('close', resolve))
+  try {
+    await answering(port, () => 'see its configuration')
+    await does(port, folder)
+  } finally {
+    child.kill()
+    await gone
+    rmSync(folder, { recursive: true })
+  }
+}
+
+test.run()

@@ -1,0 +1,163 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { fingerprintOf, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { trusted } from '../../../scripts/lib/deployment/trust/trusted.ts'
+import { confirmedIn, confirmedInFile } from '../../../scripts/lib/deployment/trust/fingerprints.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { publicKey } from '../public-key.ts'
+import type { Shown } from '../../../scripts/lib/deployment/ssh/key-reader.ts'
+
+const [young, old] = [publicKey('young'), publicKey('old')]
+const rsa = publicKey('more', 'ssh-rsa')
+const line = (names: string, key = old) =>
+  `${names} ${key === rsa ? 'ssh-rsa' : 'ssh-ed25519'} ${key.toString('base64')}\n`
+const entry = (address: string, port = 22) => ({ address, port, user: 'root' })
+const at = (address: string, ...keys: readonly Buffer[]): Shown => ({ entry: entry(address), keys, why: null })
+const silent = (address: string): Shown => ({ entry: entry(address), keys: [], why: 'connect ETIMEDOUT' })
+
+interface Given {
+  readonly keys?: readonly Buffer[]
+  readonly text?: string
+  readonly replace?: readonly string[]
+  readonly from?: string
+}
+
+/** What trusting pve1 comes to; null where no key is confirmed by the person. */
+function trustPve1(shown: readonly Shown[], { keys = [young], text = '', replace = [], from }: Given = {}) {
+  const known = { known: parseKnownHosts(from ?? ''), file: 'mine' }
+  const confirmed = from === undefined ? new Map([['pve1', keys.map(fingerprintOf)]]) : new Map()
+  const request = { hosts: ['pve1'], confirmed, from: from === undefined ? null : known, replace }
+  return trusted(request, new Map([['pve1', shown]]), text, parseKnownHosts(text))
+}
+
+test('a confirmed key is pinned for every place, also where nobody answers now, and no other key is', () => {
+  const { text, add } = trustPve1([at('192.0.2.1', young, rsa), silent('2001:db8::1')])
+  assert.is(
+    text,
+    line('192.0.2.1', young).replace('\n', ' pve1\n') + line('2001:db8::1', young).replace('\n', ' pve1\n'),
+  )
+  assert.is(add.length, 2)
+})
+
+test('what is pinned already is not written twice', () => {
+  const text = `# mine\n${line('pve1,192.0.2.1', young)}`
+  assert.is(trustPve1([at('192.0.2.1', young)], { text }).text, text)
+})
+
+test('a second key beside the pinned one is added', () => {
+  const text = line('192.0.2.1', rsa)
+  assert.is(
+    trustPve1([at('192.0.2.1', young, rsa)], { text }).text,
+    `${text}${line('192.0.2.1', young).replace('\n', ' pve1\n')}`,
+  )
+})
+
+test('told to replace, the old key is forgotten at every place and nothing else is', () => {
+  const text = `# mine\n${line('192.0.2.1')}${line('192.0.2.2')}${line('2001:db8::1')}`
+  const shown = [at('192.0.2.1', young), silent('2001:db8::1')]
+  const { text: after, drop } = trustPve1(shown, { text, replace: ['pve1'] })
+  assert.ok(after.startsWith(`# mine\n${line('192.0.2.2')}192.0.2.1 `))
+  assert.is(drop.length, 2)
+  for (const address of ['192.0.2.1', '2001:db8::1'])
+    assert.is(parseKnownHosts(after).keysFor(address, 22).judge(old), 'changed')
+})
+
+const refusals: readonly (readonly [why: string, shown: readonly Shown[], given: Given, message: string])[] = [
+  [
+    'a fingerprint that no key has',
+    [at('192.0.2.1', old)],
+    {},
+    `pve1 has no key ${fingerprintOf(young)}: it shows ${fingerprintOf(old)} (ssh-ed25519) (pve1); nothing was pinned for any host; run "ssh-keygen -lf" for each /etc/ssh/ssh_host_*_key.pub on the console of pve1: where it prints none of these, somebody else answers at its address`,
+  ],
+  [
+    'another key than the pinned one',
+    [at('192.0.2.1', young)],
+    { text: line('192.0.2.1') },
+    `THE KEY OF pve1 HAS CHANGED: pinned is ${fingerprintOf(old)} (ssh-ed25519) at 192.0.2.1, and it shows ${fingerprintOf(young)} (ssh-ed25519): it was installed anew, or somebody stands in between (pve1); nothing was pinned for any host; find out why; where pve1 has new keys for a reason that you know, say so with --replace pve1`,
+  ],
+  [
+    'somebody else at one of its addresses',
+    [at('192.0.2.1', young), at('192.0.2.2', old)],
+    {},
+    `somebody else than pve1 answers at 192.0.2.2: there is no ${fingerprintOf(young)} (ssh-ed25519), but ${fingerprintOf(old)} (ssh-ed25519) (pve1); nothing was pinned for any host; see in the lab whether 192.0.2.2 is an address of pve1, and who answers there`,
+  ],
+  [
+    'a host that does not answer',
+    [silent('192.0.2.1')],
+    {},
+    'pve1 shows no key (192.0.2.1: connect ETIMEDOUT) (pve1); nothing was pinned for any host; see that pve1 is up and its sshd answers, and run again',
+  ],
+  [
+    'a key that is revoked',
+    [at('192.0.2.1', young)],
+    { text: `@revoked ${line('*', young)}` },
+    `the key ${fingerprintOf(young)} of pve1 is revoked in known_hosts (pve1); nothing was pinned for any host; make new keys on pve1 (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh), and trust those`,
+  ],
+  [
+    'an old key that a pattern pins',
+    [at('192.0.2.1', young)],
+    { text: line('192.0.2.*'), replace: ['pve1'] },
+    'known_hosts line 1 pins the old key for 192.0.2.1 by the pattern "192.0.2.*" (known_hosts); nothing was pinned for any host; take that line out by hand, or have it name the other hosts one by one, and run again',
+  ],
+  [
+    'another key in the file that keys are taken over from',
+    [at('192.0.2.1', young)],
+    { from: line('192.0.2.1') },
+    `mine has another key for pve1 (192.0.2.1) than it shows now, which is ${fingerprintOf(young)}: it was installed anew, or somebody stands in between (pve1); nothing was pinned for any host; compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of pve1, and name what it prints: quorate trust pve1=SHA256:…`,
+  ],
+]
+for (const [why, shown, given, message] of refusals) {
+  test(`refused, and nothing is pinned: ${why}`, () => {
+    const error = failureOf(() => trustPve1(shown, given))
+    assert.is(error.message, message)
+    assert.is(error.exit, 4)
+  })
+}
+
+test("keys are taken over from somebody's own file, by address or by name, as far as they are there", () => {
+  const pinned = line('192.0.2.1', young).replace('\n', ' pve1\n')
+  assert.is(trustPve1([at('192.0.2.1', young, rsa)], { from: line('192.0.2.1', young) }).text, pinned)
+  assert.is(trustPve1([at('192.0.2.1', young, rsa)], { from: line('pve1', young) }).text, pinned)
+  assert.is(trustPve1([at('192.0.2.1', young, rsa)], { from: line('192.0.2.9', young) }).text, '')
+})
+
+const real = fingerprintOf(young)
+
+test('a fingerprint is found in what ssh-keygen prints', () => {
+  assert.equal([...confirmedIn([`pve1=256 ${real} root@pve1 (ED25519)`, 'pve2']).confirmed], [['pve1', [real]]])
+  const text = `# from the consoles\n\npve1 256 ${real} root@pve1 (ED25519)\r\npve2=${real}\npve1 ${fingerprintOf(old)}\n`
+  assert.equal(
+    [...confirmedInFile(text, 'f')],
+    [
+      ['pve1', [real, fingerprintOf(old)]],
+      ['pve2', [real]],
+    ],
+  )
+})
+
+const wrong: readonly (readonly [text: string, message: string])[] = [
+  ['pve1=SHA256:abc', 'this is no fingerprint (pve1=SHA256:abc)'],
+  [`pve1=${real}A`, 'this is no fingerprint'],
+  ['pve1=', 'this is no fingerprint'],
+  ['pve1=MD5:16:27:ac:a5:76:28:2d:36:63:1b:56:4d:eb:df:a6:48', 'this is an MD5 fingerprint, which can be forged'],
+]
+for (const [text, message] of wrong) {
+  test(`no fingerprint is guessed from ${text}`, () => {
+    const error = failureOf(() => confirmedIn([text]))
+    assert.match(error.message, message)
+    assert.match(error.message, 'SHA256: and 43 characters')
+    assert.is(error.exit, 2)
+  })
+}
+
+function failureOf(does: () => unknown): FailureError {
+  try {
+    does()
+  } catch (error) {
+    if (error instanceof FailureError) return error
+    throw error
+  }
+  throw new Error('it should have been refused')
+}
+
+test.run()

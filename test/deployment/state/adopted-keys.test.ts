@@ -1,0 +1,28 @@
+/** A VPN that somebody made by hand, with keys that its hosts have: quorate takes both over, and nobody is cut off. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { tinc } from '../../../renderers/tinc/index.ts'
+import { startBench } from '../bench.ts'
+import { meshRendering } from '../labs/mesh-lab.ts'
+
+test('hosts that are taken over keep their keys, and nobody restarts', async () => {
+  const target = meshRendering(['n1', 'n2'], {}, { keys: 'on-host' })
+  const bench = await startBench(target, 40, [tinc], { configured: true })
+  try {
+    const keys = () =>
+      ['n1', 'n2'].map((host) => readFileSync(join(bench.lab.folder(host), 'etc/tinc/mesh/rsa_key.priv'), 'utf8'))
+    const before = keys()
+    const outcome = await bench.deploy(target, { adopt: true })
+    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    assert.equal(outcome.steps, [])
+    assert.equal(keys(), before)
+    const again = await bench.deploy(target)
+    assert.is(again.hosts['n1']?.outcome, 'unchanged')
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

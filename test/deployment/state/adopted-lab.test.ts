@@ -1,0 +1,107 @@
+/** The whole lab, set up by hand in somebody's own words, and running: it is taken over in one go, and no daemon notices. */
+import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Syntax } from '../../../renderers/renderer.ts'
+import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
+import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
+import { packageRoot } from '../../../scripts/lib/roots.ts'
+import { memoryFolder } from '../../memory-folder.ts'
+import { disturbances, startBench, type Bench } from '../bench.ts'
+
+const isDropIn = (path: string) => /^\/etc\/systemd\/system\/.*\.d\//.test(path)
+const fileOf = (bench: Bench, host: string, path: string) => join(bench.lab.folder(host), path)
+
+/** As somebody else would have written it: with remarks, and in another order where that says nothing. */
+function reworded({ order, blocks, indents, inline, between }: Syntax, text: string): string {
+  const lines = text.split('\n').filter((line) => !line.startsWith('# Written by'))
+  const [script, rest] = lines[0]?.startsWith('#!') === true ? [lines.slice(0, 1), lines.slice(1)] : [[], lines]
+  const key = rest.findIndex((line) => line.startsWith('-----BEGIN'))
+  const settings = key === -1 ? rest.slice(0, -1) : rest.slice(0, key)
+  const names = settings.map((line) => line.split(/[ =:]/)[0])
+  const isFree = order === 'keys' && blocks !== true && new Set(names).size === names.length
+  const said = (isFree ? settings.toReversed() : settings).map((line, at) => {
+    const indented = indents === true && at % 2 === 0 ? `  ${line}` : line
+    const spaced = between === '=' ? indented.replace(/ ?= ?/, '  =  ') : indented
+    return inline === true && at === 1 && line !== '' ? `${spaced}   # why not` : spaced
+  })
+  return [...script, "# mine, don't touch", '', ...said, ...(key === -1 ? [''] : rest.slice(key))].join('\n')
+}
+
+function filesOn(bench: Bench, rendering: Rendering) {
+  return Object.values(rendering.hosts).flatMap(({ host, parts }) =>
+    parts.flatMap((part) => part.files.map((file) => ({ ...file, at: fileOf(bench, host, file.path) }))),
+  )
+}
+
+/** Rewrites what is there; the paths. */
+function byHand(bench: Bench, rendering: Rendering): readonly string[] {
+  const files = filesOn(bench, rendering)
+  const worded = new Map(files.flatMap(({ at, syntax }) => (syntax === undefined ? [] : [[realpathSync(at), syntax]])))
+  for (const [at, syntax] of worded) writeFileSync(at, reworded(syntax, readFileSync(at, 'utf8')))
+  return [...worded.keys()]
+}
+
+/** By unit: the run that it is in. */
+function runs(bench: Bench, hosts: readonly string[]): readonly string[] {
+  return hosts.flatMap((host) => {
+    const folder = fileOf(bench, host, 'run/sim/units')
+    return readdirSync(folder)
+      .filter((unit) => !unit.startsWith('quorate-'))
+      .map((unit) => `${host} ${unit} ${/^InvocationID=.*$/m.exec(readFileSync(join(folder, unit), 'utf8'))?.[0]}`)
+  })
+}
+
+test('one deployment takes a lab over that somebody wrote by hand, no unit is told to reload or restart, and a change reaches all', async () => {
+  const renderers = await loadRenderers(packageRoot)
+  const quiet = { note: () => {}, colour: false, warnings: false }
+  const lab = memoryFolder('quorate-adopted-lab-')
+  cpSync(join(packageRoot, 'scripts/demo/lab'), lab, { recursive: true })
+  const render = () => requireRendering(lab, packageRoot, renderers, quiet)
+  const rendering = await render()
+  const hosts = Object.keys(rendering.hosts)
+  const bench = await startBench(rendering, 6, renderers, { configured: true })
+  try {
+    const written = byHand(bench, rendering)
+    for (const host of hosts) {
+      await bench.lab.node(host).kill()
+      await bench.lab.node(host).boot()
+    }
+    // Only quorate makes these. Whoever has none starts some units by hand after a boot.
+    for (const { at, path } of filesOn(bench, rendering)) if (isDropIn(path)) rmSync(at)
+    const texts = () => written.map((path) => readFileSync(path, 'utf8'))
+    const [before, running] = [texts(), runs(bench, hosts)]
+    const outcome = await bench.deploy(rendering)
+    assert.is(outcome.exit, 0, JSON.stringify([outcome.failure, outcome.edits], null, 1))
+    assert.equal(disturbances(bench), [])
+    assert.equal(texts(), before)
+    assert.equal(runs(bench, hosts), running)
+    for (const { at } of filesOn(bench, rendering)) assert.ok(existsSync(at), at)
+    const { hosts: states } = await stateOfLab(rendering, [], bench.connect)
+    assert.equal(
+      Object.values(states).flatMap(({ drift }) => drift),
+      [],
+    )
+    const again = await bench.deploy(rendering)
+    assert.equal([again.exit, again.steps], [0, []])
+
+    const service = join(lab, 'services/dnsmasq.yaml')
+    writeFileSync(service, readFileSync(service, 'utf8').replace('lease: 48h', 'lease: 24h'))
+    const changed = await bench.deploy(await render())
+    assert.is(changed.exit, 0, JSON.stringify(changed.failure))
+    for (const host of ['dns1', 'dns2']) {
+      assert.match(readFileSync(fileOf(bench, host, '/etc/dnsmasq.conf'), 'utf8'), ',24h\n')
+      const kept = readFileSync(fileOf(bench, host, '/var/lib/quorate/adopted/list'), 'utf8').split('\n')
+      const [name = ''] = kept.find((line) => line.endsWith('\t/etc/dnsmasq.conf'))?.split('\t') ?? []
+      assert.match(readFileSync(fileOf(bench, host, `/var/lib/quorate/adopted/${name}`), 'utf8'), "# mine, don't touch")
+    }
+  } finally {
+    await bench.close()
+    rmSync(lab, { recursive: true, force: true })
+  }
+})
+
+test.run()

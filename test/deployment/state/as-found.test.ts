@@ -1,0 +1,80 @@
+/** A lab that somebody set up by hand, as an import brings it into a repository: the first deployment changes nothing, and each later one what its reviewer wants. */
+import { chmodSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { handMade } from '../../inventory/hand-made.ts'
+import { imported } from '../../inventory/found-lab.ts'
+import { disturbances, startBench, type Bench } from '../bench.ts'
+
+const inventory = imported(handMade())
+const { lab } = inventory.definition
+const nodes = ['pve1', 'pve2', 'pve3']
+
+const fileOf = (bench: Bench, host: string, path: string) => join(bench.lab.folder(host), path)
+const read = (bench: Bench, host: string, path: string) => readFileSync(fileOf(bench, host, path), 'utf8')
+
+/** With what the services write, in place of these files that were found. */
+function without(isOut: (name: string) => boolean): Rendering {
+  assert.ok(lab !== null && lab.asFound !== undefined)
+  const asFound = Object.fromEntries(Object.entries(lab.asFound).filter(([name]) => !isOut(name)))
+  const { rendering, findings } = renderLab({ ...lab, asFound }, renderers, {})
+  assert.equal(
+    findings.filter(({ severity }) => severity === 'error'),
+    [],
+  )
+  return rendering
+}
+
+/** By unit: the run that it is in. */
+function runs(bench: Bench): readonly string[] {
+  return [...nodes, 'dns1'].flatMap((host) =>
+    readdirSync(fileOf(bench, host, 'run/sim/units'))
+      .filter((unit) => !unit.startsWith('quorate-'))
+      .map((unit) => `${host} ${unit} ${/^InvocationID=.*$/m.exec(read(bench, host, `run/sim/units/${unit}`))?.[0]}`),
+  )
+}
+
+test('a lab that was set up by hand is taken over without --adopt: no file changes, and no unit restarts', async () => {
+  const { rendering } = inventory
+  const bench = await startBench(rendering, 6, renderers, { configured: true })
+  const filesOn = Object.values(rendering.hosts).flatMap(({ host, parts }) =>
+    parts.flatMap((part) => part.files.map((file) => ({ host, ...file }))),
+  )
+  try {
+    for (const { host } of Object.values(rendering.hosts)) {
+      await bench.lab.node(host).kill()
+      await bench.lab.node(host).boot()
+    }
+    const found = handMade()
+    for (const { host, path } of filesOn) if (found[host]?.[path] === undefined) rmSync(fileOf(bench, host, path))
+    for (const host of nodes) chmodSync(fileOf(bench, host, '/etc/keepalived/keepalived.conf'), 0o640)
+    const theirs = filesOn.filter(({ host, path }) => existsSync(fileOf(bench, host, path)))
+    const texts = () => theirs.map(({ host, path }) => read(bench, host, path))
+    const [before, running] = [texts(), runs(bench)]
+    const outcome = await bench.deploy(rendering)
+    assert.is(outcome.exit, 0, JSON.stringify([outcome.failure, outcome.edits], null, 1))
+    assert.equal(disturbances(bench), [])
+    assert.equal(texts(), before)
+    assert.equal(runs(bench), running)
+
+    // What somebody wrote may speak in any way: all hosts get the lab's together.
+    const ours = without((name) => name.endsWith('/keepalived.conf'))
+    const refused = await bench.deploy(ours)
+    assert.match(refused.failure?.next ?? '', '--accept-outage keepalived.vi_10  (10 s at most)')
+    const changed = await bench.deploy(ours, { acceptOutage: ['keepalived.vi_10'] })
+    assert.is(changed.exit, 0, JSON.stringify(changed.failure, null, 1))
+    for (const host of nodes)
+      assert.match(
+        read(bench, host, '/etc/keepalived/keepalived.conf'),
+        /^# Written by quorate[^]*vrrp_instance VI_10 /,
+      )
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

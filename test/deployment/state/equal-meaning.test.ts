@@ -1,0 +1,165 @@
+/** Hosts that somebody set up by hand, in other words than ours: they are taken over as they are, and nobody is told anything. */
+import { chmodSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
+import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { startBench, type Bench } from '../bench.ts'
+import { smallLab, web, type Web } from '../labs/small-lab.ts'
+
+/** The web service, whose files may have comments and other blanks. */
+const worded: Renderer = {
+  ...web,
+  parts: (host, settings) =>
+    web.parts(host, settings).map((part) => ({
+      ...part,
+      files: part.files.map((file) => ({
+        ...file,
+        syntax: { comments: '#', between: '=', order: 'keys', foldsKeys: true } as const,
+      })),
+    })),
+}
+
+function rendered(settings: Web): Rendering {
+  const lab = { ...smallLab(['n1', 'n2', 'n3']), services: { web: { ...settings } } }
+  return renderLab(lab, [worded], {}).rendering
+}
+
+const one = rendered({ body: 'body = one\nport = 80' })
+const two = rendered({ body: 'body = two\nport = 80' })
+const byHand = '# mine\nPort=80\n\nbody=one\n'
+const conf = '/etc/web/web.conf'
+const hosts = ['n1', 'n2', 'n3']
+
+const test = suite<{ bench: Bench }>('equal meaning')
+test.before.each(async (context) => {
+  context.bench = await startBench(one, 20, [worded], { configured: true })
+  for (const host of hosts) write(context.bench, host, byHand)
+})
+test.after.each(async ({ bench }) => {
+  await bench.close()
+})
+
+const fileOf = (bench: Bench, host: string, path = conf) => join(bench.lab.folder(host), path)
+const read = (bench: Bench, host: string, path?: string) => readFileSync(fileOf(bench, host, path), 'utf8')
+const write = (bench: Bench, host: string, text: string) => writeFileSync(fileOf(bench, host), text)
+const driftOn = async (bench: Bench) =>
+  Object.values((await stateOfLab(one, [], bench.connect)).hosts).flatMap(({ drift }) => drift)
+
+async function adopt(bench: Bench): Promise<void> {
+  const outcome = await bench.deploy(one)
+  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  assert.equal(outcome.steps, [])
+}
+
+test('they are taken over without --adopt, without a step, and stay byte by byte', async ({ bench }) => {
+  const before = hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs)
+  const shown = await bench.deploy(one, { apply: false })
+  assertContract('outcome', shown)
+  assert.equal(
+    shown.adopted,
+    hosts.map((host) => ({ host, path: conf, equal: 'meaning' })),
+  )
+  assert.match(outcomeText(shown, false), '  n1  equal meaning  /etc/web/web.conf\n')
+  await adopt(bench)
+  assert.equal(
+    hosts.map((host) => read(bench, host)),
+    hosts.map(() => byHand),
+  )
+  assert.equal(
+    hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs),
+    before,
+  )
+  assert.equal(await driftOn(bench), [])
+  const again = await bench.deploy(one)
+  assert.is(again.hosts['n1']?.detail, 'up to date')
+  assert.is(again.adopted, undefined)
+})
+
+test('the first change of the lab replaces them, and what was written by hand is kept for good', async ({ bench }) => {
+  await adopt(bench)
+  for (const target of [two, one, two]) assert.is((await bench.deploy(target)).exit, 0)
+  assert.is(read(bench, 'n1'), 'body = two\nport = 80\n')
+  const [name] = read(bench, 'n1', '/var/lib/quorate/adopted/list').split('\t')
+  assert.is(read(bench, 'n1', `/var/lib/quorate/adopted/${name}`), byHand)
+})
+
+test('a change that fails brings them back, and they are no drift', async ({ bench }) => {
+  await adopt(bench)
+  const bad = rendered({ body: 'body = two', asks: 'missing.service' })
+  const outcome = await bench.deploy(bad)
+  assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
+  assert.is(read(bench, 'n1'), byHand)
+  assert.equal(await driftOn(bench), [])
+  assert.is((await bench.deploy(one)).exit, 0)
+  assert.is(read(bench, 'n1'), byHand)
+})
+
+test('an edit after that is one, and shown from what was written by hand', async ({ bench }) => {
+  await adopt(bench)
+  write(bench, 'n2', byHand.replace('80', '81'))
+  assert.equal(await driftOn(bench), [{ path: conf, kind: 'edited' }])
+  const refused = await bench.deploy(two)
+  assert.is(refused.exit, 4)
+  assert.match(refused.edits?.[0]?.hunks ?? '', ' # mine\n-Port=80\n+Port=81\n')
+})
+
+test('what says something else is shown, beside what stays as it is', async ({ bench }) => {
+  write(bench, 'n2', byHand.replace('80', '81'))
+  const refused = await bench.deploy(one)
+  assert.is(refused.exit, 4)
+  assert.equal(
+    refused.edits?.map(({ host, kind }) => [host, kind]),
+    [['n2', 'foreign']],
+  )
+  assert.equal(
+    refused.adopted?.map(({ host }) => host),
+    ['n1', 'n3'],
+  )
+  assert.is(read(bench, 'n2'), byHand.replace('80', '81'))
+})
+
+test('rights that ours would not have stand in the way, with the command; fewer do not', async ({ bench }) => {
+  chmodSync(fileOf(bench, 'n1'), 0o640)
+  chmodSync(fileOf(bench, 'n2'), 0o666)
+  const refused = await bench.deploy(one)
+  assert.is(refused.exit, 4)
+  assert.equal(
+    refused.edits?.map(({ host, why }) => [host, why]),
+    [
+      [
+        'n2',
+        `it says what would be written, but is 0666 root:root instead of 0644 root:root; after "chmod 0644 ${conf}" there it is taken over as it is`,
+      ],
+    ],
+  )
+  chmodSync(fileOf(bench, 'n2'), 0o644)
+  await adopt(bench)
+  assert.is(statSync(fileOf(bench, 'n1')).mode & 0o777, 0o640)
+  assert.equal(await driftOn(bench), [])
+})
+
+test('a unit that runs and that the next boot would leave out is named, with the command', async ({ bench }) => {
+  rmSync(fileOf(bench, 'n2', 'etc/systemd/system/multi-user.target.wants/web.service'))
+  const refused = await bench.deploy(one, { apply: false })
+  assert.is(refused.exit, 4)
+  assert.is(refused.failure?.what, 'web.service is not enabled on n2: after a boot it would be gone')
+  assert.is(refused.failure?.next, 'on n2: systemctl enable --now web.service')
+})
+
+test('who edits a host and brings that into the lab in other words has it as wanted', async ({ bench }) => {
+  await adopt(bench)
+  write(bench, 'n1', '# mine\nport=80\nbody=two\n')
+  const outcome = await bench.deploy(two)
+  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  assert.is(read(bench, 'n1'), '# mine\nport=80\nbody=two\n')
+  assert.is(read(bench, 'n2'), 'body = two\nport = 80\n')
+  assert.equal(await driftOn(bench), [])
+})
+
+test.run()

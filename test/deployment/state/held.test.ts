@@ -1,0 +1,96 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Agreement, Probe } from '../../../renderers/renderer.ts'
+import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
+import type { Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { bundleBetween, heldRendering } from '../../../scripts/lib/deployment/state/held.ts'
+import { doorLab, old, young } from '../labs/door-lab.ts'
+
+const bundle = (addresses: readonly string[]) => {
+  const found = doorLab({ addresses }).hosts['n1']
+  if (found === undefined) throw new Error('the lab has no n1')
+  return found
+}
+
+test('a host is written down to be reached as before until the last of its steps is through', () => {
+  const [before, after] = [bundle([old]), bundle([old, young])]
+  const changed = new Set(['custom.sshd', 'interfaces'])
+  const addresses = (done: readonly string[], was: typeof before | null = before) =>
+    bundleBetween(was, after, changed, new Set(done)).way.addresses
+  assert.equal(addresses([]), [old])
+  assert.equal(addresses(['custom.sshd']), [old])
+  assert.equal(addresses(['custom.sshd', 'interfaces']), [old, young])
+  assert.equal(addresses([], null), [old, young])
+})
+
+test('a host that has nothing of a service yet is not written down with its settings', () => {
+  const after = bundle([old])
+  const changed = new Set(after.parts.map(({ id }) => id))
+  const services = (done: readonly string[]) =>
+    Object.keys(bundleBetween(null, after, changed, new Set(done)).services).toSorted()
+  assert.equal(services(['custom.sshd']), ['custom'])
+  assert.equal(services(['custom.sshd', 'interfaces']), ['custom', 'interfaces'])
+})
+
+test('a member whose own step is through is not asked any more for what the step took away', () => {
+  const answers = (ip: string): Probe => ({ title: ip, run: ['dig', `@${ip}`], exit: [0], withinSeconds: 0 })
+  const active: Probe = { title: 'active', run: ['systemctl', 'is-active', 'dnsmasq'], exit: [0], withinSeconds: 0 }
+  const withNames = (ip: string): Bundle => {
+    const members = ['n1', 'n2'].map((host) => {
+      return { id: `dnsmasq@${host}`, host, votes: 1, needs: [], provides: [], up: [active, answers(ip)] }
+    })
+    const agree: Agreement[] = [{ title: ip, run: ['ip', 'addr'], pick: ip, across: 'one' }]
+    return { ...bundle([ip]), groups: [{ id: 'dnsmasq', kind: 'pool', minimum: 1, soakSeconds: 0, members, agree }] }
+  }
+  const groupAfter = (done: readonly string[]) =>
+    bundleBetween(withNames(old), withNames(young), new Set(['dnsmasq', 'time']), new Set(done)).groups[0]
+  const asked = (done: readonly string[]) => groupAfter(done)?.members.map(({ up }) => up.map(({ title }) => title))
+  assert.equal(asked(['time']), [
+    ['active', old],
+    ['active', old],
+  ])
+  assert.equal(asked(['dnsmasq']), [['active'], ['active', old]])
+  assert.equal(
+    [['time'], ['dnsmasq']].map((done) => groupAfter(done)?.agree[0]?.title),
+    [old, young],
+  )
+})
+
+test('a member that has left is not asked any more, whatever its host still has to do', () => {
+  const withRouters = (names: readonly string[]): Bundle => {
+    const groups = names.map((name) => {
+      const members = ['n1', 'n2'].map((host) => {
+        return { id: `keepalived.${name}@${host}`, host, votes: 1, needs: [], provides: [], up: [] }
+      })
+      return { id: `keepalived.${name}`, kind: 'pool' as const, minimum: 1, soakSeconds: 0, members, agree: [] }
+    })
+    return { ...bundle([old]), groups }
+  }
+  const membersAfter = (done: readonly string[]) =>
+    bundleBetween(
+      withRouters(['web', 'wiki']),
+      withRouters(['web']),
+      new Set(['keepalived', 'time']),
+      new Set(done),
+    ).groups.map(({ members }) => members.map(({ host }) => host))
+  assert.equal(membersAfter(['time']), [
+    ['n1', 'n2'],
+    ['n1', 'n2'],
+  ])
+  assert.equal(membersAfter(['keepalived']), [['n1', 'n2'], ['n2']])
+})
+
+test('hosts of a lab that got another name are let go for it, all at once', () => {
+  const facts = ['n1', 'n2'].map((host) => ({ host, manifest: { format: 1, host, lab: 'old' } }) as unknown as Facts)
+  try {
+    heldRendering('young', facts)
+    assert.unreachable()
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    assert.match(error.failure.what, 'n1, n2 belong to the lab "old", and this one is called "young"')
+    assert.match(error.failure.next, 'quorate release n1 n2 --apply, then quorate deploy')
+  }
+})
+
+test.run()

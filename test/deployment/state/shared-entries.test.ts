@@ -1,0 +1,195 @@
+/** Files below /etc/pve that the web interface writes too: only our entries are written, compared, shown and taken back. */
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Event } from '../../../scripts/lib/deployment/event.ts'
+import { startBench, type Bench } from '../bench.ts'
+import { beginAdding, put } from '../own-tools.ts'
+import { rendering, shared, type Shared } from '../labs/shared-lab.ts'
+
+const local = 'dir: local\n\tpath /var/lib/vz\n\tcontent iso\n\n'
+const ours = (more = '') => `nfs: shared\n\tserver 10.0.0.1\n\texport /srv${more}\n\n`
+const theirs = 'dir: byhand\n\tpath /mnt\n\n'
+
+const test = suite<{ bench: Bench }>('among others')
+
+// One lab for all: every test has a file of its own, and leaves the one before behind.
+test.before(async (context) => {
+  context.bench = await startBench(rendering({ name: 'storage.cfg', text: ours() }), 40, [shared], {
+    proxmox: 'clustered',
+  })
+})
+test.after(async ({ bench }) => {
+  await bench.close()
+})
+
+const placeOf = ({ lab }: Bench, name: string) => join(lab.folder('n2'), 'etc/pve', name)
+const read = (bench: Bench, name: string) => readFileSync(placeOf(bench, name), 'utf8')
+const write = (bench: Bench, name: string, text: string) => writeFileSync(placeOf(bench, name), text)
+
+async function deployed(bench: Bench, wanted: Shared | null, more: Parameters<Bench['deploy']>[1] = {}): Promise<void> {
+  const outcome = await bench.deploy(rendering(wanted), more)
+  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+}
+
+test('what somebody adds between two rollouts survives; what we do not name any more goes, and all of ours with the service', async ({
+  bench,
+}) => {
+  const name = 'storage.cfg'
+  write(bench, name, local)
+  await deployed(bench, { name, text: ours() })
+  assert.is(read(bench, name), ours() + local)
+  // As the web interface writes it: its own at the end, and properties in an order of its own.
+  write(bench, name, `nfs: shared\n\texport /srv\n\tserver 10.0.0.1\n\n${local}${theirs}`)
+  const text = 'dir: other\n\tpath /other\n\n'
+  await deployed(bench, { name, text })
+  assert.is(read(bench, name), text + local + theirs)
+  await deployed(bench, null)
+  assert.is(read(bench, name), local + theirs)
+  write(bench, name, local)
+})
+
+test('an edit of our own entry blocks and is shown, without the lines of others', async ({ bench }) => {
+  const name = 'edited.cfg'
+  await deployed(bench, { name, text: ours() })
+  const edited = ours('\n\tpassword abc\n\tdisable') + theirs
+  write(bench, name, edited)
+  const wanted = { name, text: ours('2') }
+  const refused = await bench.deploy(rendering(wanted), { apply: false })
+  assert.is(refused.exit, 4)
+  assert.match(refused.failure?.what ?? '', 'changed on the hosts since they were deployed: n1:/etc/pve/edited.cfg')
+  assert.is(
+    refused.edits?.[0]?.hunks,
+    '@@ -1,4 +1,6 @@\n nfs: shared\n \tserver 10.0.0.1\n \texport /srv\n+\tpassword <not shown>\n+\tdisable\n \n',
+  )
+  assert.is(refused.edits?.length, 1, 'all nodes have the same file')
+  // Each node may be named for it.
+  await deployed(bench, wanted, { override: [`n2:/etc/pve/${name}`] })
+  assert.is(read(bench, name), ours('2') + theirs)
+})
+
+test('a guest’s file is not set: ours wait for it, and take no key over that somebody else has set', async ({
+  bench,
+}) => {
+  const name = '100.conf'
+  const wanted: Shared = { name, text: 'vga: qxl\n', own: { by: 'keys', waits: true } }
+  await deployed(bench, wanted)
+  assert.not(existsSync(placeOf(bench, name)))
+  const disks = 'scsi0: local:100/disk.raw\n\n[before]\nvga: std\n'
+  write(bench, name, `vga: std\n${disks}`)
+  const refused = await bench.deploy(rendering(wanted), { apply: false })
+  assert.match(refused.failure?.what ?? '', 'quorate never wrote')
+  await deployed(bench, wanted, { adopt: true })
+  assert.is(read(bench, name), `vga: qxl\n${disks}`)
+})
+
+test('a guest that somebody has destroyed leaves the lab, and no file comes back for it', async ({ bench }) => {
+  const name = '101.conf'
+  write(bench, name, 'scsi0: local:101/disk.raw\n')
+  await deployed(bench, { name, text: 'vga: qxl\n', own: { by: 'keys', waits: true } })
+  rmSync(placeOf(bench, name))
+  await deployed(bench, null)
+  assert.not(existsSync(placeOf(bench, name)))
+  const again = await bench.deploy(rendering(null))
+  assert.equal([again.exit, again.steps], [0, []])
+})
+
+/** Calls `does` once, when this phase of a step is over. */
+function after(phase: Extract<Event, { readonly kind: 'phase' }>['phase'], does: () => void): (event: Event) => void {
+  let isDone = false
+  return (event) => {
+    if (isDone || event.kind !== 'phase' || event.phase !== phase) return
+    isDone = true
+    does()
+  }
+}
+
+test('a storage that "pvesm add" adds while the step is under way, and what the step writes, are both there afterwards', async ({
+  bench,
+}) => {
+  const name = 'mounted.cfg'
+  write(bench, name, local)
+  let add = () => {}
+  const begins = after('gated', () => (add = beginAdding(placeOf(bench, ''), name, theirs)))
+  const report = (event: Event) => {
+    begins(event)
+    // It mounts until the step is over, or waits for it.
+    if (event.kind !== 'waiting' && !(event.kind === 'phase' && event.phase === 'confirmed')) return
+    add()
+    add = () => {}
+  }
+  await deployed(bench, { name, text: ours() }, { report })
+  assert.is(read(bench, name), ours() + local + theirs)
+  assert.equal(readdirSync(placeOf(bench, 'priv/lock')), [])
+})
+
+test('what somebody writes between staging and writing is kept, and the step is carried out with it', async ({
+  bench,
+}) => {
+  const name = 'moment.cfg'
+  write(bench, name, local)
+  const report = after('staged', () => put(placeOf(bench, ''), name, local + theirs))
+  await deployed(bench, { name, text: ours() }, { report })
+  assert.is(read(bench, name), ours() + local + theirs)
+})
+
+test('who writes without a lock and undoes the step is found out before it is confirmed, and the step done again', async ({
+  bench,
+}) => {
+  const name = 'undone.cfg'
+  write(bench, name, local)
+  const report = after('activated', () => put(placeOf(bench, ''), name, local + theirs))
+  await deployed(bench, { name, text: ours() }, { report })
+  assert.is(read(bench, name), ours() + local + theirs)
+})
+
+/** Somebody adds a storage while the step is under way. */
+function disturbed(bench: Bench, name: string, exit: 0 | 1): Shared {
+  const file = placeOf(bench, name)
+  const text = theirs.replaceAll('\n', String.raw`\n`).replaceAll('\t', String.raw`\t`)
+  const run = ['sh', '-c', `grep -q byhand ${file} || { printf '${text}' >>${file}; exit ${exit}; }`]
+  return { name, text: ours(), run }
+}
+
+test('when a later step fails, what is taken back is only ours', async ({ bench }) => {
+  write(bench, 'failed.cfg', local)
+  // Told again when it is taken back, it does what it is told.
+  const once = join(bench.lab.folder('n1'), 'once')
+  const fails = ['sh', '-c', `[ -e ${once} ] || { : >${once}; exit 1; }`]
+  const failed = await bench.deploy(rendering({ ...disturbed(bench, 'failed.cfg', 0), fails }))
+  assert.is(failed.exit, 3, JSON.stringify(failed.failure))
+  assert.match(failed.failure?.now ?? '', 'step 1 was taken back: all hosts are as before')
+  assert.is(read(bench, 'failed.cfg'), local + theirs)
+})
+
+test('where ours cannot be told from what was written meanwhile, nothing is lost, and it is said', async ({
+  bench,
+}) => {
+  write(bench, 'unclear.cfg', '')
+  const failed = await bench.deploy(rendering(disturbed(bench, 'unclear.cfg', 1)))
+  assert.is(failed.exit, 4, JSON.stringify(failed.failure))
+  assert.match(failed.failure?.now ?? '', 'but for our entries in /etc/pve/unclear.cfg')
+  assert.is(read(bench, 'unclear.cfg'), ours() + theirs)
+})
+
+test('nodes in no cluster have an /etc/pve each, and each gets its files', async () => {
+  const bench = await startBench(rendering({ name: 'storage.cfg', text: ours() }), 40, [shared])
+  const textOn = (host: string) => readFileSync(join(bench.lab.folder(host), 'etc/pve/storage.cfg'), 'utf8')
+  try {
+    writeFileSync(join(bench.lab.folder('n1'), 'etc/pve/storage.cfg'), theirs)
+    const wanted = rendering({ name: 'storage.cfg', text: ours() })
+    const outcome = await bench.deploy(wanted)
+    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    assert.equal([textOn('n1'), textOn('n2')], [ours() + theirs, ours()])
+    const again = await bench.deploy(wanted)
+    assert.equal([again.exit, again.steps], [0, []])
+    writeFileSync(join(bench.lab.folder('n2'), 'etc/pve/storage.cfg'), theirs)
+    const missed = await bench.deploy(wanted)
+    assert.match(missed.failure?.what ?? '', 'n2:/etc/pve/storage.cfg', 'what one has says nothing of the other')
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

@@ -1,0 +1,44 @@
+/** When a step that met somebody else at a shared file is carried out again, and when it is not. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { despiteOthers } from '../../../scripts/lib/deployment/step/files/shared-files.ts'
+import type { StepEnd } from '../../../scripts/lib/deployment/step/step-end.ts'
+
+const undone = (more: Partial<Extract<StepEnd, { readonly kind: 'undone' }>> = {}): StepEnd => ({
+  kind: 'undone',
+  why: 'somebody else is changing it',
+  faults: [],
+  since: '2026-01-01T00:00:00.000Z',
+  hosts: { n1: { state: 'reverted', detail: '' } },
+  disturbed: true,
+  ...more,
+})
+
+/** How often it was tried, for how many seconds, and how it ended. */
+async function tried(end: (before: number) => StepEnd): Promise<readonly [number, number, StepEnd['kind']]> {
+  let [now, count] = [0, 0]
+  const clock = { now: () => now, sleep: async (ms: number) => void (now += ms), after: () => () => {} }
+  const last = await despiteOthers({ clock, report: () => {} }, async (before) => {
+    assert.is(before, count)
+    count += 1
+    now += 8000
+    return end(before)
+  })
+  return [count, Math.round(now / 1000), last.kind]
+}
+
+test('it is tried again until it goes through', async () => {
+  const end = (before: number): StepEnd => (before < 2 ? undone() : { kind: 'confirmed', generation: 'g' })
+  assert.equal(await tried(end), [3, 28, 'confirmed'])
+})
+
+test('no longer than anybody can keep a lock of Proxmox VE', async () => {
+  assert.equal(await tried(() => undone()), [14, 138, 'undone'])
+})
+
+test('never where it failed of something else, or where a host may still hold a part of it', async () => {
+  const ends = [undone({ disturbed: false }), undone({ hosts: { n1: { state: 'unknown', detail: '' } } })]
+  for (const end of ends) assert.equal(await tried(() => end), [1, 8, 'undone'])
+})
+
+test.run()

@@ -1,0 +1,124 @@
+/** Steps on one host that are carried out as one. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { startBench, startDeployed, type Bench } from '../bench.ts'
+import { between } from '../between.ts'
+import { smallLab, smallRendering, web } from '../labs/small-lab.ts'
+
+const names = ['first', 'second'] as const
+
+/** Two parts that interrupt nothing; the second one asks for a unit. */
+const notes: Renderer = {
+  service: 'notes',
+  version: 1,
+  schema: { type: 'object' },
+  problems: () => [],
+  settings: (lab) => Object.fromEntries(Object.keys(lab.hosts).map((host) => [host, lab.services['notes'] ?? {}])),
+  parts: (_, settings) => {
+    const { text, asks } = settings as { readonly text: string; readonly asks: string }
+    const quiet = { acts: [], interrupts: [], maxSeconds: 0 } as const
+    return names.map((name) => ({
+      id: `notes.${name}`,
+      layer: 2,
+      reach: 'host',
+      files: [
+        {
+          path: `/etc/notes/${name}`,
+          mode: '0644',
+          owner: 'root:root',
+          store: 'disk',
+          from: [],
+          text: [`${text}\n`],
+          onChange: quiet,
+        },
+      ],
+      onRemove: quiet,
+      needs: { packages: {}, directories: [] },
+      check: [],
+      probe:
+        name === 'second' && asks !== ''
+          ? [{ title: `${asks} is active`, run: ['systemctl', 'is-active', asks], exit: [0], withinSeconds: 1 }]
+          : [],
+    }))
+  },
+  groups: () => [],
+  transition: () => ({ kind: 'rolling' }),
+}
+
+function side(text: string, asks = ''): Rendering {
+  return renderLab({ ...smallLab(['n1', 'n2']), services: { notes: { text, asks } } }, [notes], {}).rendering
+}
+
+const test = suite<{ bench: Bench }>('steps on one host')
+
+test.before.each(async (context) => {
+  context.bench = await startDeployed(side('old'), 30, [notes])
+})
+test.after.each(async ({ bench }) => {
+  await bench.close()
+})
+
+const held = ({ lab }: Bench, host: string) =>
+  names.map((name) => readFileSync(join(lab.folder(host), 'etc/notes', name), 'utf8').trim())
+
+test('go together where they interrupt nothing: one way back, and each is told of', async ({ bench }) => {
+  const outcome = await bench.deploy(side('new'))
+  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  assert.equal(
+    outcome.steps.map((step) => step.outcome),
+    ['confirmed', 'confirmed', 'confirmed', 'confirmed'],
+  )
+  const armed = bench.events.flatMap((event) => (event.kind === 'phase' && event.phase === 'armed' ? event.hosts : []))
+  assert.equal(armed.toSorted(), ['n1', 'n2'])
+  for (const host of ['n1', 'n2']) assert.equal(held(bench, host), ['new', 'new'])
+})
+
+test('come back together where one of them is not well, and so does the other host', async ({ bench }) => {
+  const outcome = await bench.deploy(side('new', 'missing.service'))
+  assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
+  assert.ok(outcome.steps.every((step) => step.outcome === 'reverted' || step.outcome === 'not-started'))
+  assert.match(outcome.failure?.where ?? '', /^steps [0-9]+, [0-9]+, notes.first, notes.second on n[12]$/)
+  for (const host of ['n1', 'n2']) assert.equal(held(bench, host), ['old', 'old'])
+})
+
+test('come back together by their host alone, where it loses its power', async ({ bench }) => {
+  const { lab } = bench
+  let off: Promise<void> | null = null
+  const outcome = await bench.deploy(side('new'), {
+    report: (event) => {
+      const isOurs = event.kind === 'phase' && event.hosts.includes('n1')
+      if (isOurs && event.phase === 'activated') off = lab.node('n1').kill()
+      if (event.kind === 'waiting') void off?.then(() => lab.node('n1').boot())
+    },
+  })
+  assert.ok(outcome.exit === 3 || outcome.exit === 4, JSON.stringify(outcome))
+  assert.equal(held(bench, 'n1'), ['old', 'old'])
+})
+
+const fresh = suite('a new group')
+
+fresh('is asked whether it is whole once all its members have begun, however slow one is', async () => {
+  const target = smallRendering({ body: 'one' })
+  const bench = await startBench(target, 20, [web])
+  try {
+    const connect = between(bench.connect, async ({ host, verb }, send) => {
+      // Longer than the group's members may take to be up.
+      if (host === 'n1' && verb === 'activate') await bench.lab.clock.sleep(8000)
+      return send()
+    })
+    const outcome = await bench.deploy(target, { connect })
+    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    const armed = bench.events.flatMap((event) => (event.kind === 'planned' ? event.rollout.waves.length : []))
+    assert.equal(armed, [1])
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()
+fresh.run()

@@ -1,0 +1,84 @@
+/** The deployer's own key is taken out of the lab: refused while nothing else lets it in. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import ssh2 from 'ssh2'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { define } from '../../../scripts/lib/definition/definition.ts'
+import { startBench, type Bench } from '../bench.ts'
+
+const somebody = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
+
+/** By user: the keys that the lab gives two hosts. */
+function withKeys(keys: Readonly<Record<string, readonly string[]>>, platform = 'debian'): Rendering {
+  const node = (id: number) =>
+    `id: ${id}\naddresses: { public: { port: eno1, address: 192.0.2.1${id}/24, gateway: 192.0.2.1 } }\n`
+  const sources = {
+    'lab.yaml': `name: keys\nplatform: ${platform}\nmanagement: { network: public }\n`,
+    'networks.yaml': 'public: { carrier: physical }\n',
+    'nodes/n1.yaml': node(1),
+    'nodes/n2.yaml': node(2),
+    'services/sshd.yaml': JSON.stringify({ hosts: ['nodes'], keys }),
+  }
+  const texts = Object.entries(sources).map(([path, text]) => ({ path, text }))
+  const { lab, problems } = define(texts, 'lab', renderers)
+  if (lab === null) throw new Error(JSON.stringify(problems))
+  return renderLab(lab, renderers, {}).rendering
+}
+
+function keyOf({ lab }: Bench): string {
+  const key = ssh2.utils.parseKey(lab.privateKey)
+  if (key instanceof Error) throw key
+  return `${key.type} ${key.getPublicSSH().toString('base64')}`
+}
+
+test('it goes only when another file lets it in', async () => {
+  const bench = await startBench(withKeys({}), 20, renderers)
+  try {
+    const own = keyOf(bench)
+    const first = await bench.deploy(withKeys({ root: [own, somebody] }))
+    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    for (const without of [{ root: [somebody] }, { anna: [somebody] }, {}]) {
+      for (const apply of [false, true]) {
+        const refused = await bench.deploy(withKeys(without), { apply })
+        assert.is(refused.exit, 4)
+        assert.match(
+          refused.failure?.what ?? '',
+          'nobody would let quorate in to n1, n2 any more: its key is only in /etc/ssh/authorized_keys/root',
+        )
+      }
+    }
+    for (const host of ['n1', 'n2']) {
+      mkdirSync(join(bench.lab.folder(host), 'root/.ssh'), { recursive: true })
+      writeFileSync(join(bench.lab.folder(host), 'root/.ssh/authorized_keys'), `# mine\n${own} me\n`)
+    }
+    const gone = await bench.deploy(withKeys({ root: [somebody] }))
+    assert.is(gone.exit, 0, JSON.stringify(gone.failure))
+  } finally {
+    await bench.close()
+  }
+})
+
+test('on Proxmox VE the cluster has a file of keys as well, to which a link leads', async () => {
+  const proxmox = (keys: readonly string[]) => withKeys({ root: keys }, 'proxmox')
+  const bench = await startBench(proxmox([somebody]), 20, renderers)
+  try {
+    const own = keyOf(bench)
+    const deploy = async (keys: readonly string[]) => (await bench.deploy(proxmox(keys))).exit
+    assert.is(await deploy([own, somebody]), 0)
+    assert.is(await deploy([somebody]), 0, 'the cluster lets it in')
+    assert.is(await deploy([own, somebody]), 0)
+    for (const host of ['n1', 'n2']) {
+      const file = join(bench.lab.folder(host), 'etc/pve/priv/authorized_keys')
+      writeFileSync(file, readFileSync(file, 'utf8').replace(own, somebody))
+    }
+    assert.is(await deploy([somebody]), 4, 'nobody else does')
+  } finally {
+    await bench.close()
+  }
+})
+
+test.run()

@@ -1,0 +1,65 @@
+/** What a host tells its boot loader for a new kernel. The loaders are stand-ins that print what they are told: no kernel boots here. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import script from '../../../scripts/lib/deployment/upkeep/upkeep.sh'
+import { withCluster, type Cluster } from '../labs/stand-in-cluster.ts'
+
+function hostWith({ write, on }: Cluster, ...programs: readonly string[]) {
+  for (const name of ['systemd-run', ...programs]) write(`bin/${name}`, `#!/bin/sh\necho ${name} "$@"\n`)
+  for (const path of ['boot/vmlinuz-6.9', 'boot/vmlinuz-6.10', 'var/lib/quorate/upkeep/note']) write(path, '')
+  write('bin/uname', '#!/bin/sh\necho 6.9\n')
+  for (const name of ['systemd-detect-virt', 'systemctl']) write(`bin/${name}`, '#!/bin/sh\nexit 1\n')
+  return (...words: readonly string[]) => on('pve1', ['sh', '-c', script.text, 'sh', ...words]).stdout
+}
+
+withCluster(
+  'the old kernel is pinned before the new one gets its one start; where that fails nothing restarts',
+  (cluster) => {
+    const call = hostWith(cluster, 'proxmox-boot-tool', 'bootctl', 'kexec')
+    assert.match(
+      call('restart', '6.10'),
+      /pin 6\.9\n.*refresh\nkexec --load \/boot\/vmlinuz-6\.10 .*panic=30\n.*systemctl kexec\n$/,
+    )
+    cluster.write('sys/firmware/efi/efivars/LoaderInfo-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f', 's\0y\0stemd-boot')
+    assert.match(
+      call('restart', '6.10'),
+      /pin 6\.9\n.*refresh\nbootctl set-oneshot proxmox-6\.10\.conf\n.*systemctl reboot\n$/,
+    )
+    assert.match(call('keep_kernel'), 'unpin')
+    cluster.write('bin/proxmox-boot-tool', '#!/bin/sh\nexit 1\n')
+    assert.is(call('restart', '6.10'), '')
+  },
+)
+
+withCluster('GRUB is a way back only where it can write, and a kernel that a person pinned stays', (cluster) => {
+  const call = hostWith(cluster, 'grub-reboot', 'grub-set-default')
+  const lies = (on: string) =>
+    cluster.write('bin/grub-probe', `#!/bin/sh\ncase $1 in *fs) echo ext2 ;; *) echo ${on} ;; esac\n`)
+  cluster.write(
+    'boot/grub/grub.cfg',
+    `set default="$saved_entry"\nentry 'gnulinux-6.9-advanced-u' {\nentry 'gnulinux-6.10-advanced-u' {\n`,
+  )
+  lies('lvm')
+  assert.match(call('look'), 'kernel 6.9 6.10 none')
+  lies('')
+  assert.match(
+    call('restart', '6.10'),
+    /^grub-set-default gnulinux-advanced-u>gnulinux-6\.9-advanced-u\ngrub-reboot .*6\.10/,
+  )
+  assert.is(call('keep_kernel'), 'grub-set-default 0\n')
+  cluster.write('etc/kernel/proxmox-boot-pin', '6.9\n')
+  assert.match(call('look'), 'kernel 6.9 6.9 none')
+})
+
+withCluster(
+  'a disk that asks for a passphrase stands in the way of a restart; one with a key file does not',
+  (cluster) => {
+    const call = hostWith(cluster)
+    cluster.write('etc/crypttab', '# name device\nswap /dev/sda3 /dev/urandom swap\n')
+    assert.not.match(call('look'), 'passphrase')
+    cluster.write('etc/crypttab', 'root UUID=1 none luks\n')
+    assert.match(call('look'), 'obstacle a disk asks for a passphrase')
+  },
+)
+
+test.run()

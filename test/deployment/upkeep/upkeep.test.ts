@@ -1,0 +1,193 @@
+/** Updates come one host at a time, the same on all, and a run that is killed anywhere is finished by the next. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { compare } from '../../../scripts/lib/bundle/compare.ts'
+import type { UpkeepOutcome } from '../../../scripts/lib/deployment/upkeep/upkeep.ts'
+import { isInWindow } from '../../../scripts/lib/deployment/upkeep/window.ts'
+import { openGitHub } from '../../../scripts/lib/review/github/github-api.ts'
+import { loginOf } from '../../../scripts/lib/review/github/own-comment.ts'
+import { announceUpkeep } from '../../../scripts/lib/review/github/upkeep-announcement.ts'
+import { upkeepText } from '../../../scripts/lib/review/text/upkeep-text.ts'
+import { plan } from '../../../scripts/lib/rollout/plan.ts'
+import { variant } from '../../analysis/variant.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { standIn } from '../../review/github-stand-in.ts'
+import { demo, Killed, sunday, upkeepHosts } from './upkeep-hosts.ts'
+
+const everything = { corosync: '2', 'linux-image-2': '2', tinc: '2' }
+const dayMs = 86_400_000
+/** Of pve3, pve2 and pve1. */
+const states = ({ hosts }: UpkeepOutcome) =>
+  hosts
+    .slice(2)
+    .map(({ state }) => state)
+    .join(' ')
+
+test('without --apply it says what is pending, security first, and writes nothing', async () => {
+  const { run, state } = upkeepHosts(everything)
+  state.writesLeft = 0
+  const outcome = await run({ apply: false })
+  assertContract('upkeep', outcome)
+  assert.match(
+    upkeepText(outcome),
+    /^pve3 {2}pending · 3 packages, 1 for security · about \d+ min\n +tinc 1 → 2 \(security\)\n[^]*corosync 3 → 2, needs 2/m,
+  )
+})
+
+test('plan and upkeep agree on what goes with the VPNs of a node', async () => {
+  const { rendering } = await variant({ 'networks.yaml': [[/mtu: 1400/g, 'mtu: 1380']] })
+  const planned = plan(demo.rendering, rendering, compare(demo.rendering, rendering), renderers, { last: [] })
+  const steps =
+    planned.kind === 'rollout' ? planned.rollout.waves.flat().filter(({ service }) => service === 'tinc') : []
+  assert.is(steps.length, 6)
+  const { hosts } = await upkeepHosts(everything).run({ apply: false })
+  for (const { writes, interrupts, groups } of steps) {
+    const turn = hosts.find(({ host }) => host === writes[0]?.host)!
+    assert.equal(
+      interrupts.filter((id) => !turn.interrupts.includes(id)),
+      [],
+    )
+    for (const { group, during } of groups)
+      assert.is(turn.groups.find((each) => each.group === group)?.during, during, group)
+  }
+})
+
+test('the router comes last; VPN and votes have calls of their own; a guest with a copy moves there and back', async () => {
+  const { run, state } = upkeepHosts(everything)
+  assert.is(states(await run()), 'updated updated updated')
+  const moves = (to: string) => `pct migrate 111 ${to} --restart --bwlimit 10240`
+  assert.equal(state.done.slice(7), [
+    'pve2 restart 2',
+    'pve1 install tinc',
+    'pve1 install corosync',
+    'pve1 install all',
+    moves('pve2'),
+    'pve1 restart 2',
+    moves('pve1'),
+  ])
+})
+
+test('killed before any of its commands, the next run leaves each node restarted once and each guest as it was', async () => {
+  for (let writes = 0; ; writes += 1) {
+    const { run, state, hosts, guests } = upkeepHosts(everything)
+    const before = structuredClone(guests)
+    state.writesLeft = writes
+    if (!((await run().catch((error: unknown) => error)) instanceof Killed)) return assert.ok(writes > 50)
+    state.writesLeft = Infinity
+    assert.is((await run()).failure, null, `after ${writes}`)
+    assert.equal(guests, before)
+    for (const { has, boot, isPinned, note } of ['pve1', 'pve2', 'pve3'].map((name) => hosts[name]!))
+      assert.equal([has, boot, isPinned, note.includes('turn')], [everything, 1, false, false], `after ${writes}`)
+  }
+})
+
+test('the others get what the first has lived with, after its head start, though the archive has moved on', async () => {
+  const { run, archive, hosts, clock } = upkeepHosts({ tinc: '2' })
+  const lab = { ...demo.lab, upkeep: { headStartHours: 24 } }
+  assert.is(states(await run({ lab, apply: false })), 'pending waiting waiting')
+  assert.is(states(await run({ lab })), 'updated waiting waiting')
+  archive['tinc'] = '3'
+  await clock.sleep(dayMs)
+  assert.is(states(await run({ lab })), 'up-to-date updated updated')
+  assert.equal(hosts['pve1']?.has, { tinc: '2' })
+})
+
+test('a version that does not work stays on one host, until a better one is fetched', async () => {
+  const { run, archive, hosts } = upkeepHosts({ tinc: 'bad' })
+  assert.is(states(await run()), 'unfinished pending pending')
+  assert.equal([(await run({ only: ['pve2'] })).exit, hosts['pve2']?.has], [4, {}])
+  archive['tinc'] = '3'
+  assert.is(states(await run({ fresh: true })), 'updated updated updated')
+})
+
+test('a kernel that did not boot leaves the old one pinned, and goes to no other node', async () => {
+  const { run, hosts } = upkeepHosts(everything)
+  hosts['pve3']!.boots = false
+  assert.match((await run()).failure?.what ?? '', 'pve3 came back with the kernel 1')
+  assert.is(states(await run()), 'up-to-date refused refused')
+  assert.ok(hosts['pve3']?.isPinned)
+})
+
+test('no node restarts without a way back from its kernel, nor under the run itself', async () => {
+  const { run, hosts } = upkeepHosts(everything)
+  hosts['pve3']!.way = 'none'
+  assert.match(upkeepText(await run({ own: ['pve1'] })), '--power-switch-tried')
+  assert.equal([hosts['pve3']?.boot, hosts['pve2']?.boot, hosts['pve1']?.boot], [0, 1, 0])
+  assert.is(states(await run({ powerSwitchTried: true })), 'updated up-to-date updated')
+})
+
+test('moves without a limit, another release, a removed service and a group below its minimum are refused before the first package', async () => {
+  const together = upkeepHosts(everything)
+  together.guests[1]!.node = 'pve1'
+  const unlimited = upkeepHosts(everything)
+  unlimited.state.bwlimit = ''
+  const cases = [
+    [unlimited, { only: ['pve1'] }, 'at full speed'],
+    [upkeepHosts({ 'base-files': '14' }), {}, 'is another release'],
+    [upkeepHosts({ tinc: '2', keepalived: 'gone' }), {}, 'apt would remove keepalived'],
+    [upkeepHosts(everything), { without: ['pve3'] }, 'corosync would be left with 1'],
+    [together, {}, 'dnsmasq would be left with 0'],
+  ] as const
+  for (const [{ run, state }, more, why] of cases) {
+    assert.match((await run(more)).failure?.what ?? '', why)
+    assert.equal(state.done, [])
+  }
+})
+
+test('with nobody watching: no restart unless the lab says so, and then one node in each window', async () => {
+  const { run, hosts, clock } = upkeepHosts(everything)
+  const asked = (restart: 'attended' | 'unattended') =>
+    run({ unattended: true, lab: { ...demo.lab, upkeep: { window: 'Sun 03:00-05:00', restart } } })
+  assert.equal([states(await asked('attended')), hosts['pve3']?.boot], ['updated updated updated', 0])
+  assert.is(states(await asked('unattended')), 'updated waiting waiting')
+  assert.is(states(await asked('unattended')), 'up-to-date waiting waiting')
+  await clock.sleep(7 * dayMs)
+  assert.is(states(await asked('unattended')), 'up-to-date updated waiting')
+})
+
+test('a window may go past midnight, and past the end of the week', () => {
+  const open = [-4.1, -4, -2.1, -2, 20].map((hours) => isInWindow('Sat 23:00–01:00', sunday + hours * 3_600_000))
+  assert.equal(open, [false, true, true, false, false])
+})
+
+test('a program that no package brings comes in its own order, which --only does not get round', async () => {
+  const { run, state } = upkeepHosts({})
+  const programs = [
+    {
+      name: 'program',
+      version: '2',
+      hosts: ['pve1', 'dns2'],
+      ask: ['program'],
+      install: () => ['program', '2'],
+      refusal: () => null,
+    },
+  ]
+  await run({ programs, only: ['dns2'] })
+  await run({ programs })
+  assert.equal(state.done, ['pve1 program 2', 'dns2 program 2'])
+})
+
+test('one issue is open while updates are pending', async () => {
+  const server = await standIn('ghs_token')
+  try {
+    const github = openGitHub(server.url, 'ghs_token')
+    const audience = { github, repository: 'o/r', author: await loginOf(github) }
+    const { run } = upkeepHosts(everything)
+    for (const [apply, expected] of [
+      [false, 'open'],
+      [false, 'open'],
+      [true, 'closed'],
+    ] as const) {
+      await announceUpkeep(await run({ apply }), null, audience)
+      assert.equal(
+        server.afterMerge.issues.map(({ state }) => state),
+        [expected],
+      )
+    }
+  } finally {
+    await server.close()
+  }
+})
+
+test.run()
