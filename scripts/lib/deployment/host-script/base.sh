@@ -71,7 +71,8 @@ refused_exit=3
 excerpt() {
   excerpt_text=$(head -c 301 "$1" | tr '\t\n' '  ')
   [ "${#excerpt_text}" -le 300 ] || case $excerpt_text in
-  *' '*) excerpt_text="${excerpt_text% *} …" ;;
+  # An ellipsis. One character outside ASCII would double the size of the whole script in the deployer's memory, for every call.
+  *' '*) excerpt_text="${excerpt_text% *} $(printf '\342\200\246')" ;;
   *) excerpt_text='(one word of more than 300 bytes)' ;;
   esac
   printf '%s' "${excerpt_text% }"

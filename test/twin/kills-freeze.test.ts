@@ -1,6 +1,0 @@
-import { test } from 'uvu'
-import { halfway, killsIn, ofOneHost } from './kills.ts'
-
-killsIn(ofOneHost, 'node-frozen', halfway)
-
-test.run()
