@@ -2,28 +2,29 @@
  * Runs the test files, several runs of run.ts side by side: of the twin's, whose machines mostly wait for each other, three at a time and each in a run
  * of its own; beside them all others, which may wait for a processor. Their simulated hosts live faster than the clock, and bear being held up.
  *
- *   node --import tsx test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips]
+ *   node --import tsx test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips] [--costs FILE]
  *
  * Without --long those are left out that take longest and that few changes concern; with it all are run, with every case that some of them try only a
  * few of otherwise. --part: of as many parts as there are machines for it, the one with this number. --bare: also what .ci/bare does, and what takes
- * long and passed there whole is not run again.
+ * long and passed there whole is not run again. --costs: writes what every file cost there.
  * What a run prints comes when it is over, and at the end what failed and what the dearest files cost. The last line is the sum: "N passed, N failed, N skipped".
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, setPriority } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import pLimit from 'p-limit'
 import { failuresIn } from './failed-tests.ts'
-import { costsIn, dearest, type FileCost } from './file-cost.ts'
+import { costLine, costsIn, dearest, type FileCost } from './file-cost.ts'
 
 const { values: options } = parseArgs({
   options: {
     long: { type: 'boolean', default: false },
     bare: { type: 'boolean', default: false },
     'no-skips': { type: 'boolean', default: false },
+    costs: { type: 'string' },
     part: { type: 'string', default: '1/1' },
   },
 })
@@ -48,10 +49,8 @@ const long: readonly string[] = [
   'twin/embedded/corosync-change',
   'twin/faults',
   'twin/fourth-node',
-  'twin/kills-cut',
-  'twin/kills-deployer',
   'twin/kills-everywhere',
-  'twin/kills-freeze',
+  'twin/kills-one-host',
   'twin/lockstep',
   'twin/lockstep-faults',
   'twin/operated',
@@ -61,30 +60,19 @@ const long: readonly string[] = [
   'twin/web-edits',
 ].map((name) => `${name}.test.ts`)
 
-/** Those that take longest come first, so that the lanes end together. */
+/** Files of the twin, and folders of the others: those that take longest come first, so that the lanes end together. */
 const longestFirst = [
-  'twin/lock-out',
-  'twin/rehearsal',
-  'twin/fresh',
-  'twin/kills-reboot',
-  'package/package',
-  'deployment/faults/every-message',
-  'deployment/faults/lockstep',
-  'deployment/cluster/members',
-  'deployment/services/router-goes',
-  'bench/large-labs',
-  'deployment/step/disarm',
-  'deployment/state/edits',
-  'rollout/simulator',
-  'bench/growth',
-  'deployment/deploy',
-  'deployment/step/way-in-stays',
-  'deployment/secrets/key-change',
-  'deployment/faults/stale',
-  'deployment/host-script/host',
-  'twin/embedded/cluster',
-  'demo/demo',
-].map((name) => `${name}.test.ts`)
+  ...['lock-out', 'wiki', 'fresh', 'rehearsal', 'kept-base-machines'].map((name) => `twin/${name}.test.ts`),
+  'package',
+  ...['faults', 'step', 'cluster', 'run', 'state', 'guests'].map((room) => `deployment/${room}`),
+  'renderers',
+  'twin',
+  'deployment/services',
+  'deployment/host-script',
+  'twin/embedded',
+  'rollout',
+  'bench',
+]
 
 interface Outcome {
   readonly counts: readonly number[]
@@ -121,20 +109,20 @@ const files = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf
   .filter((_name, index) => index % parts === part - 1)
 const startsMachines = (file: string) =>
   /from '\.\/(?:rehearse|kills)\.ts'/.test(readFileSync(join(import.meta.dirname, file), 'utf8'))
-const rank = (file: string) => (longestFirst.includes(file) ? longestFirst.indexOf(file) : longestFirst.length)
-const inOrder = files.toSorted((a, b) => rank(a) - rank(b))
-const ofTheTwin = inOrder.filter((file) => startsMachines(file))
-const others = inOrder.filter((file) => !ofTheTwin.includes(file))
+const rank = (name: string) => (longestFirst.includes(name) ? longestFirst.indexOf(name) : longestFirst.length)
+const inOrder = (names: readonly string[]) => [...new Set(names)].toSorted((a, b) => rank(a) - rank(b))
+const ofTheTwin = inOrder(files.filter((file) => startsMachines(file)))
+const others = files.filter((file) => !ofTheTwin.includes(file))
 const ofTheBare = options.bare ? execFileSync(bare, ['--list'], { encoding: 'utf8' }).split('\n') : []
 
 const machines = pLimit(3)
 // One waits while the others work.
 const lanes = pLimit(availableParallelism() + 1)
 
-/** Neighbours in the list take about as long as each other, so each share gets one of them. */
+/** A folder is one run: its files load the same code, and copy the same deployed hosts. */
 const early = others.filter((file) => !ofTheBare.includes(file))
-const shares = Array.from({ length: 20 }, (_, share) => early.filter((_file, index) => index % 20 === share)).filter(
-  (share) => share.length > 0,
+const shares = inOrder(early.map((file) => dirname(file))).map((folder) =>
+  early.filter((file) => dirname(file) === folder),
 )
 
 /** On this machine only those are not run once more that take long, and of which nothing was skipped on the bare one. */
@@ -152,7 +140,7 @@ async function runBare(): Promise<readonly Outcome[]> {
 
 const outcomes = (
   await Promise.all([
-    machines.map(ofTheTwin, (file) => runFiles([file], 0)),
+    machines.map(ofTheTwin, (file) => runFiles([file], 0)).finally(() => (lanes.concurrency += 1)),
     options.bare ? lanes(runBare) : [],
     lanes.map(shares, (share) => runFiles(share, 10)),
   ])
@@ -161,6 +149,8 @@ const [passed, failed, skipped] = [0, 1, 2].map((at) =>
   outcomes.reduce((sum, { counts }) => sum + (counts[at] ?? 0), 0),
 )
 for (const { isWell, printed } of outcomes) if (!isWell) process.stdout.write(failuresIn(printed))
-process.stdout.write(dearest(outcomes.flatMap(({ costs }) => costs)))
+const allCosts = outcomes.flatMap(({ costs }) => costs)
+if (options.costs !== undefined) writeFileSync(options.costs, allCosts.map(costLine).join(''))
+process.stdout.write(dearest(allCosts))
 process.stdout.write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
 process.exitCode = outcomes.length > 0 && outcomes.every(({ isWell }) => isWell) ? 0 : 1

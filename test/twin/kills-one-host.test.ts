@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import { halfway, killsIn, ofOneHost } from './kills.ts'
 
-killsIn(ofOneHost, 'deployer-killed', halfway)
+for (const kill of ['deployer-killed', 'wan-cut', 'node-frozen']) killsIn(ofOneHost, kill, halfway)
 
 test.run()

@@ -37,7 +37,7 @@ export const ofAllHosts: Change = {
   edits: [['services/corosync.yaml', 'token: 3000', 'token: 4000']],
 }
 
-/** One fault at each of these phases of a step. The files that call this are apart so that they run side by side. */
+/** One fault at each of these phases of a step. */
 export function killsIn({ what, base, edits }: Change, kill: string, at: readonly string[] = phases): void {
   const faults = at.map((phase) => `${kill}@1.${phase}`)
   twin(`${faults.length} times ${kill} in a step ${what}: after one more ordinary run every host is wholly new`, () =>
