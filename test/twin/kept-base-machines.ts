@@ -2,13 +2,9 @@
  * Runs enclosed, as a program: the demo's lab on machines that begin with nothing, or with the disks that an earlier run of this left in the folder that
  * QUORATE_TEST_BASES names. Prints a JSON document with what was seen.
  */
-import { join } from 'node:path'
 import { heldByAll } from '../../scripts/lib/twin/machines/held.ts'
-import { deployBase, openContext, wakeBase } from '../../scripts/lib/twin/rehearsal-context.ts'
-import { wiringOf } from '../../scripts/lib/twin/machines/wiring.ts'
-import { top } from '../house/source-tree.ts'
-import { renderEdited } from './edited-lab.ts'
-import type { StageOrder } from './own-stage.ts'
+import { deployBase, wakeBase } from '../../scripts/lib/twin/rehearsal-context.ts'
+import { ownStage } from './own-stage.ts'
 
 export interface Found {
   readonly hadBase: boolean
@@ -20,35 +16,14 @@ export interface Found {
   readonly votes: readonly string[]
 }
 
-const { lab, edits, folder, cgroup, images } = JSON.parse(process.argv[2] ?? '') as StageOrder
-const base = await renderEdited(lab, edits)
-const changed = await renderEdited(lab, [...edits, ['services/dnsmasq.yaml', 'lease: 48h', 'lease: 24h']])
-const context = await openContext(
-  {
-    wiring: wiringOf([base.lab]),
-    before: base.rendering,
-    after: changed.rendering,
-    absent: [],
-    base: null,
-    commit: null,
-    images,
-    bases: process.env['QUORATE_TEST_BASES'] ?? '',
-    folder,
-    cgroup,
-    last: [],
-    faults: [],
-    eachNode: false,
-    acceptOutage: [],
-    keep: false,
-    lab: join(top, 'scripts/demo/lab'),
-    quorate: [process.execPath, join(top, 'scripts/launcher.js')],
-  },
-  (word) => process.stderr.write(`${word.kind === 'stage' ? word.text : JSON.stringify(word.event)}\n`),
-)
+const { context, base } = await ownStage({
+  change: [['services/dnsmasq.yaml', 'lease: 48h', 'lease: 24h']],
+  bases: process.env['QUORATE_TEST_BASES'] ?? '',
+})
 const { twin, sides, nodes } = context
 await twin.startNodes(nodes)
 await (context.hasBase ? wakeBase(context) : deployBase(context))
-const how = { former: base.rendering, adopt: false, without: [] }
+const how = { former: base, adopt: false, without: [] }
 const outcome = await context.deploy(sides.before, how, context.event).outcome
 const votes = nodes.map(async (node) => {
   const { stdout } = await twin.machine(node).exec(['corosync-quorumtool', '-s'])

@@ -33,15 +33,20 @@ export interface OwnStage {
   sideOf(rendering: Rendering): Furnished
 }
 
-/** What happens is told on standard error. */
-export async function ownStage(): Promise<OwnStage> {
+/** What happens is told on standard error. `change`: edits that make the other side of a rehearsal; `bases`: where deployed bases are kept. */
+export async function ownStage({
+  change = [],
+  ...kept
+}: { readonly change?: readonly Edit[]; readonly bases?: string } = {}): Promise<OwnStage> {
   const { lab, edits, folder, cgroup, images } = JSON.parse(process.argv[2] ?? '') as StageOrder
   const base = await renderEdited(lab, edits)
+  const changed = async (more: readonly Edit[]) => (await renderEdited(lab, [...edits, ...more])).rendering
   const context = await openContext(
     {
+      ...kept,
       wiring: wiringOf([base.lab]),
       before: base.rendering,
-      after: base.rendering,
+      after: change.length === 0 ? base.rendering : await changed(change),
       absent: [],
       base: null,
       commit: null,
@@ -64,7 +69,7 @@ export async function ownStage(): Promise<OwnStage> {
     context,
     lab: base.lab,
     base: base.rendering,
-    changed: async (more) => (await renderEdited(lab, [...edits, ...more])).rendering,
+    changed,
     sideOf: (rendering) => ({ rendering, made, secrets: standInSecrets(new Map(made)) }),
   }
 }

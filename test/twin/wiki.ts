@@ -7,6 +7,7 @@ import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Event } from '../../scripts/lib/deployment/event.ts'
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { DeployerRun } from '../../scripts/lib/twin/deployer.ts'
+import { noFullSoaks } from '../../scripts/lib/twin/rehearsal-context.ts'
 import { ownStage } from './own-stage.ts'
 import { withoutWiki } from './wiki-edits.ts'
 
@@ -34,11 +35,16 @@ const sh = async (host: string, script: string) => {
 const before = await changed(withoutWiki)
 const said: string[] = []
 const deploy = (target: Rendering, without: readonly string[] = [], isEnd: (event: Event) => boolean = () => false) => {
-  const run: DeployerRun = context.deploy(sideOf(target), { former: before, adopt: true, without }, (event) => {
-    context.event(event)
-    if (event.kind === 'guest') said.push(event.detail)
-    if (isEnd(event)) run.kill()
-  })
+  const soaks = target === before ? { fullSoaksFrom: noFullSoaks } : {}
+  const run: DeployerRun = context.deploy(
+    sideOf(target),
+    { former: before, adopt: true, without, ...soaks },
+    (event) => {
+      context.event(event)
+      if (event.kind === 'guest') said.push(event.detail)
+      if (isEnd(event)) run.kill()
+    },
+  )
   return run.outcome
 }
 

@@ -1,15 +1,17 @@
-/** Whether every group of a lab is whole, asked on the machines themselves. */
+/** Whether every group of a lab is healthy, asked on the machines themselves. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Group } from '../../../../renderers/renderer.ts'
 import { pick } from '../../deployment/groups/groups.ts'
 import { fault, type Answered } from '../../deployment/host/probe.ts'
 import type { Machine } from '../machines/machine.ts'
 
-/** Everything that is not well; empty where all is. */
-export async function unwellIn(
+type Asked = Pick<Machine, 'name' | 'on' | 'exec'>
+
+/** The groups that are not healthy, each with all that is wrong. */
+async function unwellIn(
   groups: readonly Group[],
-  machine: (host: string) => Machine,
-): Promise<readonly string[]> {
+  machine: (host: string) => Asked,
+): Promise<readonly { readonly group: Group; readonly faults: readonly string[] }[]> {
   const hosts = [...new Set(groups.flatMap(({ members }) => members.map(({ host }) => host)))]
   const answers = new Map(
     await Promise.all(hosts.map(async (host) => [host, await answersOf(groups, machine(host))] as const)),
@@ -27,28 +29,32 @@ export async function unwellIn(
           : picks.every((picked) => picked !== '' && picked === picks[0])
       return well ? [] : [`${agreement.title}: ${picks.join(', ')}`]
     })
-    return [...members, ...split]
+    const faults = [...members, ...split]
+    return faults.length === 0 ? [] : [{ group, faults }]
   })
 }
 
-/** Waits for that; what was not well at the last look, or null. */
+/** Waits until all are healthy at the same look; what was not well at the last one, or null. */
 export async function untilHealthy(
   groups: readonly Group[],
-  machine: (host: string) => Machine,
+  machine: (host: string) => Asked,
   ms: number,
 ): Promise<string | null> {
   const until = performance.now() + ms
   for (;;) {
     const unwell = await unwellIn(groups, machine)
-    if (unwell.length === 0) return null
-    if (performance.now() > until) return unwell.join('; ')
-    await sleep(250)
+    const [first] = unwell
+    if (first === undefined) return null
+    if (performance.now() > until) return unwell.flatMap(({ faults }) => faults).join('; ')
+    // To ask all of them again and again would take the processor from the machines that are waited for.
+    do await sleep(250)
+    while (performance.now() <= until && (await unwellIn([first.group], machine)).length > 0)
   }
 }
 
 const nothing: Answered = { exit: 255, stdout: '', stderr: 'the machine is off' }
 
-async function answersOf(groups: readonly Group[], machine: Machine): Promise<ReadonlyMap<string, Answered>> {
+async function answersOf(groups: readonly Group[], machine: Asked): Promise<ReadonlyMap<string, Answered>> {
   const own = groups.flatMap((group) => {
     const mine = group.members.filter(({ host }) => host === machine.name)
     return mine.flatMap(({ up }) => [...up.map(({ run }) => run), ...group.agree.map(({ run }) => run)])

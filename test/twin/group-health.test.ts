@@ -1,0 +1,34 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Group } from '../../renderers/renderer.ts'
+import { untilHealthy } from '../../scripts/lib/twin/sampling/group-health.ts'
+
+const groups = ['slow', 'other'].map((id): Group => {
+  const up = [{ title: `${id} runs`, run: [id], exit: [0], withinSeconds: 0 }]
+  const members = [{ id: `${id}@n1`, host: 'n1', votes: 1, needs: [], provides: [], up }]
+  return { id, kind: 'pool', minimum: 1, soakSeconds: 0, members, agree: [] }
+})
+
+/** `exits`: by group, how its probe ends each time; after those with 0. */
+function machineWith(exits: Readonly<Record<string, number[]>>) {
+  const asked: string[] = []
+  const exec = (words: readonly string[]) => {
+    const group = words.at(-1) ?? ''
+    asked.push(group)
+    return Promise.resolve({ exit: exits[group]?.shift() ?? 0, stdout: '', stderr: '' })
+  }
+  return { asked, machine: (name: string) => ({ name, on: true, exec }) }
+}
+
+test('only a group that is waited for is asked again, and in the end all are healthy at the same look', async () => {
+  const { asked, machine } = machineWith({ slow: [1, 1], other: [0, 1] })
+  assert.is(await untilHealthy(groups, machine, Infinity), null)
+  assert.is(asked.join(' '), 'slow other slow slow slow other other slow other')
+})
+
+test('when the time is over, all that is wrong is said', async () => {
+  const { machine } = machineWith({ slow: [1], other: [3] })
+  assert.is(await untilHealthy(groups, machine, -1), 'slow runs: slow exited with 1; other runs: other exited with 3')
+})
+
+test.run()
