@@ -43,7 +43,7 @@ export interface Group {
   readonly kind: 'quorum' | 'pool'
   /** Votes of a quorum, members of a pool, that must be there at any time. */
   readonly minimum: number
-  /** How long it must be whole and steady before the next step. */
+  /** How long it must be healthy and steady before the next step. */
   readonly soakSeconds: number
   /** In the order in which they are changed: backups before masters. */
   readonly members: readonly Member[]

@@ -7,7 +7,7 @@ import { requireRendering } from './lib/bundle/lab-rendering.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { access } from './lib/deployment/trust/access.ts'
 import { releaseHosts, type ReleaseOutcome } from './lib/deployment/release.ts'
-import { refuseStrangers } from './lib/deployment/trust/refuse-unknown-names.ts'
+import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { releaseText } from './lib/review/text/release-text.ts'
@@ -31,7 +31,7 @@ export async function release(options: ReleaseOptions, terminal: Terminal): Prom
   const repoRoot = repoRootOf(lab)
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
   const rendering = await requireRendering(lab, repoRoot, await loadRenderers(repoRoot), report)
-  refuseStrangers(rendering, options.words, 'quorate release')
+  refuseUnknownHosts(rendering, options.words, 'quorate release')
   const connect = await access(waysTo(rendering, {}), { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   const owner = `${userInfo().username}@${hostname()}`
   const who = { owner, run: 'quorate release', token: randomBytes(8).toString('hex') }

@@ -6,7 +6,7 @@ import { deploy, type DeployOptions } from './deploy.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { deployTarget } from './lib/bundle/revisions/deploy-target.ts'
 import { findWay, makeWay, type Replaced } from './lib/deployment/replace.ts'
-import { refuseStrangers } from './lib/deployment/trust/refuse-unknown-names.ts'
+import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import type { Exit } from './lib/failure.ts'
 import { deploymentLines } from './lib/review/text/deployment-text.ts'
@@ -28,7 +28,7 @@ export async function replace(options: ReplaceOptions, terminal: Terminal, reach
   const lab = resolve(options.lab)
   const note = (text: string) => terminal.note(text)
   const { rendering: target, renderers } = await deployTarget({ ...options, lab }, terminal)
-  refuseStrangers(target, [...options.words, ...options.without], 'quorate replace')
+  refuseUnknownHosts(target, [...options.words, ...options.without], 'quorate replace')
   const lines = deploymentLines({ now: () => Date.now(), groups: false })
   const request = {
     node: options.words[0] ?? '',

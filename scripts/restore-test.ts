@@ -2,7 +2,7 @@
 import { atWork, type WorkOptions } from './at-work.ts'
 import { harmless } from './lib/definition/shown.ts'
 import { restoreTest, type Restored } from './lib/deployment/restore/restore-test.ts'
-import { refuseStrangers } from './lib/deployment/trust/refuse-unknown-names.ts'
+import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { overSsh } from './reach.ts'
 import type { Terminal } from './terminal.ts'
@@ -15,7 +15,7 @@ export async function testRestores(
 ): Promise<Exit> {
   const { words, apply } = options
   const { lab, onHosts, ...work } = await atWork(options, terminal, reach)
-  refuseStrangers(work.target, words, 'quorate restore-test')
+  refuseUnknownHosts(work.target, words, 'quorate restore-test')
   const hosts = Object.values(lab.hosts).filter(({ name, guest }) =>
     words.length === 0 ? guest?.backup !== undefined : words.includes(name),
   )

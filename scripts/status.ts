@@ -8,7 +8,7 @@ import { loadRenderers } from './lib/definition/registry.ts'
 import { access } from './lib/deployment/trust/access.ts'
 import { stateOfLab, type LabState } from './lib/deployment/drift.ts'
 import { newerOf, newerText } from './lib/deployment/run/refusals/refuse-newer.ts'
-import { refuseStrangers } from './lib/deployment/trust/refuse-unknown-names.ts'
+import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import type { Exit } from './lib/failure.ts'
 import { statusText } from './lib/review/text/lab-state-text.ts'
@@ -60,7 +60,7 @@ export async function labState(options: StatusOptions, terminal: Terminal): Prom
   const repoRoot = repoRootOf(lab)
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
   const rendering = await requireRendering(lab, repoRoot, await loadRenderers(repoRoot), report)
-  refuseStrangers(rendering, options.host, '--host')
+  refuseUnknownHosts(rendering, options.host, '--host')
   const connect = await access(waysTo(rendering, {}), { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   return stateOfLab(rendering, options.host, connect)
 }

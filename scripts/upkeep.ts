@@ -1,6 +1,6 @@
 /** `quorate upkeep`: what updates and restarts are pending; with --apply, brings them. */
 import { atWork, type WorkOptions } from './at-work.ts'
-import { refuseStrangers } from './lib/deployment/trust/refuse-unknown-names.ts'
+import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
 import { healthBy } from './lib/deployment/upkeep/gate.ts'
 import type { UpkeepRequest } from './lib/deployment/upkeep/request.ts'
 import { upkeep } from './lib/deployment/upkeep/upkeep.ts'
@@ -16,8 +16,8 @@ export type UpkeepOptions = WorkOptions & Pick<UpkeepRequest, Choices>
 
 export async function keepUp(options: UpkeepOptions, terminal: Terminal, reach = overSsh): Promise<Exit> {
   const { lab, target, renderers, tell, onHosts } = await atWork(options, terminal, reach)
-  refuseStrangers(target, options.only, '--only')
-  refuseStrangers(target, options.without, '--without')
+  refuseUnknownHosts(target, options.only, '--only')
+  refuseUnknownHosts(target, options.without, '--without')
   const window = lab.upkeep?.window
   if (options.unattended && window === undefined) {
     const next = 'add  upkeep: { window: Sun 03:00-05:00 }'

@@ -146,7 +146,7 @@ function deviceVoter({ device }: Cluster, hosts: readonly (readonly [string, Cor
  */
 const linkSeconds = 20
 
-/** Of several links each has to be connected: members that hear each other by one of them are whole in all other respects. */
+/** Of several links each has to be connected: members that hear each other by one of them are healthy in all other respects. */
 function links(host: string, { numbers, nodes }: Cluster): readonly Probe[] {
   if (numbers.length < 2) return []
   return numbers.map((number) => {

@@ -1,6 +1,6 @@
 /** "--only": the hosts that a run is about. All others stay as they are. */
 import type { Rendering } from '../bundle/rendering.ts'
-import { FailureError } from '../failure.ts'
+import { refuseUnknownHosts } from '../bundle/unknown-hosts.ts'
 import type { DeployRequest } from './request.ts'
 
 /** Whether the run is about this host. */
@@ -10,14 +10,7 @@ export function isAsked({ only }: Pick<DeployRequest, 'only'>, host: string): bo
 
 /** The target, in which the other hosts hold what they hold. Throws a FailureError (exit 2) for a name that the lab does not know. */
 export function onlyAsked({ only, target }: DeployRequest, before: Rendering, hosts: Iterable<string>): Rendering {
-  const stranger = only.find((host) => !Object.hasOwn(target.hosts, host))
-  if (stranger !== undefined) {
-    const next = `name one of: ${Object.keys(target.hosts).join(', ')}`
-    throw new FailureError(
-      { what: `"${stranger}" is not a host of the lab`, where: '--only', now: 'nothing was changed', next },
-      2,
-    )
-  }
+  refuseUnknownHosts(target, only, '--only', 'nothing was changed')
   if (only.length === 0) return target
   const others = [...hosts].filter((host) => !only.includes(host))
   const held = others.flatMap((host) => (before.hosts[host] === undefined ? [] : [[host, before.hosts[host]] as const]))

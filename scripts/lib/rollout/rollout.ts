@@ -63,14 +63,14 @@ export interface Step {
    * is the other way that is left. Sorted.
    */
   readonly groups: readonly GroupMargin[]
-  /** Groups that must be whole before it starts, but for `missing`: all of `groups` that are not below their minimum anyway. Sorted. */
+  /** Groups that must be healthy before it starts, but for `missing`: all of `groups` that are not below their minimum anyway. Sorted. */
   readonly gate: readonly Id[]
   /**
    * Members of groups in `gate` that are not there when it starts: on lost hosts, left unfinished by an earlier rollout, or not running
    * where hosts are adopted. Nobody is asked for them; without them, and meanwhile, their groups must not fall below the minimum. Sorted.
    */
   readonly missing: readonly Id[]
-  /** Groups that must be whole, and steady for their soak, before it is confirmed: those of `gate` and those it completes. Sorted. */
+  /** Groups that must be healthy, and steady for their soak, before it is confirmed: those of `gate` and those it completes. Sorted. */
   readonly whole: readonly Id[]
   /**
    * Those of `whole` that are as the new definition has them from here on: all their new members are asked. Of other groups, the

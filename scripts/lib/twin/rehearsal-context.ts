@@ -45,7 +45,7 @@ export interface How {
 /** Of a run in which nothing goes wrong on purpose: a later step than there can be. */
 export const noFullSoaks = Number.MAX_SAFE_INTEGER
 
-/** Groups get this long to become whole. Milliseconds. */
+/** Groups get this long to become healthy. Milliseconds. */
 export const healthyMs = 120_000
 
 /** Expects namespaces of its own for network, mounts and processes. All machines are off. */
@@ -107,7 +107,7 @@ export async function wakeBase({ twin, sides, stage }: RehearsalContext): Promis
   if (unwell !== null) throw broken('does not work completely on the copies', unwell)
 }
 
-/** Deploys the base on nodes that run, then the guests, and keeps it; throws a FailureError where it does not become whole. */
+/** Deploys the base on nodes that run, then the guests, and keeps it; throws a FailureError where it does not become healthy. */
 export async function deployBase({
   twin,
   sides,
@@ -133,16 +133,16 @@ export async function deployBase({
     await twin.startGuests()
     if (later.length > 0) await mustGoWell([])
   }
-  const mustBeWhole = async () => {
+  const mustBeHealthy = async () => {
     const unwell = await untilHealthy(groupsOf(before.rendering), twin.machine, healthyMs)
     if (unwell !== null) throw broken('does not work completely on the copies', unwell)
   }
-  await mustBeWhole()
+  await mustBeHealthy()
   await keep().catch((error: unknown) =>
     stage(`goes on; the base is not kept for the next one: ${error instanceof Error ? error.message : String(error)}`),
   )
   // Nobody moved while the disks were copied.
-  await mustBeWhole()
+  await mustBeHealthy()
 }
 
 function broken(what: string, why: string): FailureError {

@@ -73,7 +73,7 @@ export interface MeasuredFault {
   readonly fewest: readonly { readonly group: string; readonly fewest: number }[]
   /** What the failure analysis says would be left of these groups. Absent: it says nothing of such a fault. */
   readonly predicted?: readonly { readonly group: string; readonly left: number }[]
-  /** From the moment at which the host was switched on, or the link fixed, until everything was whole again; null where it never was. */
+  /** From the moment at which the host was switched on, or the link fixed, until everything was healthy again; null where it never was. */
   readonly wholeAfterSeconds: number | null
 }
 
@@ -253,7 +253,7 @@ export function shown(seconds: number): string {
 }
 
 /**
- * What was away from a fault on, until all was whole again. `from`, `to`: milliseconds since 1970. `taken`: hosts that it took, which say nothing
+ * What was away from a fault on, until all was healthy again. `from`, `to`: milliseconds since 1970. `taken`: hosts that it took, which say nothing
  * while they are away.
  */
 export function faultOf(

@@ -42,7 +42,7 @@ export async function requestFor(
   const known = new Set([...wiring.nodes, ...wiring.guests].map(({ name }) => name))
   const stranger = Object.keys(before.hosts).find((host) => !known.has(host))
   if (stranger !== undefined) throw unwired(stranger)
-  refuseStrangers([before, after])
+  refuseOutsideVoters([before, after])
   const nodes = wiring.nodes.map(({ name }) => name)
   const faults = options.fault.map((text) => readFault(text, nodes))
   if (faults.length > 1 && Object.values(before.hosts).every(({ parts }) => parts.length === 0)) throw cannotGoBack()
@@ -71,8 +71,8 @@ export async function requestFor(
   }
 }
 
-/** A voter that stands on no host of ours (a quorum device) is not on a twin either, and no group that counts on it would be whole there. */
-function refuseStrangers(sides: readonly Rendering[]): void {
+/** A voter that stands on no host of ours (a quorum device) is not on a twin either, and no group that counts on it would be healthy there. */
+function refuseOutsideVoters(sides: readonly Rendering[]): void {
   const groups = sides.flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.groups))
   const voter = groups.flatMap(({ id: group, members }) => members.map(({ id, host }) => ({ group, id, host })))
   const stranger = voter.find(({ host }) => host === '')

@@ -1,4 +1,4 @@
-/** Whether a group is whole, asked of every member's own host. */
+/** Whether a group is healthy, asked of every member's own host. */
 import type { Agreement, Group, Id, Member, PerHost } from '../../../../renderers/renderer.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'

@@ -116,7 +116,7 @@ try_again() {
     again_pause=$slow_pause
     if was_reached; then
       again_pause=0
-      noted 'given up' || tell_journal "$1 is taken back but for this, which fails each time and is not tried again:$trouble. All files are as before. Mend it, then run quorate deploy; a restart of this host ends it too."
+      noted 'given up' || tell_journal "$1 is taken back but for this, which fails each time and is not tried again:$trouble. All files are as before. Fix it, then run quorate deploy; a restart of this host ends it too."
       note 'given up'
       return 0
     fi

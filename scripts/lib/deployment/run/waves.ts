@@ -40,7 +40,7 @@ export async function carryOutAll(
   let failed: Failed | null = null
   let broken = false
   const carryOutOne = async (step: Joint, now: Course, { before, begun, soaks }: Turn): Promise<boolean> => {
-    // With the last of its members a group has to be whole; and whoever comes before it here has had its turn already, so nobody waits for ever.
+    // With the last of its members a group has to be healthy; and whoever comes before it here has had its turn already, so nobody waits for ever.
     if (step.completes.length > 0) await Promise.all(before)
     if (failed !== null || broken) return false
     const report = (event: Event) => {

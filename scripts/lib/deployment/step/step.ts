@@ -120,7 +120,7 @@ function opensOn({ step }: Job, host: string): readonly Entry[] {
   return step.ways.flatMap((way) => (way.host === host ? way.opens : []))
 }
 
-/** How settledOrNot begins when a group was whole and then not any more. */
+/** How settledOrNot begins when a group was healthy and then not any more. */
 const broke = 'did not stay well: '
 
 interface Ready extends Time {

@@ -25,7 +25,7 @@ export async function doorsOf(session: Session, { ways }: Pick<Step, 'ways'>): P
   return allOf(ways, async (way) => {
     const { host, keeps, opens, closes } = way
     const answers = await comeInAll(session, host, [...keeps, ...opens, ...closes])
-    refuseStrangers(host, answers, opens)
+    refuseOtherKeys(host, answers, opens)
     const open = [...answers].filter(([, failure]) => failure === null).map(([entry]) => entry)
     const left = entriesIn(keeps, 'also', open)
     if (keeps.length > 0 && left.length === 0)
@@ -59,10 +59,10 @@ export async function shutDoors({ session, clock }: Tools, doors: Doors, until: 
  */
 export async function refuseUnpinned(session: Session, { waves }: Rollout): Promise<void> {
   const opening = waves.flat().flatMap(({ ways }) => ways.filter(({ opens }) => opens.length > 0))
-  await allOf(opening, async ({ host, opens }) => refuseStrangers(host, await comeInAll(session, host, opens), opens))
+  await allOf(opening, async ({ host, opens }) => refuseOtherKeys(host, await comeInAll(session, host, opens), opens))
 }
 
-function refuseStrangers(host: string, answers: Answers, entries: readonly Entry[]): void {
+function refuseOtherKeys(host: string, answers: Answers, entries: readonly Entry[]): void {
   const unpinned = entries.map((entry) => answers.get(entry)).find((failure) => failure instanceof HostKeyError)
   if (unpinned !== undefined) throw stop(host, unpinned.failure.what, unpinned.failure.next)
 }

@@ -5,7 +5,7 @@ import { FailureError } from '../../failure.ts'
 import { pinsIn } from './access.ts'
 import { confirmedIn, confirmedInFile, fingerprintIn, type Confirmed } from './fingerprints.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
-import { refuseStrangers } from './refuse-unknown-names.ts'
+import { refuseUnknownHosts } from '../../bundle/unknown-hosts.ts'
 import { hostsToAsk } from '../state/survey.ts'
 
 export interface TrustWords {
@@ -36,8 +36,8 @@ export async function trustRequest(given: TrustWords, rendering: Rendering): Pro
   const single = fingerprint === undefined ? new Map() : singleOf(fingerprint, words)
   const confirmed: Confirmed = new Map([...listed, ...named.confirmed, ...single])
   const asked = [...new Set([...named.hosts, ...confirmed.keys()])]
-  refuseStrangers(rendering, asked, 'quorate trust')
-  refuseStrangers(rendering, replace, '--replace')
+  refuseUnknownHosts(rendering, asked, 'quorate trust')
+  refuseUnknownHosts(rendering, replace, '--replace')
   const from = file === undefined ? null : { known: pinsIn(await textOf(file), file), file }
   const bare = [...(confirmed.size === 0 ? [] : asked), ...replace].find((host) => !confirmed.has(host))
   if (bare !== undefined && from === null)

@@ -8,7 +8,7 @@ import type { Rollout, Step } from '../rollout.ts'
 export type Strand = Rollout['waves']
 
 /**
- * Puts steps into one strand that clash, that ask for the same group whether it is whole, or that are connected so over others. `claims`: of every step, in
+ * Puts steps into one strand that clash, that ask for the same group whether it is healthy, or that are connected so over others. `claims`: of every step, in
  * the order of the waves.
  */
 export function strandsOf(waves: Rollout['waves'], claims: readonly Claims[]): readonly Strand[] {

@@ -1,4 +1,4 @@
-/** Drafts in waves → steps with their numbers: margins, gates and what has to be whole afterwards. */
+/** Drafts in waves → steps with their numbers: margins, gates and what has to be healthy afterwards. */
 import type { Id, Move } from '../../../../renderers/renderer.ts'
 import { byCodeUnits } from '../../bundle/canonical.ts'
 import { canaries, canaryReason } from '../ordering/canary.ts'
@@ -36,7 +36,7 @@ export function assembled(world: World, waves: readonly (readonly Draft[])[], or
       const told = marginsOf(world, now, margins(draft.away), draft)
       const groups = told.map(({ margin }) => margin)
       refusals.push(...refused(world, draft, told, order))
-      // What is below its minimum already, and accepted, cannot be asked to be whole.
+      // What is below its minimum already, and accepted, cannot be asked to be healthy.
       const below = groups.filter((margin) => margin.before < margin.needs).map((margin) => margin.group)
       const gate = groups.map((margin) => margin.group).filter((group) => !below.includes(group))
       const completes = (completed.get(draft) ?? []).filter((group) => !below.includes(group))

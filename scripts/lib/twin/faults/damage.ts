@@ -87,14 +87,14 @@ export async function timersFired(twin: Twin): Promise<void> {
 
 export interface Killed {
   readonly host: string
-  /** From the kill until everything was whole again, or nobody waited any longer: milliseconds since 1970. */
+  /** From the kill until everything was healthy again, or nobody waited any longer: milliseconds since 1970. */
   readonly at: number
   readonly until: number
   /** From switching it on; null where it never was. */
   readonly wholeAfterSeconds: number | null
 }
 
-/** The node that has what only one may have, or the first; with `each`, all others after it, as long as everything is whole again in between. */
+/** The node that has what only one may have, or the first; with `each`, all others after it, as long as everything is healthy again in between. */
 export async function killInTurn(
   context: RehearsalContext,
   resume: (host: string) => void,

@@ -67,7 +67,7 @@ function isOpen(end: StepEnd): boolean {
   return end.kind === 'undone' && Object.values(end.hosts).some(({ state }) => state !== 'reverted')
 }
 
-/** Every group that the rollout touched has to be whole for its soak first. */
+/** Every group that the rollout touched has to be healthy for its soak first. */
 function whole(run: Run, course: Course, confirmed: readonly Step[]): Promise<string | null> {
   const ids = [...new Set(course.rollout.waves.flat().flatMap(({ gate }) => gate))]
   const missing = confirmed.flatMap((step) => step.missing)
