@@ -42,7 +42,7 @@ const outside: Readonly<Record<string, readonly RegExp[]>> = {
   commander: [/^scripts\/(command-line|verbs)\.ts$/],
   esbuild: [/^scripts\/build\.js$/, /^scripts\/lib\/definition\/registry\.ts$/],
   nunjucks: [/^renderers\/template\.ts$/],
-  'simple-git': [/^scripts\/lib\/bundle\/git\.ts$/],
+  'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
   ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/, /^scripts\/lib\/twin\/embedded\/[a-z-]+\.ts$/],
   'ssh2-sftp-client': [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/],
   yaml: [/^scripts\/lib\/definition\//],
