@@ -149,6 +149,7 @@ name_beside() {
 
 # $1 a file beside its place, $2 the place, $3 where what stands there is kept until somebody has looked at it. Takes the place by one rename. A person may
 # save the file in this very moment: a link to it sees what is still being written, too.
+# Known gap: a file that somebody renames into the place between ln and mv is lost. Only an exchange of both names would keep it (mv --exchange, coreutils 9.5).
 take_place() {
   if [ -e "$2" ]; then
     # Not every file system has links.
