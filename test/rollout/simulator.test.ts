@@ -6,8 +6,7 @@
  *
  *   QUORATE_SEED=1234 npm run -s test:unit -- rollout/simulator
  *
- * With QUORATE_EVERY_CASE=1 twenty times as many random labs are drawn, and every small lab has up to four nodes instead of three.
- * properties.test.ts finds every fault that it plants in the first thousand.
+ * With QUORATE_EVERY_CASE=1 twenty times as many random labs are drawn. properties.test.ts finds every fault that it plants in the first thousand.
  */
 import { env } from 'node:process'
 import { test } from 'uvu'
@@ -18,8 +17,7 @@ import { type Case, told } from './simulator/lab-case.ts'
 import { randomLab } from './simulator/random-lab.ts'
 import { smallLabs } from './simulator/small-labs.ts'
 
-const isWhole = env['QUORATE_EVERY_CASE'] === '1'
-const cases = isWhole ? 20_000 : 1_000
+const cases = env['QUORATE_EVERY_CASE'] === '1' ? 20_000 : 1_000
 
 function report(what: string, lab: Case, faults: readonly string[]): string {
   return [what, ...faults.slice(0, 5), told(lab)].join('\n')
@@ -44,7 +42,7 @@ test('no lab that is drawn by chance breaks a rollout, and nothing is refused fo
   if (only === undefined) assert.ok(Math.min(seen.rollout, seen.refused) > cases / 5, JSON.stringify(seen))
 })
 
-for (const nodes of isWhole ? [1, 2, 3, 4] : [1, 2, 3]) {
+for (const nodes of [1, 2, 3, 4]) {
   test(`every lab of ${nodes} nodes with a quorum on a VPN: nothing breaks it`, () => {
     let count = 0
     for (const lab of smallLabs(nodes)) {
