@@ -29,7 +29,7 @@ export const manifest = '{"format":1,"host":"host","services":{},"parts":[],"gro
 
 const simulated = ['systemctl', 'systemd-run']
 /** Until one of them is to be the last, the real ones do it: a script before each is another process. */
-const tripwired = ['mv', 'cp', 'rm', 'sync', 'chmod', 'mkdir', 'rmdir', 'install']
+const tripwired = ['mv', 'cp', 'rm', 'sync', 'chmod', 'mkdir', 'rmdir', 'install', 'perl']
 
 /** Its fence is raised already, to 1 with the token "token". `like`: another one, which it has all files of and was told the same as. */
 export async function localHost(like?: LocalHost): Promise<LocalHost> {
@@ -127,5 +127,5 @@ fi`
     systemctl: `case $1 in is-active | is-enabled) exit 0 ;; esac\necho "$*" >>'${base}/told'`,
     'systemd-run': `exit 0`,
   }[name]
-  return `#!/bin/sh\n${countdown}\n${does ?? `exec /bin/${name} "$@"`}\n`
+  return `#!/bin/sh\n${countdown}\n${does ?? `exec /usr/bin/${name} "$@"`}\n`
 }

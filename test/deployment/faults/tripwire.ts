@@ -14,7 +14,7 @@ export interface Tripwire {
   release(how?: 'killed'): void
 }
 
-const programs = 'base64 cat cmp cp grep head install ln mkdir mv rm sed sha256sum stat tail'.split(' ')
+const programs = 'base64 cat cmp cp grep head install ln mkdir mv perl rm sed sha256sum stat tail'.split(' ')
 
 /** Has the hosts of a lab look for a tripwire with every program; those that are simulated stay as they are. `faults`: what one does instead. */
 export function layTripwires(lab: EmbeddedLab, host: string, faults: Readonly<Record<string, string>>): void {

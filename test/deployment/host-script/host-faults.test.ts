@@ -340,11 +340,11 @@ test('where nothing can be compared, nothing is staged and nothing comes into it
 
 test('what somebody writes after a kill goes back only where a new file had come into its place', async ({ host }) => {
   for (const { path } of several) host.write(path, 'old\n')
-  host.replace('mv', `case "$*" in */b.conf) kill -KILL 0 ;; esac\nexec /bin/mv "$@"`)
+  host.replace('perl', `case "$*" in */b.conf) kill -KILL 0 ;; esac\nexec /usr/bin/perl "$@"`)
   await activated(host, several).catch(() => {})
   assert.equal(held(host), ['new\n', 'old\n', 'old\n'])
   host.write('/etc/web/c.conf', 'mine\n')
-  host.replace('mv', 'exec /bin/mv "$@"')
+  host.replace('perl', 'exec /usr/bin/perl "$@"')
   await call(host, 'revert', 'g1')
   assert.equal(held(host), ['old\n', 'old\n', 'mine\n'])
   assert.equal(beside(host), [])

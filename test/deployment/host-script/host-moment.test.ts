@@ -46,7 +46,14 @@ async function activated(host: LocalHost): Promise<void> {
 
 /** Right before a program moves what matches, somebody saves: `does`, in the folder of the files. */
 function saving(host: LocalHost, moved: string, does: string): void {
-  host.replace('mv', `case "$*" in ${moved}) (cd '${host.root}/etc/web' && ${does}) ;; esac\nexec /bin/mv "$@"`)
+  const saves = `case "$*" in ${moved}) (cd '${host.root}/etc/web' && ${does}) ;; esac`
+  for (const name of ['mv', 'perl']) host.replace(name, `${saves}\nexec /usr/bin/${name} "$@"`)
+}
+
+/** Has Perl do something else in the place of the call that swaps two files. */
+function swapping(host: LocalHost, instead: string): void {
+  host.write('/instead.pl', `BEGIN { *CORE::GLOBAL::syscall = sub { ${instead} } }`)
+  host.replace('perl', 'exec /usr/bin/perl -e "$(cat "$QUORATE_ROOT/instead.pl")" "$@"')
 }
 
 const inPlace = (host: LocalHost) => names.map((name) => host.read(pathOf(name)))
@@ -82,6 +89,51 @@ for (const [how, does, saved] of [
     assert.equal(beside(host), [])
   })
 }
+
+test('by another file in its place, in the last moment before the two are swapped', async ({ host }) => {
+  const saves = String.raw`open my $new, ">", "$_[4].new"; print $new "mine\n"; close $new; rename "$_[4].new", $_[4]`
+  swapping(host, `${saves}; CORE::syscall($_[0], @_[1 .. 5])`)
+  await activated(host)
+  assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
+  swapping(host, 'CORE::syscall($_[0], @_[1 .. 5])')
+  await call(host, 'revert', 'g1')
+  assert.equal(inPlace(host), ['mine\n', 'mine\n', 'old gone\n'])
+  assert.equal(beside(host), [])
+})
+
+test('nothing, and the step is killed before the two are swapped: the new file is not taken for an edit', async ({
+  host,
+}) => {
+  swapping(host, 'kill "KILL", 0')
+  await activated(host).catch(() => {})
+  assert.ok(beside(host).includes('.quorate-g1-0-was~'))
+  swapping(host, 'CORE::syscall($_[0], @_[1 .. 5])')
+  await call(host, 'revert', 'g1')
+  assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
+  assert.equal(beside(host), [])
+})
+
+test('nothing, and the revert is killed before the two are swapped: the next one ends it', async ({ host }) => {
+  await activated(host)
+  swapping(host, 'kill "KILL", 0')
+  await call(host, 'revert', 'g1').catch(() => {})
+  assert.ok(beside(host).includes('.quorate-g1-0-off~'))
+  swapping(host, 'CORE::syscall($_[0], @_[1 .. 5])')
+  await call(host, 'revert', 'g1')
+  assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
+  assert.equal(beside(host), [])
+})
+
+test('into the file, on a file system that swaps nothing', async ({ host }) => {
+  saving(host, '*/b.conf', 'echo mine >>b.conf')
+  swapping(host, '-1')
+  await activated(host)
+  assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
+  saving(host, 'nothing', ':')
+  await call(host, 'revert', 'g1')
+  assert.equal(inPlace(host), ['old a\n', 'old b\nmine\n', 'old gone\n'])
+  assert.equal(beside(host), [])
+})
 
 test('in the last moment before the file is removed', async ({ host }) => {
   saving(host, '*/gone.conf*was~', 'echo mine >>gone.conf')

@@ -147,22 +147,6 @@ name_beside() {
   off_temporary=${lay_temporary%?}-off~
 }
 
-# $1 a file beside its place, $2 the place, $3 where what stands there is kept until somebody has looked at it. Takes the place by one rename. A person may
-# save the file in this very moment: a link to it sees what is still being written, too.
-# Known gap: a file that somebody renames into the place between ln and mv is lost. Only an exchange of both names would keep it (mv --exchange, coreutils 9.5).
-take_place() {
-  if [ -e "$2" ]; then
-    # Not every file system has links.
-    { ln -T "$2" "$3" 2>/dev/null || cp -pT "$2" "$3"; } && mv -fT "$1" "$2"
-  else
-    mv -nT "$1" "$2" || return 1
-    [ ! -e "$1" ] || {
-      printf 'somebody made it at the same moment\n' >&2
-      return 1
-    }
-  fi
-}
-
 # Everything that was laid since the last time.
 come_into_place() {
   [ -n "$laid" ] || return 0

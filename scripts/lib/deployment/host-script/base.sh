@@ -1,5 +1,5 @@
 #!/bin/sh
-# The host side of a deployment: POSIX sh, coreutils, util-linux (flock, unshare, mount) and systemd; nothing has to be installed for it.
+# The host side of a deployment: POSIX sh, coreutils, util-linux (flock, unshare, mount), perl-base and systemd; nothing has to be installed for it.
 #
 # Its parts are the files beside this one, joined by host-script.ts.
 #

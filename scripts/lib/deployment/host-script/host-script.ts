@@ -23,6 +23,7 @@ import revert from './revert.sh'
 import serials from './serials.sh'
 import sharedLock from './shared-lock.sh'
 import stage from './stage.sh'
+import takePlace from './take-place.sh'
 import task from './task.sh'
 
 const tools = [
@@ -37,6 +38,7 @@ const tools = [
   restarting,
   highAvailability,
   serials,
+  takePlace,
   keys,
   packages,
   task,

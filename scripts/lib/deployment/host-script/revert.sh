@@ -447,6 +447,7 @@ restore_file() {
   content_of "$f_live" || return 1
   is=$content
   name_beside
+  [ "$f_store" != disk ] || undo_half_exchange || return 1
   # Laid, and never renamed: what is there is not ours. With a number that may only rise, every host goes on all the same.
   if [ "$f_store" = disk ] && [ -e "$lay_temporary" ] && [ "$is" != "$f_hash" ] && [ "$f_prefix" = - ]; then
     rm -f "$lay_temporary" "$back_temporary" "$was_temporary"
