@@ -40,8 +40,8 @@ export async function publishedBuild(target) {
   const published = join(target, 'published')
   rmSync(published, { recursive: true, force: true })
   const built = dirname(fileURLToPath(await freshBuild()))
-  // package-file.js keeps its own beside the build.
-  cpSync(built, published, { recursive: true, filter: (path) => !path.endsWith('.tgz') })
+  // package-file.js and load.js keep their own beside the build.
+  cpSync(built, published, { recursive: true, filter: (path) => path === built || /\.(js|txt)$/.test(path) })
   for (const entry of Object.keys(entries)) {
     writeFileSync(join(target, `${entry}.js`), `export * from './published/${entry}.js'\n`)
   }
@@ -76,29 +76,31 @@ async function build(folder, isStillWanted) {
   const { build: bundle } = await import('esbuild')
   const half = join(dist, `.half-${randomUUID()}`)
   try {
+    const lazily = Object.entries(entries).map(([name, path]) => `exports.${name} = () => require('./${path}')`)
     const { metafile } = await bundle({
       absWorkingDir: top,
-      entryPoints: entries,
-      outdir: half,
+      stdin: { contents: lazily.join('\n'), resolveDir: top, sourcefile: 'entries.cjs' },
+      // One script, which load.js runs: V8 keeps the compiled code of no module. A part of it is still only run when it is first imported.
+      outfile: join(half, 'program.js'),
       bundle: true,
-      splitting: true,
-      format: 'esm',
+      format: 'cjs',
       platform: 'node',
       target: 'node20',
-      // What is inside starts a sixth faster; these have native parts, or are loaded by few runs.
+      // These have native parts, or are loaded by few runs.
       external: ['@actions/core', 'age-encryption', 'esbuild', 'ssh2', 'ssh2-sftp-client'],
       banner: {
-        js: "import { createRequire as requireFor } from 'node:module';const require = requireFor(import.meta.url);",
+        js: "(function (module, require, importOutside, programUrl) {'use strict';const { exports } = module;",
       },
+      footer: { js: '})' },
+      define: { 'import.meta.url': 'programUrl' },
       minifySyntax: true,
       minifyWhitespace: true,
       legalComments: 'none',
       metafile: true,
-      // A chunk is a neighbour of the entries: lib/definition/registry.ts relies on it.
-      chunkNames: '[name]-[hash]',
       logLevel: 'silent',
-      plugins: [textFiles, compiledTemplates, preparedChecks, othersShortened],
+      plugins: [textFiles, compiledTemplates, preparedChecks, othersShortened, outsideImports],
     })
+    await writeEntries(half)
     writeFileSync(join(half, 'licences.txt'), licencesOf(Object.keys(metafile.inputs)))
     if (!isStillWanted()) return
     keep(half, folder)
@@ -106,6 +108,31 @@ async function build(folder, isStillWanted) {
   } finally {
     rmSync(half, { recursive: true, force: true })
   }
+}
+
+/** A module for each entry, beside the program: lib/definition/registry.ts relies on it. @param {string} folder */
+async function writeEntries(folder) {
+  cpSync(join(top, 'scripts/load.js'), join(folder, 'load.js'))
+  const loaded = /** @type {typeof import('./load.js')} */ (await import(pathToFileURL(join(folder, 'load.js')).href))
+  for (const [name, load] of Object.entries(loaded.entries)) {
+    const lines = [
+      "import { entries } from './load.js'",
+      `export const { ${Object.keys(load()).join(', ')} } = entries.${name}()`,
+      ...(name === 'quorate' ? ["export { keepCompiled } from './load.js'"] : []),
+    ]
+    writeFileSync(join(folder, `${name}.js`), `${lines.join('\n')}\n`)
+  }
+}
+
+/** What is no part of the build is imported by load.js. @type {import('esbuild').Plugin} */
+const outsideImports = {
+  name: 'outside-imports',
+  setup(plugin) {
+    plugin.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replaceAll(/\bawait import\((?!'\.)/g, 'await importOutside('),
+      loader: 'ts',
+    }))
+  },
 }
 
 /** The host side and the site's frame: `export default { name, text }`. @type {import('esbuild').Plugin} */

@@ -18,6 +18,7 @@ import {
 } from './lib/review/github/pull-request.ts'
 import { readReview } from './lib/review/github/review-folder.ts'
 import { verdictOf } from './lib/review/verdict.ts'
+import { giveOutputs } from './lib/review/github/github.ts'
 import type { Terminal } from './terminal.ts'
 
 export interface CommentOptions {
@@ -87,10 +88,9 @@ async function giveTo(
 ): Promise<void> {
   const file = environment['GITHUB_OUTPUT']
   if (file === undefined || file === '') return
-  const { giveOutputs } = await import('./lib/review/github/github.ts')
   const verdict = verdictOf(review)
   const hosts = new Set(review.changes?.diffs.flatMap((diff) => diff.hosts)).size
-  giveOutputs({
+  await giveOutputs({
     verdict,
     stop: String(verdict.startsWith('❌')),
     hosts: review.changes === null ? '' : String(hosts),

@@ -22,6 +22,7 @@ import { formsOf } from './lib/deployment/secrets/secret-forms.ts'
 import { sopsSecrets, type SopsSecrets } from './lib/deployment/secrets/secrets.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
+import { hideInLog } from './lib/review/github/github.ts'
 import { deploymentLines, outcomeText } from './lib/review/text/deployment-text.ts'
 import { rolloutText } from './lib/review/text/rollout-text.ts'
 import { journeyText } from './lib/review/text/since-deployed-text.ts'
@@ -173,8 +174,7 @@ async function keep(
   terminal.search(artifacts)
   // The runner reads them off standard output; where that goes into a file, as with --json, they would be kept there.
   if (json || process.env['GITHUB_ACTIONS'] !== 'true' || fstatSync(1).isFile()) return
-  const { hideInLog } = await import('./lib/review/github/github.ts')
-  hideInLog(known.flatMap(({ value }) => formsOf(value).map((form) => form.text)))
+  await hideInLog(known.flatMap(({ value }) => formsOf(value).map((form) => form.text)))
 }
 
 /** Moves the ref to the commit that all hosts are at now, and says where it stands. `from`: where it was when the run began. */

@@ -16,10 +16,11 @@ async function entry() {
 }
 
 try {
-  const { main } = await import(await entry())
+  const { main, keepCompiled } = await import(await entry())
   await main()
   // All that was printed goes out first. To give the memory back in order would take longer than some commands do.
   for (const stream of [process.stdout, process.stderr]) await new Promise((done) => stream.write('', done))
+  if (process.exitCode === 0) keepCompiled?.()
   process.exit()
 } catch (error) {
   process.stderr.write(

@@ -3,6 +3,8 @@ import { Argument, type Command, Option } from 'commander'
 import type { Exit } from './lib/failure.ts'
 import type { CompletionOptions } from './completion.ts'
 import { faultNames } from './lib/twin/faults/fault.ts'
+import { annotationsOf } from './lib/review/github/annotations.ts'
+import { annotator } from './lib/review/github/github.ts'
 import { reverts } from './lib/review/github/revert-branch.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -424,10 +426,7 @@ function annotating<Options extends { readonly json: boolean; readonly format?: 
 ): Verb<Options> {
   return async (options, terminal) => {
     if (options.json || options.format === 'json') return await verb(options, terminal)
-    const [{ annotate }, { annotationsOf }] = await Promise.all([
-      import('./lib/review/github/github.ts'),
-      import('./lib/review/github/annotations.ts'),
-    ])
+    const annotate = await annotator()
     return await verb(options, { ...terminal, show: (problems) => annotate(annotationsOf(problems)) })
   }
 }

@@ -1,5 +1,15 @@
 import { execFile } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
@@ -13,7 +23,7 @@ const sources: Readonly<Record<string, string>> = {
   'package.json': '{ "name": "quorate", "type": "module" }',
   'package-lock.json': '{}',
   'lab.schema.json': '{}',
-  'scripts/quorate.ts': `export async function main(): Promise<void> { (await import('./verb.ts')).verb() }`,
+  'scripts/quorate.ts': `export async function main(): Promise<void> { (await import('./verb.ts')).verb(); process.exitCode = 0 }`,
   'scripts/verb.ts': `import file from '../renderers/motd.njk'\nexport const verb = (): void => void process.stdout.write(file.name + ': ' + file.text)`,
   'renderers/motd.njk': 'one\n',
   'renderers/renderer.ts': 'export const quiet = 0',
@@ -25,6 +35,7 @@ const sources: Readonly<Record<string, string>> = {
 const real = [
   'scripts/launcher.js',
   'scripts/build.js',
+  'scripts/load.js',
   'renderers/hole.ts',
   'renderers/template-guard.ts',
   'renderers/template-inspection.ts',
@@ -120,6 +131,39 @@ test('builds of older sources are cleared away, a few are kept for those who sti
     assert.is(await said(folder), `renderers/motd.njk: ${turn}\n`)
   }
   assert.is(readdirSync(join(folder, 'dist')).length, 5)
+})
+
+/** A checkout that has run once: its program, and the code that was compiled of it. */
+async function compiledOnce() {
+  const folder = checkout()
+  await launched(folder)
+  const build = join(folder, 'dist', readdirSync(join(folder, 'dist'))[0] ?? '')
+  return { folder, program: join(build, 'program.js'), compiled: join(build, 'help.compiled') }
+}
+
+test('compiled code is kept once, and anew where it is damaged', async () => {
+  const { folder, compiled } = await compiledOnce()
+  const { ino, size } = statSync(compiled)
+  await launched(folder)
+  assert.is(statSync(compiled).ino, ino)
+  writeFileSync(compiled, readFileSync(compiled).fill(0xff, Math.floor(size / 2)))
+  assert.is(await said(folder), 'renderers/motd.njk: one\n')
+  assert.is.not(statSync(compiled).ino, ino)
+})
+
+test('a program that was patched does not run the code of before, though it is as long', async () => {
+  const { folder, program } = await compiledOnce()
+  writeFileSync(program, readFileSync(program, 'utf8').replace('": "', '"= "'))
+  assert.is(await said(folder), 'renderers/motd.njk= one\n')
+})
+
+test('where compiled code cannot be kept it runs all the same, and leaves nothing', async () => {
+  const { folder, compiled } = await compiledOnce()
+  rmSync(compiled)
+  mkdirSync(compiled)
+  const before = readdirSync(dirname(compiled))
+  assert.equal(await launched(folder), { exit: 0, out: 'renderers/motd.njk: one\n', err: '' })
+  assert.equal(readdirSync(dirname(compiled)), before)
 })
 
 test('an installed package runs what it was published with and builds nothing', async () => {

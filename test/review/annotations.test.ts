@@ -52,7 +52,7 @@ test('ten are all shown', () => {
 test('text of others cannot give a workflow command of its own', () => {
   const hostile = { ...problem, message: 'x\n::set-output name=a::b', file: 'lab/a,line=1::b.yaml', rule: 'a:b' }
   const [annotation] = annotationsOf([hostile])
-  const script = `import { annotate } from './scripts/lib/review/github/github.ts'\nannotate([${JSON.stringify(annotation)}])`
+  const script = `import { annotator } from './scripts/lib/review/github/github.ts'\nconst annotate = await annotator()\nannotate([${JSON.stringify(annotation)}])`
   const words = ['--import', 'tsx', '--input-type', 'module', '--eval', script]
   const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' })
   assert.is(stdout.split('\n').length, 2, stderr)
@@ -97,7 +97,7 @@ for (const words of [['check'], ['render', '--out', 'out'], ['diff', '--base', '
 
 test("what the log is not to show is given to GitHub's runner, each value in a command of its own", () => {
   const script =
-    "import { hideInLog } from './scripts/lib/review/github/github.ts'\nhideInLog(['hunter2', '50%\\r::x'])"
+    "import { hideInLog } from './scripts/lib/review/github/github.ts'\nawait hideInLog(['hunter2', '50%\\r::x'])"
   const words = ['--import', 'tsx', '--input-type', 'module', '--eval', script]
   const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' })
   assert.is(stdout, '::add-mask::hunter2\n::add-mask::50%25%0D::x\n', stderr)

@@ -97,7 +97,7 @@ function unusable(registry: string, why: string, cause?: unknown): FailureError 
   )
 }
 
-/** One copy of the interface: the running one. The build puts every chunk beside these two. */
+/** One copy of the interface: the running one. In a build these two lie beside the program. */
 const quorateItself: Plugin = {
   name: 'quorate-itself',
   setup(plugin) {

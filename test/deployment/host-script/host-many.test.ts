@@ -15,9 +15,8 @@ test.after.each(({ host }) => host.close())
 const sha = (content: string) => createHash('sha256').update(content).digest('hex')
 const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 
-const programs = 'awk base64 cat chmod cmp cp df grep head install ln mv perl rm sed sha256sum stat sync tail tr wc'.split(
-  ' ',
-)
+const programs =
+  'awk base64 cat chmod cmp cp df grep head install ln mv perl rm sed sha256sum stat sync tail tr wc'.split(' ')
 
 /** By name, how often each program was started meanwhile. */
 async function started(host: LocalHost, work: () => Promise<unknown>): Promise<Readonly<Record<string, number>>> {
