@@ -14,7 +14,7 @@ import { loginOf } from './lib/review/github/own-comment.ts'
 import type { Revert } from './lib/review/github/revert-branch.ts'
 import { announceUpkeep, upkeepSummary } from './lib/review/github/upkeep-announcement.ts'
 import type { UpkeepOutcome } from './lib/deployment/upkeep/upkeep.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface AnnounceOptions {
   /** The file that `deploy --json` printed to. */

@@ -8,7 +8,7 @@ import type { Reach } from './lib/bench/stage.ts'
 import { parseKnownHosts } from './lib/deployment/ssh/known-hosts.ts'
 import { wallClock } from './lib/deployment/wall-clock.ts'
 import type { Exit } from './lib/failure.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 import { connector } from './lib/deployment/ssh/connector.ts'
 
 /** `part`: "deploy", or "preview" without --apply. Where the hosts are comes on standard input. */

@@ -1,8 +1,8 @@
 /** `quorate bench`: our own figures, as relations to what the same work takes at the least, in the same run on the same machine. */
 import { availableParallelism } from 'node:os'
-import { userSpaceCarriers } from './bench-carriers.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { ansibleSeconds, ansibleVersion } from './lib/bench/ansible.ts'
+import { userSpaceCarriers } from './lib/bench/carriers.ts'
 import { footprint } from './lib/bench/footprint.ts'
 import { launcher, onHosts } from './lib/bench/on-hosts.ts'
 import { sshdPath } from './lib/bench/openssh.ts'
@@ -11,7 +11,7 @@ import type { BenchReport } from './lib/bench/report.ts'
 import { rolloutFigures, type RolloutFigures } from './lib/bench/rollouts.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { benchText, rolloutTable } from './lib/review/text/bench-text.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface BenchOptions {
   readonly hosts: string

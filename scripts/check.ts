@@ -13,7 +13,7 @@ import { adviceText } from './lib/review/text/advice-text.ts'
 import { requirementReports, requirementsText, type RequirementReport } from './lib/review/text/requirements-text.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Finding, Lab, Renderer } from '../renderers/renderer.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface CheckOptions {
   /** The lab's folder, relative to the working directory. */

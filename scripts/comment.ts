@@ -19,7 +19,7 @@ import {
 import { readReview } from './lib/review/github/review-folder.ts'
 import { verdictOf } from './lib/review/verdict.ts'
 import { giveOutputs } from './lib/review/github/github.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface CommentOptions {
   /** The folder that the other verbs' documents are in. Without it: "review", and where a dry run does not find that, the working tree is reviewed. */
@@ -45,7 +45,7 @@ export async function comment(
   const artifact = artifactOf(options.artifact ?? event.after?.url ?? null)
   const isMade = options.dryRun && options.review === undefined && !existsSync('review')
   const review = isMade
-    ? await (await import('./own-review.ts')).ownReview(options.lab ?? 'lab', options.base, terminal)
+    ? await (await import('./cli/own-review.ts')).ownReview(options.lab ?? 'lab', options.base, terminal)
     : await readReview(options.review ?? 'review')
   if (options.dryRun) {
     const head = event.pullRequest?.head ?? event.after?.head ?? null

@@ -7,7 +7,7 @@ import type { LabSchema } from './lib/definition/schema/schema.ts'
 import { topicNames } from './lib/definition/schema/topics.ts'
 import type { Exit } from './lib/failure.ts'
 import { packageRoot } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface CompletionOptions {
   /** The shell. */

@@ -7,7 +7,7 @@ import { freshSampleLab } from './demo/sample-lab.ts'
 import { bothSides } from './lib/bundle/revisions/both-sides.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import type { Exit } from './lib/failure.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface DemoOptions {
   /** Where lab, bundles, plan and report are left. */

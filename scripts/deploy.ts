@@ -1,7 +1,7 @@
 /** `quorate deploy`: brings the hosts to the definition, or says how it would. */
 import { fstatSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { redacting, type RedactingTerminal } from './redacting-terminal.ts'
+import { redacting, type RedactingTerminal } from './cli/redacting-terminal.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { deployTarget } from './lib/bundle/revisions/deploy-target.ts'
 import { formerHosts } from './lib/bundle/revisions/former-hosts.ts'
@@ -28,8 +28,8 @@ import { rolloutText } from './lib/review/text/rollout-text.ts'
 import { journeyText } from './lib/review/text/since-deployed-text.ts'
 import { jumpHosts } from './lib/rollout/order.ts'
 import { TamperedError } from './lib/secrets/refusals.ts'
-import { hostsBeneath, overSsh, thisRun, type Reach } from './reach.ts'
-import type { Terminal } from './terminal.ts'
+import { hostsBeneath, overSsh, thisRun, type Reach } from './cli/reach.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface DeployOptions {
   /** The lab's folder. */

@@ -12,7 +12,7 @@ import { reachText } from './lib/review/text/reach-text.ts'
 import { labMarks, type LabMarks } from './lib/review/markdown/lab-marks.ts'
 import { labMermaid } from './lib/review/markdown/lab-mermaid.ts'
 import { neverDeployedText, undeployedText } from './lib/review/text/since-deployed-text.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface DiffOptions {
   /** The lab's folder. */

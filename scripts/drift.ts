@@ -4,7 +4,7 @@ import type { LabState } from './lib/deployment/drift.ts'
 import type { Exit } from './lib/failure.ts'
 import { driftText } from './lib/review/text/lab-state-text.ts'
 import { labState, type StatusOptions } from './status.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 /** 0: every file is as deployed; 1: some are not; 4: a host did not answer. */
 export async function drift(options: StatusOptions, terminal: Terminal): Promise<Exit> {

@@ -6,8 +6,8 @@ import { assembleSchema } from './lib/definition/schema/schema.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { explanationText, topicsText } from './lib/review/text/explanation-text.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
-import { nearest } from '../renderers/nearest.ts'
+import type { Terminal } from './cli/terminal.ts'
+import { nearest } from '../renderers/shared/nearest.ts'
 
 export interface ExplainOptions {
   /** The lab's folder; its repository may have services of its own. The folder need not be there. */

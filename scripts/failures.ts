@@ -10,7 +10,7 @@ import { loadRenderers } from './lib/definition/registry.ts'
 import type { Exit } from './lib/failure.ts'
 import { failuresText } from './lib/review/text/failures-text.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface FailuresOptions {
   /** The lab's folder. */

@@ -1,7 +1,7 @@
 /** `quorate import`: running hosts → a lab that renders to what they have. It changes nothing on them. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve } from 'node:path'
-import { redacting } from './redacting-terminal.ts'
+import { redacting } from './cli/redacting-terminal.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { access } from './lib/deployment/trust/access.ts'
 import { linesFor } from './lib/deployment/ssh/known-hosts.ts'
@@ -17,7 +17,7 @@ import { withoutSecrets } from './lib/inventory/secrets/without-secrets.ts'
 import { inventoryDocument, needsNothing } from './lib/review/inventory-document.ts'
 import { inventoryText } from './lib/review/text/inventory-text.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface ImportOptions {
   /** The hosts, as NAME=ADDRESS. */

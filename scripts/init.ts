@@ -1,6 +1,6 @@
 /** `quorate init`: a new lab's repository, from options or from questions. No network and no host is asked. */
 import { join, resolve } from 'node:path'
-import { openQuestions, type Keyboard } from './keyboard.ts'
+import { openQuestions, type Keyboard } from './cli/keyboard.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { plural } from './lib/definition/report.ts'
 import type { Exit } from './lib/failure.ts'
@@ -10,7 +10,7 @@ import { ownPackage } from './lib/repository/own-package.ts'
 import { repositoryFiles } from './lib/repository/repository-files.ts'
 import { requireEmpty, writeRepository, type History } from './lib/repository/write-repository.ts'
 import { packageRoot } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface InitOptions extends Given {
   /** The folder. */

@@ -12,8 +12,8 @@ import { dueNodes, keepFile, keptFiles } from './lib/inventory/node-copies/kept-
 import { keptHost } from './lib/inventory/node-copies/kept-host.ts'
 import { repoRootOf } from './lib/roots.ts'
 import { copiesRule, sealerFor } from './lib/secrets/seal.ts'
-import { overSsh, type Reach } from './reach.ts'
-import type { Terminal } from './terminal.ts'
+import { overSsh, type Reach } from './cli/reach.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface KeepOptions {
   /** The lab's folder. */

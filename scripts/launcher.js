@@ -11,7 +11,7 @@ async function entry() {
     if (existsSync(packed)) return packed.href
     throw new Error('it was not built: npm took it from git, and was told to run no scripts')
   }
-  const { freshBuild } = await import('./build.js')
+  const { freshBuild } = await import('./build/build.js')
   return await freshBuild()
 }
 

@@ -7,7 +7,7 @@ import { loadRenderers } from './lib/definition/registry.ts'
 import { readSources } from './lib/definition/source.ts'
 import type { Exit } from './lib/failure.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface NextOptions {
   /** The lab's folder. */

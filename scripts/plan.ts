@@ -15,7 +15,7 @@ import { plan as planRollout } from './lib/rollout/plan.ts'
 import { withNeededPackages } from './lib/rollout/needed-packages.ts'
 import type { Plan } from './lib/rollout/rollout.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface PlanOptions {
   /** The lab's folder. */

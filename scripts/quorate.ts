@@ -1,11 +1,11 @@
 /** The command line: runs one verb and turns whatever comes of it into lines for a person and an exit code. */
-import { commandLine, type Surroundings } from './command-line.ts'
-import { redacting, type RedactingTerminal } from './redacting-terminal.ts'
+import { commandLine, type Surroundings } from './cli/command-line.ts'
+import { redacting, type RedactingTerminal } from './cli/redacting-terminal.ts'
 import { leakIn, writtenTo } from './lib/deployment/secrets/leaks.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
-import { openTerminal, type Terminal } from './terminal.ts'
-import { witness } from './witness.ts'
-import { stepFiles, tellOfLeak } from './workflow-step.ts'
+import { openTerminal, type Terminal } from './cli/terminal.ts'
+import { witness } from './cli/witness.ts'
+import { stepFiles, tellOfLeak } from './cli/workflow-step.ts'
 
 /** Runs the verb that the process was called with and sets the exit code; throws nothing. */
 export async function main(): Promise<void> {

@@ -9,7 +9,7 @@ import { rehearse } from './lib/twin/rehearsal.ts'
 import type { RehearsalRequest } from './lib/twin/request.ts'
 import { visit } from './lib/twin/sampling/visitor.ts'
 import type { InsideWord } from './rehearse.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface RehearsePartOptions {
   readonly part: string

@@ -20,7 +20,7 @@ import type { RehearsalReport } from './lib/twin/report.ts'
 import { requestFor } from './lib/twin/request-for.ts'
 import type { RehearsalRequest, Tell } from './lib/twin/request.ts'
 import type { Lab } from '../renderers/renderer.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface RehearseOptions {
   /** The lab's folder. */

@@ -12,7 +12,7 @@ import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { releaseText } from './lib/review/text/release-text.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface ReleaseOptions {
   /** The lab's folder. */

@@ -7,7 +7,7 @@ import { writeBundles } from './lib/bundle/write.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface RenderOptions {
   /** The lab's folder. */

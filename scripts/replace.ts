@@ -11,8 +11,8 @@ import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import type { Exit } from './lib/failure.ts'
 import { deploymentLines } from './lib/review/text/deployment-text.ts'
 import { replacementDocument, replacementText } from './lib/review/text/replacement-text.ts'
-import { overSsh, type Reach } from './reach.ts'
-import type { Terminal } from './terminal.ts'
+import { overSsh, type Reach } from './cli/reach.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 type Shared = 'lab' | 'apply' | 'at' | 'without' | 'adopt' | 'acceptOutage' | 'identity' | 'knownHosts' | 'json'
 

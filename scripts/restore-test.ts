@@ -1,11 +1,11 @@
 /** `quorate restore-test`: restores the newest backup of guests beside them, tries it, and removes it again. */
-import { atWork, type WorkOptions } from './at-work.ts'
+import { atWork, type WorkOptions } from './cli/at-work.ts'
 import { harmless } from './lib/definition/shown.ts'
 import { restoreTest, type Restored } from './lib/deployment/restore/restore-test.ts'
 import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
-import { overSsh } from './reach.ts'
-import type { Terminal } from './terminal.ts'
+import { overSsh } from './cli/reach.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 /** `words`: the guests; none: all that have `backup:`. 4 where one of them fails. */
 export async function testRestores(

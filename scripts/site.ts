@@ -12,7 +12,7 @@ import { repoRootOf } from './lib/roots.ts'
 import type { Live } from './lib/site/live.ts'
 import { sitePages } from './lib/site/pages.ts'
 import { writeSite } from './lib/site/write-site.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface SiteOptions {
   /** The lab's folder. */

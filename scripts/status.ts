@@ -14,7 +14,7 @@ import type { Exit } from './lib/failure.ts'
 import { statusText } from './lib/review/text/lab-state-text.ts'
 import { deployedText, unfinishedText } from './lib/review/text/since-deployed-text.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface StatusOptions {
   /** The lab's folder. */

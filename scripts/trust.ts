@@ -12,7 +12,7 @@ import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import type { Exit } from './lib/failure.ts'
 import { trustDocument, trustText } from './lib/review/text/host-keys-text.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface TrustOptions extends TrustWords {
   /** The lab's folder. */

@@ -4,7 +4,7 @@ import { plural } from './lib/definition/report.ts'
 import type { Exit } from './lib/failure.ts'
 import { upgradeRepository, type Upgraded } from './lib/repository/upgraded.ts'
 import { repoRootOf } from './lib/roots.ts'
-import type { Terminal } from './terminal.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 export interface UpgradeOptions {
   /** The lab's folder. */

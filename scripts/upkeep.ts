@@ -1,5 +1,5 @@
 /** `quorate upkeep`: what updates and restarts are pending; with --apply, brings them. */
-import { atWork, type WorkOptions } from './at-work.ts'
+import { atWork, type WorkOptions } from './cli/at-work.ts'
 import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
 import { healthBy } from './lib/deployment/upkeep/gate.ts'
 import type { UpkeepRequest } from './lib/deployment/upkeep/request.ts'
@@ -7,8 +7,8 @@ import { upkeep } from './lib/deployment/upkeep/upkeep.ts'
 import { isInWindow } from './lib/deployment/upkeep/window.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { upkeepText } from './lib/review/text/upkeep-text.ts'
-import { hostsBeneath, overSsh } from './reach.ts'
-import type { Terminal } from './terminal.ts'
+import { hostsBeneath, overSsh } from './cli/reach.ts'
+import type { Terminal } from './cli/terminal.ts'
 
 type Choices =
   'only' | 'without' | 'acceptOutage' | 'fresh' | 'unattended' | 'postponeRestarts' | 'powerSwitchTried' | 'backupFirst'

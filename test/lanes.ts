@@ -11,7 +11,7 @@
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { availableParallelism, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -43,29 +43,29 @@ const long: readonly string[] = [
   'deployment/cluster/replace-kills',
   'deployment/run/three-hundred',
   'keys/every-deployed',
-  'twin/broken-line',
-  'twin/corosync-change',
-  'twin/each-node',
+  'twin/machines/broken-line',
+  'twin/machines/corosync-change',
+  'twin/machines/each-node',
   'twin/embedded/corosync-change',
-  'twin/faults',
-  'twin/fourth-node',
-  'twin/kills-everywhere',
-  'twin/kills-one-host',
-  'twin/lockstep',
-  'twin/lockstep-faults',
-  'twin/operated',
-  'twin/pvecm',
-  'twin/set-up-by-hand',
-  'twin/watched',
-  'twin/web-edits',
+  'twin/machines/faults',
+  'twin/machines/fourth-node',
+  'twin/machines/kills-everywhere',
+  'twin/machines/kills-one-host',
+  'twin/machines/lockstep',
+  'twin/machines/lockstep-faults',
+  'twin/machines/operated',
+  'twin/machines/pvecm',
+  'twin/machines/set-up-by-hand',
+  'twin/machines/watched',
+  'twin/machines/web-edits',
 ].map((name) => `${name}.test.ts`)
 
 /** Files of the twin, and folders of the others: those that take longest come first, so that the lanes end together. */
 const longestFirst = [
-  ...['lock-out', 'wiki', 'fresh', 'rehearsal', 'kept-base-machines'].map((name) => `twin/${name}.test.ts`),
+  ...['lock-out', 'wiki', 'fresh', 'rehearsal', 'kept-base'].map((name) => `twin/machines/${name}.test.ts`),
   'package',
   ...['faults', 'step', 'cluster', 'run', 'state', 'guests'].map((room) => `deployment/${room}`),
-  'renderers',
+  'renderers/daemons',
   'twin',
   'deployment/services',
   'deployment/host-script',
@@ -107,8 +107,7 @@ const files = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf
   .filter((name) => name.endsWith('.test.ts') && (options.long || !long.includes(name)))
   .toSorted()
   .filter((_name, index) => index % parts === part - 1)
-const startsMachines = (file: string) =>
-  /from '\.\/(?:rehearse|kills)\.ts'/.test(readFileSync(join(import.meta.dirname, file), 'utf8'))
+const startsMachines = (file: string) => dirname(file) === 'twin/machines'
 const rank = (name: string) => (longestFirst.includes(name) ? longestFirst.indexOf(name) : longestFirst.length)
 const inOrder = (names: readonly string[]) => [...new Set(names)].toSorted((a, b) => rank(a) - rank(b))
 const ofTheTwin = inOrder(files.filter((file) => startsMachines(file)))

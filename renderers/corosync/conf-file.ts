@@ -1,5 +1,5 @@
 import { hostPlace, quiet, servicePlace, type Copy, type Effect, type File, type Syntax } from '../renderer.ts'
-import { template } from '../template.ts'
+import { template } from '../shared/templates/template.ts'
 import conf from './corosync.conf.njk'
 import type { CorosyncSettings } from './settings.ts'
 

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { doubt, mistake, servicePlace, type Finding, type Host, type Lab } from '../renderer.ts'
-import { unknownNetwork } from '../unknown-name.ts'
+import { unknownNetwork } from '../shared/unknown-name.ts'
 import { deviceOf, type DeviceService } from './device.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { doubt, hostPlace, mistake, mistakenKey, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { unknownHost, unknownNetwork } from '../unknown-name.ts'
+import { unknownHost, unknownNetwork } from '../shared/unknown-name.ts'
 import { deviceProblems } from './device-problems.ts'
 import { linksOf, nodesOf } from './settings.ts'
 import type { CorosyncService } from './schema.ts'

@@ -1,5 +1,5 @@
 import type { Json, Lab } from '../renderer.ts'
-import { isAddress, subnetOf } from '../subnet.ts'
+import { isAddress, subnetOf } from '../shared/network/subnet.ts'
 import { valueOf, type Setting } from './running.ts'
 
 /** The quorum device of a running cluster as the lab says it; null where there is none. */

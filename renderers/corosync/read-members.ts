@@ -1,6 +1,6 @@
 /** The nodes of a running cluster, by the addresses that they have. */
 import type { Host, Lab, RunningHost, Spot } from '../renderer.ts'
-import { isAddress } from '../subnet.ts'
+import { isAddress } from '../shared/network/subnet.ts'
 import { valueOf, type RunningCluster } from './running.ts'
 
 export interface Member {

@@ -1,5 +1,5 @@
 /** corosync.conf of running hosts (corosync.conf(5)). */
-import { statementsIn, type Statement } from '../braces.ts'
+import { statementsIn, type Statement } from '../shared/formats/braces.ts'
 import type { RunningHost, Spot } from '../renderer.ts'
 
 export interface Setting {

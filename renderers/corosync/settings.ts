@@ -1,6 +1,6 @@
 import { serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { deviceOf, type Device } from './device.ts'
-import { nodeInterface } from '../node-interface.ts'
+import { nodeInterface } from '../shared/network/node-interface.ts'
 import type { CorosyncService } from './schema.ts'
 
 export type CorosyncSettings = {

@@ -1,7 +1,7 @@
 import { servicePlace, type Part } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitDropIn } from '../unit-drop-in.ts'
-import { unitGone } from '../unit-gone.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import { certificates, certutil } from './certificates.ts'
 import type { CorosyncSettings } from './settings.ts'
 

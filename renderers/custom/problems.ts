@@ -9,9 +9,9 @@ import {
   type Lab,
   unknownHosts,
 } from '../renderer.ts'
-import { nearest } from '../nearest.ts'
-import { unknownMembers } from '../unknown-name.ts'
-import { TemplateError } from '../template.ts'
+import { nearest } from '../shared/nearest.ts'
+import { unknownMembers } from '../shared/unknown-name.ts'
+import { TemplateError } from '../shared/templates/template.ts'
 import { hasSecrets, pathOf, textOf, type AskedItem } from './settings.ts'
 import { candidates, sourceOf } from './source.ts'
 import { wayInProblems } from './way-in.ts'

@@ -1,8 +1,8 @@
 /** A person's own files that leave the deployer no way in: sshd that listens elsewhere or wants somebody else, a firewall in between. */
 import { hostsOf, isMeant, mistake, servicePlace, type Finding, type Host, type Lab, type Place } from '../renderer.ts'
-import { isSshdFile, sshdLines } from '../sshd-lines.ts'
-import { sshdLockOuts } from '../sshd-lock-outs.ts'
-import { TemplateError } from '../template.ts'
+import { isSshdFile, sshdLines } from '../shared/formats/sshd-lines.ts'
+import { sshdLockOuts } from '../shared/sshd-lock-outs.ts'
+import { TemplateError } from '../shared/templates/template.ts'
 import { filtersInput, turnsAway } from './nft.ts'
 import { layers, pathOf, textOf, type AskedItem } from './settings.ts'
 import type { CustomService } from './schema.ts'

@@ -17,10 +17,10 @@ import {
   type Syntax,
   type Template,
 } from '../renderer.ts'
-import { addressThere } from '../address-there.ts'
-import { template } from '../template.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitGone } from '../unit-gone.ts'
+import { addressThere } from '../shared/network/address-there.ts'
+import { template } from '../shared/templates/template.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import conf from './dnsmasq.conf.njk'
 import { flows } from './flows.ts'
 import names from './names.njk'

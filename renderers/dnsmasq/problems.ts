@@ -1,4 +1,4 @@
-import { nodeInterface } from '../node-interface.ts'
+import { nodeInterface } from '../shared/network/node-interface.ts'
 import {
   doubt,
   hostPlace,
@@ -10,8 +10,8 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { addressNumber, edgesOf, isAddress, subnetOf } from '../subnet.ts'
-import { unknownHost, unknownNetwork } from '../unknown-name.ts'
+import { addressNumber, edgesOf, isAddress, subnetOf } from '../shared/network/subnet.ts'
+import { unknownHost, unknownNetwork } from '../shared/unknown-name.ts'
 import { saidByLab } from './said-by-lab.ts'
 import { inRange, ipsOf, rangeOf } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'

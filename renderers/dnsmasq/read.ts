@@ -10,8 +10,8 @@ import {
   type ReadService,
   type RunningHost,
 } from '../renderer.ts'
-import { nodeInterface } from '../node-interface.ts'
-import { isAddress, subnetOf } from '../subnet.ts'
+import { nodeInterface } from '../shared/network/node-interface.ts'
+import { isAddress, subnetOf } from '../shared/network/subnet.ts'
 import { lineOf, ownConf, type OwnConf } from './read-own.ts'
 import { linesOf, optionsOn, type Option } from './running.ts'
 import { saidByLab } from './said-by-lab.ts'

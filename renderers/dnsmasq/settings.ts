@@ -1,6 +1,6 @@
-import { nodeInterface } from '../node-interface.ts'
+import { nodeInterface } from '../shared/network/node-interface.ts'
 import { isAsFound, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { addressNumber, netmaskOf, subnetOf } from '../subnet.ts'
+import { addressNumber, netmaskOf, subnetOf } from '../shared/network/subnet.ts'
 import type { DnsmasqService } from './schema.ts'
 
 export type DnsmasqSettings = {

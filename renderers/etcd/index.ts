@@ -1,5 +1,5 @@
 /** etcd: members that start as one cluster, each with its own copy of the data. */
-import { leftAsItIs } from '../left-as-it-is.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import {
   hostPlace,
   quiet,
@@ -12,10 +12,10 @@ import {
   type Renderer,
   type Template,
 } from '../renderer.ts'
-import { template } from '../template.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitDropIn } from '../unit-drop-in.ts'
-import { unitGone } from '../unit-gone.ts'
+import { template } from '../shared/templates/template.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import environment from './etcd.njk'
 import firstStart from './first-start.njk'
 import { flows } from './flows.ts'

@@ -1,6 +1,6 @@
 import { doubt, hostPlace, hostsOf, mistake, mistakenKey, serviceOf, servicePlace } from '../renderer.ts'
 import type { Finding, Host, Lab } from '../renderer.ts'
-import { unknownMembers, unknownNetwork } from '../unknown-name.ts'
+import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
 import { addressIn, familyOf, timersOf } from './settings.ts'
 import type { EtcdService } from './schema.ts'
 

@@ -1,4 +1,4 @@
-import { nodeInterface } from '../node-interface.ts'
+import { nodeInterface } from '../shared/network/node-interface.ts'
 import { hostsOf, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { EtcdService } from './schema.ts'
 

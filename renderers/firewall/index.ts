@@ -12,10 +12,10 @@ import {
   type Renderer,
   type Text,
 } from '../renderer.ts'
-import flushed from '../flushed.njk'
-import { template } from '../template.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitGone } from '../unit-gone.ts'
+import flushed from '../shared/network/flushed.njk'
+import { template } from '../shared/templates/template.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import open from './firewall.njk'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }

@@ -12,9 +12,9 @@ import {
   type Lab,
   type Place,
 } from '../renderer.ts'
-import { remedyForName } from '../nearest.ts'
-import { subnetOf } from '../subnet.ts'
-import { unknownMembers } from '../unknown-name.ts'
+import { remedyForName } from '../shared/nearest.ts'
+import { subnetOf } from '../shared/network/subnet.ts'
+import { unknownMembers } from '../shared/unknown-name.ts'
 import { portsOf, type AskedFlow } from './definition.ts'
 import { sourceOf } from './sources.ts'
 import type { FirewallService } from './schema.ts'

@@ -9,7 +9,7 @@ import {
   type PerHost,
   type Traffic,
 } from '../renderer.ts'
-import { nodeInterface } from '../node-interface.ts'
+import { nodeInterface } from '../shared/network/node-interface.ts'
 import { portsOf, type AskedFlow } from './definition.ts'
 import { allAddresses, sourceOf } from './sources.ts'
 import { statementsOf } from './statement.ts'

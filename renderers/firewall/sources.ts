@@ -1,6 +1,6 @@
 /** Who comes, in the lab's words → addresses. */
 import { addressesIn, anybodyIn, anywhere, hostsOf, type Flow, type Host, type Lab } from '../renderer.ts'
-import { isSubnet } from '../subnet.ts'
+import { isSubnet } from '../shared/network/subnet.ts'
 
 /** What one word stands for: the addresses, and the network by which they come; null where there is nothing of that name. */
 export type Source = Pick<Flow, 'from' | 'network'>

@@ -1,4 +1,4 @@
-import { addressMatches, trafficMatch } from '../nft-match.ts'
+import { addressMatches, trafficMatch } from '../shared/formats/nft-match.ts'
 import type { Flow } from '../renderer.ts'
 
 /** Statements of nftables (nft(8)) that let a flow in, one for each family and protocol; `interfaceName`: by which it has to come, null for any. */

@@ -1,6 +1,6 @@
 import { netId, type Group, type Offer, type PerHost, type Probe } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitId } from '../unit-id.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitId } from '../shared/units/unit-id.ts'
 import type { HaproxySettings } from './settings.ts'
 
 export const unit = 'haproxy.service'

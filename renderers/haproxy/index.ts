@@ -1,5 +1,5 @@
 /** HAProxy: what comes in by an address and a port goes to one of several servers that are well. */
-import { leftAsItIs } from '../left-as-it-is.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import { createHash } from 'node:crypto'
 import {
   hostPlace,
@@ -15,9 +15,9 @@ import {
   type Renderer,
   type Text,
 } from '../renderer.ts'
-import { template } from '../template.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitGone } from '../unit-gone.ts'
+import { template } from '../shared/templates/template.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import { flows } from './flows.ts'
 import { groups, memberId, ownSocket, toldTo, unit } from './groups.ts'
 import conf from './haproxy.cfg.njk'

@@ -10,8 +10,8 @@ import {
   type Lab,
   type Place,
 } from '../renderer.ts'
-import { remedyForName } from '../nearest.ts'
-import { unknownNetwork } from '../unknown-name.ts'
+import { remedyForName } from '../shared/nearest.ts'
+import { unknownNetwork } from '../shared/unknown-name.ts'
 import { metricsPort, type Listen } from './definition.ts'
 import { instancesOf, socketsOf, socketText } from './settings.ts'
 import type { HaproxyService } from './schema.ts'

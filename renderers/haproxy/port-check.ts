@@ -3,7 +3,7 @@ import { socketText, type HaproxySettings } from './settings.ts'
 
 /**
  * Nobody else listens where the configuration wants to: `haproxy -c` does not try. A reload would fail, the old worker go on, and for 2.2 s nobody
- * could connect to any frontend, while the new one waited for the port (measured with 2.6.12; test/renderers/haproxy-daemon.test.ts).
+ * could connect to any frontend, while the new one waited for the port (measured with 2.6.12; test/renderers/daemons/haproxy-daemon.test.ts).
  */
 export function portsAreFree({ frontends, metrics }: HaproxySettings): Probe {
   const sockets = [...frontends.flatMap((one) => one.sockets), ...metrics]

@@ -1,6 +1,6 @@
 import { doubt, mistake, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { remedyForName } from '../nearest.ts'
-import { unknownMembers } from '../unknown-name.ts'
+import { remedyForName } from '../shared/nearest.ts'
+import { unknownMembers } from '../shared/unknown-name.ts'
 import type { Frontend } from './definition.ts'
 import { listening } from './listening.ts'
 import { servers } from './server-problems.ts'

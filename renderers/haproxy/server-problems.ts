@@ -1,7 +1,7 @@
 /** Servers that cannot be spoken to, or that are the instances themselves. */
 import { hostPlace, mistake, mistakenKey, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { isAddress, subnetOf } from '../subnet.ts'
-import { unknownHost, unknownNetwork } from '../unknown-name.ts'
+import { isAddress, subnetOf } from '../shared/network/subnet.ts'
+import { unknownHost, unknownNetwork } from '../shared/unknown-name.ts'
 import type { Backend, Server } from './definition.ts'
 import { instancesOf, serverIp, socketsOf, socketText } from './settings.ts'
 import type { HaproxyService } from './schema.ts'

@@ -1,6 +1,6 @@
 /** /etc/hosts: names that need no resolver. */
-import { leftAsItIs } from '../left-as-it-is.ts'
-import { keptFromProxmox } from '../lxc-on-proxmox.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
+import { keptFromProxmox } from '../shared/lxc-on-proxmox.ts'
 import { hostPlace, networkPlace, quiet, servicePlace, type Part, type Renderer } from '../renderer.ts'
 import { namesIn } from './names.ts'
 import { problems } from './problems.ts'

@@ -1,5 +1,5 @@
 import type { Text } from '../renderer.ts'
-import { template } from '../template.ts'
+import { template } from '../shared/templates/template.ts'
 import file from './hosts.njk'
 import type { HostsSettings } from './settings.ts'
 

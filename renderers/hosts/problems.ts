@@ -1,5 +1,5 @@
 import { hostPlace, hostsOf, mistakenKey, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { unknownMembers, unknownNetwork } from '../unknown-name.ts'
+import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
 import type { HostsService } from './schema.ts'
 
 /** Hosts that would get a file without their own name. */

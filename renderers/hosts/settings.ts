@@ -1,4 +1,4 @@
-import { isContainerOfProxmox } from '../lxc-on-proxmox.ts'
+import { isContainerOfProxmox } from '../shared/lxc-on-proxmox.ts'
 import { hostsOf, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { HostsService } from './schema.ts'
 

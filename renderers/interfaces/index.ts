@@ -1,5 +1,5 @@
 /** /etc/network/interfaces of the nodes, for ifupdown2. */
-import { addressThere } from '../address-there.ts'
+import { addressThere } from '../shared/network/address-there.ts'
 import {
   hostPlace,
   netId,
@@ -15,9 +15,9 @@ import {
   type Renderer,
   type Transition,
 } from '../renderer.ts'
-import { leasedMark } from '../interfaces-form.ts'
-import { leavesBridge } from '../leaves-bridge.ts'
-import { template } from '../template.ts'
+import { leasedMark } from '../shared/formats/interfaces-form.ts'
+import { leavesBridge } from '../shared/network/leaves-bridge.ts'
+import { template } from '../shared/templates/template.ts'
 import { bondLines, bondsOf, type BondSettings } from './bonds.ts'
 import file from './interfaces.njk'
 import { missed } from './missed.ts'

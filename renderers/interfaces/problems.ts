@@ -1,6 +1,6 @@
 import { hostsOf, mistake, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
 import { madePorts } from './made-port.ts'
-import { unknownMembers } from '../unknown-name.ts'
+import { unknownMembers } from '../shared/unknown-name.ts'
 
 /** Hosts that are not there or no nodes, and ports that nobody makes. */
 export function problems(lab: Lab): readonly Finding[] {

@@ -1,10 +1,10 @@
 /** /etc/network/interfaces of running hosts → where they stand. */
-import { byDhcp, interfacesForm, notAtBoot } from '../interfaces-form.ts'
+import { byDhcp, interfacesForm, notAtBoot } from '../shared/formats/interfaces-form.ts'
 import type { Fact, Json, Lab, LinkFact, Reader, ReadService, Remark, RunningHost } from '../renderer.ts'
-import { prefixOfNetmask } from '../subnet.ts'
+import { prefixOfNetmask } from '../shared/network/subnet.ts'
 import { interfaces, type InterfacesSettings } from './index.ts'
 import { stanzasOn, type PlacedStanza } from './sourced.ts'
-import { stanzasIn, type Option } from '../stanza.ts'
+import { stanzasIn, type Option } from '../shared/formats/stanza.ts'
 
 const path = '/etc/network/interfaces'
 

@@ -1,6 +1,6 @@
 /** What a host's files say of its interfaces, each file where the one before it names it (interfaces(5)). */
 import type { RunningHost } from '../renderer.ts'
-import { stanzasIn, type Stanza } from '../stanza.ts'
+import { stanzasIn, type Stanza } from '../shared/formats/stanza.ts'
 
 export interface PlacedStanza extends Stanza {
   readonly path: string

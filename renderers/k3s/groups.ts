@@ -1,5 +1,5 @@
 import { netId, type Group, type Member, type PerHost, type Probe } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
 import type { K3sSettings } from './settings.ts'
 
 /** Servers with an etcd inside are a quorum, those with another one a pool; agents are a pool that needs any server. */

@@ -1,7 +1,7 @@
 /** k3s: Kubernetes on servers with a quorum, and agents. Its program is not Debian's: a person installs it. */
 import { hostPlace, servicePlace, type Effect, type File, type Part, type Renderer } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitGone } from '../unit-gone.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import { configOf, tokenFile, tokenSecret } from './config.ts'
 import { groups, memberId } from './groups.ts'
 import { problems } from './problems.ts'

@@ -9,9 +9,9 @@ import {
   servicePlace,
 } from '../renderer.ts'
 import type { Finding, Host, Lab } from '../renderer.ts'
-import { remedyForName } from '../nearest.ts'
-import { isAddress, overlap } from '../subnet.ts'
-import { unknownMembers, unknownNetwork } from '../unknown-name.ts'
+import { remedyForName } from '../shared/nearest.ts'
+import { isAddress, overlap } from '../shared/network/subnet.ts'
+import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
 import { addressIn, rangesOf, serversOf } from './settings.ts'
 import type { K3sService } from './schema.ts'
 

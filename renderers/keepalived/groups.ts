@@ -1,7 +1,7 @@
-import { addressThere } from '../address-there.ts'
+import { addressThere } from '../shared/network/address-there.ts'
 import { netId, type Agreement, type Group, type Offer, type PerHost } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitId } from '../unit-id.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitId } from '../shared/units/unit-id.ts'
 import type { Instance, KeepalivedSettings } from './settings.ts'
 
 /** A pool per router, backups before the master: the address moves once, at the end. */

@@ -1,5 +1,5 @@
 /** keepalived: virtual routers, and other addresses that move, by VRRP over unicast. */
-import { addressThere } from '../address-there.ts'
+import { addressThere } from '../shared/network/address-there.ts'
 import {
   hostPlace,
   movingPlace,
@@ -10,10 +10,10 @@ import {
   type Renderer,
   type Text,
 } from '../renderer.ts'
-import { template } from '../template.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitDropIn } from '../unit-drop-in.ts'
-import { unitGone } from '../unit-gone.ts'
+import { template } from '../shared/templates/template.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import { flows } from './flows.ts'
 import { told } from './given-up.ts'
 import { groups } from './groups.ts'

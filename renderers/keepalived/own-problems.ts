@@ -1,6 +1,6 @@
 /** Lines of one's own that keepalived would not understand, or that the lab says itself. */
 import { mistake, movingAddresses, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { unknownHost } from '../unknown-name.ts'
+import { unknownHost } from '../shared/unknown-name.ts'
 import { isWhole, statementsOf } from './own-lines.ts'
 import { heldBy, type Router } from './settings.ts'
 import type { KeepalivedService } from './schema.ts'

@@ -12,8 +12,8 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { remedyForName } from '../nearest.ts'
-import { unknownHost, unknownNetwork } from '../unknown-name.ts'
+import { remedyForName } from '../shared/nearest.ts'
+import { unknownHost, unknownNetwork } from '../shared/unknown-name.ts'
 import { ownProblems } from './own-problems.ts'
 import { addressIn, heldBy, isWhole, path, type Router } from './settings.ts'
 import type { KeepalivedService } from './schema.ts'

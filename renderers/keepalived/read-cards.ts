@@ -1,7 +1,7 @@
 /** Where a host stands that has no /etc/network/interfaces for it: as NetworkManager, netplan and systemd-networkd set it up. */
-import { sectionsIn } from '../braces.ts'
+import { sectionsIn } from '../shared/formats/braces.ts'
 import type { Fact, RunningHost } from '../renderer.ts'
-import { isAddress, isSubnet, subnetOf } from '../subnet.ts'
+import { isAddress, isSubnet, subnetOf } from '../shared/network/subnet.ts'
 import { argumentOf, instancesOn, type RunningInstance } from './running.ts'
 
 /** The interfaces of its routers, with the addresses that its kernel has there, or else that from which keepalived speaks. */

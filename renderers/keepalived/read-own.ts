@@ -1,6 +1,6 @@
 /** A keepalived.conf that somebody wrote by hand → what a lab says without additions of quorate's, so that it writes a file that says the same. */
-import type { Statement } from '../braces.ts'
-import { keepalivedForm } from '../keepalived-form.ts'
+import type { Statement } from '../shared/formats/braces.ts'
+import { keepalivedForm } from '../shared/formats/keepalived-form.ts'
 import type { RunningHost } from '../renderer.ts'
 import { argumentOf, statementsOf, type RunningInstance } from './running.ts'
 import { path } from './settings.ts'

@@ -1,5 +1,5 @@
 /** keepalived.conf of running hosts → lab/services/keepalived.yaml. */
-import { sectionsIn, type Statement } from '../braces.ts'
+import { sectionsIn, type Statement } from '../shared/formats/braces.ts'
 import {
   agreed,
   type Claim,
@@ -18,7 +18,7 @@ import { isOwn, linesBefore, ownOf } from './read-own.ts'
 import { routersOn } from './read-routers.ts'
 import { argumentOf, statementsOf, type RunningInstance } from './running.ts'
 import { passwordId, path } from './settings.ts'
-import { isAddress, prefixOf, subnetOf } from '../subnet.ts'
+import { isAddress, prefixOf, subnetOf } from '../shared/network/subnet.ts'
 
 export const reader: Reader = { paths: [path], facts, service }
 

@@ -1,5 +1,5 @@
 /** The virtual routers that running hosts play (keepalived.conf(5)). */
-import { sectionsIn, statementsIn, type Statement } from '../braces.ts'
+import { sectionsIn, statementsIn, type Statement } from '../shared/formats/braces.ts'
 import type { RunningHost, Spot } from '../renderer.ts'
 import { path } from './settings.ts'
 

@@ -1,6 +1,6 @@
-import { nodeInterface } from '../node-interface.ts'
+import { nodeInterface } from '../shared/network/node-interface.ts'
 import { movingAddresses, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { prefixOf, subnetOf } from '../subnet.ts'
+import { prefixOf, subnetOf } from '../shared/network/subnet.ts'
 import { excludedIn, spokenIn } from './own-lines.ts'
 import type { KeepalivedService } from './schema.ts'
 

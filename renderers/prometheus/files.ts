@@ -1,6 +1,6 @@
 /** The files of each part. In YAML every value is a quoted JSON string, which YAML reads as JSON does: no value can end it. */
 import type { Effect, File, Place, SecretHole, Template } from '../renderer.ts'
-import { template } from '../template.ts'
+import { template } from '../shared/templates/template.ts'
 import alertmanagerYml from './alertmanager.yml.njk'
 import { alertsOf, type Alert } from './alerts.ts'
 import argumentsFile from './arguments.njk'

@@ -1,5 +1,5 @@
 import { netId, type Group, type Offer, type PerHost, type Probe } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
 import { endpoint, ports, type PrometheusSettings } from './settings.ts'
 
 export type Daemon = 'server' | 'alertmanager'

@@ -1,5 +1,5 @@
 /** Prometheus: exporters on the hosts, servers with alerts that follow from the lab, and Alertmanager, which tells people. */
-import { leftAsItIs } from '../left-as-it-is.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import {
   hostPlace,
   quiet,
@@ -12,9 +12,9 @@ import {
   type Probe,
   type Renderer,
 } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitDropIn } from '../unit-drop-in.ts'
-import { unitGone } from '../unit-gone.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import { alertmanagerConfig, argumentsOf, factFiles, serverFiles } from './files.ts'
 import { flows } from './flows.ts'
 import { answers, groups, memberId } from './groups.ts'

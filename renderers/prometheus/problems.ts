@@ -10,8 +10,8 @@ import {
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { isAddress } from '../subnet.ts'
-import { unknownMembers, unknownNetwork } from '../unknown-name.ts'
+import { isAddress } from '../shared/network/subnet.ts'
+import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
 import { alertNames } from './alerts.ts'
 import { expressionFault } from './expression.ts'
 import { addressIn, addressOf, standing, type AskedJob } from './service.ts'

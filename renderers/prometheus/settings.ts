@@ -1,4 +1,4 @@
-import { nodeInterface } from '../node-interface.ts'
+import { nodeInterface } from '../shared/network/node-interface.ts'
 import { serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { factsOf, type Fact } from './facts.ts'
 import { addressOf, standing, type AskedJob, type Email, type Rule, type Webhook } from './service.ts'

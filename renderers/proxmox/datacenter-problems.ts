@@ -1,6 +1,6 @@
 import { mistake, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { subnetOf } from '../subnet.ts'
-import { unknownNetwork } from '../unknown-name.ts'
+import { subnetOf } from '../shared/network/subnet.ts'
+import { unknownNetwork } from '../shared/unknown-name.ts'
 import { proxmoxNodes } from './nodes.ts'
 import type { ProxmoxService } from './schema.ts'
 

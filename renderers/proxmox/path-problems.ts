@@ -1,5 +1,5 @@
 import { mistake, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { remedyForName } from '../nearest.ts'
+import { remedyForName } from '../shared/nearest.ts'
 import { guestsOf } from './guests/guests-of.ts'
 import type { ProxmoxService } from './schema.ts'
 

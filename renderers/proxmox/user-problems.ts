@@ -1,5 +1,5 @@
 import { doubt, mistake, mistakenKey, servicePlace, type Finding, type Lab, type Place } from '../renderer.ts'
-import { remedyForName } from '../nearest.ts'
+import { remedyForName } from '../shared/nearest.ts'
 import { guestsOf } from './guests/guests-of.ts'
 import { privileges } from './privileges.ts'
 import type { ProxmoxService } from './schema.ts'

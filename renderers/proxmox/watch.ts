@@ -1,6 +1,6 @@
 /** What a node does for its guests while no deployer runs: it looks after copies, backups and disks, and keeps what it had when it died. */
 import { quiet, servicePlace, type Act, type File, type Lab, type Part } from '../renderer.ts'
-import { unitGone } from '../unit-gone.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import { guestsOf } from './guests/guests-of.ts'
 import health from './health.py'
 import rescue from './rescue.sh'

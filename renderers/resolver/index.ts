@@ -1,8 +1,8 @@
 /** /etc/resolv.conf. */
-import { leftAsItIs } from '../left-as-it-is.ts'
-import { keptFromProxmox } from '../lxc-on-proxmox.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
+import { keptFromProxmox } from '../shared/lxc-on-proxmox.ts'
 import { hostPlace, quiet, servicePlace, type File, type Part, type Place, type Renderer } from '../renderer.ts'
-import { template } from '../template.ts'
+import { template } from '../shared/templates/template.ts'
 import { problems } from './problems.ts'
 import file from './resolv.conf.njk'
 import schema from './schema.json' with { type: 'json' }

@@ -1,6 +1,6 @@
 import { hostsOf, mistake, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { isAddress, subnetOf } from '../subnet.ts'
-import { unknownMembers } from '../unknown-name.ts'
+import { isAddress, subnetOf } from '../shared/network/subnet.ts'
+import { unknownMembers } from '../shared/unknown-name.ts'
 import type { ResolverService } from './schema.ts'
 
 /** Servers that are none, and nodes that know no name while the lab's own resolvers are away. */

@@ -1,4 +1,4 @@
-import { isContainerOfProxmox } from '../lxc-on-proxmox.ts'
+import { isContainerOfProxmox } from '../shared/lxc-on-proxmox.ts'
 import { hostsOf, serviceOf, type Lab, type PerHost } from '../renderer.ts'
 import type { ResolverService } from './schema.ts'
 

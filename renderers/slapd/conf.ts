@@ -1,5 +1,5 @@
 import type { Text } from '../renderer.ts'
-import { template } from '../template.ts'
+import { template } from '../shared/templates/template.ts'
 import copy from './copy.njk'
 import { port } from './flows.ts'
 import overlays from './overlays.njk'

@@ -1,5 +1,5 @@
 /** slapd: a directory of people, whom other services ask who there is. The servers are the lab's, the people are not. */
-import { leftAsItIs } from '../left-as-it-is.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import { netId, type Group, type PerHost, type Renderer } from '../renderer.ts'
 import { flows, port } from './flows.ts'
 import { knowsPeople, memberId, partOf, serves } from './part.ts'

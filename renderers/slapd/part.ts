@@ -1,9 +1,9 @@
 /** The files of a server, and how it is asked whether it is well. */
 import { hostPlace, servicePlace, type Effect, type File, type Part, type Probe, type Text } from '../renderer.ts'
-import { template } from '../template.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitDropIn } from '../unit-drop-in.ts'
-import { unitGone } from '../unit-gone.ts'
+import { template } from '../shared/templates/template.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import { certificate, configuration, pidFile } from './conf.ts'
 import defaults from './default.njk'
 import { port } from './flows.ts'

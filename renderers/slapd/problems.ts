@@ -1,5 +1,5 @@
 import { hostPlace, mistakenKey, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { unknownMembers, unknownNetwork } from '../unknown-name.ts'
+import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
 import { ipv4Of, serversOf } from './settings.ts'
 import type { SlapdService } from './schema.ts'
 

@@ -1,5 +1,5 @@
 import type { Text } from '../renderer.ts'
-import { template } from '../template.ts'
+import { template } from '../shared/templates/template.ts'
 import conf from './sshd.conf.njk'
 import type { SshdSettings } from './settings.ts'
 

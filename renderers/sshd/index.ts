@@ -1,5 +1,5 @@
 /** sshd: who comes in to a host, and where. */
-import { leftAsItIs } from '../left-as-it-is.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import {
   hostPlace,
   quiet,
@@ -10,9 +10,9 @@ import {
   type Place,
   type Renderer,
 } from '../renderer.ts'
-import { template } from '../template.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitDropIn } from '../unit-drop-in.ts'
+import { template } from '../shared/templates/template.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitDropIn } from '../shared/units/unit-drop-in.ts'
 import authorizedKeys from './authorized_keys.njk'
 import { confPath, confText, keysFolder } from './conf.ts'
 import { problems } from './problems.ts'

@@ -8,9 +8,9 @@ import {
   type Lab,
   type Place,
 } from '../renderer.ts'
-import { sshdLines } from '../sshd-lines.ts'
-import { sshdLockOuts, type LockOut } from '../sshd-lock-outs.ts'
-import { unknownMembers, unknownNetwork } from '../unknown-name.ts'
+import { sshdLines } from '../shared/formats/sshd-lines.ts'
+import { sshdLockOuts, type LockOut } from '../shared/sshd-lock-outs.ts'
+import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
 import { confPath, confText } from './conf.ts'
 import { isProxmoxNode, settingsOf } from './settings.ts'
 import type { SshdService } from './schema.ts'

@@ -1,6 +1,6 @@
 /** sysctl: kernel variables, by a file that is read last at boot. */
 import { hostPlace, servicePlace, type Effect, type Part, type Renderer } from '../renderer.ts'
-import { template } from '../template.ts'
+import { template } from '../shared/templates/template.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { settings, type SysctlSettings } from './settings.ts'

@@ -8,7 +8,7 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { unknownHost, unknownMembers } from '../unknown-name.ts'
+import { unknownHost, unknownMembers } from '../shared/unknown-name.ts'
 import type { SysctlService } from './schema.ts'
 
 /** Variables that are not ours to set, on the hosts that would get them. */

@@ -2,7 +2,7 @@
  * The hosts' clocks. By chrony, and not by Debian's systemd-timesyncd: Proxmox VE installs it on its nodes, the two cannot be installed side by side,
  * and it has a checker and tells which servers it has.
  */
-import { leftAsItIs } from '../left-as-it-is.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import {
   hostPlace,
   hostsOf,
@@ -13,8 +13,8 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
-import { template } from '../template.ts'
-import { unitActive } from '../unit-active.ts'
+import { template } from '../shared/templates/template.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
 import { problems } from './problems.ts'
 import sources from './quorate.sources.njk'
 import schema from './schema.json' with { type: 'json' }

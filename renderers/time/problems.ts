@@ -1,5 +1,5 @@
 import { hostsOf, mistake, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { unknownMembers } from '../unknown-name.ts'
+import { unknownMembers } from '../shared/unknown-name.ts'
 import type { TimeService } from './schema.ts'
 
 /** Hosts that are not there, and containers that are named one by one. */

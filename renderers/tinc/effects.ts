@@ -1,5 +1,5 @@
 import type { Act, Effect } from '../renderer.ts'
-import { outOfVpn } from '../vpn.ts'
+import { outOfVpn } from '../shared/network/vpn.ts'
 import type { Vpn } from './settings.ts'
 
 /** The tap is made anew and every session of the host with it; measured: pings missing for 0.3 s where both sides connect, and for the pause in between. */

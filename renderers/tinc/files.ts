@@ -8,7 +8,7 @@ import {
   type Template,
   type Text,
 } from '../renderer.ts'
-import { unitDropIn } from '../unit-drop-in.ts'
+import { unitDropIn } from '../shared/units/unit-drop-in.ts'
 import { daemonReload, reload, restart, unitOf } from './effects.ts'
 import { keyId } from './key-change.ts'
 import hostFile from './host.njk'

@@ -1,5 +1,5 @@
 import { serviceOf, type Flow, type Lab } from '../renderer.ts'
-import { vpnFlow } from '../vpn.ts'
+import { vpnFlow } from '../shared/network/vpn.ts'
 import type { TincService } from './schema.ts'
 
 /** The nodes of a VPN reach each other over the network that carries it: sessions by TCP, packets by UDP, at one port. */

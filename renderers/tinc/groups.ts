@@ -1,6 +1,6 @@
 import type { Group, PerHost, Probe } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
-import { vpnGroups } from '../vpn.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { vpnGroups } from '../shared/network/vpn.ts'
 import { unitOf } from './effects.ts'
 import type { TincSettings, Vpn } from './settings.ts'
 

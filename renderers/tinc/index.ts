@@ -1,8 +1,8 @@
 /** tinc 1.0 VPNs in switch mode: one part, one unit and one group per VPN. */
 import { hostPlace, networkPlace, servicePlace, type Part, type Renderer } from '../renderer.ts'
-import { addressThere } from '../address-there.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitGone } from '../unit-gone.ts'
+import { addressThere } from '../shared/network/address-there.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import { carried } from './carried.ts'
 import { restart } from './effects.ts'
 import { filesOf } from './files.ts'

@@ -8,9 +8,9 @@ import {
   type Lab,
   type Place,
 } from '../renderer.ts'
-import { remedyForName } from '../nearest.ts'
-import { unknownHost } from '../unknown-name.ts'
-import { carrierProblems, uncarried, wayProblems } from '../vpn-problems.ts'
+import { remedyForName } from '../shared/nearest.ts'
+import { unknownHost } from '../shared/unknown-name.ts'
+import { carrierProblems, uncarried, wayProblems } from '../shared/network/vpn-problems.ts'
 import { detoursByHand, nodesOf, type TincNetwork } from './settings.ts'
 import { hostVariables, ownVariables, reserved, variables } from './variables.ts'
 import type { TincService } from './schema.ts'

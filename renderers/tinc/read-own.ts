@@ -1,6 +1,6 @@
 /** A VPN that somebody set up by hand → what a lab says of it without additions of quorate's, so that its files say the same. */
 import type { Json, Lab } from '../renderer.ts'
-import { valuesOf, variablesIn } from '../tinc-conf.ts'
+import { valuesOf, variablesIn } from '../shared/formats/tinc-conf.ts'
 import { tincName } from './name.ts'
 import type { RunningVpn } from './running.ts'
 import { hostVariables, ownVariables, variables } from './variables.ts'

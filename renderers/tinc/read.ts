@@ -13,11 +13,11 @@ import {
   type Remark,
   type RunningHost,
 } from '../renderer.ts'
-import { keyIn, valuesOf, variablesIn, type Variable } from '../tinc-conf.ts'
+import { keyIn, valuesOf, variablesIn, type Variable } from '../shared/formats/tinc-conf.ts'
 import { keyId } from './key-change.ts'
 import { isByHand, ownNetwork, ownOptions } from './read-own.ts'
 import { foldersOn, vpnsOn, whyNot, type RunningVpn } from './running.ts'
-import { upIn } from '../tinc-script.ts'
+import { upIn } from '../shared/formats/tinc-script.ts'
 import { ownVariables, variables } from './variables.ts'
 
 export const reader: Reader = {

@@ -1,6 +1,6 @@
 /** The VPNs of tinc that running hosts are in. */
 import type { RunningHost, Spot } from '../renderer.ts'
-import { valuesOf, variablesIn, type Variable } from '../tinc-conf.ts'
+import { valuesOf, variablesIn, type Variable } from '../shared/formats/tinc-conf.ts'
 
 export interface RunningVpn {
   readonly host: string

@@ -1,5 +1,5 @@
 import { nodesIn, serviceOf, type Address, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { behindNat, byHost, endpointsOf, type VpnPeer } from '../vpn.ts'
+import { behindNat, byHost, endpointsOf, type VpnPeer } from '../shared/network/vpn.ts'
 import { tincName } from './name.ts'
 import type { TincService } from './schema.ts'
 

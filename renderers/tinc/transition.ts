@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Effect, Id, PerHost, Transition } from '../renderer.ts'
-import { leavesBridge } from '../leaves-bridge.ts'
+import { leavesBridge } from '../shared/network/leaves-bridge.ts'
 import { away, meet, reload, restart } from './effects.ts'
 import { keyChange } from './key-change.ts'
 import { movedTogether } from './moved-together.ts'

@@ -1,5 +1,5 @@
 import type { Act, Effect } from '../renderer.ts'
-import { outOfVpn } from '../vpn.ts'
+import { outOfVpn } from '../shared/network/vpn.ts'
 import type { Vpn } from './settings.ts'
 
 export const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }

@@ -1,6 +1,6 @@
 /** WireGuard: routed networks between nodes. */
 import { nodesIn, serviceOf, servicePlace, type Carried, type Flow, type Lab, type Renderer } from '../renderer.ts'
-import { vpnFlow, vpnGroups } from '../vpn.ts'
+import { vpnFlow, vpnGroups } from '../shared/network/vpn.ts'
 import { addressesThere, partsOf } from './parts.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }

@@ -2,7 +2,7 @@
  * One interface has the node's addresses and all peers. An address can belong to only one of them, so detours take one more interface for each peer, which lets the
  * whole subnet through; babeld's routes over these are more specific. Without babeld, packets take the first interface.
  */
-import { addressThere } from '../address-there.ts'
+import { addressThere } from '../shared/network/address-there.ts'
 import {
   hostPlace,
   networkPlace,
@@ -15,8 +15,8 @@ import {
   type SecretHole,
   type Text,
 } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
-import { unitGone } from '../unit-gone.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
+import { unitGone } from '../shared/units/unit-gone.ts'
 import babeldConf from './babeld.conf.njk'
 import babeldService from './babeld.service.njk'
 import { away, daemonReload, reload, takeDown, unitOf } from './effects.ts'

@@ -8,7 +8,7 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { carrierProblems, uncarried, wayProblems } from '../vpn-problems.ts'
+import { carrierProblems, uncarried, wayProblems } from '../shared/network/vpn-problems.ts'
 import type { WireguardService } from './schema.ts'
 import { endpointFor, highestId, settings } from './settings.ts'
 

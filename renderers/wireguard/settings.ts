@@ -1,5 +1,5 @@
 import { nodesIn, serviceOf, type Lab, type PerHost } from '../renderer.ts'
-import { behindNat, byHost, endpointsOf, type VpnPeer } from '../vpn.ts'
+import { behindNat, byHost, endpointsOf, type VpnPeer } from '../shared/network/vpn.ts'
 import type { WireguardService } from './schema.ts'
 
 export type WireguardSettings = { readonly vpns: Readonly<Record<string, Vpn>> }

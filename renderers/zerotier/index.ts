@@ -1,7 +1,7 @@
 /** ZeroTier: people from outside reach some services of the lab. Its program is not Debian's: a person installs it. */
-import { leftAsItIs } from '../left-as-it-is.ts'
+import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import { netId, type Group, type PerHost, type Renderer, type Transition } from '../renderer.ts'
-import { unitActive } from '../unit-active.ts'
+import { unitActive } from '../shared/units/unit-active.ts'
 import { flows } from './flows.ts'
 import { isMember, memberId, membershipOf, partOf, restarted, unit } from './part.ts'
 import { problems } from './problems.ts'

@@ -1,4 +1,4 @@
-import { remedyForName } from '../nearest.ts'
+import { remedyForName } from '../shared/nearest.ts'
 import {
   hostPlace,
   hostsOf,
@@ -10,8 +10,8 @@ import {
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { isSubnet, overlap } from '../subnet.ts'
-import { unknownMembers, unknownNetwork } from '../unknown-name.ts'
+import { isSubnet, overlap } from '../shared/network/subnet.ts'
+import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
 import { trafficOf, type Access } from './definition.ts'
 import type { ZerotierService } from './schema.ts'
 

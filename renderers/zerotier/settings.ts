@@ -1,6 +1,6 @@
-import { addressMatches, trafficMatch } from '../nft-match.ts'
+import { addressMatches, trafficMatch } from '../shared/formats/nft-match.ts'
 import { hostsOf, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { isContainerOfProxmox } from '../lxc-on-proxmox.ts'
+import { isContainerOfProxmox } from '../shared/lxc-on-proxmox.ts'
 import { addressesOf, trafficOf } from './definition.ts'
 import { hardwareAddress } from './naming.ts'
 import type { ZerotierService } from './schema.ts'

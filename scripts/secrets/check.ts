@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { reportProblems, plural } from '../lib/definition/report.ts'
 import type { Exit } from '../lib/failure.ts'
 import { labSecrets, type LabSecrets } from '../lib/secrets/lab-secrets.ts'
-import type { Terminal } from '../terminal.ts'
+import type { Terminal } from '../cli/terminal.ts'
 
 export interface SecretsOptions {
   /** The lab's folder. */

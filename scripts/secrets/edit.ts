@@ -7,7 +7,7 @@ import { runSops } from '../lib/deployment/secrets/sops-program.ts'
 import { reportProblems } from '../lib/definition/report.ts'
 import type { Exit } from '../lib/failure.ts'
 import { labSecrets } from '../lib/secrets/lab-secrets.ts'
-import type { Terminal } from '../terminal.ts'
+import type { Terminal } from '../cli/terminal.ts'
 import type { SecretsOptions } from './check.ts'
 
 /** What sops ends with where the editor changed nothing (getsops.io, cmd/sops/codes). */

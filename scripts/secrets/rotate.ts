@@ -6,7 +6,7 @@ import { sopsFailed } from '../lib/deployment/secrets/set-secret.ts'
 import { runSops } from '../lib/deployment/secrets/sops-program.ts'
 import { FailureError, type Exit } from '../lib/failure.ts'
 import { labSecrets, type LabSecrets } from '../lib/secrets/lab-secrets.ts'
-import type { Terminal } from '../terminal.ts'
+import type { Terminal } from '../cli/terminal.ts'
 import type { SecretsOptions } from './check.ts'
 
 export async function rotate(options: SecretsOptions, terminal: Terminal): Promise<Exit> {

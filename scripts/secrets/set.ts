@@ -1,12 +1,12 @@
 /** `quorate secrets set`: gives one secret a value, from standard input or from a person who types it unseen. Never from an argument. */
 import { relative, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { redacting } from '../redacting-terminal.ts'
+import { redacting } from '../cli/redacting-terminal.ts'
 import { requireDeclared, setSecret } from '../lib/deployment/secrets/set-secret.ts'
 import { FailureError, type Exit } from '../lib/failure.ts'
 import { labSecrets } from '../lib/secrets/lab-secrets.ts'
-import { askUnseen, type Keyboard } from '../keyboard.ts'
-import type { Terminal } from '../terminal.ts'
+import { askUnseen, type Keyboard } from '../cli/keyboard.ts'
+import type { Terminal } from '../cli/terminal.ts'
 import type { SecretsOptions } from './check.ts'
 
 export interface SetOptions extends SecretsOptions {

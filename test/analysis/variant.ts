@@ -1,6 +1,6 @@
 /** A lab of the repository with some of its files changed, read and rendered in memory. */
 import { join } from 'node:path'
-import type { Lab } from '../../renderers/lab.ts'
+import type { Lab } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'

@@ -10,7 +10,7 @@ import { isCode } from '../../scripts/lib/bundle/revisions/code-changes.ts'
 import type { FailureError } from '../../scripts/lib/failure.ts'
 import { plan } from '../../scripts/plan.ts'
 import { render } from '../../scripts/render.ts'
-import type { Terminal } from '../../scripts/terminal.ts'
+import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
 

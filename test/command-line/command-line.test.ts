@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { explain, run } from '../../scripts/quorate.ts'
-import type { Terminal } from '../../scripts/terminal.ts'
+import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { top } from '../house/source-tree.ts'
 
 const verbs = [

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { run } from '../../scripts/quorate.ts'
-import type { Terminal } from '../../scripts/terminal.ts'
+import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-completion-'))

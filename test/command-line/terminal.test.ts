@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { openTerminal } from '../../scripts/terminal.ts'
+import { openTerminal } from '../../scripts/cli/terminal.ts'
 
 /** A stream that keeps what is written. */
 class Page extends EventEmitter {

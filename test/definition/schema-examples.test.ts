@@ -9,7 +9,7 @@ import { check } from '../../scripts/check.ts'
 import { explanations } from '../../scripts/lib/definition/schema/explanation.ts'
 import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
-import { withWireguard } from '../renderers/wireguard-lab.ts'
+import { withWireguard } from '../renderers/services/wireguard-lab.ts'
 import { edit } from '../twin/edited-lab.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-examples-'))

@@ -5,7 +5,7 @@ import { suite, test as single } from 'uvu'
 import * as assert from 'uvu/assert'
 import { demo } from '../../scripts/demo.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import type { Terminal } from '../../scripts/terminal.ts'
+import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHosts } from '../deployment/remove-hosts.ts'
 

@@ -10,7 +10,7 @@ import { filesBelow, top } from './source-tree.ts'
 
 const services = renderers.map(({ service }) => service)
 const folders = readdirSync(join(top, 'renderers'), { withFileTypes: true })
-  .filter((entry) => entry.isDirectory())
+  .filter((entry) => entry.isDirectory() && entry.name !== 'shared')
   .map(({ name }) => name)
   .toSorted()
 
@@ -97,8 +97,8 @@ test('the top level holds what tools look for there, and five rooms', () => {
   assert.equal([...new Set(others)], [])
 })
 
-test('no folder of lib is so full that names stop helping', () => {
-  const rooms = filesBelow('scripts/lib', /\.ts$/).map(({ path }) => dirname(path))
+test('no folder is so full that names stop helping', () => {
+  const rooms = filesBelow('.', /\.ts$/).map(({ path }) => dirname(path))
   const full = [...new Set(rooms)].filter((room) => rooms.filter((each) => each === room).length > 30)
   assert.equal(full, [])
 })

@@ -39,9 +39,9 @@ const outside: Readonly<Record<string, readonly RegExp[]>> = {
   '@actions/core': [/^scripts\/lib\/review\/github\/github\.ts$/],
   'age-encryption': [/^scripts\/lib\/secrets\//],
   ajv: [/^scripts\/lib\/definition\//, /^scripts\/lib\/review\/contract\.ts$/],
-  commander: [/^scripts\/(command-line|verbs)\.ts$/],
-  esbuild: [/^scripts\/build\.js$/, /^scripts\/lib\/definition\/registry\.ts$/],
-  nunjucks: [/^renderers\/template\.ts$/],
+  commander: [/^scripts\/cli\/(command-line|verbs)\.ts$/],
+  esbuild: [/^scripts\/build\/build\.js$/, /^scripts\/lib\/definition\/registry\.ts$/],
+  nunjucks: [/^renderers\/shared\/templates\/template\.ts$/],
   'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
   ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/, /^scripts\/lib\/twin\/embedded\/[a-z-]+\.ts$/],
   'ssh2-sftp-client': [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/],
@@ -51,13 +51,13 @@ const outside: Readonly<Record<string, readonly RegExp[]>> = {
 /** What lib may import of the renderers: the interface, never one of them. */
 const openToLib = [
   'renderers/renderer.ts',
-  'renderers/lab.ts',
-  'renderers/template.ts',
-  'renderers/mistake.ts',
-  'renderers/nearest.ts',
-  'renderers/subnet.ts',
-  'renderers/interfaces-form.ts',
-  'renderers/forms.ts',
+  'renderers/shared/model/lab.ts',
+  'renderers/shared/templates/template.ts',
+  'renderers/shared/model/mistake.ts',
+  'renderers/shared/nearest.ts',
+  'renderers/shared/network/subnet.ts',
+  'renderers/shared/formats/interfaces-form.ts',
+  'renderers/shared/formats/forms.ts',
 ]
 
 /** Every import that points the wrong way, as a sentence. */
@@ -102,7 +102,7 @@ function rendererProblem(from: string, to: string): string | null {
   if (from === 'renderers/index.ts') return null
   if (to === 'renderers/index.ts') return 'the registry is passed in'
   const folder = to.split('/').length > 2 ? to.split('/')[1] : null
-  return folder === null || folder === from.split('/')[1] ? null : 'no renderer knows another'
+  return folder === null || folder === 'shared' || folder === from.split('/')[1] ? null : 'no renderer knows another'
 }
 
 function stageProblem(from: string, to: string): string | null {

@@ -1,6 +1,6 @@
 /** What becomes of a setting: a lab without it, the same with it, and with another value. */
 import { readFileSync } from 'node:fs'
-import type { Json } from '../../renderers/lab.ts'
+import type { Json } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
 import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { everyKey, type SchemaKey } from './every-key.ts'

@@ -1,6 +1,6 @@
 /** From one lab to another by commits that can be deployed: directly, or by the ways that refusals name. */
 import { renderers } from '../../renderers/index.ts'
-import type { Id } from '../../renderers/lab.ts'
+import type { Id } from '../../renderers/shared/model/lab.ts'
 import { compare } from '../../scripts/lib/bundle/compare.ts'
 import { withDeparting } from '../../scripts/lib/deployment/state/departing.ts'
 import { jumpHosts } from '../../scripts/lib/rollout/order.ts'

@@ -1,5 +1,5 @@
 /** Where a key stands in a lab, and what else may stand there. */
-import type { Json } from '../../renderers/lab.ts'
+import type { Json } from '../../renderers/shared/model/lab.ts'
 import type { SchemaKey } from './every-key.ts'
 import { valueAt, type LabFiles, type Path } from './lab-files.ts'
 

@@ -1,5 +1,5 @@
 /** The ways out that refusals name, as a person takes them. */
-import type { Id } from '../../renderers/lab.ts'
+import type { Id } from '../../renderers/shared/model/lab.ts'
 import type { Refusal } from '../../scripts/lib/rollout/rollout.ts'
 import { merged, type LabFiles } from './lab-files.ts'
 

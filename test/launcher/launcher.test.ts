@@ -34,12 +34,12 @@ const sources: Readonly<Record<string, string>> = {
 /** What builds, and what it compiles templates with. */
 const real = [
   'scripts/launcher.js',
-  'scripts/build.js',
-  'scripts/load.js',
-  'renderers/hole.ts',
-  'renderers/template-guard.ts',
-  'renderers/template-inspection.ts',
-  'renderers/template.ts',
+  'scripts/build/build.js',
+  'scripts/build/load.js',
+  'renderers/shared/templates/hole.ts',
+  'renderers/shared/templates/template-guard.ts',
+  'renderers/shared/templates/template-inspection.ts',
+  'renderers/shared/templates/template.ts',
 ]
 
 /** A checkout of its own with the real launcher and build over a toy. */
@@ -170,7 +170,7 @@ test('an installed package runs what it was published with and builds nothing', 
   const folder = checkout()
   write(folder, 'dist/quorate.js', `export async function main() { process.stdout.write('published') }`)
   rmSync(join(folder, 'scripts/quorate.ts'))
-  rmSync(join(folder, 'scripts/build.js'))
+  rmSync(join(folder, 'scripts/build/build.js'))
   assert.is(await said(folder), 'published')
 })
 

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sameMeaning } from '../../scripts/lib/bundle/meaning/same-meaning.ts'
-import { inNamespace, missing } from './namespace.ts'
+import { inNamespace, missing } from './daemons/namespace.ts'
 
 const syntax = { comments: '#!', between: ' ', order: 'lines', form: 'keepalived.conf' } as const
 const same = (one: string, other: string) => sameMeaning(syntax, one, other)

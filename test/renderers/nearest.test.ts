@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { nearest, remedyForName } from '../../renderers/nearest.ts'
+import { nearest, remedyForName } from '../../renderers/shared/nearest.ts'
 
 const cases: readonly (readonly [string, readonly string[], string | null])[] = [
   ['clster', ['cluster', 'services'], 'cluster'],

@@ -2,10 +2,10 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { statementsIn, type Statement } from '../../renderers/braces.ts'
-import { stanzasIn } from '../../renderers/stanza.ts'
-import { variablesIn } from '../../renderers/tinc-conf.ts'
-import { upIn } from '../../renderers/tinc-script.ts'
+import { statementsIn, type Statement } from '../../renderers/shared/formats/braces.ts'
+import { stanzasIn } from '../../renderers/shared/formats/stanza.ts'
+import { variablesIn } from '../../renderers/shared/formats/tinc-conf.ts'
+import { upIn } from '../../renderers/shared/formats/tinc-script.ts'
 
 const word = fc.stringMatching(/^[a-z0-9./:_-]{1,8}$/)
 const line = fc

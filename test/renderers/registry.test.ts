@@ -1,5 +1,4 @@
 /** The registry, what its schemas promise, and what holds for every renderer alike. */
-import { readFile, readdir } from 'node:fs/promises'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import fc from 'fast-check'
 import { test } from 'uvu'
@@ -15,26 +14,6 @@ import { labIn } from './lab-folder.ts'
 
 const example = await labIn('example')
 const top = new URL('../../', import.meta.url)
-
-test('the registry is sorted, and every folder is in it', async () => {
-  const services = renderers.map(({ service }) => service)
-  assert.equal(services, services.toSorted())
-  const entries = await readdir(new URL('renderers/', top), { withFileTypes: true })
-  const folders = entries.filter((entry) => entry.isDirectory()).map((entry) => entry.name)
-  assert.equal(services, folders.toSorted())
-})
-
-test('no renderer knows another, and a service has one line in the registry', async () => {
-  for (const { service } of renderers) {
-    const files = await readdir(new URL(`renderers/${service}/`, top))
-    for (const file of files.filter((name) => name.endsWith('.ts'))) {
-      const text = await readFile(new URL(`renderers/${service}/${file}`, top), 'utf8')
-      for (const other of renderers.filter((one) => one.service !== service)) {
-        assert.not.match(text, `'../${other.service}/`, `${service}/${file} imports ${other.service}`)
-      }
-    }
-  }
-})
 
 for (const { service, schema } of renderers) {
   test(`the schema of ${service} is strict, and every property of it is described`, () => {

@@ -1,7 +1,13 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { compiledModule, template, TemplateError, type Hole, type Template } from '../../renderers/template.ts'
+import {
+  compiledModule,
+  template,
+  TemplateError,
+  type Hole,
+  type Template,
+} from '../../renderers/shared/templates/template.ts'
 
 const secret: Hole = { secret: 'tinc.cluster.pve1', kind: 'rsa-key-pair', half: 'private' }
 const serial: Hole = { serial: 'corosync' }

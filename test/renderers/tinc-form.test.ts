@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { forms } from '../../renderers/forms.ts'
+import { forms } from '../../renderers/shared/formats/forms.ts'
 
 const same = (form: keyof typeof forms, one: string, other: string) => {
   const said = forms[form](one)

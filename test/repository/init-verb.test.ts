@@ -6,7 +6,7 @@ import { PassThrough } from 'node:stream'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { init, type InitOptions } from '../../scripts/init.ts'
-import type { Keyboard } from '../../scripts/keyboard.ts'
+import type { Keyboard } from '../../scripts/cli/keyboard.ts'
 import { assertContract } from '../contracts/contract.ts'
 
 const test = suite<{ folder: string }>('init')

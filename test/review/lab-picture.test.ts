@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Host, Lab } from '../../renderers/lab.ts'
+import type { Host, Lab } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
 import { define } from '../../scripts/lib/definition/definition.ts'
 import { readSources } from '../../scripts/lib/definition/source.ts'

@@ -1,5 +1,5 @@
 import { mistake, mistakenKey, servicePlace, type Finding, type Lab } from '../../renderer.ts'
-import { remedyForName } from '../../nearest.ts'
+import { remedyForName } from '../../shared/nearest.ts'
 import type { GuestOptions } from '../definition.ts'
 import { guestsOf } from './guests-of.ts'
 import type { ProxmoxService } from '../schema.ts'

@@ -1,5 +1,5 @@
 /** The network cards of a new guest: one for each of its networks, in their order. */
-import { subnetOf } from '../../subnet.ts'
+import { subnetOf } from '../../shared/network/subnet.ts'
 import type { Address, Lab } from '../../renderer.ts'
 import type { Guest } from './guests-of.ts'
 

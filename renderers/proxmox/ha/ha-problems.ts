@@ -1,5 +1,5 @@
 import { doubt, mistake, mistakenKey, servicePlace, type Finding, type Lab } from '../../renderer.ts'
-import { remedyForName } from '../../nearest.ts'
+import { remedyForName } from '../../shared/nearest.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 

@@ -1,6 +1,6 @@
 /** storage.cfg and domains.cfg → storage and realms. */
 import type { Lab } from '../../renderer.ts'
-import { subnetOf } from '../../subnet.ts'
+import { subnetOf } from '../../shared/network/subnet.ts'
 import type { Realm, Storage } from '../definition.ts'
 import { itemsOf, sectionMeaning } from './read-meaning.ts'
 import type { Found } from './read.ts'

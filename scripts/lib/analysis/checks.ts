@@ -1,6 +1,6 @@
 /** The checks that every lab's requirements can name, as base.schema.json describes them. */
 import { hostsOf, nodesIn, type Verdict } from '../../../renderers/renderer.ts'
-import { isPrivate } from '../../../renderers/subnet.ts'
+import { isPrivate } from '../../../renderers/shared/network/subnet.ts'
 import { having } from './having.ts'
 import { type AskedNetwork, networkVerdict, nobody } from './network-check.ts'
 import { isOf, type Scene } from './scene.ts'

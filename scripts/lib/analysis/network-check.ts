@@ -7,8 +7,8 @@ import {
   type Network,
   type Verdict,
 } from '../../../renderers/renderer.ts'
-import { remedyForName } from '../../../renderers/nearest.ts'
-import { isPrivate } from '../../../renderers/subnet.ts'
+import { remedyForName } from '../../../renderers/shared/nearest.ts'
+import { isPrivate } from '../../../renderers/shared/network/subnet.ts'
 import { having } from './having.ts'
 import { isOf, type Scene } from './scene.ts'
 

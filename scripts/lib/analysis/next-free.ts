@@ -1,6 +1,6 @@
 /** What is free for the next host, network or router: what no file of the lab speaks of, also while it has mistakes. */
-import type { Json } from '../../../renderers/lab.ts'
-import { remedyForName } from '../../../renderers/nearest.ts'
+import type { Json } from '../../../renderers/shared/model/lab.ts'
+import { remedyForName } from '../../../renderers/shared/nearest.ts'
 import { freeAddress } from '../definition/address.ts'
 import type { Draft } from '../definition/resolve/draft.ts'
 import { FailureError } from '../failure.ts'

@@ -2,7 +2,7 @@
  * Files that were found on hosts and stand in for what the services would write there, until a person takes them out of the lab: the first deployment to a lab
  * that runs changes nothing then, and each later one as much as its reviewer wants.
  */
-import { doubt, mistake } from '../../../renderers/mistake.ts'
+import { doubt, mistake } from '../../../renderers/shared/model/mistake.ts'
 import {
   foundFolder,
   servicePlace,

@@ -1,6 +1,6 @@
 /** Modes and owners that files of the lab's as-found/ have on their hosts: a repository keeps neither. */
 import { foundFolder, type Finding } from '../../../renderers/renderer.ts'
-import { doubt, mistake } from '../../../renderers/mistake.ts'
+import { doubt, mistake } from '../../../renderers/shared/model/mistake.ts'
 
 export interface Access {
   /** Four octal digits. */

@@ -11,7 +11,7 @@ import {
   type PerHost,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { TemplateError } from '../../../renderers/template.ts'
+import { TemplateError } from '../../../renderers/shared/templates/template.ts'
 import { groupsIn, settingsIn } from '../definition/service-settings.ts'
 import { foundIn } from './as-found.ts'
 import { byCodeUnits, sortedKeys } from './canonical.ts'

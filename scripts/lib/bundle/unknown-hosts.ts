@@ -1,5 +1,5 @@
 /** Names that a person typed, and that the lab does not know. */
-import { remedyForName } from '../../../renderers/nearest.ts'
+import { remedyForName } from '../../../renderers/shared/nearest.ts'
 import { FailureError } from '../failure.ts'
 import type { Rendering } from './rendering.ts'
 

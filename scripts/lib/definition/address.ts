@@ -1,7 +1,7 @@
 /** Addresses by value: IPv4 and IPv6, strict, in one spelling. Compared as text only in that spelling. */
 import { Address4, Address6 } from 'ip-address'
 import type { Address } from '../../../renderers/renderer.ts'
-import { ipv4Range, ipv4Text } from '../../../renderers/subnet.ts'
+import { ipv4Range, ipv4Text } from '../../../renderers/shared/network/subnet.ts'
 
 /** An address as written: without a prefix where none is written. */
 export interface WrittenAddress {

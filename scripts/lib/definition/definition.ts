@@ -1,5 +1,5 @@
 /** The files of a lab → the lab, and everything that is wrong with it. */
-import { foundFolder, labFile, type Lab, type Place } from '../../../renderers/lab.ts'
+import { foundFolder, labFile, type Lab, type Place } from '../../../renderers/shared/model/lab.ts'
 import type { Finding, Renderer } from '../../../renderers/renderer.ts'
 import type { Draft } from './resolve/draft.ts'
 import { fileKind } from './file-kind.ts'

@@ -1,6 +1,6 @@
 /** What a file in the lab's folder is for, by its path. */
-import { foundFolder } from '../../../renderers/lab.ts'
-import { nearest } from '../../../renderers/nearest.ts'
+import { foundFolder } from '../../../renderers/shared/model/lab.ts'
+import { nearest } from '../../../renderers/shared/nearest.ts'
 
 export type FileKind =
   /** Checked against a definition of the schema: `def` is "lab", "networks", "requirements", "node", "guest" or a service's name. */

@@ -1,4 +1,4 @@
-import type { Lab } from '../../../renderers/lab.ts'
+import type { Lab } from '../../../renderers/shared/model/lab.ts'
 import type { Renderer } from '../../../renderers/renderer.ts'
 
 /** The lab with all that its services say of who has to reach whom. To be asked of a lab without mistakes only. */

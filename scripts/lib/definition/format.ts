@@ -1,7 +1,7 @@
 /** The format of a lab's files: lab.yaml says in which they are, and those in an older one are written anew. */
 import { parseDocument, type Document } from 'yaml'
-import { labFile } from '../../../renderers/lab.ts'
-import { mistake } from '../../../renderers/mistake.ts'
+import { labFile } from '../../../renderers/shared/model/lab.ts'
+import { mistake } from '../../../renderers/shared/model/mistake.ts'
 import type { Finding } from '../../../renderers/renderer.ts'
 import { fileKind } from './file-kind.ts'
 import type { Source } from './source.ts'

@@ -1,6 +1,6 @@
 /** How large a lab may be: more than people have, and no more than is checked, planned and shown in a minute or two. */
-import { labFile } from '../../../renderers/lab.ts'
-import { mistake } from '../../../renderers/mistake.ts'
+import { labFile } from '../../../renderers/shared/model/lab.ts'
+import { mistake } from '../../../renderers/shared/model/mistake.ts'
 import type { Finding } from '../../../renderers/renderer.ts'
 import { fileKind } from './file-kind.ts'
 

@@ -1,5 +1,5 @@
 /** What a lab has to be, as requirements.yaml says it. */
-import type { Json, Place } from '../../../renderers/lab.ts'
+import type { Json, Place } from '../../../renderers/shared/model/lab.ts'
 import { isSound, type LabFile } from './lab-file.ts'
 
 export interface Requirement {

@@ -1,7 +1,7 @@
 /** The lab's encrypted secrets, as far as they can be known without a key: which there are, and whether a ciphertext changed. */
 import { createHash } from 'node:crypto'
-import type { Id } from '../../../renderers/lab.ts'
-import { mistake, mistakenKey } from '../../../renderers/mistake.ts'
+import type { Id } from '../../../renderers/shared/model/lab.ts'
+import { mistake, mistakenKey } from '../../../renderers/shared/model/mistake.ts'
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
 
 export interface EncryptedSecrets {

@@ -10,9 +10,9 @@ import {
   type Place,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { doubt, mistake } from '../../../renderers/mistake.ts'
+import { doubt, mistake } from '../../../renderers/shared/model/mistake.ts'
 import type { Draft, Unsure } from './resolve/draft.ts'
-import { nearest } from '../../../renderers/nearest.ts'
+import { nearest } from '../../../renderers/shared/nearest.ts'
 import { groupsIn } from './service-settings.ts'
 
 /**

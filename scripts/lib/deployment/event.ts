@@ -1,5 +1,5 @@
 /** What a deployment tells while it runs; printing is somebody else's. */
-import type { Id } from '../../../renderers/lab.ts'
+import type { Id } from '../../../renderers/shared/model/lab.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 
 export type Phase = 'staged' | 'validated' | 'gated' | 'armed' | 'activated' | 'probed' | 'confirmed'

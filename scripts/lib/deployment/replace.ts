@@ -1,5 +1,5 @@
 /** A server that is gone for good is taken out of its cluster, so that a new one can join under its name. */
-import type { Id } from '../../../renderers/lab.ts'
+import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { FailureError } from '../failure.ts'
 import { inspect, lookAt, type Facts } from './state/inspect.ts'
 import { noExceptions, type DeployRequest } from './request.ts'

@@ -1,7 +1,7 @@
 /** Hosts as a person names them, before there is any lab → how to get to them. */
 import type { PerHost } from '../../../renderers/renderer.ts'
 import type { Way } from '../bundle/rendering.ts'
-import { isPrivate } from '../../../renderers/subnet.ts'
+import { isPrivate } from '../../../renderers/shared/network/subnet.ts'
 import { readAddress } from '../definition/address.ts'
 import { FailureError } from '../failure.ts'
 

@@ -1,6 +1,6 @@
 /** A lab → the files that define it: what the definition's stage does, backwards. */
 import type { Attachment, Host, Json, Lab, Network } from '../../../renderers/renderer.ts'
-import { foundFolder, hostFile, labFile, networksFile } from '../../../renderers/lab.ts'
+import { foundFolder, hostFile, labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
 import { subnetOf } from '../definition/address.ts'
 import { newestFormat } from '../definition/format.ts'
 import { written } from '../definition/resolve/mebibytes.ts'

@@ -14,7 +14,7 @@ import { packageRoot } from '../roots.ts'
  */
 export async function ownPackage(): Promise<Readonly<Record<string, Uint8Array>>> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-package-'))
-  const ofCheckout = join(packageRoot, 'scripts/package-file.js')
+  const ofCheckout = join(packageRoot, 'scripts/build/package-file.js')
   const [program, ...words] = existsSync(ofCheckout)
     ? [process.execPath, ofCheckout, folder]
     : ['npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', folder]

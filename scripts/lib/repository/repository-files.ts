@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Renderer } from '../../../renderers/renderer.ts'
-import { template } from '../../../renderers/template.ts'
+import { template } from '../../../renderers/shared/templates/template.ts'
 import { shownText } from '../bundle/text.ts'
 import { yamlText } from '../definition/yaml/yaml-text.ts'
 import { packageRoot } from '../roots.ts'

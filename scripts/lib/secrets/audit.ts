@@ -1,6 +1,6 @@
 /** What can be said about a lab's encrypted secrets without a key: which are missing, and who reads them. */
-import type { Id } from '../../../renderers/lab.ts'
-import { doubt, mistake, mistakenKey } from '../../../renderers/mistake.ts'
+import type { Id } from '../../../renderers/shared/model/lab.ts'
+import { doubt, mistake, mistakenKey } from '../../../renderers/shared/model/mistake.ts'
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
 import { longPasswords, secretsFile, type EncryptedSecrets } from '../definition/secrets-file.ts'
 import { FailureError } from '../failure.ts'

@@ -1,6 +1,6 @@
 /** The values of a SOPS file, opened with its data key, when not one of them was changed, moved, added or taken away. */
 import { createHash, timingSafeEqual } from 'node:crypto'
-import type { Id } from '../../../renderers/lab.ts'
+import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { ciphertext, plaintext, type Ciphertext } from './ciphertext.ts'
 import {
   contentWasChanged,

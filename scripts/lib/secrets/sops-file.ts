@@ -1,5 +1,5 @@
 /** What a SOPS file says without a key: its values in their order, which of them are encrypted, and for whom. */
-import type { Id } from '../../../renderers/lab.ts'
+import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { positionOf } from '../definition/position.ts'
 import type { Span } from '../definition/yaml/yaml-fault.ts'
 import { readYaml } from '../definition/yaml/yaml-file.ts'

@@ -1,11 +1,11 @@
-/** Three nodes in a folder, whose Proxmox VE is test/twin/pve-guests.py. */
+/** Three nodes in a folder, whose Proxmox VE is test/twin/machines/inside/pve-guests.py. */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
 import { memoryFolder } from '../../memory-folder.ts'
-import { missing } from '../../renderers/namespace.ts'
+import { missing } from '../../renderers/daemons/namespace.ts'
 
 export const standInPrograms = ['pvesh', 'pct', 'qm', 'pvesm', 'pvesr', 'ha-manager', 'vzdump']
 export type Cluster = ReturnType<typeof clusterIn>
@@ -31,7 +31,7 @@ function clusterIn(root: string) {
   for (const folder of ['bin', 'run', ...[1, 2, 3].map((id) => `etc/pve/nodes/pve${id}`)])
     mkdirSync(join(root, folder), { recursive: true })
   for (const name of standInPrograms)
-    symlinkSync(join(import.meta.dirname, '../../twin/pve-guests.py'), join(root, 'bin', name))
+    symlinkSync(join(import.meta.dirname, '../../twin/machines/inside/pve-guests.py'), join(root, 'bin', name))
   const on = (node: string, [program = '', ...words]: readonly string[]) => {
     const env = { PATH: `${root}/bin:/usr/bin:/bin`, QUORATE_ROOT: root, NODE: node }
     const inside = words.map((word) => (word.startsWith('/etc/') ? root + word : word))

@@ -1,4 +1,4 @@
-/** The demo's lab as values that answer upkeep's commands: a stand-in for its order and its memory. Real hosts are in test/twin/upkeep.ts. */
+/** The demo's lab as values that answer upkeep's commands: a stand-in for its order and its memory. Real hosts are in test/twin/machines/inside/upkeep.ts. */
 import type { UpkeepRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
 import { upkeep } from '../../../scripts/lib/deployment/upkeep/upkeep.ts'
 import { variant } from '../../analysis/variant.ts'

@@ -1,6 +1,6 @@
 /** Whether two texts of a file say the same to whoever reads it: what somebody wrote by hand need not be written anew because of a comment. */
-import { forms } from '../../../../renderers/forms.ts'
-import { interfacesForm } from '../../../../renderers/interfaces-form.ts'
+import { forms } from '../../../../renderers/shared/formats/forms.ts'
+import { interfacesForm } from '../../../../renderers/shared/formats/interfaces-form.ts'
 import type { Syntax } from '../../../../renderers/renderer.ts'
 import { statementsIn, type Statement } from './statements.ts'
 

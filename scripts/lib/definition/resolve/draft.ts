@@ -1,5 +1,5 @@
 /** A lab on its way: as much of it as could be understood, with the places that the rules speak about. */
-import type { Address, Lab, Place } from '../../../../renderers/lab.ts'
+import type { Address, Lab, Place } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import type { Range } from '../address.ts'
 

@@ -1,5 +1,5 @@
 /** How often the nodes are copied, as lab.yaml says (keep:). */
-import { labFile } from '../../../../renderers/lab.ts'
+import { labFile } from '../../../../renderers/shared/model/lab.ts'
 import type { Source } from '../source.ts'
 import { readYaml } from '../yaml/yaml-file.ts'
 

@@ -1,5 +1,5 @@
 /** What a guest's file says of how the guest is made → how it is made. */
-import type { Creation, Json } from '../../../../renderers/lab.ts'
+import type { Creation, Json } from '../../../../renderers/shared/model/lab.ts'
 import { sortedByKey } from '../lab-file.ts'
 import { mebibytes, written } from './mebibytes.ts'
 

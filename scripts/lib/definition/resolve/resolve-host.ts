@@ -1,9 +1,17 @@
 /** A node's or guest's file → a host. */
-import type { Address, Attachment, Host, Network, Place, Platform, Release } from '../../../../renderers/lab.ts'
-import { hostFile, hostPlace } from '../../../../renderers/lab.ts'
+import type {
+  Address,
+  Attachment,
+  Host,
+  Network,
+  Place,
+  Platform,
+  Release,
+} from '../../../../renderers/shared/model/lab.ts'
+import { hostFile, hostPlace } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { isIn, readAddress } from '../address.ts'
-import { mistake } from '../../../../renderers/mistake.ts'
+import { mistake } from '../../../../renderers/shared/model/mistake.ts'
 import type { PlacedAddress, PlacedGateway } from './draft.ts'
 import { sortedByKey } from '../lab-file.ts'
 import { mebibytes } from './mebibytes.ts'

@@ -1,11 +1,11 @@
 /** networks.yaml → networks. */
-import type { Network } from '../../../../renderers/lab.ts'
-import { networkPlace } from '../../../../renderers/lab.ts'
+import type { Network } from '../../../../renderers/shared/model/lab.ts'
+import { networkPlace } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { readAddress, subnetOf } from '../address.ts'
-import { mistake } from '../../../../renderers/mistake.ts'
+import { mistake } from '../../../../renderers/shared/model/mistake.ts'
 import type { PlacedRouter, Unsure } from './draft.ts'
-import { nearest } from '../../../../renderers/nearest.ts'
+import { nearest } from '../../../../renderers/shared/nearest.ts'
 import { soundEntries, sortedByKey, type LabFile } from '../lab-file.ts'
 
 export interface Networks {

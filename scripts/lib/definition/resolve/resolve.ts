@@ -1,5 +1,5 @@
 /** The files of a lab → a draft of it. */
-import type { Json, Lab, Management, Platform, Release } from '../../../../renderers/lab.ts'
+import type { Json, Lab, Management, Platform, Release } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { readAddress, writtenRange } from '../address.ts'
 import type { Draft } from './draft.ts'

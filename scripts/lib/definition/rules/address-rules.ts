@@ -1,8 +1,8 @@
 /** Every address is usable, inside its network and one host's alone. */
-import type { Network } from '../../../../renderers/lab.ts'
+import type { Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { freeAddress, isIn, subnetOf, unusable } from '../address.ts'
-import { mistake } from '../../../../renderers/mistake.ts'
+import { mistake } from '../../../../renderers/shared/model/mistake.ts'
 import type { Draft, PlacedAddress } from '../resolve/draft.ts'
 
 /** Addresses against their network's subnets and the rules of their family. */

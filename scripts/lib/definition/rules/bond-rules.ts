@@ -1,7 +1,7 @@
 /** Physical ports that work as one. */
-import { hostPlace, type Host } from '../../../../renderers/lab.ts'
+import { hostPlace, type Host } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { mistake, mistakenKey } from '../../../../renderers/mistake.ts'
+import { mistake, mistakenKey } from '../../../../renderers/shared/model/mistake.ts'
 import type { Draft } from '../resolve/draft.ts'
 
 /** A bond has a name of its own, is in a physical network, and has ports that nobody else has. */

@@ -1,9 +1,9 @@
 /** The lab as something that can be reached. */
-import { hostPlace, labFile } from '../../../../renderers/lab.ts'
+import { hostPlace, labFile } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { mistake } from '../../../../renderers/mistake.ts'
+import { mistake } from '../../../../renderers/shared/model/mistake.ts'
 import { isNetwork, listed, type Draft } from '../resolve/draft.ts'
-import { remedyForName } from '../../../../renderers/nearest.ts'
+import { remedyForName } from '../../../../renderers/shared/nearest.ts'
 import { shown } from '../shown.ts'
 
 /**

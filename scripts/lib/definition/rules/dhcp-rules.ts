@@ -1,7 +1,7 @@
 /** Addresses that a DHCP server outside of the lab gives to nodes. */
-import { hostPlace } from '../../../../renderers/lab.ts'
+import { hostPlace } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { mistakenKey } from '../../../../renderers/mistake.ts'
+import { mistakenKey } from '../../../../renderers/shared/model/mistake.ts'
 import type { Draft } from '../resolve/draft.ts'
 
 /** Only a physical network has such a server; and beside an address from it there is no other: see the transition of interfaces. */

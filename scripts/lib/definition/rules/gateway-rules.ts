@@ -1,7 +1,7 @@
 /** Default routes: next hops that can be reached, one per family. */
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { isIn, subnetOf } from '../address.ts'
-import { mistake } from '../../../../renderers/mistake.ts'
+import { mistake } from '../../../../renderers/shared/model/mistake.ts'
 import type { Draft, PlacedGateway } from '../resolve/draft.ts'
 
 /** RFC 4291: there on every link, whatever its subnets; providers name fe80::1 as the router of rented servers. */

@@ -1,7 +1,7 @@
 /** What makes a host one host: its number and its groups. */
-import { builtinGroups, hostPlace, type Host } from '../../../../renderers/lab.ts'
+import { builtinGroups, hostPlace, type Host } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { mistake } from '../../../../renderers/mistake.ts'
+import { mistake } from '../../../../renderers/shared/model/mistake.ts'
 import type { Draft } from '../resolve/draft.ts'
 
 /** Node ids and VMIDs stand for one host each. */

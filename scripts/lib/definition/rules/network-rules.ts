@@ -1,8 +1,8 @@
 /** What the networks owe each other. */
-import { networkPlace, type Network } from '../../../../renderers/lab.ts'
+import { networkPlace, type Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
 import { isIn, meet, rangeOf, subnetOf } from '../address.ts'
-import { mistake, mistakenKey } from '../../../../renderers/mistake.ts'
+import { mistake, mistakenKey } from '../../../../renderers/shared/model/mistake.ts'
 import type { Draft } from '../resolve/draft.ts'
 import { freeOne } from './address-rules.ts'
 

@@ -1,7 +1,7 @@
 /** The physical ports of the nodes. */
-import { hostPlace, networkPlace } from '../../../../renderers/lab.ts'
+import { hostPlace, networkPlace } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { mistake, mistakenKey } from '../../../../renderers/mistake.ts'
+import { mistake, mistakenKey } from '../../../../renderers/shared/model/mistake.ts'
 import type { Draft } from '../resolve/draft.ts'
 
 /** A node names its port, and its line, in a physical network, in no other, and no port twice. */

@@ -1,7 +1,7 @@
 /** Says in words what ajv found. */
 import type { ErrorObject } from 'ajv/dist/2020.js'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { nearest } from '../../../../renderers/nearest.ts'
+import { nearest } from '../../../../renderers/shared/nearest.ts'
 import { shown } from '../shown.ts'
 import { typoIn } from '../yaml/yaml-typo.ts'
 

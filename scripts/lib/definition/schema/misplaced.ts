@@ -1,5 +1,5 @@
 /** Keys that are indented too little: they stand beside the key that they belong to. */
-import { nearest } from '../../../../renderers/nearest.ts'
+import { nearest } from '../../../../renderers/shared/nearest.ts'
 import { isMap, resolved, type Defs, type Schema } from './schema-keys.ts'
 
 export interface Misplaced {

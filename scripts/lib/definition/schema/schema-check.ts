@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js'
 import type { Finding, Renderer } from '../../../../renderers/renderer.ts'
-import { mistakenKey } from '../../../../renderers/mistake.ts'
+import { mistakenKey } from '../../../../renderers/shared/model/mistake.ts'
 import { chooseBranch } from './branch.ts'
 import { complaint, meantKey, steps } from './complaint.ts'
 import { listsOfOne } from './lists-of-one.ts'

@@ -1,5 +1,5 @@
 /** Which release of Debian hosts run, held against what the lab says: rehearsals build their copies of the lab's. */
-import { unsaidRelease, type Release } from '../../../../renderers/lab.ts'
+import { unsaidRelease, type Release } from '../../../../renderers/shared/model/lab.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import type { Facts } from '../state/inspect.ts'
 

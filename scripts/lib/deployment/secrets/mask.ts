@@ -1,5 +1,5 @@
 /** Finds secret values in a text, in every form that they may have there, and takes them out before anybody sees it. */
-import type { Id } from '../../../../renderers/lab.ts'
+import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import { formsOf, shortest, type Form } from './secret-forms.ts'
 
 export interface KnownSecret {

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
-import type { Id } from '../../../../renderers/lab.ts'
+import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import { FailureError } from '../../failure.ts'
 import { dataKeyOf } from '../../secrets/data-key.ts'
 import { openedValues } from '../../secrets/open-file.ts'

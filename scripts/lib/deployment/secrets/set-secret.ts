@@ -1,8 +1,8 @@
 /** Sets one secret in a lab's secrets.yaml, and makes that file where there is none. */
 import { writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import type { Id } from '../../../../renderers/lab.ts'
-import { remedyForName } from '../../../../renderers/nearest.ts'
+import type { Id } from '../../../../renderers/shared/model/lab.ts'
+import { remedyForName } from '../../../../renderers/shared/nearest.ts'
 import { fill } from '../../bundle/fill.ts'
 import { encryptedSecrets } from '../../definition/secrets-file.ts'
 import { readYaml } from '../../definition/yaml/yaml-file.ts'

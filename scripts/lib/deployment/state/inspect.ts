@@ -1,6 +1,6 @@
 /** What a host says about itself, in one exec. */
 import { createPublicKey } from 'node:crypto'
-import type { Id } from '../../../../renderers/lab.ts'
+import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import { isX25519 } from '../../bundle/text.ts'
 import { troublesIn } from './troubles.ts'

@@ -1,6 +1,6 @@
 /** All hosts inspected at once, and whether a deployment may begin on what they say. */
 import pLimit from 'p-limit'
-import type { Id } from '../../../../renderers/lab.ts'
+import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { isSharedFile, judged } from './shared-entries.ts'

@@ -1,5 +1,5 @@
 /** The lab in one picture, for a terminal: the nodes side by side, the networks that join them, and who hangs on each. */
-import type { Host, Lab, Network } from '../../../../renderers/lab.ts'
+import type { Host, Lab, Network } from '../../../../renderers/shared/model/lab.ts'
 
 const columnWidth = 20
 /** More nodes than this do not fit side by side; they are listed. */

@@ -1,5 +1,5 @@
 /** The network that a rented server was delivered with: nobody can move it, and a host that leaves it cannot be reached any more. */
-import { withFixedAddresses } from '../../../../renderers/interfaces-form.ts'
+import { withFixedAddresses } from '../../../../renderers/shared/formats/interfaces-form.ts'
 import type { Text } from '../../../../renderers/renderer.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
 

@@ -1,7 +1,7 @@
 /** Where the packages of a twin's machines come from: the sources that this machine's own apt has, for the release that the lab's hosts run. */
 import { access, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { unsaidRelease, type Release } from '../../../../renderers/lab.ts'
+import { unsaidRelease, type Release } from '../../../../renderers/shared/model/lab.ts'
 import { byCodeUnits } from '../../bundle/canonical.ts'
 import { FailureError } from '../../failure.ts'
 

@@ -2,7 +2,7 @@
  * What a twin has another way than the real hosts: a bond is one cable, its ports are no more than names there, and few kernels of containers have the
  * driver; and where a DHCP server outside of the lab gives an address, a host has it by itself. Pure.
  */
-import { withFixedAddresses } from '../../../../renderers/interfaces-form.ts'
+import { withFixedAddresses } from '../../../../renderers/shared/formats/interfaces-form.ts'
 import type { Text } from '../../../../renderers/renderer.ts'
 import { canonicalJson, sha256 } from '../../bundle/canonical.ts'
 import type { FileManifest, Rendering, Sha256 } from '../../bundle/rendering.ts'

@@ -1,5 +1,5 @@
 /** Key pairs that are made on their hosts: read back, compared with what was deployed, and made where there never was one. */
-import type { Id } from '../../../../../renderers/lab.ts'
+import type { Id } from '../../../../../renderers/shared/model/lab.ts'
 import type { Secrets } from '../../../bundle/fill.ts'
 import { deployedAs, deployedHalf, madeKeyIn } from '../../../bundle/made-key.ts'
 import type { Bundle, Rendering } from '../../../bundle/rendering.ts'

@@ -1,0 +1,68 @@
+/** Two real keepalived daemons on the rendered files, of hosts whose proxy answers at a virtual address. */
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { withFilledFiles } from '../filled-files.ts'
+import { labIn } from '../lab-folder.ts'
+import { inNamespaceOfRoot, missing } from './namespace.ts'
+
+/**
+ * $1, $2: the files of both hosts, of which the first ranks higher; each has a network namespace, and a cable between them. systemctl says that a host's
+ * proxy is alive unless /run/dead names an address of that host. Prints who has which virtual address before and after the first proxy dies.
+ */
+const script = `
+mount -t tmpfs tmpfs /run || exit 199
+cat >/run/systemctl <<'END'
+#!/bin/sh
+[ -e /run/dead ] && ip -o addr show to "$(cat /run/dead)" | grep -q . && exit 3
+exit 0
+END
+chmod 755 /run/systemctl; mount --bind /run/systemctl /usr/bin/systemctl || exit 199
+ip link set lo up
+unshare -n sleep 120 & other=$!
+until [ "$(readlink /proc/$other/ns/net)" != "$(readlink /proc/$$/ns/net)" ]; do sleep 0.05; done
+far() { nsenter -t $other -n "$@"; }
+ip link add br-apps type veth peer name far && ip link set far netns $other && far ip link set far name br-apps || exit 199
+ip addr add 10.7.0.11/24 dev br-apps; ip addr add fd00:7::11/64 dev br-apps nodad; ip link set br-apps up
+far ip link set lo up
+far ip addr add 10.7.0.12/24 dev br-apps; far ip addr add fd00:7::12/64 dev br-apps nodad; far ip link set br-apps up
+daemon() { echo keepalived -n -l -f "$2" -p /run/$1.pid -r /run/$1.vrrp -c /run/$1.check; }
+$(daemon first "$1") >/run/first.log 2>&1 & first=$!
+nsenter -t $other -n $(daemon second "$2") >/run/second.log 2>&1 & second=$!
+holds() { address=$1; shift; "$@" ip -o addr show to $address/32 | grep -q .; }
+settled() { for _ in $(seq 300); do "$@" && return 0; sleep 0.1; done; return 1; }
+both_on_first() { holds 10.7.0.1 env && holds 10.7.0.2 env && ! holds 10.7.0.2 far; }
+moved() { holds 10.7.0.2 far && ! holds 10.7.0.2 env; }
+settled both_on_first && echo 'the first has both'
+echo 10.7.0.11/32 >/run/dead
+settled moved && echo "the second has the proxy's"
+holds 10.7.0.1 env && echo "the first has the router's"
+rm /run/dead
+settled both_on_first && echo 'the first has both again'
+kill $first $second $other
+grep -h . /run/*.log >&2
+exit 0
+`
+
+// keepalived changes its groups before it runs a script.
+const why = process.getuid?.() === 0 ? missing('keepalived', 'ip', 'nsenter') : 'only root may change groups'
+const it = (title: string, run: () => Promise<void>) =>
+  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+
+it('the address of a proxy goes to the other host when the proxy dies, and comes back with it; that of a router stays', async () => {
+  await withFilledFiles(await labIn('front'), (folder) => {
+    const files = ['edge1', 'edge2'].map((host) => join(folder, host, 'etc/keepalived/keepalived.conf'))
+    const { stdout, stderr, status } = inNamespaceOfRoot(script, ...files)
+    assert.is(status, 0, stderr)
+    const wanted = [
+      'the first has both',
+      "the second has the proxy's",
+      "the first has the router's",
+      'the first has both again',
+    ]
+    assert.equal(stdout.split('\n').slice(0, -1), wanted, stderr)
+    return Promise.resolve()
+  })
+})
+
+test.run()

@@ -1,0 +1,230 @@
+/** The daemons' own checkers accept what is rendered for every lab, and refuse it with a fault planted. */
+import { existsSync } from 'node:fs'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { Text } from '../../../renderers/renderer.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import type { PartManifest, Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { runCheckers } from '../../../scripts/lib/deployment/checkers.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { variant } from '../../analysis/variant.ts'
+import { quickSecrets } from '../../quick-secrets.ts'
+import { labFolders, labIn } from '../lab-folder.ts'
+import { missing } from './namespace.ts'
+
+/** A mistake: what it is, the text that stands in the file, and what stands there instead. Without a text, the file is empty. */
+type Fault = readonly [what: string, from?: RegExp, to?: string]
+
+interface Case {
+  readonly lab: keyof typeof labFolders
+  readonly host: string
+  readonly files: Readonly<Record<string, readonly Fault[]>>
+}
+
+const secrets = quickSecrets()
+
+const empty = ['a file that is empty'] as const
+const corosyncFaults = [
+  ['a node id twice', /nodeid: .*/g, 'nodeid: 1'],
+  ['a brace too few', /\}\s*$/, '\n'],
+  ['an unknown link mode', /link_mode: .*/, 'link_mode: nope'],
+] as const
+const keepalivedFaults = [
+  ['an interface that is not there', /^    interface .*/m, '    interface nope0'],
+  ['an unknown word', /advert_int/, 'advert_itn'],
+  ['a virtual router id out of range', /virtual_router_id .*/, 'virtual_router_id 256'],
+  empty,
+] as const
+const dnsmasqFaults = [
+  ['an unknown option', /^domain-needed/m, 'domain-neded'],
+  ['a range outside of any network', /^dhcp-range=.*/m, 'dhcp-range=10.0.1.300,10.0.1.199,12h'],
+] as const
+const interfacesFaults = [
+  ['an address that is none', /address 10\..*/, 'address 10.0.0.999/24'],
+  ['an unknown stanza', /^iface (?:vmbr1|br0)/m, 'ifcae x'],
+] as const
+
+const cases: readonly Case[] = [
+  { lab: 'example', host: 'dns1', files: { '/etc/dnsmasq.conf': dnsmasqFaults } },
+  { lab: 'pair', host: 'node-b', files: { '/etc/dnsmasq.conf': dnsmasqFaults } },
+  {
+    lab: 'example',
+    host: 'pve1',
+    files: {
+      '/etc/keepalived/keepalived.conf': keepalivedFaults,
+      '/etc/pve/corosync.conf': corosyncFaults,
+      '/etc/network/interfaces': interfacesFaults,
+      '/etc/nftables.conf': [['an unknown chain', /postrouting priority/, 'posttrouting priority']],
+    },
+  },
+  {
+    lab: 'pair',
+    host: 'node-b',
+    files: {
+      '/etc/keepalived/keepalived.conf': keepalivedFaults,
+      '/etc/corosync/corosync.conf': corosyncFaults,
+      '/etc/network/interfaces': interfacesFaults,
+    },
+  },
+  { lab: 'duo', host: 'right', files: { '/etc/corosync/corosync.conf': corosyncFaults } },
+  {
+    lab: 'watched',
+    host: 'eye',
+    files: {
+      '/etc/prometheus/prometheus.yml': [
+        ['an unknown key', /^scrape_configs:/m, 'scrape_config:'],
+        ['a target with a path', /:8404"/, ':8404/metrics"'],
+        ['rules that are not there', /quorate\.rules\.yml/, 'other.rules.yml'],
+      ],
+      '/etc/prometheus/quorate.rules.yml': [
+        ['an expression that is none', /\) < 3"/, ') < 3)"'],
+        ['an alert that is there twice', /"VirtualAddressGone"/, '"VirtualAddressTwice"'],
+        ['an alert that would never fire', /quorate_quorum == 1/, 'quorate_quorum >= 0'],
+        ['an alert that would always fire', /\) > 300/, ') > -300'],
+        ['an alert that tells something else', /does not answer/, 'is well'],
+      ],
+      '/etc/prometheus/alertmanager.yml': [
+        ['a receiver that is not there', /receiver: lab/, 'receiver: lap'],
+        ['an address that is none', /url: "https:/, 'url: "htps:'],
+      ],
+    },
+  },
+  {
+    lab: 'front',
+    host: 'edge1',
+    files: {
+      '/etc/haproxy/haproxy.cfg': [
+        ['an unknown word', /^    balance/m, '    balence'],
+        ['a backend that is not there', /default_backend wiki/, 'default_backend wikki'],
+        ['a server that is not there', /server wiki1 .*/, 'server wiki1 wiki1.invalid:80'],
+        ['a frontend without timeouts', /.*timeout.*\n/g, ''],
+        ['a map that is not there', /web\.map/, 'webb.map'],
+        empty,
+      ],
+    },
+  },
+  {
+    lab: 'walled',
+    host: 'gate1',
+    files: {
+      '/etc/quorate/firewall.nft': [['an unknown word', /tcp dport/, 'tcp dprot']],
+      '/etc/quorate/firewall.shut.nft': [['a port out of range', /8010/, '80100']],
+    },
+  },
+  {
+    lab: 'visited',
+    host: 'people1',
+    files: {
+      '/etc/ldap/slapd.conf': [
+        ['an unknown word', /^limits/m, 'limitz'],
+        ['a module that is not there', /^moduleload refint/m, 'moduleload refnit'],
+        empty,
+      ],
+    },
+  },
+  {
+    lab: 'visited',
+    host: 'home1',
+    files: { '/etc/quorate/visitors.nft': [['an unknown word', /daddr/, 'dadr']] },
+  },
+  {
+    lab: 'basics',
+    host: 'host1',
+    files: {
+      '/etc/ssh/sshd_config.d/00-quorate.conf': [
+        ['an unknown word', /^PermitRootLogin/m, 'PermitRotLogin'],
+        ['a port that is none', /^Port 22$/m, 'Port 22222222'],
+        ['an address that is none', /^ListenAddress .*/m, 'ListenAddress 10.6.0.999'],
+      ],
+      '/etc/chrony/sources.d/quorate.sources': [
+        ['an unknown word', /^server/m, 'sever'],
+        ['an unknown option', /iburst/, 'ibrust'],
+      ],
+    },
+  },
+]
+
+/** A test that asks the checkers of these parts: skipped where one of them is not installed. */
+function real(parts: readonly PartManifest[], name: string, run: () => Promise<void>): void {
+  const packages = parts.filter(({ check }) => check.length > 0).flatMap(({ needs }) => Object.entries(needs.packages))
+  const absent = packages.filter(([, path]) => !existsSync(path)).map(([each]) => each)
+  const why = absent.length > 0 ? `${[...new Set(absent)].join(', ')} not installed` : missing('ip')
+  if (why === null) test(name, run)
+  else test.skip(`${name} (skipped: ${why})`, run)
+}
+
+const partsIn = ({ hosts }: Rendering) => Object.values(hosts).flatMap(({ parts }) => parts)
+
+for (const name of [...Object.values(labFolders), 'lab']) {
+  const { lab, rendering } = await variant({}, name)
+  real(partsIn(rendering), `every checker accepts the files of ${name}`, async () => {
+    assert.equal(await runCheckers(lab, rendering, true, secrets), [])
+  })
+}
+
+for (const { lab: name, host, files } of cases) {
+  const lab = await labIn(name)
+  const { rendering } = renderLab(lab, renderers, {})
+  for (const [path, faults] of Object.entries(files)) {
+    for (const [what, ...edit] of faults) {
+      const wrong = spoiled(rendering, host, path, edit)
+      real(partsIn(wrong), `its checker finds ${what} in ${host}:${path} of the lab "${name}"`, async () => {
+        const found = await runCheckers(lab, wrong, true, secrets)
+        assert.ok(found.length > 0)
+        assert.equal(
+          found.map(({ rule }) => rule),
+          found.map(() => 'checker-refuses'),
+        )
+      })
+    }
+  }
+}
+
+const demo = await variant()
+real(
+  partsIn(demo.rendering),
+  'where the hosts’ files cannot be laid out, that is said, and nothing is called wrong with them',
+  async () => {
+    const { lab, rendering } = demo
+    const before = process.env['TMPDIR']
+    process.env['TMPDIR'] = import.meta.filename
+    try {
+      const failure = await runCheckers(lab, rendering, true, secrets).then(
+        () => null,
+        (error: unknown) => error,
+      )
+      assert.instance(failure, FailureError)
+      assert.match(String(failure), `the hosts' files cannot be laid out here: ENOTDIR`)
+    } finally {
+      if (before === undefined) delete process.env['TMPDIR']
+      else process.env['TMPDIR'] = before
+    }
+  },
+)
+
+/** The one host, with the services that the file is of, and the fault in it. */
+function spoiled(
+  rendering: Rendering,
+  host: string,
+  path: string,
+  [from, to = '']: readonly [RegExp?, string?],
+): Rendering {
+  const bundle = rendering.hosts[host]
+  const part = bundle?.parts.find(({ files }) => files.some((file) => file.path === path))
+  const file = part?.files.find((each) => each.path === path)
+  if (bundle === undefined || part === undefined || file === undefined) throw new Error(`${host} has no ${path}`)
+  const before = rendering.contents[file.content] ?? []
+  const after: Text =
+    from === undefined
+      ? []
+      : before.map((segment) => (typeof segment === 'string' ? segment.replace(from, to) : segment))
+  assert.not.equal(after, before, `${String(from)} is in ${path}`)
+  return {
+    ...rendering,
+    hosts: { [host]: { ...bundle, parts: bundle.parts.filter(({ service }) => service === part.service) } },
+    contents: { ...rendering.contents, [file.content]: after },
+  }
+}
+
+test.run()

@@ -1,0 +1,80 @@
+/** Real nftables on the rendered files, in every state that a rollout leaves a host in, and somebody who knocks. */
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Lab } from '../../../renderers/renderer.ts'
+import { changed } from '../changed.ts'
+import { withFilledFiles } from '../filled-files.ts'
+import type { Outcome } from './firewall-traffic.ts'
+import { labIn } from '../lab-folder.ts'
+import { inNamespace, missing } from './namespace.ts'
+
+/** The host's two attachments, and on their other ends everybody else in a namespace of their own. */
+const stage = `set -e
+mount -t tmpfs tmpfs /mnt
+mkdir /mnt/upper /mnt/work
+mount -t overlay overlay -o lowerdir=/etc,upperdir=/mnt/upper,workdir=/mnt/work /etc
+mkdir -p /etc/quorate
+: >/mnt/far
+unshare -n sh -c 'mount --bind /proc/self/ns/net /mnt/far'
+far='nsenter --net=/mnt/far'
+ip link set lo up
+for link in eno1 br-lan; do
+  ip link add $link type veth peer name far
+  ip link set far netns /mnt/far name $link
+  ip link set $link up
+  $far ip link set $link up
+done
+here() { ip addr add $2 dev $1 $3; }
+there() { $far ip addr add $2 dev $1 $3; }
+here eno1 192.0.2.11/24
+here eno1 2001:db8:1::11/64 nodad
+here br-lan 10.3.0.11/24
+here br-lan fd00:3::11/64 nodad
+there eno1 192.0.2.1/24
+there eno1 2001:db8:1::1/64 nodad
+for ip in 203.0.113.20/32 198.51.100.77/32; do there eno1 $ip; done
+for ip in 2001:db8:7::20/128 2001:db8:9::77/128; do there eno1 $ip nodad; done
+there br-lan 10.3.0.77/24
+there br-lan fd00:3::77/64 nodad
+ip route add default via 192.0.2.1
+ip -6 route add default via 2001:db8:1::1
+exec "$@" /mnt/far
+`
+
+const why = missing('nft', 'ip', 'nsenter')
+const it = (title: string, run: () => Promise<void>) =>
+  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+
+const walled = await labIn('walled')
+const more = changed(walled, ['services', 'firewall', 'flows', 'web', 'tcp'], [9000])
+
+async function outcome(before: Lab, after: Lab): Promise<Outcome> {
+  let said = ''
+  await withFilledFiles(before, (old) =>
+    withFilledFiles(after, (young) => {
+      const folders = [old, young].map((folder) => join(folder, 'gate1/etc/quorate'))
+      const program = [process.execPath, '--import', 'tsx', join(import.meta.dirname, 'firewall-traffic.ts')]
+      const { stdout, stderr, status } = inNamespace(stage, ...program, ...folders)
+      assert.is(status, 0, stderr)
+      said = stdout
+      return Promise.resolve()
+    }),
+  )
+  return JSON.parse(said) as Outcome
+}
+
+it('at no time is somebody turned away whom the old definition or the new one lets in, and in the end nobody else comes in', async () => {
+  const ssh = ['office 22', 'office6 22', 'lan 2222', 'lan6 22']
+  const [web, young] = [
+    ['stranger 443', 'stranger6 8005'],
+    ['stranger 9000', 'stranger6 9000'],
+  ]
+  const found = await outcome(walled, more)
+  assert.is(found['opened']?.length, 12, JSON.stringify(found))
+  assert.equal(found['shut'], [...ssh, ...web, 'who was in before'])
+  assert.equal(found['opened for more'], [...ssh, ...web, ...young, 'who was in before'])
+  assert.equal(found['shut for others'], [...ssh, ...young, 'who was in before'])
+})
+
+test.run()

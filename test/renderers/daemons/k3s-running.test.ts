@@ -1,0 +1,91 @@
+/** A k3s that runs: read back, and updated. Its program is a stand-in that says its version. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { configOf } from '../../../renderers/k3s/config.ts'
+import { program } from '../../../renderers/k3s/program.ts'
+import { reader } from '../../../renderers/k3s/read.ts'
+import { settings } from '../../../renderers/k3s/settings.ts'
+import { transition } from '../../../renderers/k3s/transition.ts'
+import { sha256 } from '../../../scripts/lib/bundle/canonical.ts'
+import { variant } from '../../analysis/variant.ts'
+import { withCluster } from '../../deployment/labs/stand-in-cluster.ts'
+import { changed } from '../changed.ts'
+
+const binary = (version: string) => `#!/bin/sh\necho 'k3s version ${version} (0a)'\n`
+const release = { version: 'v1.34.1+k3s1', sha256: [sha256(binary('v1.34.1+k3s1'))] }
+const { lab } = await variant({}, 'lab')
+const k3s = program(
+  changed(changed(lab, ['services', 'k3s', 'release'], release), ['services', 'k3s', 'agents'], ['dns1']),
+)!
+const servers = ['kube1', 'kube2', 'kube3']
+
+function read(textOf: (host: string) => string, unit = '') {
+  const file = (text: string) => ({ mode: '0600', owner: 'root:root', text })
+  const hosts = servers.map((name) => ({
+    name,
+    platform: 'debian' as const,
+    debian: '13',
+    enabled: ['k3s.service'],
+    files: { '/etc/rancher/k3s/config.yaml': file(textOf(name)), '/etc/systemd/system/k3s.service': file(unit) },
+  }))
+  return reader.service(
+    hosts,
+    lab,
+    () => true,
+    () => false,
+  )
+}
+
+test('what the lab wrote is read back to the same settings', () => {
+  const { service } = read((host) => configOf(settings(lab)[host]!))
+  assert.equal(settings(changed(lab, ['services', 'k3s'], service)), settings(lab))
+})
+
+test('of files by hand, the server that began the cluster comes first; options that would be lost leave it as it is', () => {
+  const byHand = (host: string) =>
+    `---\r\n${host === 'kube2' ? 'cluster-init: true' : 'server: https://10.0.1.42:6443'}\r\ntoken: "abc" # ours\r\ndisable:\r\n  - traefik\r\n`
+  assert.equal(read(byHand).service, {
+    network: 'services',
+    servers: ['kube2', 'kube1', 'kube3'],
+    disable: ['traefik'],
+  })
+  assert.is(read(byHand).secrets?.[0]?.value, 'abc')
+  assert.is(read((host) => `${byHand(host)}flannel-backend: none\n`).service, null)
+  assert.is(read(byHand, "ExecStart=/usr/local/bin/k3s \\\n  server \\\n '--disable=coredns'").service, null)
+  assert.not.match(JSON.stringify(read((host) => `datastore-endpoint: mysql://a:secret@${host}`)), 'secret')
+})
+
+test('other members of the same etcd are a restart; another etcd is refused', () => {
+  const to = (...urls: readonly string[]) =>
+    transition(settings(lab), settings(changed(lab, ['services', 'k3s', 'datastore'], urls))).kind
+  assert.equal(
+    [to('http://10.0.1.41:2379', 'http://10.0.1.44:2379'), to('http://10.0.1.44:2379')],
+    ['rolling', 'refuse'],
+  )
+})
+
+test('servers come before agents, skip no minor version, and never go back', () => {
+  assert.equal(k3s.hosts, [...servers, 'dns1'])
+  const isAllowed = ([server, agent]: readonly number[]) =>
+    k3s.refusal('kube1', { kube1: 'v1.33.0', kube2: 'v1.34.0', kube3: `v1.${server}.0`, dns1: `v1.${agent}.0` }) ===
+    null
+  assert.equal([[33, 31], [32, 32], [35, 33], [33, 30], []].map(isAllowed), [true, false, false, false, false])
+})
+
+withCluster(
+  'a program with another checksum is not installed, and one that has not started does not count',
+  ({ on, write }) => {
+    write('usr/local/bin/k3s', binary('v1.33.5+k3s1'))
+    write('bin/curl', '#!/bin/sh\nwhile [ "$1" != --output ]; do shift; done; cp "$QUORATE_ROOT/offered" "$2"\n')
+    const after = (offered: string, restartExit: number) => {
+      write('offered', binary(offered))
+      write('bin/systemctl', `#!/bin/sh\nexit ${restartExit}\n`)
+      return [on('kube1', k3s.install('kube1')).exit, on('kube1', k3s.ask).stdout.trim()]
+    }
+    assert.equal(after('v1.34.1+doctored', 0), [1, 'v1.33.5+k3s1'])
+    assert.equal(after(release.version, 1), [1, 'v1.33.5+k3s1'])
+    assert.equal(after(release.version, 0), [0, release.version])
+  },
+)
+
+test.run()

@@ -1,0 +1,37 @@
+/** The real sysctl, told as a host is told: in a network namespace, whose variables are its own. */
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { sysctl } from '../../../renderers/sysctl/index.ts'
+import { withFilledFiles } from '../filled-files.ts'
+import { labIn } from '../lab-folder.ts'
+import { inNamespace, missing } from './namespace.ts'
+
+const why = missing('sysctl')
+const title = 'sysctl sets what our file says, and nothing that others say'
+
+/** $1 is the host's folder, and what follows the command that is told. */
+const script = `set -e
+mount -t tmpfs tmpfs /mnt
+cp -a $1/etc/sysctl.d /mnt/
+echo 'net.ipv4.ip_nonlocal_bind = 1' >/mnt/sysctl.d/50-other.conf
+mount --bind /mnt/sysctl.d /etc/sysctl.d
+shift
+"$@" >/dev/null
+sysctl -n net.ipv4.tcp_mtu_probing net.ipv4.tcp_rmem net.ipv4.ip_nonlocal_bind
+`
+
+if (why === null) {
+  test(title, async () => {
+    const lab = await labIn('basics')
+    const [part] = sysctl.parts('box', sysctl.settings(lab)['box']!)
+    const [act] = part!.files[0]!.onChange.acts
+    assert.ok(act !== undefined && 'run' in act)
+    await withFilledFiles(lab, async (folder) => {
+      const { stdout, stderr } = inNamespace(script, join(folder, 'box'), ...act.run)
+      assert.is(stdout, '1\n4096\t131072\t6291456\n0\n', stderr)
+    })
+  })
+} else test.skip(`${title} (skipped: ${why})`, () => {})
+
+test.run()

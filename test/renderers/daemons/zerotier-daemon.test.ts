@@ -1,0 +1,78 @@
+/** Real nftables on what is rendered for visitors, who come by an interface that stands in for ZeroTier's. */
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { hardwareAddress, interfaceOf } from '../../../renderers/zerotier/naming.ts'
+import { withFilledFiles } from '../filled-files.ts'
+import { labIn } from '../lab-folder.ts'
+import { inNamespace, missing } from './namespace.ts'
+
+const id = '8056c2e21c84a027'
+
+/**
+ * $1: the rules of the host that visitors come to; $2: who comes, a line each: name, hardware address, IP address. Nothing listens anywhere: who gets
+ * through is refused at once by the one who was asked, and who does not hears nothing.
+ */
+const script = `set -e
+mount -t tmpfs tmpfs /mnt
+: >/mnt/outside; : >/mnt/people1
+link() {
+  unshare -n sh -c "mount --bind /proc/self/ns/net /mnt/$1"
+  ip link add "$2" type veth peer name far
+  ip link set far netns "/mnt/$1" name eth0
+  ip link set "$2" up
+  nsenter --net="/mnt/$1" ip link set lo up
+  nsenter --net="/mnt/$1" ip link set eth0 up
+}
+ip link set lo up
+link outside ${interfaceOf(id)}
+link people1 vmbr1
+ip addr add 10.147.17.1/24 dev ${interfaceOf(id)}
+ip addr add 10.4.0.11/24 dev vmbr1; ip addr add 10.4.0.80/24 dev vmbr1
+echo 1 >/proc/sys/net/ipv4/ip_forward
+nsenter --net=/mnt/people1 ip addr add 10.4.0.54/24 dev eth0
+nsenter --net=/mnt/people1 ip route add default via 10.4.0.11
+[ "$1" = none ] || nft -f "$1"
+printf '%s\\n' "$2" | while read -r name hardware address; do
+  ip neigh flush dev ${interfaceOf(id)}
+  nsenter --net=/mnt/outside sh -c "$3" sh "$name" "$hardware" "$address"
+done
+`
+
+/** As who it is, one knocks at every door at once. */
+const visit = `
+ip link set eth0 address "$2"; ip addr flush dev eth0; ip addr add "$3/24" dev eth0; ip route add default via 10.147.17.1
+for at in 10.4.0.54/636 10.4.0.54/22 10.4.0.80/443 10.4.0.80/22 10.4.0.11/443 10.147.17.1/8006; do
+  { status=0; timeout 2 bash -c ": </dev/tcp/$at" 2>/dev/null || status=$?; [ "$status" = 124 ] || echo "$1 $at"; } &
+done
+wait
+`
+
+const visitors = [
+  ['anna', hardwareAddress(id, '87c29dbef6'), '10.147.17.5'],
+  ['ben', hardwareAddress(id, '1d71939404'), '10.147.17.6'],
+  ['stranger-as-anna', hardwareAddress(id, '1234567890'), '10.147.17.5'],
+]
+
+/** Who reached what. */
+function reached(rules: string): readonly string[] {
+  const who = visitors.map((words) => words.join(' ')).join('\n')
+  const { status, stdout, stderr } = inNamespace(script, rules, who, visit)
+  assert.is(status, 0, stderr)
+  return stdout.trim().split('\n').toSorted()
+}
+
+const why = missing('nft', 'ip', 'nsenter', 'bash')
+const title = 'visitors who are named reach the services that are named for them, and nobody reaches anything else'
+if (why !== null) test.skip(`${title} (skipped: ${why})`, () => {})
+else
+  test(title, async () => {
+    await withFilledFiles(await labIn('visited'), (folder) => {
+      const rules = join(folder, 'home1/etc/quorate/visitors.nft')
+      assert.equal(reached(rules), ['anna 10.4.0.54/636', 'anna 10.4.0.80/443', 'ben 10.4.0.80/443'])
+      assert.is(reached('none').length, 18, 'without the rules everybody reaches everything')
+      return Promise.resolve()
+    })
+  })
+
+test.run()

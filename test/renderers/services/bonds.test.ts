@@ -1,0 +1,61 @@
+/** Physical ports that work as one: how ifupdown2 is told of them. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { interfaces } from '../../../renderers/interfaces/index.ts'
+import type { Json, Lab } from '../../../renderers/renderer.ts'
+import { shownText } from '../../../scripts/lib/bundle/text.ts'
+import base from '../../../scripts/lib/definition/schema/base.schema.json' with { type: 'json' }
+import { changed } from '../changed.ts'
+import { labIn } from '../lab-folder.ts'
+import { inNamespace, missing } from '../daemons/namespace.ts'
+
+const example = await labIn('example')
+
+/** The example lab with pve1 on that port, and the file that pve1 gets. */
+function fileWith(port: string, bond: Json): string {
+  const attachment = ['hosts', 'pve1', 'addresses', 'public']
+  const lab: Lab = changed(changed(example, [...attachment, 'port'], port), [...attachment, 'bond'], bond)
+  const [part] = interfaces.parts('pve1', interfaces.settings(lab)['pve1']!)
+  return shownText(part!.files[0]!.text)
+}
+
+const stanza = (text: string, start: string) => text.split('\n\n').find((each) => each.startsWith(start)) ?? ''
+
+test('a bond has its ports, a mode and somebody who looks whether they are alive', () => {
+  const text = fileWith('bond0', { ports: ['eno1', 'eno2'], mode: 'active-backup' })
+  const lines = ['iface bond0 inet manual', 'bond-slaves eno1 eno2', 'bond-miimon 100', 'bond-mode active-backup']
+  assert.is(
+    stanza(text, 'auto bond0'),
+    ['auto bond0', ...lines, 'bond-primary eno1'].join('\n\t').replace('\n\tiface', '\niface'),
+  )
+  for (const port of ['eno1', 'eno2']) assert.is(stanza(text, `iface ${port}`), `iface ${port} inet manual`)
+  assert.match(stanza(text, 'auto vmbr0'), 'bridge-ports bond0')
+})
+
+test('with LACP packets go by address, and a VLAN stands on the bond itself', () => {
+  const text = fileWith('bond0.20', { ports: ['eno1', 'eno2'], mode: '802.3ad' })
+  assert.match(stanza(text, 'auto bond0'), 'bond-mode 802.3ad\n\tbond-xmit-hash-policy layer2+3')
+  assert.match(text, 'iface bond0.20 inet manual')
+  assert.match(stanza(text, 'auto vmbr0'), 'bridge-ports bond0.20')
+})
+
+const why = missing('ifup')
+const it = (title: string, run: () => void) =>
+  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+
+/** What ifupdown2 has against the bond of such a file; it changes nothing. */
+function complaints(mode: string): readonly string[] {
+  const check =
+    'mount -t tmpfs tmpfs /run && mkdir /run/network && printf %s "$1" >/run/file && ifup -a -s -i /run/file'
+  const { stdout, stderr } = inNamespace(check, fileWith('bond0', { ports: ['eno1', 'eno2'], mode }))
+  return `${stdout}${stderr}`.split('\n').filter((line) => line.includes('bond0: bond-'))
+}
+
+it('ifupdown2 takes every mode that the schema has, and no other', () => {
+  const modes = base.$defs['base.nodeAttachment'].properties.bond.properties.mode.enum
+  assert.ok(modes.length > 1)
+  for (const mode of modes) assert.equal(complaints(mode), [])
+  assert.match(complaints('lacp').join(), 'invalid value "lacp"')
+})
+
+test.run()

@@ -1,0 +1,46 @@
+/** Clusters that began with Proxmox VE 4 or 5 have names in corosync.conf where others have addresses. */
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { corosync } from '../../../renderers/corosync/index.ts'
+import type { Json } from '../../../renderers/renderer.ts'
+import { changed } from '../changed.ts'
+import { withFilledFiles } from '../filled-files.ts'
+import { labIn } from '../lab-folder.ts'
+import { inNamespace, missing } from '../daemons/namespace.ts'
+
+const example = await labIn('example')
+const names = { pve1: 'pve1', pve2: 'pve2', pve3: 'pve3' }
+const linked = (link: Json) => changed(example, ['services', 'corosync', 'links', 0], link)
+const named = linked({ network: 'cluster', names })
+
+const why = missing('corosync', 'ip')
+const it = (title: string, run: () => Promise<void>) =>
+  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+
+it('corosync takes a name that /etc/hosts knows, and refuses one that nobody does', async () => {
+  // Its key is on the nodes alone.
+  const open = changed(named, ['services', 'corosync', 'crypto'], false)
+  await withFilledFiles(open, async (folder) => {
+    const path = join(folder, 'pve1/etc/pve/corosync.conf')
+    // It names files in /dev/shm after its process id, which one in another namespace may have too.
+    const script =
+      'printf "$2" >/run/hosts; mount --bind /run/hosts /etc/hosts && cp "$1" /run/conf && mount -t tmpfs tmpfs /dev/shm && exec corosync -t -c /run/conf'
+    const check = (hosts: string) =>
+      inNamespace(
+        `mount -t tmpfs tmpfs /run; ip link set lo up; ip addr add 10.0.0.11/24 dev lo; ${script}`,
+        path,
+        hosts,
+      )
+    const known = check('127.0.0.1 localhost\\n10.0.0.11 pve1\\n10.0.0.12 pve2\\n10.0.0.13 pve3\\n')
+    assert.is(known.status, 0, known.stdout + known.stderr)
+    assert.is.not(check('127.0.0.1 localhost\\n').status, 0)
+  })
+})
+
+test('an address in place of its name is the same address: corosync takes it while it runs', () => {
+  const change = corosync.transition(corosync.settings(named), corosync.settings(example))
+  assert.is(change.kind, corosync.transition(corosync.settings(example), corosync.settings(example)).kind)
+})
+
+test.run()

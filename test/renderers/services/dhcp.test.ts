@@ -1,0 +1,22 @@
+/** An address by DHCP and a fixed one take each other's place only where ifupdown2 ends the DHCP client. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { interfaces } from '../../../renderers/interfaces/index.ts'
+import { changed } from '../changed.ts'
+import { labIn } from '../lab-folder.ts'
+
+const example = await labIn('example')
+const attachment = ['hosts', 'pve1', 'addresses', 'public']
+const both = example.hosts['pve1']!.addresses['public']!
+const fixed = changed(example, [...attachment, 'addresses'], [{ ...both.addresses[0]! }])
+const leased = changed(fixed, [...attachment, 'byDhcp'], true)
+const way = (before: typeof example, after: typeof example) =>
+  interfaces.transition(interfaces.settings(before), interfaces.settings(after)).kind
+
+test('by itself it changes in either direction; beside an address that comes or goes it is refused', () => {
+  assert.equal(both.addresses.length, 2)
+  assert.equal([way(fixed, leased), way(leased, fixed), way(fixed, example)], ['rolling', 'rolling', 'rolling'])
+  assert.equal([way(example, leased), way(leased, example)], ['refuse', 'refuse'])
+})
+
+test.run()

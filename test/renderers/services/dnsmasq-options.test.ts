@@ -1,0 +1,50 @@
+/** The real dnsmasq on lines of one's own beside those that the lab writes. */
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { changed } from '../changed.ts'
+import { withFilledFiles } from '../filled-files.ts'
+import { labIn } from '../lab-folder.ts'
+import { missing } from '../daemons/namespace.ts'
+
+const why = missing('dnsmasq')
+const it = (title: string, run: () => Promise<void>) =>
+  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+
+async function checked(options: readonly string[], additions = true): Promise<{ text: string; said: string }> {
+  const known = changed(await labIn('example'), ['services', 'dnsmasq', 'options'], options)
+  const lab = additions ? known : changed(known, ['services', 'dnsmasq', 'additions'], false)
+  let answer = { text: '', said: '' }
+  await withFilledFiles(lab, async (folder) => {
+    const path = join(folder, 'dns1/etc/dnsmasq.conf')
+    answer = { text: readFileSync(path, 'utf8'), said: spawnSync('dnsmasq', ['--test', '-C', path]).stderr.toString() }
+  })
+  return answer
+}
+
+it('dnsmasq accepts lines of ones own behind those of the lab, and names one that it does not know', async () => {
+  const own = [
+    'cache-size=1000',
+    'address=/wiki.example/10.0.1.60',
+    'dhcp-option=option:ntp-server,10.0.1.5',
+    'no-negcache',
+  ]
+  const { text, said } = await checked(own)
+  assert.match(text, `\n\n${own.join('\n')}\n`)
+  assert.match(said, 'syntax check OK')
+  assert.match((await checked(['cash-size=1000'])).said, 'bad option')
+})
+
+it('dnsmasq accepts a file that has only what the lab says of it', async () => {
+  const { text, said } = await checked(['interface=eth0', 'domain=home.example'], false)
+  assert.match(
+    text,
+    /^# .*\nno-resolv\nserver=[^]*\ndhcp-range=[^]*\ndhcp-host=[^]*\ninterface=eth0\ndomain=home\.example\n$/,
+  )
+  assert.not.match(text, /addn-hosts|bind-interfaces|domain-needed|dhcp-option/)
+  assert.match(said, 'syntax check OK')
+})
+
+test.run()

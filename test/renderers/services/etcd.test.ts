@@ -1,0 +1,120 @@
+/** etcd: who has to be there, and which changes a person has to begin. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { etcd } from '../../../renderers/etcd/index.ts'
+import type { Json, Lab, Transition } from '../../../renderers/renderer.ts'
+import { changed } from '../changed.ts'
+import { labIn } from '../lab-folder.ts'
+
+const trinity = await labIn('trinity')
+const own = (...path: readonly string[]) => ['services', 'etcd', ...path]
+
+test('members that have IPv6 only are spoken to in brackets, and all others too', () => {
+  const both = ['s1', 's2', 's3'].reduce((lab: Lab, name, index) => {
+    const six = { ip: `fd00:8::1${index + 1}`, prefix: 64, family: 6 }
+    const four = trinity.hosts[name]!.addresses['apps']!.addresses as unknown as Json[]
+    return changed(lab, ['hosts', name, 'addresses', 'apps', 'addresses'], name === 's1' ? [six] : [...four, six])
+  }, trinity)
+  assert.equal(
+    etcd.settings(both)['s2']?.cluster.members.map(({ address }) => address),
+    ['[fd00:8::11]', '[fd00:8::12]', '[fd00:8::13]'],
+  )
+})
+
+test('three members need two, and each is asked at its own address whether it has all of them', () => {
+  const [group] = etcd.groups(etcd.settings(trinity))
+  assert.is(group?.minimum, 2)
+  for (const [index, { needs, up }] of (group?.members ?? []).entries()) {
+    assert.equal(needs, [[`net:apps@s${index + 1}`]])
+    for (const { run } of up) assert.is(run[1], `--endpoints=http://10.8.0.1${index + 1}:2379`)
+  }
+})
+
+const row = (name: string, rest: string) => `5e37e28fa5ad7b9a, ${rest.replaceAll('NAME', name)}\n`
+const started = (name: string) => row(name, `started, NAME, http://10.8.0.1${name.at(-1)}:2380, http://x:2379, false`)
+
+test('a member is there only where it has all others and nobody else, each started and with a vote', () => {
+  const knows = etcd.groups(etcd.settings(trinity))[0]?.members[0]?.up[1]
+  const isWell = (list: string) => new RegExp(knows?.stdout ?? '', 'm').test(list)
+  const [one, two, three] = ['s1', 's2', 's3'].map(started) as [string, string, string]
+  assert.ok(isWell(two + three + one))
+  assert.not.ok(isWell(one))
+  assert.not.ok(isWell(one + two + three.replace('false', 'true')), 'a learner')
+  assert.not.ok(isWell(one + two + three.replace('10.8.0.13:2380', '10.8.0.99:2380')), 'elsewhere')
+  assert.not.ok(isWell(one + two + row('s3', 'unstarted, , http://10.8.0.13:2380, , false')))
+  assert.not.ok(isWell(one + two + three + row('s4', 'unstarted, , http://10.8.0.14:2380, , false')), 'one too many')
+  assert.not.ok(isWell(one + two + three + started('s4')), 'a stranger')
+})
+
+const way = (before: Lab, after: Lab): Transition => etcd.transition(etcd.settings(before), etcd.settings(after))
+const two = changed(trinity, own('hosts'), ['s1', 's2'])
+
+test('who joins comes as a learner first, and who leaves is taken out before anything else goes', () => {
+  const joins = way(two, trinity)
+  if (joins.kind !== 'by-hand') throw new Error(joins.kind)
+  assert.is(joins.rest, 'goes-on')
+  const add =
+    'etcdctl --endpoints=http://10.8.0.11:2379,http://10.8.0.12:2379 member add s3 --learner --peer-urls=http://10.8.0.13:2380;'
+  assert.match(joins.manual, add)
+  assert.match(joins.manual, 'etcd --name s3 --data-dir /var/lib/etcd/quorate-main --initial-cluster s1=')
+  const all = ['s1', 's2', 's3'].map(started).join('')
+  assert.ok(new RegExp(joins.done.stdout ?? '', 'm').test(all))
+  assert.not.ok(new RegExp(joins.done.stdout ?? '', 'm').test(all.replace(/false\n$/, 'true\n')))
+  const leaves = way(trinity, two)
+  if (leaves.kind !== 'by-hand') throw new Error(leaves.kind)
+  assert.is(leaves.rest, 'waits')
+  assert.match(leaves.manual, 'with the ID of s3 in it')
+  assert.not.ok(new RegExp(leaves.done.stdout ?? '', 'm').test(all))
+})
+
+test('the files of members that stay change without a restart where somebody joins', () => {
+  const texts = (lab: Lab) =>
+    etcd
+      .parts('s1', etcd.settings(lab)['s1']!)[0]!
+      .files.map(({ text, onChange }) => [JSON.stringify(text), onChange] as const)
+  const after = texts(two)
+  const different = texts(trinity).filter(([text], index) => text !== after[index]?.[0])
+  assert.equal(
+    different.map(([, { acts }]) => acts),
+    [[]],
+  )
+})
+
+const refused: readonly (readonly [what: string, before: Lab, after: Lab, RegExp])[] = [
+  [
+    'a member changes its address',
+    trinity,
+    changed(trinity, ['hosts', 's2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77'),
+    /address of the member s2 changes to 10\.8\.0\.77/,
+  ],
+  ['the cluster gets another name', trinity, changed(trinity, own('cluster'), 'other'), /new, empty cluster/],
+  [
+    'all members go to another network',
+    trinity,
+    changed(trinity, own('network'), 'lan'),
+    /addresses of s1, s2, s3 change/,
+  ],
+  [
+    'the only member goes to another network',
+    changed(trinity, own('hosts'), ['s1']),
+    changed(changed(trinity, own('hosts'), ['s1']), own('network'), 'lan'),
+    /addresses of s1 change/,
+  ],
+  ['two join at once', changed(trinity, own('hosts'), ['s1']), trinity, /s2, s3 would join the cluster at once/],
+  ['one takes the place of another', two, changed(two, own('hosts'), ['s1', 's3']), /s3 would join.* s2 would leave/],
+]
+
+for (const [what, before, after, why] of refused) {
+  test(`${what}: refused, with what a person can do`, () => {
+    const transition = way(before, after)
+    if (transition.kind !== 'refuse') throw new Error(transition.kind)
+    assert.match(transition.why, why)
+    assert.match(transition.manual, /quorate deploy|commit of its own/)
+  })
+}
+
+test('timers change member by member', () => {
+  assert.equal(way(trinity, changed(trinity, own('heartbeat'), 200)), { kind: 'rolling' })
+})
+
+test.run()

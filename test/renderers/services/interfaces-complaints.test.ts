@@ -1,0 +1,18 @@
+/** What ifupdown2 says of a file before it is put in place, and what of that counts. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { interfaces } from '../../../renderers/interfaces/index.ts'
+
+const [part] = interfaces.parts('pve1', { links: [], networks: [] })
+const unwanted = part?.check?.flatMap(({ stderrNot }) => stderrNot ?? []) ?? []
+
+/** As the deployer reads it (probe.ts). */
+const counts = (said: string) => unwanted.some((pattern) => new RegExp(pattern, 'mi').test(said))
+
+test('a hiccup of its own socket is no fault of the file, and hides none beside it', () => {
+  const hiccup = 'error: recv() error: [Errno 22] Invalid argument'
+  assert.is(counts(hiccup), false)
+  assert.is(counts(`${hiccup}\nerror: /etc/network/interfaces: line4: iface eno1: invalid syntax`), true)
+})
+
+test.run()

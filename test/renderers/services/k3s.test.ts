@@ -1,0 +1,137 @@
+/** k3s: who begins the cluster, what all servers have to say alike, and which changes would tear it apart. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { parse } from 'yaml'
+import { k3s } from '../../../renderers/k3s/index.ts'
+import type { Json, Lab, Transition } from '../../../renderers/renderer.ts'
+import { changed } from '../changed.ts'
+import { shownText } from '../../../scripts/lib/bundle/text.ts'
+import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { rolled } from '../../rollout/lab.ts'
+import { labIn } from '../lab-folder.ts'
+
+const trinity = await labIn('trinity')
+const own = (...path: readonly string[]) => ['services', 'k3s', ...path]
+
+/** config.yaml as k3s reads it, by host. */
+function configs(lab: Lab): Readonly<Record<string, Record<string, Json>>> {
+  const files = Object.entries(k3s.settings(lab)).map(([host, mine]) => {
+    const [config] = k3s.parts(host, mine)[0]!.files
+    return [host, parse(shownText(config!.text)) as Record<string, Json>] as const
+  })
+  return Object.fromEntries(files)
+}
+
+test('one server begins the cluster, the others join it, and all of them say the same of it', () => {
+  const { k1, k2, k3, w1 } = configs(trinity)
+  assert.equal(
+    [k1, k2, k3].map((config) => config?.['cluster-init']),
+    [true, undefined, undefined],
+  )
+  assert.equal(
+    [k1, k2, k3, w1].map((config) => config?.['server']),
+    [undefined, 'https://10.8.0.21:6443', 'https://10.8.0.21:6443', 'https://10.8.0.2:6443'],
+  )
+  for (const key of ['tls-san', 'cluster-cidr', 'service-cidr', 'disable', 'token-file']) {
+    assert.ok(k1?.[key] !== undefined, key)
+    assert.equal(k1?.[key], k2?.[key])
+    assert.equal(k1?.[key], k3?.[key])
+  }
+  assert.equal(k1?.['tls-san'], ['10.8.0.2'])
+})
+
+test('with another etcd nobody begins one, and one server is enough', () => {
+  const outside = changed(trinity, own('datastore'), ['http://10.8.0.11:2379', 'http://10.8.0.12:2379'])
+  const { k1, k2 } = configs(outside)
+  assert.is(k1?.['datastore-endpoint'], 'http://10.8.0.11:2379,http://10.8.0.12:2379')
+  assert.equal([k1?.['cluster-init'], k2?.['server']], [undefined, undefined])
+  const [servers] = k3s.groups(k3s.settings(outside))
+  assert.equal([servers?.kind, servers?.minimum], ['pool', 1])
+})
+
+test('servers are a quorum, and an agent needs any of them', () => {
+  const [servers, agents] = k3s.groups(k3s.settings(trinity))
+  assert.equal([servers?.kind, servers?.minimum], ['quorum', 2])
+  assert.equal(agents?.members[0]?.needs, [['net:apps@w1'], ['k3s.server@k1', 'k3s.server@k2', 'k3s.server@k3']])
+})
+
+test('a server sees all others ready, and none that left and still counts', () => {
+  const probe = k3s.groups(k3s.settings(trinity))[0]?.members[0]?.up[1]
+  const isWell = (list: string) => new RegExp(probe?.stdout ?? '', 'm').test(list)
+  const node = (name: string, state = 'Ready') => `${name}   ${state}   control-plane,etcd,master   5d   v1.30.4+k3s1\n`
+  const all = ['k1', 'k2', 'k3'].map((name) => node(name)).join('')
+  assert.ok(isWell(all))
+  assert.ok(isWell(`${all}w1   NotReady   <none>   5d   v1.30.4+k3s1\n`), 'an agent')
+  assert.not.ok(isWell(node('k1') + node('k2')))
+  assert.not.ok(isWell(node('k1') + node('k2') + node('k3', 'NotReady')))
+  assert.not.ok(isWell(all + node('k4', 'NotReady')))
+})
+
+const way = (before: Lab, after: Lab): Transition => k3s.transition(k3s.settings(before), k3s.settings(after))
+const two = changed(trinity, own('servers'), ['k2', 'k3'])
+
+const refused: readonly (readonly [what: string, before: Lab, after: Lab, RegExp])[] = [
+  [
+    'pods get other addresses',
+    trinity,
+    changed(trinity, own('pods'), '10.50.0.0/16'),
+    /cannot move what the cluster has/,
+  ],
+  ['a new server comes first', two, trinity, /k1 joins as the first server/],
+  ['one server takes the place of another', two, changed(two, own('servers'), ['k2', 'k1']), /k3 still counts/],
+  [
+    'a server changes its address',
+    trinity,
+    changed(trinity, ['hosts', 'k2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77'),
+    /address of the server k2 changes/,
+  ],
+  [
+    'the only server changes its address',
+    changed(trinity, own('servers'), ['k1']),
+    changed(
+      changed(trinity, own('servers'), ['k1']),
+      ['hosts', 'k1', 'addresses', 'apps', 'addresses', 0, 'ip'],
+      '10.8.0.77',
+    ),
+    /addresses of k1 change/,
+  ],
+]
+
+for (const [what, before, after, why] of refused) {
+  test(`${what}: refused, with what a person can do`, () => {
+    const transition = way(before, after)
+    if (transition.kind !== 'refuse') throw new Error(transition.kind)
+    assert.match(transition.why, why)
+    assert.match(transition.manual, /quorate deploy/)
+  })
+}
+
+test('a server joins as the last one', () => {
+  assert.is(way(two, changed(two, own('servers'), ['k2', 'k3', 'k1'])).kind, 'rolling')
+})
+
+test('servers whose data is elsewhere do not know each other: they come, go and move as they like', () => {
+  const elsewhere = (lab: Lab) => changed(lab, own('datastore'), ['http://10.8.0.11:2379'])
+  const moved = changed(trinity, ['hosts', 'k2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77')
+  assert.is(way(elsewhere(trinity), elsewhere(moved)).kind, 'rolling')
+  assert.is(way(elsewhere(two), elsewhere(trinity)).kind, 'rolling')
+})
+
+test('another token is refused, but not the first one', () => {
+  const [all, token] = [k3s.settings(trinity), new Set(['k3s.token'])]
+  assert.is(k3s.transition(all, all, token).kind, 'refuse')
+  assert.is(k3s.transition({}, all, token).kind, 'rolling')
+})
+
+test('from nothing the first server comes first, then the others beside each other, then agents', () => {
+  const rendered = (lab: Lab) => renderLab(lab, [k3s], {}).rendering
+  const lab = changed(trinity, own('servers'), ['k3', 'k1', 'k2'])
+  const { waves } = rolled(rendered({ ...lab, services: {} }), rendered(lab), {}, [k3s])
+  assert.equal(
+    waves.map((wave) => wave.flatMap(({ writes }) => writes.map(({ host }) => host))),
+    // k3s has a server wait while another one joins its etcd (pkg/etcd/etcd.go, ErrTooManyLearners).
+    [['k3'], ['k1', 'k2'], ['w1']],
+  )
+})
+
+test.run()

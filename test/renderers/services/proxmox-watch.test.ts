@@ -1,0 +1,113 @@
+/** What a node does for its guests by itself: the rescue on real ZFS (zfs-fuse), and its findings against stand-ins. */
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { watchParts } from '../../../renderers/proxmox/watch.ts'
+import { watchdog } from '../../../renderers/proxmox/ha/watchdog.ts'
+import { withCluster, type Cluster } from '../../deployment/labs/stand-in-cluster.ts'
+import { inNamespaceOfRoot, missing } from '../daemons/namespace.ts'
+
+const conf = 'etc/pve/nodes/pve1/lxc/110.conf'
+
+function healthy(cluster: Cluster): void {
+  const wiki = { name: 'wiki', vmid: 110, copies: ['pve1', 'pve2'], lossMinutes: 15, backupHours: 36 }
+  for (const { path, text } of watchParts('pve1', { backups: 'safe', guests: [wiki] }).flatMap(({ files }) => files))
+    cluster.write(path, text[0] as string)
+  cluster.write('var/lib/prometheus/node-exporter/other.prom', '')
+  cluster.write(conf, 'rootfs: tank:subvol-110-disk-0\nmp0: /mnt/nfs,shared=1,replicate=0\n')
+  cluster.write('etc/pve/replication.cfg', 'local: 110-0\n\ttarget pve2\n')
+  cluster.write('etc/pve/ha/resources.cfg', 'ct: 110\n')
+  cluster.on('pve1', ['pvesr', 'run'])
+  cluster.on('pve1', ['vzdump', '110', '--storage', 'safe'])
+  assert.equal(troubles(cluster), [])
+}
+
+function troubles({ on, read }: Cluster): readonly string[] {
+  assert.is(on('pve1', ['python3', '/etc/quorate/health.py']).stderr, '')
+  const found = read('var/lib/prometheus/node-exporter/quorate-health.prom').matchAll(/kind="(.*)",subject="(.*)"/g)
+  return [...found].map(([, kind, subject]) => `${kind} ${subject}`)
+}
+
+withCluster('old copies, missing backups, a guest in error and what ties it to its node are found', (cluster) => {
+  healthy(cluster)
+  cluster.set({ synced: { 'pve2 110': Date.now() / 1000 - 16 * 60 }, backups: {}, status: { 110: 'error' } })
+  cluster.write(
+    conf,
+    'rootfs: local-lvm:vm-110-disk-0\nmp0: /srv\nmp1: tank:x,replicate=0\nide2: local:iso/a.iso,media=cdrom\nusb0: spice\n',
+  )
+  const tied = ['ide2', 'mp0', 'mp1', 'rootfs'].map((key) => `tied-to-node wiki ${key}`)
+  assert.equal(troubles(cluster), ['backup-missing wiki', 'copy-old wiki on pve2', 'ha-error wiki', ...tied])
+  assert.match(cluster.read('run/quorate-health'), 'is not on ZFS: pct move-volume 110 rootfs STORAGE')
+})
+
+withCluster('failing and full disks are found, also while the API answers garbage', (cluster) => {
+  healthy(cluster)
+  const says = (name: string, text: string) => cluster.write(`bin/${name}`, `#!/bin/sh\necho '${text}'\n`)
+  says('smartctl', '{"devices":[{"name":"/dev/sda","type":"sat"}],"smart_status":{"passed":false}}')
+  says('zpool', 'rpool\tDEGRADED\t10%\nwell\tONLINE\t79%')
+  says('zfs', 'well/quorate-rescued-1-vm-110-disk-0@quorate-boot-1\t-\t0')
+  says('lvs', '  pve/data:12.50:91.00\n  pve/off::')
+  cluster.write(
+    'proc/mdstat',
+    'md0 : active raid1 sda1[0]\n  10 blocks [2/1] [U_]\n\nmd1 : active raid1\n  10 blocks [2/2] [UU]\n',
+  )
+  cluster.set({ answers: { '/cluster/resources': 'garbage' } })
+  assert.equal(troubles(cluster), [
+    'degraded md0',
+    'degraded rpool',
+    'disk-failing /dev/sda',
+    'filling-up pve/data metadata',
+    'rescued well/quorate-rescued-1-vm-110-disk-0',
+    'unknown guests',
+  ])
+})
+
+withCluster('a ring is stable where its log is 14 days old, and no node failed in them', ({ on, write }) => {
+  const exitWith = (before: string, since: string) => {
+    write('bin/journalctl', `#!/bin/sh\ncase $* in *--until*) echo '${before}' ;; *) echo '${since}' ;; esac\n`)
+    return on('pve1', watchdog.unless.run).exit
+  }
+  assert.equal(
+    [exitWith('up', 'Members left: 2'), exitWith('', 'up'), exitWith('up', 'A processor failed, forming')],
+    [0, 1, 1],
+  )
+})
+
+/** Guests 110 and 111 are on "dead", and were copied to "other" before they wrote once more. 110 goes on there. */
+const returns = `
+for folder in /run /var/lib /mnt; do mount -t tmpfs tmpfs $folder || exit; done
+mkdir -p /run/lock /mnt/etc/pve/local/lxc; cd /mnt; touch etc/pve/.version
+export QUORATE_ROOT=/mnt
+zfs-fuse --no-daemon --no-kstat-mount >/dev/null 2>&1 &
+until zpool list >/dev/null 2>&1; do sleep 0.1; done
+for pool in dead other; do truncate -s 200M $pool.img; zpool create -m /mnt/$pool $pool /mnt/$pool.img; done
+for id in 111 110; do
+  disk=subvol-$id-disk-0; touch etc/pve/local/lxc/$id.conf
+  zfs create dead/$disk; echo copied >dead/$disk/data; zfs snapshot dead/$disk@__replicate_1__
+  zfs send dead/$disk@__replicate_1__ | zfs recv other/$disk
+  echo 'only here' >dead/$disk/data; zfs unmount dead/$disk
+done
+echo 'went on' >other/$disk/data; zfs snapshot other/$disk@__replicate_2__
+zfs send -R -I @__replicate_1__ other/$disk@__replicate_2__ >stream; zpool export other
+replicate() { zfs recv -F dead/$disk <stream >&2 && echo received || echo refused; }
+sh "$1" hold; replicate
+mv etc/pve etc/away; sh "$1" settle 0 || echo 'waits for the cluster'; mv etc/away etc/pve
+rm etc/pve/local/lxc/110.conf
+sh "$1" settle 0 && replicate
+zfs mount -a; cat dead/*/data
+zfs list -H -o name -t snapshot | grep -vc __replicate_
+`
+const why = missing('zfs-fuse') ?? (process.getuid?.() === 0 ? null : 'not root')
+
+;(why === null ? test : test.skip)(
+  `what only a dead node had outlasts the replication to it${why === null ? '' : ` (skipped: ${why})`}`,
+  () => {
+    const { stdout, stderr } = inNamespaceOfRoot(
+      returns,
+      join(import.meta.dirname, '../../../renderers/proxmox/rescue.sh'),
+    )
+    assert.is(stdout, 'refused\nwaits for the cluster\nreceived\nonly here\nwent on\nonly here\n1\n', stderr)
+  },
+)
+
+test.run()

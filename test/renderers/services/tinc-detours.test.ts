@@ -1,0 +1,64 @@
+/** How a VPN that runs comes to find its way round a broken line: its hosts have to change at once, and the votes need not notice. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { compare } from '../../../scripts/lib/bundle/compare.ts'
+import { acceptedTogether } from '../../../scripts/lib/rollout/refusal.ts'
+import { plan } from '../../../scripts/lib/rollout/plan.ts'
+import { variant, type Edits } from '../../analysis/variant.ts'
+
+const tinc = 'services/tinc.yaml'
+const detours = [/port: 655/, 'port: 655\n    detours: true'] as const
+const second: Edits = {
+  'networks.yaml': [[/$/, 'votes: { carrier: tinc, subnets: [10.0.2.0/24], mtu: 1400 }\n']],
+  [tinc]: [[/$/, '  votes: { port: 657, keys: on-host, detours: true }\n']],
+  'services/corosync.yaml': [['[cluster]', '[cluster, votes]']],
+  ...Object.fromEntries(
+    [1, 2, 3].map((id) => [`nodes/pve${id}.yaml`, [[/$/, `  votes: 10.0.2.${id}\n`]] as [RegExp, string][]]),
+  ),
+}
+
+async function planned(before: Edits, after: Edits, acceptOutage: readonly string[] = []) {
+  const [old, young] = [(await variant(before)).rendering, (await variant(after)).rendering]
+  return plan(old, young, compare(old, young), renderers, { last: [], acceptOutage })
+}
+
+test('where it is the only way between the votes, somebody has to accept that they are apart', async () => {
+  const result = await planned({}, { [tinc]: [detours] })
+  assert.is(result.kind, 'refused')
+  const ways = result.kind === 'refused' ? result.refusals.flatMap(({ waysOut }) => waysOut).join('\n') : ''
+  assert.match(ways, 'spare corosync that')
+  assert.match(ways, '--accept-outage corosync')
+})
+
+test('whoever does what the refusal says gets there: a second link first, or all outages accepted', async () => {
+  const all: Edits = { [tinc]: [detours, [/port: 656/, 'port: 656\n    detours: true']] }
+  const link = { 'services/corosync.yaml': [['[cluster]', '[cluster, public]']], 'requirements.yaml': null } as const
+  assert.is((await planned({}, link)).kind, 'rollout')
+  for (const before of [{}, link]) {
+    const refused = await planned(before, { ...before, ...all })
+    const together = refused.kind === 'refused' ? (acceptedTogether(refused.refusals) ?? '') : ''
+    const groups = together.split('--accept-outage ')[1]?.split(' ') ?? []
+    assert.is(groups.includes('corosync'), before !== link)
+    assert.is((await planned(before, { ...before, ...all }, groups)).kind, 'rollout', together)
+  }
+})
+
+test('a second VPN beside it comes one host after the other, and then the first changes without the votes', async () => {
+  const came = await planned({}, second)
+  assert.is(came.kind, 'rollout')
+  const both = { ...second, [tinc]: [detours, ...(second[tinc] as [RegExp, string][])] }
+  const changed = await planned(second, both, ['tinc.cluster'])
+  assert.is(changed.kind, 'rollout')
+  for (const result of [came, changed]) {
+    const steps = result.kind === 'rollout' ? result.rollout.waves.flat() : []
+    const votes = steps.flatMap(({ groups }) => groups.filter(({ group }) => group === 'corosync'))
+    assert.ok(steps.length > 0)
+    assert.equal(
+      votes.filter(({ during }) => during < 3),
+      [],
+    )
+  }
+})
+
+test.run()

@@ -1,0 +1,51 @@
+import fc from 'fast-check'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { tinc } from '../../../renderers/tinc/index.ts'
+import { lookedFor } from '../../../renderers/tinc/settings.ts'
+import type { Lab } from '../../../renderers/renderer.ts'
+import { changed } from '../changed.ts'
+import { labIn } from '../lab-folder.ts'
+
+test('of three hosts and more every pair is connected by one of the two, and everybody looks for somebody', () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 3, max: 40 }), (count) => {
+      const hosts = Array.from({ length: count }, (_, index) => `node-${index}`)
+      const ways = hosts.flatMap((host) => lookedFor(hosts, host).map((other) => [host, other].toSorted().join(' ')))
+      assert.is(new Set(ways).size, (count * (count - 1)) / 2)
+      assert.is(ways.length, new Set(ways).size, 'no pair by both')
+      for (const host of hosts) assert.ok(lookedFor(hosts, host).length > 0, host)
+    }),
+  )
+})
+
+test('two hosts look for each other, and one alone for nobody', () => {
+  assert.equal(lookedFor(['a', 'b'], 'a'), ['b'])
+  assert.equal(lookedFor(['a', 'b'], 'b'), ['a'])
+  assert.equal(lookedFor(['a'], 'a'), [])
+})
+
+const example = await labIn('example')
+const atHome = (lab: Lab, host: string, ip: string) =>
+  changed(lab, ['hosts', host, 'addresses', 'public', 'addresses'], [{ ip, prefix: 24, family: 4 }])
+
+test('a host behind a router looks for all others, and they for nobody that they cannot reach', () => {
+  const all = tinc.settings(atHome(example, 'pve3', '192.168.1.13'))
+  const looked = Object.entries(all).map(([host, { vpns }]) => [host, vpns['cluster']?.connectTo])
+  assert.equal(looked, [
+    ['pve1', ['pve2']],
+    ['pve2', []],
+    ['pve3', ['pve1', 'pve2']],
+  ])
+  assert.is(tinc.flows?.(atHome(example, 'pve3', '192.168.1.13'))[0]?.from, null, 'it comes by its router’s address')
+})
+
+test('two hosts behind routers of their own are named: neither can connect to the other', () => {
+  const one = atHome(example, 'pve3', '192.168.1.13')
+  assert.equal(tinc.problems(one), [])
+  const found = tinc.problems(atHome(one, 'pve2', '192.168.2.12')).map(({ rule, severity }) => `${severity} ${rule}`)
+  assert.equal([...new Set(found)], ['warning nodes-apart'])
+  assert.equal(tinc.problems(atHome(one, 'pve2', '192.168.1.12')), [], 'in one network at home they reach each other')
+})
+
+test.run()

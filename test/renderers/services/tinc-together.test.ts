@@ -1,0 +1,93 @@
+/** What all hosts of a VPN have to say alike, or they look for each other in vain: it changes on all of them in one step. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Lab } from '../../../renderers/shared/model/lab.ts'
+import type { Move, Transition } from '../../../renderers/renderer.ts'
+import { tinc } from '../../../renderers/tinc/index.ts'
+import { changed } from '../changed.ts'
+import { labIn } from '../lab-folder.ts'
+
+const example = await labIn('example')
+const nodes = ['pve1', 'pve2', 'pve3']
+const cluster = ['services', 'tinc', 'networks', 'cluster']
+
+function move(after: Lab, secrets: readonly string[] = [], before = example): Transition {
+  return tinc.transition(tinc.settings(before), tinc.settings(after), new Set(secrets))
+}
+
+/** The nodes stand in a second physical network, too. */
+function withCable(lab: Lab): Lab {
+  const hosts = Object.entries(lab.hosts).map(([name, host]) => {
+    if (host.id === null) return [name, host] as const
+    const addresses = [{ ip: `192.0.2.${host.id}`, prefix: 24, family: 4 as const }]
+    const cable = { network: 'cable', addresses, gateways: [], port: 'eno2', line: null }
+    return [name, { ...host, addresses: { ...host.addresses, cable } }] as const
+  })
+  const network = { ...lab.networks['public']!, name: 'cable' }
+  return { ...lab, networks: { ...lab.networks, cable: network }, hosts: Object.fromEntries(hosts) }
+}
+
+test('another port: all hosts of the VPN restart it in one step, and the other VPN is left alone', () => {
+  const way = move(changed(example, [...cluster, 'port'], 700))
+  assert.is(way.kind, 'lockstep')
+  if (way.kind !== 'lockstep') return
+  assert.equal(
+    way.moves.map(({ part, why, effects }) => [part, why, Object.keys(effects)]),
+    [['tinc.cluster', 'the port of the VPN "cluster" changes from 655 to 700', nodes]],
+  )
+  const { acts, interrupts } = way.moves[0]?.effects['pve2'] ?? { acts: [], interrupts: [] }
+  assert.equal(acts.at(-1), { unit: 'tinc@cluster.service', do: 'restart' })
+  assert.equal(interrupts, ['tinc.cluster@pve2', 'net:cluster@pve2'])
+})
+
+test('another mode, and another way to speak: all hosts of the VPN change in one step', () => {
+  for (const [key, value] of [
+    ['mode', 'router'],
+    ['additions', false],
+    ['detours', true],
+  ] as const) {
+    const way = move(changed(example, [...cluster, key], value))
+    assert.is(way.kind, 'lockstep', key)
+    assert.match(way.kind === 'lockstep' ? (way.moves[0]?.why ?? '') : '', 'how the hosts of the VPN "cluster" speak')
+  }
+})
+
+test('another name: the peers learn it first, and only the host that has it restarts', () => {
+  const way = move(changed(example, [...cluster, 'nodes'], { pve1: { name: 'first' } }))
+  assert.is(way.kind, 'lockstep')
+  if (way.kind !== 'lockstep') return
+  const [{ inCharge, isLast, effects }] = way.moves as [Move]
+  assert.equal([way.moves.length, inCharge, isLast], [1, 'pve1', true])
+  assert.equal(
+    nodes.map((node) => [effects[node]?.acts.at(-1), effects[node]?.interrupts]),
+    nodes.map((node) => [
+      { unit: 'tinc@cluster.service', do: node === 'pve1' ? 'restart' : 'reload' },
+      ['tinc.cluster@pve1', 'net:cluster@pve1'],
+    ]),
+  )
+})
+
+test('another physical network below it does the same to each VPN that runs over it', () => {
+  const lab = withCable(example)
+  const way = move(changed(lab, ['services', 'tinc', 'over'], 'cable'), [], lab)
+  assert.is(way.kind, 'lockstep')
+  if (way.kind !== 'lockstep') return
+  assert.equal(
+    way.moves.map(({ part, why }) => [part, why]),
+    ['cluster', 'services'].map((name) => [
+      `tinc.${name}`,
+      `the VPN "${name}" runs over "cable" and no longer over "public"`,
+    ]),
+  )
+})
+
+test('the addresses of two hosts at once, and a key together with the port, are commits of their own', () => {
+  const address = (lab: Lab, host: string, ip: string) =>
+    changed(lab, ['hosts', host, 'addresses', 'public', 'addresses', 0, 'ip'], ip)
+  const both = move(address(address(example, 'pve1', '198.51.100.77'), 'pve2', '203.0.113.77'))
+  assert.is(both.kind, 'refuse')
+  if (both.kind === 'refuse') assert.match(both.manual, "one host's address per commit")
+  assert.is(move(changed(example, [...cluster, 'port'], 700), ['tinc.cluster.pve1']).kind, 'refuse')
+})
+
+test.run()

@@ -1,0 +1,133 @@
+/** WireGuard's files, plans and import. The real daemons are in test/twin/machines/inside/wireguard.ts. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { RunningHost } from '../../../renderers/renderer.ts'
+import { reader } from '../../../renderers/wireguard/read.ts'
+import { compare } from '../../../scripts/lib/bundle/compare.ts'
+import { fill } from '../../../scripts/lib/bundle/fill.ts'
+import { rememberingSecrets, standInSecrets } from '../../../scripts/lib/deployment/secrets/secrets.ts'
+import { answered } from '../../../scripts/lib/repository/answered.ts'
+import { repositoryFiles } from '../../../scripts/lib/repository/repository-files.ts'
+import { plan } from '../../../scripts/lib/rollout/plan.ts'
+import { renderEdited, type Edit } from '../../twin/edited-lab.ts'
+import { otherAddress, otherPort, secondLink, withoutThird, withWireguard } from './wireguard-lab.ts'
+
+const labWith = (...edits: readonly Edit[]) =>
+  renderEdited('scripts/demo/lab', [['requirements.yaml', ', onlyFor: corosync', ''], ...withWireguard, ...edits])
+
+async function planned(...edits: readonly Edit[]) {
+  const [{ rendering: before }, { rendering: after }] = [await labWith(), await labWith(...edits)]
+  return plan(before, after, compare(before, after), renderers, { last: [] })
+}
+
+async function textOf(host: string, path: string, ...edits: readonly Edit[]): Promise<string> {
+  const { hosts, contents } = (await labWith(...edits)).rendering
+  const file = hosts[host]?.parts.flatMap(({ files }) => files).find((each) => each.path === path)
+  return fill(contents[file?.content ?? ''] ?? [], standInSecrets(), {})
+}
+
+test('the public half of a key is that of RFC 7748, section 6.1', () => {
+  const secrets = rememberingSecrets(() =>
+    Buffer.from('77076d0a7318a57d3c16c17251b26645df4c2f87ebc0992ab177fba51db92c2a', 'hex').toString('base64'),
+  )
+  assert.is(
+    Buffer.from(secrets.value('key', 'x25519-key-pair', 'public'), 'base64').toString('hex'),
+    '8520f0098930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a',
+  )
+})
+
+test('a node behind NAT has to speak first, and one with IPv6 only is reached by that', async () => {
+  const third = (address: string, gateway: string): readonly Edit[] => [
+    ['nodes/pve3.yaml', "[192.0.2.13/24, '2001:db8:3::13/64']", address],
+    ['nodes/pve3.yaml', "[192.0.2.1, '2001:db8:3::1']", gateway],
+  ]
+  const endpoints = async (host: string, edits: readonly Edit[]) =>
+    (await textOf(host, '/etc/wireguard/fast.conf', ...edits)).match(/(?<=Endpoint = ).*/g)
+  const hidden = third('192.168.1.13/24', '192.168.1.1')
+  assert.equal(await endpoints('pve1', hidden), ['203.0.113.12:51820'])
+  assert.equal(await endpoints('pve3', hidden), ['198.51.100.11:51820', '203.0.113.12:51820'])
+  assert.equal(await endpoints('pve1', third('2001:db8:3::13/64', '2001:db8:3::1')), [
+    '203.0.113.12:51820',
+    '[2001:db8:3::13]:51820',
+  ])
+})
+
+test('the firewall lets the votes in by the interfaces for detours, too', async () => {
+  const text = await textOf('pve1', '/etc/quorate/firewall.nft', ...secondLink, [
+    'services/firewall.yaml',
+    null,
+    'hosts: [nodes]\n',
+  ])
+  assert.match(text, /iifname "fast-\*" ip saddr .*corosync/)
+  assert.match(text, '51820-51852')
+})
+
+test('no change of a peer, an address, a port or a link restarts a tunnel, or needs an outage', async () => {
+  for (const edits of [[withoutThird], [otherAddress], [otherPort], secondLink]) {
+    const result = await planned(...edits)
+    assert.is(result.kind, 'rollout', JSON.stringify(result))
+    assert.not.match(JSON.stringify(result), '"do":"restart"')
+  }
+})
+
+test('the votes do not move from one carrier to the other in place', async () => {
+  const result = await planned(
+    ['networks.yaml', 'carrier: tinc', 'carrier: wireguard'],
+    ['services/tinc.yaml', '  cluster:\n    port: 655\n', ''],
+    ['services/wireguard.yaml', '{ fast', '{ cluster: { port: 655 }, fast'],
+  )
+  assert.match(
+    result.kind === 'refused' ? (result.refusals[0]?.why ?? '') : '',
+    'the first node that moves would be cut off',
+  )
+})
+
+test('a new lab may have it between the nodes, and keeps its guests on tinc', async () => {
+  const given = { node: ['a=192.0.2.11/24', 'b=192.0.2.12/24', 'c=192.0.2.13/24'], carrier: 'wireguard' }
+  const files = await repositoryFiles(await answered(given, 'lab', renderers, null), renderers)
+  assert.match(String(files['lab/networks.yaml']), /cluster:[^]*carrier: wireguard[^]*services:[^]*carrier: tinc/)
+})
+
+test('import takes a mesh of the nodes, and names a tunnel that has more', async () => {
+  const { lab } = await labWith()
+  const read = (more: string, path = '/etc/wireguard/fast.conf', byStanza = false) => {
+    const hosts = [1, 2].map((id): RunningHost => {
+      const text = `[Interface]\r\nPrivateKey=k${id}\r\nlistenport = 5 # ours\r\nAddress = 10.0.2.${id}/24\r\n[Peer]\r\nAllowedIPs = 10.0.2.${3 - id}/32\r\n${id === 1 ? more : ''}`
+      return {
+        name: `pve${id}`,
+        platform: 'debian',
+        debian: '13',
+        enabled: byStanza ? [] : ['wg-quick@fast.service'],
+        files: {
+          [path]: { mode: '0600', owner: 'root:root', text: byStanza ? text.replace(/Address.*/, '') : text },
+          '/etc/network/interfaces.d/sdn': {
+            mode: '0644',
+            owner: 'root:root',
+            text: byStanza ? `iface fast inet static\n\taddress 10.0.2.${id}/24\n` : '',
+          },
+        },
+      }
+    })
+    return reader.service(
+      hosts,
+      lab,
+      () => true,
+      () => false,
+    )
+  }
+  assert.equal(read('').service, { over: 'public', networks: { fast: { port: 5, keys: 'secrets' } } })
+  assert.equal(
+    read('').secrets?.map(({ value }) => value),
+    ['k1', 'k2'],
+  )
+  assert.equal(read('', '/etc/wireguard/proxmox/fast.conf', true).service, read('').service)
+  for (const left of [
+    read('[Peer]\nAllowedIPs = 10.0.2.99'),
+    read('PresharedKey = x'),
+    read('', '/etc/wireguard/idle.conf'),
+  ])
+    assert.equal([left.service, left.remarks?.length], [null, 2])
+})
+
+test.run()

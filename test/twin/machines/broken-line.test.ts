@@ -1,0 +1,71 @@
+/**
+ * The line between two nodes breaks for two minutes on real machines: nobody loses the quorum, and there is one router, if the lab is set up for it. A lab
+ * that runs gets there by an ordinary deployment.
+ */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Edit } from '../edited-lab.ts'
+import { inRepository, leftBehind, rehearse, twin } from './rehearse.ts'
+
+const lab = 'scripts/demo/lab'
+/** What check recommends, so that the votes do without the VPN while all of its hosts change. */
+const secondLink: readonly Edit[] = [
+  [
+    'services/corosync.yaml',
+    '[cluster]',
+    '[{ network: cluster, priority: 20 }, { network: public, priority: 10 }]\ntoken: 8000',
+  ],
+  ['requirements.yaml', ', onlyFor: corosync', ''],
+]
+const detours: readonly Edit[] = [
+  ['services/tinc.yaml', 'port: 655', 'port: 655\n    detours: true'],
+  ['services/tinc.yaml', 'port: 656', 'port: 656\n    detours: true'],
+  ['services/keepalived.yaml', 'id: 10', 'id: 10\n    missed: 7'],
+]
+const lease: readonly Edit[] = [['services/dnsmasq.yaml', 'lease: 48h', 'lease: 24h']]
+/** What the plan asks to accept: all but the votes. */
+const accepted = ['tinc.cluster', 'tinc.services', 'dnsmasq', 'keepalived.services']
+
+twin('a lab that runs gets detours, no vote is lost meanwhile, and then a line may break', () =>
+  inRepository(
+    lab,
+    detours,
+    async (folder) => {
+      const faults = ['line-cut:pve1-pve2', 'line-cut:pve1-pve3']
+      const { report, log } = await rehearse(folder, '--accept-outage', ...accepted, '--fault', ...faults)
+      assert.equal(report.violations, [], log.slice(-3000))
+      assert.is(report.groups.find(({ id }) => id === 'corosync')?.fewest, 3)
+      assert.equal(
+        report.faults.map(({ name, host }) => `${name}:${host}`),
+        faults,
+      )
+      assert.equal(leftBehind(), [])
+    },
+    secondLink,
+  ),
+)
+
+twin('with detours a line may break while a step is armed', () =>
+  inRepository(
+    lab,
+    lease,
+    async (folder) => {
+      const { report, log } = await rehearse(folder, '--fault', 'line-cut:pve2-pve3@1')
+      assert.equal(report.violations, [], log.slice(-3000))
+      assert.is(report.faults.length, 1)
+    },
+    [...detours, ['services/corosync.yaml', 'links:', 'token: 8000\nlinks:']],
+  ),
+)
+
+twin('without them a node is without quorum until the line is whole again, and that counts', () =>
+  inRepository(lab, lease, async (folder) => {
+    const { report } = await rehearse(folder, '--fault', 'line-cut:pve1-pve2')
+    assert.match(
+      report.violations.join('\n'),
+      /line-cut of pve1-pve2 after the rollout: corosync@pve[12] was without quorum/,
+    )
+  }),
+)
+
+test.run()

@@ -1,0 +1,87 @@
+/** Runs enclosed: Kubernetes' own API server in the place of k3s, on the example lab's etcd, behind its HAProxy and virtual address. Prints what a client loses. */
+import { execFileSync, spawn } from 'node:child_process'
+import { generateKeyPairSync, randomUUID } from 'node:crypto'
+import { copyFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import * as assert from 'uvu/assert'
+import { settings } from '../../../../renderers/k3s/settings.ts'
+import { gapsIn, longest, lostIn, type Sample } from '../../../../scripts/lib/twin/sampling/series.ts'
+import { visitorNamespace } from '../../../../scripts/lib/twin/machines/wan.ts'
+import { untilHealthy } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { renderEdited, type Edit } from '../../edited-lab.ts'
+import { operator } from './operator.ts'
+
+const server = execFileSync('/bin/sh', ['-c', 'command -v kube-apiserver'], { encoding: 'utf8' }).trim()
+const { sh, deploy, twin, nodes, context, pass } = await operator()
+const token = randomUUID()
+const key = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ type: 'pkcs1', format: 'pem' })
+for (const { name, address, cluster } of Object.values(settings((await renderEdited('lab', [])).lab))) {
+  const { root } = twin.machine(name)
+  const words = [
+    `--etcd-servers=${cluster.datastore.join(',')} --advertise-address=${address} --service-cluster-ip-range=${cluster.services}`,
+    '--token-auth-file=/etc/tokens --service-account-issuer=lab --service-account-key-file=/etc/key --service-account-signing-key-file=/etc/key',
+  ]
+  copyFileSync(server, `${root}/usr/bin/kube-apiserver`)
+  writeFileSync(`${root}/etc/key`, key)
+  writeFileSync(`${root}/etc/tokens`, `${token},client,1,system:masters\n`)
+  writeFileSync(
+    `${root}/etc/systemd/system/api.service`,
+    `[Service]\nExecStart=/usr/bin/kube-apiserver ${words.join(' ')}\nRestart=always\nRestartSec=5\n[Install]\nWantedBy=multi-user.target\n`,
+  )
+  await sh(name, 'systemctl enable --now api')
+}
+
+const answers: (Sample & { readonly isLost: boolean })[] = []
+const client = [process.execPath, '--import', 'tsx', join(import.meta.dirname, 'kubernetes-client.ts')]
+const { stdout } = spawn('ip', ['netns', 'exec', visitorNamespace('services'), ...client], {
+  env: { ...process.env, TOKEN: token },
+})
+createInterface({ input: stdout }).on('line', (line) =>
+  answers.push({ at: Number.parseInt(line), well: line.endsWith('well'), isLost: line.endsWith('lost') }),
+)
+
+/** Until 150 more in a row went well. */
+async function serves(when: string): Promise<void> {
+  const least = answers.length + 150
+  for (let tries = 0; answers.length < least || !answers.slice(-150).every(({ well }) => well); tries += 1) {
+    assert.ok(tries < 300, `the API does not serve ${when}`)
+    await sleep(1000)
+  }
+}
+
+async function watched(title: string, act: () => Promise<unknown>): Promise<void> {
+  const from = Date.now()
+  await act()
+  await serves(`after ${title}`)
+  const [to, samples] = [Date.now(), answers.toSorted((a, b) => a.at - b.at)]
+  const { asked, lost } = lostIn({ samples }, from, to)
+  const gaps = gapsIn({ samples, every: 100 }, from, to)
+  const span = ((gaps.at(-1)?.to ?? 0) - (gaps[0]?.from ?? 0)) / 1000
+  process.stderr.write(
+    `client, ${title}: ${lost} of ${asked} failed, within ${span.toFixed(0)} s; none went through for ${longest(gaps).toFixed(1)} s\n`,
+  )
+}
+
+await serves('at all')
+const changes: readonly Edit[] = [
+  ['services/etcd.yaml', 'clients:', 'heartbeat: 150\nelection: 1500\nclients:'],
+  ['services/haproxy.yaml', 'kube3: {}', 'kube3: { weight: 2 }'],
+  ['services/keepalived.yaml', 'front1: 250, front2: 230', 'front1: 240, front2: 220'],
+]
+for (const [index, [file]] of changes.entries())
+  await watched(`a change of ${file}`, () => deploy(changes.slice(0, index + 1)))
+for (const node of nodes) {
+  await watched(`the death of ${node}`, () => twin.powerOff(node))
+  await watched(`the return of ${node}`, async () => {
+    await twin.powerOn(node)
+    assert.is(await untilHealthy(context.groups, twin.machine, 120_000), null)
+  })
+}
+assert.equal(
+  answers.filter(({ isLost }) => isLost),
+  [],
+  'what was written can be read',
+)
+await pass()

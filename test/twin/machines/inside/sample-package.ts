@@ -1,0 +1,60 @@
+/** A small Debian package with a daemon that starts as soon as it is installed, in an archive on the machine itself: nothing is fetched from anywhere. */
+import type { Edit } from '../../edited-lab.ts'
+
+/** What debhelper writes for a unit (dh_installsystemd). */
+const postinst = `#!/bin/sh
+set -e
+[ "$1" = configure ] || exit 0
+deb-systemd-helper unmask sample.service >/dev/null || true
+if deb-systemd-helper --quiet was-enabled sample.service; then deb-systemd-helper enable sample.service >/dev/null || true
+else deb-systemd-helper update-state sample.service >/dev/null || true; fi
+if [ -d /run/systemd/system ]; then
+  systemctl --system daemon-reload >/dev/null || true
+  if [ -n "$2" ]; then action=restart; else action=start; fi
+  deb-systemd-invoke $action sample.service >/dev/null || true
+fi`
+
+const files = (version: string, daemon: string, after: string) => ({
+  'DEBIAN/control': `Package: quorate-sample\nVersion: ${version}\nArchitecture: all\nMaintainer: test <test@example.org>\nDescription: a daemon that starts by default`,
+  'DEBIAN/conffiles': '/etc/sample.conf',
+  'DEBIAN/postinst': `${postinst}\n${after}`,
+  'etc/sample.conf': 'default',
+  // Each start is written down, with what it was configured with.
+  'usr/sbin/sample': `#!/bin/sh\ncat /etc/sample.conf >>/var/log/sample\n${daemon}`,
+  'usr/lib/systemd/system/sample.service':
+    '[Unit]\nDescription=Sample\n[Service]\nExecStart=/usr/sbin/sample\n[Install]\nWantedBy=multi-user.target',
+})
+
+/** For the machine's shell. It has no other source of packages from then on. */
+export const sampleArchive = ({ version = '1.0', daemon = 'exec sleep infinity', after = ':' } = {}) =>
+  [
+    'set -e; mkdir -p /srv/archive; cd /srv/archive',
+    ...Object.entries(files(version, daemon, after)).map(([path, text]) => {
+      const bytes = Buffer.from(`${text}\n`).toString('base64')
+      return `mkdir -p "$(dirname tree/${path})"; echo ${bytes} | base64 -d >tree/${path}`
+    }),
+    'chmod 0755 tree/DEBIAN/postinst tree/usr/sbin/sample',
+    'dpkg-deb --root-owner-group --build tree sample.deb',
+    '{ dpkg-deb -f sample.deb; echo Filename: ./sample.deb; echo Size: $(stat -c %s sample.deb); echo SHA256: $(sha256sum <sample.deb | cut -d" " -f1); } >Packages',
+    'rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/*',
+    'echo "deb [trusted=yes] copy:/srv/archive ./" >/etc/apt/sources.list.d/archive.list',
+  ].join('; ')
+
+/** The lab has the daemon on this host, with a configuration of its own. */
+export function withSample(host: string): readonly Edit[] {
+  const item = {
+    title: 'A daemon that starts by default',
+    hosts: [host],
+    layer: 'monitoring',
+    files: ['/etc/sample.conf'],
+    packages: { 'quorate-sample': '/usr/sbin/sample' },
+    onChange: [{ unit: 'sample.service', do: 'restart' }],
+    onRemove: [{ unit: 'sample.service', do: 'stop' }],
+    probe: [{ title: 'the sample runs', run: ['systemctl', 'is-active', 'sample.service'] }],
+  }
+  return [
+    ['lab.yaml', '\nplatform: ', '\npackages: install\nplatform: '],
+    ['services/custom.yaml', null, JSON.stringify({ sample: item })],
+    [`files/${host}/etc/sample.conf`, null, 'ours\n'],
+  ]
+}

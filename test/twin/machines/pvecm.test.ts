@@ -1,0 +1,27 @@
+import * as assert from 'uvu/assert'
+import type { Found } from './inside/pvecm.ts'
+import { leftBehind, runInside, twin } from './rehearse.ts'
+
+twin(
+  'three Proxmox nodes as installed become one cluster by typed commands, and one that is cut off keeps what it had',
+  async () => {
+    const found = JSON.parse(await runInside('scripts/demo/lab', 'pvecm.ts', [])) as Found
+    assert.equal(found.alone, ['pve1', 'pve2', 'pve3'])
+    assert.equal(found.together, ['pve1', 'pve1', 'pve1'])
+    assert.match(found.halfway, /Permission denied|Operation not permitted/)
+    assert.equal(
+      found.joined,
+      ['pve2', 'pve3'].map((node) => `successfully added node '${node}' to cluster.`),
+    )
+    assert.equal([...new Set(found.quorate)], ['Quorate:          Yes\nsame'])
+    assert.equal(found.members.cluster, { name: 'small', version: 3, nodes: 3, quorate: 1 })
+    assert.equal(Object.keys(found.members.nodelist), ['pve1', 'pve2', 'pve3'])
+    assert.match(found.first, 'Operation not permitted')
+    assert.match(found.later, 'Permission denied')
+    assert.is(found.modes, '440\n555\n500')
+    assert.equal([found.old, found.back], ['old', 'new'])
+    assert.equal(leftBehind(), [])
+  },
+)
+
+twin.run()
