@@ -7,18 +7,18 @@ import type { Rendering } from './lib/bundle/rendering.ts'
 import type { Definition } from './lib/definition/definition.ts'
 import type { Problem } from './lib/definition/problem.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
-import { plural, reportProblems } from './lib/definition/report.ts'
+import { reportProblems } from './lib/definition/report.ts'
 import type { Exit } from './lib/failure.ts'
 import { adviceText } from './lib/review/text/advice-text.ts'
 import { requirementReports, requirementsText, type RequirementReport } from './lib/review/text/requirements-text.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Finding, Lab, Renderer } from '../renderers/renderer.ts'
 import type { Terminal } from './cli/terminal.ts'
+import { plural } from './lib/plural.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface CheckOptions {
+export interface CheckOptions extends LabOptions {
   /** The lab's folder, relative to the working directory. */
-  readonly lab: string
-  readonly json: boolean
   /** Whether the daemons' own checkers look at the files, too. */
   readonly daemons?: boolean
   /** Whether each of them has to be there. */

@@ -30,10 +30,9 @@ import { jumpHosts } from './lib/rollout/order.ts'
 import { TamperedError } from './lib/secrets/refusals.ts'
 import { hostsBeneath, overSsh, thisRun, type Reach } from './cli/reach.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { HostOptions } from './cli/options.ts'
 
-export interface DeployOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface DeployOptions extends HostOptions {
   readonly apply: boolean
   /** Deploy this revision instead of what is in the working tree. */
   readonly at?: string
@@ -54,9 +53,6 @@ export interface DeployOptions {
   readonly gone?: string
   /** Files and folders that others get to see, to be searched for secrets when the run is over. */
   readonly artifacts: readonly string[]
-  readonly identity?: string
-  readonly knownHosts?: string
-  readonly json: boolean
 }
 
 /** Prints what happens as it happens, then the outcome. Throws a FailureError where it does not come to asking a host. */

@@ -13,15 +13,12 @@ import { labMarks, type LabMarks } from './lib/review/markdown/lab-marks.ts'
 import { labMermaid } from './lib/review/markdown/lab-mermaid.ts'
 import { neverDeployedText, undeployedText } from './lib/review/text/since-deployed-text.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface DiffOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface DiffOptions extends LabOptions {
   /** The revision to compare with; without it, the merge base with the main branch. */
   readonly base?: string
   readonly format: 'text' | 'markdown' | 'mermaid' | 'json'
-  /** The same as the format "json". */
-  readonly json: boolean
 }
 
 /** Prints the changes from the base to the working tree. */

@@ -8,11 +8,10 @@ import { explanationText, topicsText } from './lib/review/text/explanation-text.
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
 import { nearest } from '../renderers/shared/nearest.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface ExplainOptions {
+export interface ExplainOptions extends LabOptions {
   /** The lab's folder; its repository may have services of its own. The folder need not be there. */
-  readonly lab: string
-  readonly json: boolean
   /** Each a file, a service or a key: "nodes", "haproxy", "haproxy.backends.port". */
   readonly words: readonly string[]
 }

@@ -11,12 +11,9 @@ import type { Exit } from './lib/failure.ts'
 import { failuresText } from './lib/review/text/failures-text.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface FailuresOptions {
-  /** The lab's folder. */
-  readonly lab: string
-  readonly json: boolean
-}
+export type FailuresOptions = LabOptions
 
 /** Prints them, the worst first. Throws a FailureError for a lab that cannot be rendered. */
 export async function failures(options: FailuresOptions, terminal: Terminal): Promise<Exit> {

@@ -2,7 +2,6 @@
 import { join, resolve } from 'node:path'
 import { openQuestions, type Keyboard } from './cli/keyboard.ts'
 import { loadRenderers } from './lib/definition/registry.ts'
-import { plural } from './lib/definition/report.ts'
 import type { Exit } from './lib/failure.ts'
 import { answered, type Given } from './lib/repository/answered.ts'
 import { labNameFor } from './lib/repository/lab-name.ts'
@@ -11,6 +10,7 @@ import { repositoryFiles } from './lib/repository/repository-files.ts'
 import { requireEmpty, writeRepository, type History } from './lib/repository/write-repository.ts'
 import { packageRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import { plural } from './lib/plural.ts'
 
 export interface InitOptions extends Given {
   /** The folder. */

@@ -14,17 +14,13 @@ import { repoRootOf } from './lib/roots.ts'
 import { copiesRule, sealerFor } from './lib/secrets/seal.ts'
 import { overSsh, type Reach } from './cli/reach.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { HostOptions } from './cli/options.ts'
 
-export interface KeepOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface KeepOptions extends HostOptions {
   /** The folder for the copies. */
   readonly to: string
   /** Nodes whose newest copy is young enough, too. */
   readonly now: boolean
-  readonly identity?: string
-  readonly knownHosts?: string
-  readonly json: boolean
 }
 
 /** 0: every node has a copy that is young enough. Throws a FailureError that names the nodes that gave none, after all were asked. */

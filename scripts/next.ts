@@ -8,11 +8,9 @@ import { readSources } from './lib/definition/source.ts'
 import type { Exit } from './lib/failure.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface NextOptions {
-  /** The lab's folder. */
-  readonly lab: string
-  readonly json: boolean
+export interface NextOptions extends LabOptions {
   /** What is wanted ("address", "vmid", "vrid", "port"), and of which network or service. */
   readonly words: readonly string[]
 }

@@ -16,14 +16,12 @@ import { withNeededPackages } from './lib/rollout/needed-packages.ts'
 import type { Plan } from './lib/rollout/rollout.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface PlanOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface PlanOptions extends LabOptions {
   /** A revision; without it, the merge base with the main branch. */
   readonly base?: string
   readonly format: 'text' | 'mermaid' | 'json'
-  readonly json: boolean
 }
 
 /** Prints the rollout, or why there is none. 0: it is safe; 4: refused. Throws a FailureError for a lab that cannot be rendered. */

@@ -21,10 +21,9 @@ import { requestFor } from './lib/twin/request-for.ts'
 import type { RehearsalRequest, Tell } from './lib/twin/request.ts'
 import type { Lab } from '../renderers/renderer.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface RehearseOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface RehearseOptions extends LabOptions {
   /** A revision; without it, the merge base with the main branch. */
   readonly base?: string
   readonly fault: readonly string[]
@@ -35,8 +34,6 @@ export interface RehearseOptions {
   readonly keep: boolean
   readonly shell?: string
   readonly format: 'text' | 'markdown' | 'json'
-  /** The same as the format "json". */
-  readonly json: boolean
   /** A file that the report is written to as well, as --json prints it. */
   readonly report?: string
 }

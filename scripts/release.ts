@@ -13,14 +13,10 @@ import { FailureError, type Exit } from './lib/failure.ts'
 import { releaseText } from './lib/review/text/release-text.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { HostOptions } from './cli/options.ts'
 
-export interface ReleaseOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface ReleaseOptions extends HostOptions {
   readonly apply: boolean
-  readonly identity?: string
-  readonly knownHosts?: string
-  readonly json: boolean
   /** The hosts. */
   readonly words: readonly string[]
 }

@@ -8,15 +8,13 @@ import { loadRenderers } from './lib/definition/registry.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface RenderOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface RenderOptions extends LabOptions {
   /** The folder to write to. */
   readonly out?: string
   /** These hosts only; none: all. */
   readonly host: readonly string[]
-  readonly json: boolean
 }
 
 /** Renders the lab and writes or prints what its hosts should hold. */

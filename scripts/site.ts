@@ -13,19 +13,15 @@ import type { Live } from './lib/site/live.ts'
 import { sitePages } from './lib/site/pages.ts'
 import { writeSite } from './lib/site/write-site.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { HostOptions } from './cli/options.ts'
 
-export interface SiteOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface SiteOptions extends HostOptions {
   /** The folder to write to. */
   readonly out?: string
   /** A folder that may hold rollout.json and rehearsal.json. */
   readonly review?: string
   /** Ask the hosts what they are at; without it the same commit gives the same bytes. */
   readonly live: boolean
-  readonly identity?: string
-  readonly knownHosts?: string
-  readonly json: boolean
 }
 
 /** Writes the pages and says where. Throws a FailureError for a lab that cannot be rendered and for a folder that holds something else. */

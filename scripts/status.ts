@@ -15,15 +15,11 @@ import { statusText } from './lib/review/text/lab-state-text.ts'
 import { deployedText, unfinishedText } from './lib/review/text/since-deployed-text.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { HostOptions } from './cli/options.ts'
 
-export interface StatusOptions {
-  /** The lab's folder. */
-  readonly lab: string
+export interface StatusOptions extends HostOptions {
   /** These hosts only; empty: all. */
   readonly host: readonly string[]
-  readonly identity?: string
-  readonly knownHosts?: string
-  readonly json: boolean
 }
 
 /** 0: every host answered; 4: one did not. */

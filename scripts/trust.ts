@@ -13,14 +13,9 @@ import type { Exit } from './lib/failure.ts'
 import { trustDocument, trustText } from './lib/review/text/host-keys-text.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import type { HostOptions } from './cli/options.ts'
 
-export interface TrustOptions extends TrustWords {
-  /** The lab's folder. */
-  readonly lab: string
-  readonly identity?: string
-  readonly knownHosts?: string
-  readonly json: boolean
-}
+export type TrustOptions = HostOptions & TrustWords
 
 /** 0: every host that was asked for is pinned; 4: a person has to compare first. Throws a FailureError, and pins nothing, where one thing is wrong. */
 export async function trust(options: TrustOptions, terminal: Terminal, access = keyAccess): Promise<Exit> {

@@ -1,16 +1,13 @@
 /** `quorate upgrade`: brings what a repository has from quorate to the version that is installed. No host is asked. */
 import { resolve } from 'node:path'
-import { plural } from './lib/definition/report.ts'
 import type { Exit } from './lib/failure.ts'
 import { upgradeRepository, type Upgraded } from './lib/repository/upgraded.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
+import { plural } from './lib/plural.ts'
+import type { LabOptions } from './cli/options.ts'
 
-export interface UpgradeOptions {
-  /** The lab's folder. */
-  readonly lab: string
-  readonly json: boolean
-}
+export type UpgradeOptions = LabOptions
 
 /** Prints what was written. Throws a FailureError (exit 2), and then nothing was. */
 export async function upgrade(options: UpgradeOptions, terminal: Terminal): Promise<Exit> {

@@ -4,7 +4,6 @@ import {
   hostPlace,
   quiet,
   servicePlace,
-  type Act,
   type Effect,
   type File,
   type Part,
@@ -14,7 +13,7 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
-import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
 import environment from './etcd.njk'
 import firstStart from './first-start.njk'
@@ -41,7 +40,6 @@ export const etcd: Renderer<EtcdSettings> = {
 
 const unit = 'etcd.service'
 const firstStartFile = '/etc/default/etcd-first-start'
-const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }
 
 function parts(host: string, mine: EtcdSettings): readonly Part[] {
   const { cluster } = mine

@@ -1,8 +1,9 @@
 import { doubt, hostPlace, hostsOf, mistake, mistakenKey, serviceOf, servicePlace } from '../renderer.ts'
 import type { Finding, Host, Lab } from '../renderer.ts'
 import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
-import { addressIn, familyOf, timersOf } from './settings.ts'
+import { familyOf, timersOf } from './settings.ts'
 import type { EtcdService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 /** What etcd would only say when it runs, or when a node is lost: members that do not reach each other, fall together, or elect for ever. */
 export function problems(lab: Lab): readonly Finding[] {

@@ -1,6 +1,7 @@
 import { nodeInterface } from '../shared/network/node-interface.ts'
 import { hostsOf, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { EtcdService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 export type EtcdSettings = {
   /** The host's own name, and the member's. */
@@ -60,9 +61,4 @@ export function timersOf({ heartbeat = 100, election = 1000 }: EtcdService): Pic
 export function familyOf(hosts: readonly Host[], network: string): 4 | 6 {
   const isThere = (host: Host) => host.addresses[network] !== undefined
   return hosts.some((host) => isThere(host) && addressIn(host, network, 4) === null) ? 6 : 4
-}
-
-/** A host's first address of a family in a network; null where there is none. */
-export function addressIn(host: Host, network: string, family: 4 | 6): string | null {
-  return host.addresses[network]?.addresses.find((address) => address.family === family)?.ip ?? null
 }

@@ -12,8 +12,9 @@ import type { Finding, Host, Lab } from '../renderer.ts'
 import { remedyForName } from '../shared/nearest.ts'
 import { isAddress, overlap } from '../shared/network/subnet.ts'
 import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
-import { addressIn, rangesOf, serversOf } from './settings.ts'
+import { rangesOf, serversOf } from './settings.ts'
 import type { K3sService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 /** What k3s only finds when it runs, or when a node is lost. */
 export function problems(lab: Lab): readonly Finding[] {

@@ -1,5 +1,6 @@
 import { hostsOf, movingAddresses, portId, serviceOf, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
 import type { K3sService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 export type K3sSettings = {
   readonly name: string
@@ -77,9 +78,4 @@ export function rangesOf({
   services = '10.43.0.0/16',
 }: K3sService): Pick<Cluster, 'pods' | 'services'> {
   return { pods, services }
-}
-
-/** A host's first IPv4 address in a network: pods have IPv4 here. */
-export function addressIn(host: Host, network: string): string | null {
-  return host.addresses[network]?.addresses.find(({ family }) => family === 4)?.ip ?? null
 }

@@ -1,18 +1,9 @@
 /** keepalived: virtual routers, and other addresses that move, by VRRP over unicast. */
 import { addressThere } from '../shared/network/address-there.ts'
-import {
-  hostPlace,
-  movingPlace,
-  servicePlace,
-  type Act,
-  type Part,
-  type PerHost,
-  type Renderer,
-  type Text,
-} from '../renderer.ts'
+import { hostPlace, movingPlace, servicePlace, type Part, type PerHost, type Renderer, type Text } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
-import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
 import { flows } from './flows.ts'
 import { told } from './given-up.ts'
@@ -49,7 +40,6 @@ function prioritiesOf(hosts: readonly string[]): PerHost<number> {
 }
 
 const unit = 'keepalived.service'
-const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }
 
 function parts(host: string, mine: KeepalivedSettings): readonly Part[] {
   const { kind, instances } = mine

@@ -1,11 +1,11 @@
 /** The lockstep of one or several routers that have hosts in common. */
-import type { Act, Effect, Id, Move, PerHost } from '../renderer.ts'
+import type { Effect, Id, Move, PerHost } from '../renderer.ts'
 import type { Difference } from './difference.ts'
 import { goneFrom } from './given-up.ts'
 import type { Instance, KeepalivedSettings } from './settings.ts'
+import { daemonReload } from '../shared/units/unit-drop-in.ts'
 
 const unit = 'keepalived.service'
-const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }
 
 /**
  * Backups stop, the master is told to reload, backups start. Measured with keepalived 2.2.7 on three hosts in network namespaces, pinged every

@@ -1,8 +1,8 @@
 /** What a host finds out about itself and node exporter does not know: one line each in the file that facts.sh reads. */
 import type { Host, Lab } from '../renderer.ts'
 import { isMeant, nodesIn as allNodes } from '../renderer.ts'
-import { addressIn } from './service.ts'
 import type { PrometheusService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 export type Fact =
   /** Whether it is in a quorum. */

@@ -13,7 +13,7 @@ import {
   type Renderer,
 } from '../renderer.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
-import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
 import { alertmanagerConfig, argumentsOf, factFiles, serverFiles } from './files.ts'
 import { flows } from './flows.ts'
@@ -37,7 +37,6 @@ export const prometheus: Renderer<PrometheusSettings> = {
   reader: leftAsItIs('/etc/prometheus/*.yml'),
 }
 
-const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }
 const told: Effect = { acts: [daemonReload], interrupts: [], maxSeconds: 0 }
 
 function parts(host: string, mine: PrometheusSettings): readonly Part[] {

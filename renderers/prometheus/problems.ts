@@ -14,9 +14,10 @@ import { isAddress } from '../shared/network/subnet.ts'
 import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
 import { alertNames } from './alerts.ts'
 import { expressionFault } from './expression.ts'
-import { addressIn, addressOf, standing, type AskedJob } from './service.ts'
+import { addressOf, standing, type AskedJob } from './service.ts'
 import { settings } from './settings.ts'
 import type { PrometheusService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 /** What promtool does not find, and what it would find only on a server: all of it stands on a line of the lab. */
 export function problems(lab: Lab): readonly Finding[] {

@@ -1,5 +1,6 @@
 import { hostsOf, type Host, type Lab } from '../renderer.ts'
 import type { PrometheusService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 export type AskedJob = NonNullable<PrometheusService['targets']>[string]
 
@@ -18,11 +19,6 @@ export function standing(lab: Lab, service: PrometheusService, names: readonly s
 /** A host's address in the network, of the family in which all reach each other; null where there is none. */
 export function addressOf(lab: Lab, service: PrometheusService, host: Host): string | null {
   return addressIn(host, service.network, familyOf(lab, service))
-}
-
-/** A host's first address of a family in a network; null where there is none. */
-export function addressIn(host: Host, network: string, family: 4 | 6): string | null {
-  return host.addresses[network]?.addresses.find((address) => address.family === family)?.ip ?? null
 }
 
 const families = new WeakMap<PrometheusService, { readonly hosts: Lab['hosts']; readonly family: 4 | 6 }>()

@@ -1,7 +1,8 @@
 import { hostPlace, mistakenKey, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
 import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
-import { ipv4Of, serversOf } from './settings.ts'
+import { serversOf } from './settings.ts'
 import type { SlapdService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 /** Servers that would be nowhere, or could not copy from each other. */
 export function problems(lab: Lab): readonly Finding[] {
@@ -13,7 +14,7 @@ export function problems(lab: Lab): readonly Finding[] {
   // OpenLDAP's own client with GnuTLS gives an IPv6 address to the server as its name, which the server refuses (measured with 2.5.13).
   const kind = servers.length > 1 ? 'IPv4 address' : 'address'
   const missing = servers.filter((host) =>
-    servers.length > 1 ? ipv4Of(host, network) === null : host.addresses[network] === undefined,
+    servers.length > 1 ? addressIn(host, network) === null : host.addresses[network] === undefined,
   )
   return [
     ...unknownMembers(lab, hosts, servicePlace('slapd', 'hosts')),

@@ -1,6 +1,7 @@
 import { nodeInterface } from '../shared/network/node-interface.ts'
 import { hostsOf, serviceOf, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
 import type { SlapdService } from './schema.ts'
+import { addressIn } from '../shared/network/address-in.ts'
 
 export type SlapdSettings = {
   readonly kind: 'node' | 'guest'
@@ -34,7 +35,7 @@ export function settings(lab: Lab): PerHost<SlapdSettings> {
       .toSorted()
       .map((name) => ({ name, secret: readers[name] ?? '' })),
     main: main.name,
-    source: servers.length > 1 ? ipv4Of(main, network) : null,
+    source: servers.length > 1 ? addressIn(main, network) : null,
   }
   return Object.fromEntries(
     servers.map((host) => {
@@ -47,9 +48,4 @@ export function settings(lab: Lab): PerHost<SlapdSettings> {
 /** In the order of the definition, each once. */
 export function serversOf(lab: Lab, { hosts }: SlapdService): readonly Host[] {
   return [...new Set(hosts.flatMap((name) => hostsOf(lab, [name])))]
-}
-
-/** The first; null where there is none. */
-export function ipv4Of(host: Host, network: string): string | null {
-  return host.addresses[network]?.addresses.find(({ family }) => family === 4)?.ip ?? null
 }

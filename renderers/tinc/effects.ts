@@ -1,6 +1,7 @@
-import type { Act, Effect } from '../renderer.ts'
+import type { Effect } from '../renderer.ts'
 import { outOfVpn } from '../shared/network/vpn.ts'
 import type { Vpn } from './settings.ts'
+import { daemonReload } from '../shared/units/unit-drop-in.ts'
 
 /** The tap is made anew and every session of the host with it; measured: pings missing for 0.3 s where both sides connect, and for the pause in between. */
 export function restart(host: string, vpn: Vpn): Effect {
@@ -24,8 +25,6 @@ export function reload(host: string, vpn: Vpn): Effect {
 export function meet(host: string, vpn: Vpn): Effect {
   return { ...reload(host, vpn), interrupts: [], maxSeconds: 0 }
 }
-
-export const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }
 
 /** Never "tinc.service": the umbrella restarts every VPN of the host at once. */
 export function unitOf(vpn: Vpn): string {

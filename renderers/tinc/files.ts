@@ -8,8 +8,8 @@ import {
   type Template,
   type Text,
 } from '../renderer.ts'
-import { unitDropIn } from '../shared/units/unit-drop-in.ts'
-import { daemonReload, reload, restart, unitOf } from './effects.ts'
+import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { reload, restart, unitOf } from './effects.ts'
 import { keyId } from './key-change.ts'
 import hostFile from './host.njk'
 import keyFile from './rsa_key.priv.njk'

@@ -1,8 +1,7 @@
-import type { Act, Effect } from '../renderer.ts'
+import type { Effect } from '../renderer.ts'
 import { outOfVpn } from '../shared/network/vpn.ts'
 import type { Vpn } from './settings.ts'
-
-export const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }
+import { daemonReload } from '../shared/units/unit-drop-in.ts'
 
 export function unitOf(vpn: Vpn): string {
   return `wg-quick@${vpn.interface}.service`

@@ -19,11 +19,12 @@ import { unitActive } from '../shared/units/unit-active.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
 import babeldConf from './babeld.conf.njk'
 import babeldService from './babeld.service.njk'
-import { away, daemonReload, reload, takeDown, unitOf } from './effects.ts'
+import { away, reload, takeDown, unitOf } from './effects.ts'
 import { endpointFor, highestId, type Peer, type Vpn } from './settings.ts'
 import sync from './sync.sh'
 import dropIn from './unit.njk'
 import conf from './wg.conf.njk'
+import { daemonReload } from '../shared/units/unit-drop-in.ts'
 
 export function partsOf(vpn: Vpn): readonly Part[] {
   return [tunnel(vpn), ...(vpn.detours ? [routing(vpn)] : [])]

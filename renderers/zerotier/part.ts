@@ -9,11 +9,11 @@ import { interfaceOf } from './naming.ts'
 import type { ZerotierSettings } from './settings.ts'
 import unitFile from './unit.njk'
 import visitors from './visitors.njk'
+import { daemonReload } from '../shared/units/unit-drop-in.ts'
 
 export const unit = 'zerotier-one.service'
 const home = '/var/lib/zerotier-one'
 const rules = '/etc/quorate/visitors.nft'
-const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }
 const enable: Act = { unit, do: 'enable' }
 /** Only who may no longer come is cut off. */
 const load: Effect = {

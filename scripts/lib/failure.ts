@@ -26,3 +26,14 @@ export class FailureError extends Error {
     this.exit = exit
   }
 }
+
+/** What stops a run before its first step. */
+export function refusedRun(what: string, where: string, next: string, exit: Exit = 4): FailureError {
+  return new FailureError({ what, where, now: 'nothing was changed on any host', next }, exit)
+}
+
+/** What is wrong with the words of a verb that would have asked hosts. */
+export function wrongUsage(what: string, where: string, next: string, cause?: unknown): FailureError {
+  const options = cause === undefined ? undefined : { cause }
+  return new FailureError({ what, where, now: 'no host was contacted', next }, 2, options)
+}

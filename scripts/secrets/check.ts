@@ -1,15 +1,13 @@
 /** `quorate secrets check`: whether the lab's secrets are all there, and encrypted for whom they should be. Needs no key. */
 import { resolve } from 'node:path'
-import { reportProblems, plural } from '../lib/definition/report.ts'
+import { reportProblems } from '../lib/definition/report.ts'
 import type { Exit } from '../lib/failure.ts'
 import { labSecrets, type LabSecrets } from '../lib/secrets/lab-secrets.ts'
 import type { Terminal } from '../cli/terminal.ts'
+import { plural } from '../lib/plural.ts'
+import type { LabOptions } from '../cli/options.ts'
 
-export interface SecretsOptions {
-  /** The lab's folder. */
-  readonly lab: string
-  readonly json: boolean
-}
+export type SecretsOptions = LabOptions
 
 /** Prints names, never a value; 1 where something is wrong. */
 export async function checkSecrets(options: SecretsOptions, terminal: Terminal): Promise<Exit> {

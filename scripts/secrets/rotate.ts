@@ -1,13 +1,13 @@
 /** `quorate secrets rotate`: a new data key, for those whom .sops.yaml names and nobody else. */
 import { copyFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { plural } from '../lib/definition/report.ts'
 import { sopsFailed } from '../lib/deployment/secrets/set-secret.ts'
 import { runSops } from '../lib/deployment/secrets/sops-program.ts'
 import { FailureError, type Exit } from '../lib/failure.ts'
 import { labSecrets, type LabSecrets } from '../lib/secrets/lab-secrets.ts'
 import type { Terminal } from '../cli/terminal.ts'
 import type { SecretsOptions } from './check.ts'
+import { plural } from '../lib/plural.ts'
 
 export async function rotate(options: SecretsOptions, terminal: Terminal): Promise<Exit> {
   const lab = await labSecrets(resolve(options.lab))

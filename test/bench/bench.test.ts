@@ -7,6 +7,7 @@ import { benchText } from '../../scripts/lib/review/text/bench-text.ts'
 import { run } from '../../scripts/quorate.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { openSshSkip } from '../deployment/openssh-skip.ts'
+import { byHand } from '../tools/paper.ts'
 
 const time = timed([100, 300, 200])
 const compared = { quorate: time, floor: timed([100]), ratio: 2 }
@@ -75,13 +76,7 @@ test('a number of hosts that is none is wrong usage', async () => {
     live: false,
   }
   let said = ''
-  const surroundings = {
-    onInterrupt: () => {},
-    isWorkflow: false,
-    written: async () => [],
-    onLeak: () => {},
-  }
-  assert.is(await run(['bench', '--hosts', 'three'], terminal, surroundings), 2)
+  assert.is(await run(['bench', '--hosts', 'three'], terminal, byHand), 2)
   assert.match(said, '--hosts "three" is not a whole number')
 })
 

@@ -16,10 +16,10 @@ import { noExceptions } from '../../scripts/lib/deployment/request.ts'
 import { quickSecrets } from '../quick-secrets.ts'
 import { openSshSkip } from '../deployment/openssh-skip.ts'
 import { connector } from '../../scripts/lib/deployment/ssh/connector.ts'
+import { unless } from '../tools/unless.ts'
 
 const test = suite<{ lab: OpenSshLab }>('how often a host is asked')
-const real =
-  openSshSkip === null ? test : (name: string, ..._rest: readonly unknown[]) => test.skip(`${name} (${openSshSkip})`)
+const real = unless(openSshSkip, test)
 
 const addresses = { n1: '192.0.2.11', n2: '192.0.2.12' }
 

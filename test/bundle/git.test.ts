@@ -5,6 +5,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { openGit, type Git } from '../../scripts/lib/bundle/revisions/git.ts'
 import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
+import { refusalOf } from '../tools/failure-of.ts'
 
 const test = suite<{ repository: TemporaryRepository }>('git')
 test.before.each(async (context) => {
@@ -18,13 +19,6 @@ async function open(folder: string): Promise<Git> {
   return git
 }
 
-async function refused(action: Promise<unknown>): Promise<string> {
-  return action.then(
-    (answer) => assert.unreachable(`it was accepted: ${String(answer)}`),
-    (error: Error) => error.message,
-  ) as Promise<string>
-}
-
 test('a folder outside of any repository has no history', async ({ repository }) => {
   await rm(join(repository.folder, '.git'), { recursive: true })
   assert.is(await openGit(repository.folder), null)
@@ -33,7 +27,7 @@ test('a folder outside of any repository has no history', async ({ repository })
 test('a repository that git refuses is not taken for none', async ({ repository }) => {
   await rm(join(repository.folder, '.git'), { recursive: true })
   await repository.write({ '.git': 'no pointer\n' })
-  assert.match(await refused(openGit(repository.folder)), /git refuses .*invalid gitfile format/)
+  assert.match(await refusalOf(openGit(repository.folder)), /git refuses .*invalid gitfile format/)
 })
 
 test('before the first commit there is none, and nothing to compare with', async ({ repository }) => {
@@ -74,14 +68,14 @@ test("the remote's main branch comes before the local one, and without any the u
   assert.is(await git.mergeBase(), first)
   repository.git('update-ref', '-d', 'refs/remotes/origin/main')
   repository.git('branch', '-q', '-m', 'trunk')
-  assert.match(await refused(git.mergeBase()), /--base REV/)
+  assert.match(await refusalOf(git.mergeBase()), /--base REV/)
 })
 
 test('histories without a commit in common have no base', async ({ repository }) => {
   await repository.commit({ a: '1' })
   repository.git('checkout', '-q', '--orphan', 'other')
   await repository.commit({ a: '2' })
-  assert.match(await refused((await open(repository.folder)).mergeBase()), /no commit in common/)
+  assert.match(await refusalOf((await open(repository.folder)).mergeBase()), /no commit in common/)
 })
 
 test('branches, tags and hashes are resolved to the commit', async ({ repository }) => {
@@ -108,7 +102,7 @@ for (const name of [
 ]) {
   test(`${JSON.stringify(name)} is no revision`, async ({ repository }) => {
     await repository.commit({ a: '1' })
-    assert.match(await refused((await open(repository.folder)).resolve(name)), /is not a commit of this repository/)
+    assert.match(await refusalOf((await open(repository.folder)).resolve(name)), /is not a commit of this repository/)
     assert.not.ok(existsSync(join(repository.folder, 'pwned')))
   })
 }
@@ -125,7 +119,7 @@ test('the deployed commit is moved where it still is what it was, and only there
   assert.is(await git.moveDeployed(first, second), true, 'back')
   assert.is(await git.deployed(), first)
   await repository.write({ '.git/refs/quorate/deployed.lock': '' })
-  assert.match(await refused(git.moveDeployed(second, first)), /git did not move refs\/quorate\/deployed/)
+  assert.match(await refusalOf(git.moveDeployed(second, first)), /git did not move refs\/quorate\/deployed/)
   assert.is(await git.deployed(), first)
 })
 

@@ -10,6 +10,7 @@ import {
   type RevisionRendering,
   type RevisionRequest,
 } from '../../scripts/lib/bundle/revisions/revision.ts'
+import { refusalOf } from '../tools/failure-of.ts'
 import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suite<{ repository: TemporaryRepository }>('rendering a revision')
@@ -48,13 +49,6 @@ async function atRevision(
   })
 }
 
-async function refused(action: Promise<unknown>): Promise<string> {
-  return action.then(
-    () => assert.unreachable('it was rendered'),
-    (error: Error) => error.message,
-  ) as Promise<string>
-}
-
 async function leftovers({ folder, git }: TemporaryRepository): Promise<readonly string[]> {
   const base = join(folder, 'node_modules/.cache/quorate/base')
   const trees = git('worktree', 'list', '--porcelain').match(/^worktree .*/gm) ?? []
@@ -75,7 +69,7 @@ test('a revision may be named', async ({ repository }) => {
   await repository.commit({ ...ignore, 'lab/lab.yaml': 'older' })
   await repository.commit({ 'lab/lab.yaml': 'old' })
   assert.is((await atRevision(repository, { revision: 'HEAD~1' })).rendering.lab, 'in process: older')
-  assert.match(await refused(atRevision(repository, { revision: '--all' })), /is not a commit/)
+  assert.match(await refusalOf(atRevision(repository, { revision: '--all' })), /is not a commit/)
 })
 
 test('where renderers or scripts differ, also when not committed, the revision renders itself, without our environment', async ({
@@ -155,11 +149,11 @@ test('a base whose definition is broken ends the comparison with its own words, 
 }) => {
   await repository.commit({ ...ignore, ...ownTool(), 'lab/lab.yaml': 'broken' })
   await repository.write({ 'scripts/more.ts': '', 'lab/lab.yaml': 'fine' })
-  assert.match(await refused(atRevision(repository)), /lab\.yaml:1:1 broken.*--base REV/s)
+  assert.match(await refusalOf(atRevision(repository)), /lab\.yaml:1:1 broken.*--base REV/s)
   const fails = async (): Promise<Rendering> => Promise.reject(new Error('in process'))
   repository.git('checkout', '-q', '.')
   repository.git('clean', '-qfd')
-  assert.match(await refused(atRevision(repository, { render: fails })), /in process/)
+  assert.match(await refusalOf(atRevision(repository, { render: fails })), /in process/)
   assert.equal(await leftovers(repository), [])
 })
 
@@ -167,7 +161,7 @@ for (const format of [2, 'undefined', '"1"']) {
   test(`a rendering of format ${format} is refused`, async ({ repository }) => {
     await repository.commit({ ...ignore, ...ownTool(format), 'lab/lab.yaml': 'old' })
     await repository.write({ 'scripts/more.ts': '' })
-    assert.match(await refused(atRevision(repository)), /of format .*, not 1/)
+    assert.match(await refusalOf(atRevision(repository)), /of format .*, not 1/)
   })
 }
 
@@ -213,7 +207,7 @@ test('what is no JSON is refused', async ({ repository }) => {
     'lab/lab.yaml': 'old',
   })
   await repository.write({ 'scripts/more.ts': '' })
-  assert.match(await refused(atRevision(repository)), /printed no JSON/)
+  assert.match(await refusalOf(atRevision(repository)), /printed no JSON/)
 })
 
 test('what a killed run left is removed; what a running one uses is not', async ({ repository }) => {

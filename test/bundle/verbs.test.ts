@@ -7,12 +7,12 @@ import * as assert from 'uvu/assert'
 import { parseDocument, YAMLMap, visit } from 'yaml'
 import { diff, type DiffOptions } from '../../scripts/diff.ts'
 import { isCode } from '../../scripts/lib/bundle/revisions/code-changes.ts'
-import type { FailureError } from '../../scripts/lib/failure.ts'
 import { plan } from '../../scripts/plan.ts'
 import { render } from '../../scripts/render.ts'
 import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
+import { failureOf } from '../tools/failure-of.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 
@@ -63,13 +63,6 @@ async function change(lab: string, path: string, from: string, to: string): Prom
   await writeFile(join(lab, path), text.replace(from, to))
 }
 
-async function refused(action: Promise<unknown>): Promise<FailureError> {
-  return action.then(
-    () => assert.unreachable('it went through'),
-    (error: FailureError) => error,
-  ) as Promise<FailureError>
-}
-
 async function everything(folder: string): Promise<string> {
   const files = await readdir(folder, { recursive: true, withFileTypes: true })
   const texts = files
@@ -114,7 +107,7 @@ test('some hosts may be chosen; one that is none is refused', async ({ lab }) =>
   const document = JSON.parse(await rendered(lab, ['dns1'])) as { hosts: object }
   assertContract('rendering', document)
   assert.equal(Object.keys(document.hosts), ['dns1'])
-  const { exit, message } = await refused(rendered(lab, ['dns3']))
+  const { exit, message } = await failureOf(rendered(lab, ['dns3']))
   assert.is(exit, 2)
   assert.match(message, /"dns3" is not a host/)
 })
@@ -128,13 +121,13 @@ test('bundles are written where --out says; without it nothing is rendered', asy
     (await readdir(out)).filter((name) => !name.startsWith('.')),
     ['dns1', 'dns2', 'pve1', 'pve2', 'pve3'],
   )
-  assert.is((await refused(render({ lab, host: [], json: false }, paper()))).exit, 2)
+  assert.is((await failureOf(render({ lab, host: [], json: false }, paper()))).exit, 2)
 })
 
 test('a lab with an error is not rendered: the problems are printed and the exit code is 1', async ({ lab }) => {
   await change(lab, 'nodes/pve1.yaml', 'id: 1', 'id: 2')
   const terminal = paper()
-  const { exit, message } = await refused(render({ lab, host: [], json: true }, terminal))
+  const { exit, message } = await failureOf(render({ lab, host: [], json: true }, terminal))
   assert.is(exit, 1)
   assert.match(message, /the lab has \d+ errors?/)
   assert.match(terminal.notes.join(''), /pve[12]\.yaml/)
@@ -222,7 +215,7 @@ test('errors in the base are told as such', async ({ lab, repository }) => {
   await repository.commit({})
   await change(lab, 'nodes/pve1.yaml', 'id: 2', 'id: 1')
   const terminal = paper()
-  assert.is((await refused(diff({ lab, format: 'text', json: false }, terminal))).exit, 1)
+  assert.is((await failureOf(diff({ lab, format: 'text', json: false }, terminal))).exit, 1)
   assert.match(terminal.notes.join(''), /^in the base revision:/)
 })
 
@@ -255,7 +248,7 @@ test('a new ciphertext shows as a changed secret on the hosts that use it, and n
 test('a secret in clear is refused, and not shown', async ({ lab, repository }) => {
   await repository.write({ 'lab/secrets.yaml': 'keepalived:\n  services: poison12\n' })
   const terminal = paper()
-  const { message, exit } = await refused(render({ lab, host: [], json: true }, terminal))
+  const { message, exit } = await failureOf(render({ lab, host: [], json: true }, terminal))
   assert.is(exit, 1)
   assert.match(terminal.notes.join(''), /^lab\/secrets\.yaml:2:3 .*secret-in-clear/)
   assert.not.match(message + terminal.notes.join(''), /poison12/)

@@ -8,6 +8,7 @@ import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { writeBundles } from '../../scripts/lib/bundle/write.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { file, host, lab, part, toy } from './sample.ts'
+import { refusalOf } from '../tools/failure-of.ts'
 
 const test = suite<{ folder: string }>('writing bundles')
 test.before.each(async (context) => {
@@ -18,13 +19,6 @@ test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true 
 function rendering(hosts: readonly string[], path = '/etc/toy/a'): Rendering {
   const text = ['password ', { secret: 'toy', kind: 'text', half: 'whole' } as const, '\n']
   return renderLab(lab(hosts.map((name) => host(name))), [toy(() => [part('toy', [file(path, text)])])], {}).rendering
-}
-
-async function refused(action: Promise<unknown>): Promise<string> {
-  return action.then(
-    () => assert.unreachable('it was written'),
-    (error: Error) => error.message,
-  ) as Promise<string>
 }
 
 test('every host gets a folder with its files and its manifest, with placeholders for secrets', async ({ folder }) => {
@@ -44,12 +38,12 @@ test('written again, what is no longer there is gone and the rest is the same', 
 
 test('a folder with anything that was not written here is left as it is', async ({ folder }) => {
   await writeFile(join(folder, 'letter.txt'), 'mine')
-  assert.match(await refused(writeBundles(rendering(['n1']), folder)), /letter\.txt/)
+  assert.match(await refusalOf(writeBundles(rendering(['n1']), folder)), /letter\.txt/)
   assert.equal(await readdir(folder), ['letter.txt'])
   const out = join(folder, 'out')
   await writeBundles(rendering(['n1']), out)
   await mkdir(join(out, 'n3'))
-  assert.match(await refused(writeBundles(rendering(['n1']), out)), /"n3"/)
+  assert.match(await refusalOf(writeBundles(rendering(['n1']), out)), /"n3"/)
   assert.ok((await readdir(out)).includes('n1'))
 })
 
@@ -74,7 +68,7 @@ test('a link where a host folder, or the marker, should be is removed or refused
   await writeBundles(rendering(['n1']), out)
   assert.equal(await readdir(outside), [])
   await symlink(outside, join(out, 'n2'))
-  await refused(writeBundles(rendering(['n1', 'n2']), out))
+  await refusalOf(writeBundles(rendering(['n1', 'n2']), out))
   assert.equal(await readdir(outside), [])
 })
 
@@ -84,14 +78,14 @@ for (const path of ['/../outside', '/etc/../../outside', 'etc/a', '/etc//a', '/m
   }) => {
     const legal = rendering(['n1'])
     const hostile = JSON.parse(JSON.stringify(legal).replace('"/etc/toy/a"', () => JSON.stringify(path))) as Rendering
-    await refused(writeBundles(hostile, join(folder, 'out')))
+    await refusalOf(writeBundles(hostile, join(folder, 'out')))
     assert.equal(await readdir(folder), [])
   })
 }
 
 test('a rendering from elsewhere with a host that is a path is refused', async ({ folder }) => {
   const hostile = JSON.parse(JSON.stringify(rendering(['n1'])).replaceAll('"n1"', '"../n1"')) as Rendering
-  assert.match(await refused(writeBundles(hostile, join(folder, 'out'))), /not a host name/)
+  assert.match(await refusalOf(writeBundles(hostile, join(folder, 'out'))), /not a host name/)
 })
 
 test.run()

@@ -3,8 +3,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { explain, run } from '../../scripts/quorate.ts'
-import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { top } from '../house/source-tree.ts'
+import { byHand, paper } from '../tools/paper.ts'
 
 const verbs = [
   'check',
@@ -34,21 +34,9 @@ const verbs = [
 
 /** Runs a command line; gives its exit code and what it printed. */
 async function called(...args: readonly string[]) {
-  const printed = { out: '', note: '' }
-  const terminal: Terminal = {
-    out: (text) => void (printed.out += text),
-    note: (text) => void (printed.note += text),
-    colour: false,
-    columns: 80,
-    live: false,
-  }
+  const { printed, terminal } = paper()
   return {
-    exit: await run(args, terminal, {
-      onInterrupt: () => {},
-      isWorkflow: false,
-      written: async () => [],
-      onLeak: () => {},
-    }),
+    exit: await run(args, terminal, byHand),
     ...printed,
   }
 }

@@ -8,6 +8,7 @@ import * as assert from 'uvu/assert'
 import { run } from '../../scripts/quorate.ts'
 import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { byHand } from '../tools/paper.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-completion-'))
 test.before(() => {
@@ -24,8 +25,7 @@ async function printed(...args: readonly string[]): Promise<string> {
   let text = ''
   const out = (more: string) => void (text += more)
   const terminal: Terminal = { out, note: out, colour: false, columns: 80, live: false }
-  const around = { onInterrupt: () => {}, isWorkflow: false, written: async () => [], onLeak: () => {} }
-  assert.is(await run(['completion', ...args], terminal, around), 0, text)
+  assert.is(await run(['completion', ...args], terminal, byHand), 0, text)
   return text
 }
 

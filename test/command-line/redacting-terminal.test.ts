@@ -8,10 +8,10 @@ import * as assert from 'uvu/assert'
 import { redacting } from '../../scripts/cli/redacting-terminal.ts'
 import { leakIn, writtenTo } from '../../scripts/lib/deployment/secrets/leaks.ts'
 import { attempted } from '../../scripts/quorate.ts'
-import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { witness } from '../../scripts/cli/witness.ts'
 import { stepFiles, tellOfLeak } from '../../scripts/cli/workflow-step.ts'
 import { top } from '../house/source-tree.ts'
+import { paper } from '../tools/paper.ts'
 
 const test = suite<{ folder: string }>('discretion')
 test.before.each(async (context) => {
@@ -21,20 +21,8 @@ test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true 
 
 const known = [{ id: 'a.b', value: 'hunter2secret' }]
 
-function paper() {
-  const printed = { out: '', note: '' }
-  const terminal: Terminal = {
-    out: (text) => void (printed.out += text),
-    note: (text) => void (printed.note += text),
-    colour: true,
-    columns: 77,
-    live: true,
-  }
-  return { printed, terminal }
-}
-
 test('a redacting terminal shows nothing that it was told of, and is one for all who print on it', () => {
-  const { printed, terminal } = paper()
+  const { printed, terminal } = paper({ colour: true, columns: 77, live: true })
   const quiet = redacting(terminal)
   assert.is(redacting(quiet), quiet)
   assert.equal([quiet.colour, quiet.columns, quiet.live], [true, 77, true])
@@ -47,7 +35,7 @@ test('a redacting terminal shows nothing that it was told of, and is one for all
 
 test('a leak makes a run that went well fail, and one that failed fail for the leak', async () => {
   for (const verb of [async () => 0 as const, async () => Promise.reject(new Error('no'))]) {
-    const { printed, terminal } = paper()
+    const { printed, terminal } = paper({ colour: true, columns: 77, live: true })
     let leaks = 0
     const around = {
       written: async () => [{ name: 'standard output', text: 'x\nhunter2secret' }],

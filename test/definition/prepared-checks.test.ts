@@ -10,6 +10,7 @@ import { define } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import type { run } from '../../scripts/quorate.ts'
 import { brokenLabs, brokenSources } from './broken-lab.ts'
+import { byHand } from '../tools/paper.ts'
 
 test('a build finds the same mistakes, word by word', async () => {
   const built = (await import(await freshBuild())) as { readonly run: typeof run }
@@ -31,8 +32,7 @@ test('a build finds the same mistakes, word by word', async () => {
         note: () => {},
         out: (text: string) => void (out += text),
       }
-      const around = { onInterrupt: () => {}, isWorkflow: false, written: async () => [], onLeak: () => {} }
-      await built.run(['check', '--json', '--lab', lab], terminal, around)
+      await built.run(['check', '--json', '--lab', lab], terminal, byHand)
       const { problems } = JSON.parse(out) as { readonly problems: readonly Problem[] }
       const expected = define(sources, 'lab', renderers).problems
       // Whether the lab is what it has to be is asked later.

@@ -1,6 +1,7 @@
 /** A lab on embedded nodes, and a deployer that is set up for it. */
 import { execFileSync } from 'node:child_process'
-import { dirname } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import type { Act, Renderer } from '../../renderers/renderer.ts'
 import type { Secrets } from '../../scripts/lib/bundle/fill.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
@@ -148,3 +149,8 @@ async function deployOnce(
   if (exit !== 0) throw new Error(`the first deployment failed: ${JSON.stringify(failure)}`)
   return folder
 }
+
+/** Where a host's file is on this machine; without a path, the one file of the small lab. */
+export const fileOf = ({ lab }: Bench, host: string, path = '/etc/web/web.conf') => join(lab.folder(host), path)
+
+export const read = (bench: Bench, host: string, path?: string) => readFileSync(fileOf(bench, host, path), 'utf8')

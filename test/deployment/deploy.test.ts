@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -6,7 +6,7 @@ import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Event } from '../../scripts/lib/deployment/event.ts'
 import { outcomeText } from '../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { startBench, startDeployed, type Bench } from './bench.ts'
+import { read, fileOf, startBench, startDeployed, type Bench } from './bench.ts'
 import { enableUnit } from './enabled-unit.ts'
 import { voting } from './labs/ha-lab.ts'
 import { smallRendering, web } from './labs/small-lab.ts'
@@ -31,8 +31,6 @@ later.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-const fileOf = (bench: Bench, host: string, path = '/etc/web/web.conf') => join(bench.lab.folder(host), path)
-const read = (bench: Bench, host: string, path?: string) => readFileSync(fileOf(bench, host, path), 'utf8')
 const hosts = ['n1', 'n2', 'n3']
 const ends = (outcome: { hosts: Readonly<Record<string, { outcome: string }>> }) =>
   Object.values(outcome.hosts).map(({ outcome: end }) => end)

@@ -1,5 +1,6 @@
 /** A host that is a folder: the real host side, run by the real sh, without SSH. What it tells systemd is only written down. */
 import { execFileSync, spawn } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync, existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Remote } from '../../scripts/lib/deployment/ssh/remote.ts'
@@ -129,3 +130,9 @@ fi`
   }[name]
   return `#!/bin/sh\n${countdown}\n${does ?? `exec /usr/bin/${name} "$@"`}\n`
 }
+
+export const sha = (content: string) => createHash('sha256').update(content).digest('hex')
+
+/** A verb that writes, with the fence. */
+export const call = (host: LocalHost, verb: string, ...args: string[]) =>
+  host.session.write('host', verb, args, [], 60_000)

@@ -8,7 +8,6 @@ import { loadRenderers } from '../../scripts/lib/definition/registry.ts'
 import { withDeparting } from '../../scripts/lib/deployment/state/departing.ts'
 import { stateOfLab } from '../../scripts/lib/deployment/drift.ts'
 import { releaseHosts, type ReleaseRequest } from '../../scripts/lib/deployment/release.ts'
-import { FailureError } from '../../scripts/lib/failure.ts'
 import { statusText } from '../../scripts/lib/review/text/lab-state-text.ts'
 import { releaseText } from '../../scripts/lib/review/text/release-text.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
@@ -17,6 +16,7 @@ import { assertContract } from '../contracts/contract.ts'
 import { startBench, type Bench } from './bench.ts'
 import { differences, stateOf, type Inventory } from './remains.ts'
 import { smallRendering, web } from './labs/small-lab.ts'
+import { failureOf } from '../tools/failure-of.ts'
 
 const test = suite<{ bench: Bench }>('release')
 const one = smallRendering({ body: 'one' })
@@ -66,12 +66,6 @@ function others(bench: Bench, host: string): Inventory {
 const stateLeft = (bench: Bench, host: string) =>
   [...stateOf(bench.lab.folder(host)).keys()].filter((path) => /var\/lib\/quorate|quorate-guard/.test(path))
 
-async function refused(promise: Promise<unknown>): Promise<FailureError> {
-  const error = await promise.catch((thrown: unknown) => thrown)
-  if (error instanceof FailureError) return error
-  throw new Error(`it should have been refused, and came to ${JSON.stringify(error)}`)
-}
-
 test('a released host keeps every file and unit, and the next deployment adopts it without a single act', async ({
   bench,
 }) => {
@@ -110,13 +104,13 @@ test('whoever deploys keeps the hosts, and so does a step that is not over', asy
   const encoded = Buffer.from('somebody').toString('base64')
   writeFileSync(join(state, 'lease'), `other ${Number.parseInt(up ?? '', 10) + 9000} ${boot} ${encoded} ${encoded}\n`)
   for (const apply of [false, true]) {
-    const error = await refused(released(bench, ['n1'], { apply }))
+    const error = await failureOf(released(bench, ['n1'], { apply }))
     assert.match(error.message, 'somebody is deploying, and holds the lease on n2')
     assert.is(error.exit, 5)
   }
   rmSync(join(state, 'lease'))
   mkdirSync(join(state, 'generations/g9'))
-  const error = await refused(released(bench, ['n1']))
+  const error = await failureOf(released(bench, ['n1']))
   assert.match(error.message, 'a step is not over: n2: generation g9 is open (n2); nothing was changed on any host')
   assert.is(error.exit, 5)
   assert.ok(stateLeft(bench, 'n1').length > 0)
@@ -166,9 +160,9 @@ test('all nodes at once, and then there is nothing to release', async ({ bench }
 test('two of three nodes are not released: the last one alone would know which run came last', async ({ bench }) => {
   const message =
     'without n1, n2 only 1 of 3 nodes would know which run came last, and a run could begin without asking n3'
-  assert.match((await refused(released(bench, ['n1', 'n2']))).message, message)
+  assert.match((await failureOf(released(bench, ['n1', 'n2']))).message, message)
   assert.is((await released(bench, ['n1'])).exit, 0)
-  const error = await refused(released(bench, ['n2']))
+  const error = await failureOf(released(bench, ['n2']))
   assert.match(error.message, message)
   assert.match(error.message, 'quorate release n1 n2 n3')
   assert.is(error.exit, 4)

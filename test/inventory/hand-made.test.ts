@@ -2,12 +2,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { imported } from './found-lab.ts'
 import { handMade } from './hand-made.ts'
-import { assertGolden, shown } from './shown.ts'
+import { shown } from './shown.ts'
+import { assertGolden } from '../tools/golden.ts'
 
 test('a lab that was set up by hand is understood: what the services would write another way stays as it was found', () => {
   const inventory = imported(handMade())
   const sources = inventory.sources.map(({ path, text }) => `== ${path}\n${text}`).join('')
-  assertGolden('hand-made.txt', shown(inventory) + sources)
+  assertGolden('inventory/hand-made.txt', shown(inventory) + sources)
   assert.equal([...new Set(inventory.definition.problems.map(({ rule }) => rule))], ['as-found', 'slow-takeover'])
 })
 

@@ -2,7 +2,8 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { labIn } from '../renderers/lab-folder.ts'
 import { filesOf, imported, plain, type Files } from './found-lab.ts'
-import { assertGolden, shown } from './shown.ts'
+import { shown } from './shown.ts'
+import { assertGolden } from '../tools/golden.ts'
 
 const example = await labIn('example')
 
@@ -50,7 +51,7 @@ for (const name of ['example', 'duo', 'pair'] as const) {
 }
 
 test('nothing that was edited by hand is lost or averaged: all of it is shown, but for what may be a secret', () => {
-  assertGolden('edited-by-hand.txt', shown(imported(editedByHand())))
+  assertGolden('inventory/edited-by-hand.txt', shown(imported(editedByHand())))
 })
 
 test('what no service has words for comes as it is, with what its own program says of it', () => {
@@ -81,7 +82,7 @@ test('what quorate itself has put on a host is neither taken into the lab nor na
 
 test('a node that was not named is missed, and so are its guests', () => {
   const { pve1 } = editedByHand()
-  assertGolden('one-host.txt', shown(imported({ pve1: pve1! })))
+  assertGolden('inventory/one-host.txt', shown(imported({ pve1: pve1! })))
 })
 
 test.run()

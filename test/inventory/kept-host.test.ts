@@ -14,6 +14,7 @@ import { labFiles } from '../../scripts/lib/repository/lab-files.ts'
 import { keep, type KeepOptions } from '../../scripts/keep.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startBench } from '../deployment/bench.ts'
+import { paper } from '../tools/paper.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-keep-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
@@ -83,7 +84,7 @@ test('each node has a copy that a person of the lab opens, and is copied again w
 
 test('without anybody to encrypt for no host is asked', async () => {
   const lab = await writeLab('ssh-ed25519-of-somebody')
-  const terminal = { out: () => {}, note: () => {}, colour: false, columns: 80, live: false }
+  const { terminal } = paper()
   const reach = { connect: () => Promise.reject(new Error('a host is asked')), clock: { now: () => 0 } as never }
   const error = await keep({ lab, to: join(folder, 'none'), now: true, json: false }, terminal, reach).catch(
     (thrown: unknown) => thrown,

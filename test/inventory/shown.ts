@@ -1,4 +1,3 @@
-import { readFileSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 import type { Inventory } from '../../scripts/lib/inventory/inventory.ts'
 import { inventoryDocument } from '../../scripts/lib/review/inventory-document.ts'
@@ -14,10 +13,4 @@ export function shown(inventory: Inventory): string {
   for (const { value } of inventory.hidden) assert.not.match(printed, value.split('\n')[1] ?? value)
   assert.not.match(printed, 'hunter22')
   return inventoryText(document, false)
-}
-
-export function assertGolden(name: string, text: string): void {
-  const file = new URL(`./${name}`, import.meta.url)
-  if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') writeFileSync(file, text)
-  assert.fixture(text, readFileSync(file, 'utf8'))
 }

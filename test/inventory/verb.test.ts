@@ -9,10 +9,11 @@ import { check } from '../../scripts/check.ts'
 import { importHosts, type ImportOptions } from '../../scripts/import.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startBench } from '../deployment/bench.ts'
 import { labIn } from '../renderers/lab-folder.ts'
+import { paper } from '../tools/paper.ts'
+import { closing } from '../tools/closing.ts'
 
 const test = suite<{ folder: string; path: string | undefined }>('quorate import')
 test.before.each(async (context) => {
@@ -24,24 +25,11 @@ test.after.each(({ folder, path }) => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-function paper() {
-  const printed = { out: '', note: '' }
-  const terminal: Terminal = {
-    out: (text) => void (printed.out += text),
-    note: (text) => void (printed.note += text),
-    colour: false,
-    columns: 80,
-    live: false,
-  }
-  return { printed, terminal }
-}
-
 test('a host over SSH becomes a folder that check accepts, with its pinned key, and without a secret in any file', async ({
   folder,
 }) => {
   const { rendering } = renderLab(await labIn('example'), renderers, {})
-  const bench = await startBench(rendering, 20, renderers, { configured: true })
-  try {
+  await closing(startBench(rendering, 20, renderers, { configured: true }), async (bench) => {
     const { port } = bench.lab.node('pve1')
     const [, pin] = /^198\.51\.100\.11 (ssh-\S+ \S+)/m.exec(bench.lab.knownHosts) ?? []
     const other = 'gone.example.net ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ8XnXy0x2wWg5Yl2w1f8xW8m4n6b9k1s2d3f4g5h6j7\n'
@@ -88,9 +76,7 @@ test('a host over SSH becomes a folder that check accepts, with its pinned key, 
     const again = await importHosts(options, terminal).catch((error: unknown) => error)
     assert.ok(again instanceof FailureError && again.exit === 2)
     assert.match(again.failure.what, 'it contains "')
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test('a folder that holds anything is refused before a host is asked', async ({ folder }) => {

@@ -1,8 +1,8 @@
 /** What differs between two labs, place by place, so that differences of several can be put together. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Json } from '../../renderers/shared/model/lab.ts'
-import { isMap } from '../../scripts/lib/definition/schema/schema-keys.ts'
 import { withValue, type LabFiles, type Path } from './lab-files.ts'
+import { isMap } from '../../scripts/lib/definition/is-map.ts'
 
 export interface Edit {
   readonly path: Path

@@ -1,9 +1,9 @@
 /** A lab as plain values, by file: what is set, changed and taken out of it. */
 import { readFileSync } from 'node:fs'
 import type { Json } from '../../renderers/shared/model/lab.ts'
-import { isMap } from '../../scripts/lib/definition/schema/schema-keys.ts'
 import type { Source } from '../../scripts/lib/definition/source.ts'
 import { readYaml } from '../../scripts/lib/definition/yaml/yaml-file.ts'
+import { isMap } from '../../scripts/lib/definition/is-map.ts'
 
 /** By path, relative to the lab's folder. */
 export type LabFiles = Readonly<Record<string, Json>>

@@ -14,6 +14,7 @@ import { run } from '../../scripts/quorate.ts'
 import { temporaryRepository } from '../bundle/temporary-repository.ts'
 import { reviews } from '../review/reviews.ts'
 import { commentPage, terminalPage } from './frames.ts'
+import { byHand } from '../tools/paper.ts'
 
 const out = join(packageRoot, 'docs', 'pictures')
 const columns = 118
@@ -26,7 +27,7 @@ const mostBytes = 150_000
 async function printed(...args: readonly string[]): Promise<string> {
   let text = ''
   const terminal = { out: (more: string) => void (text += more), note: () => {}, colour: false, columns, live: false }
-  await run(args, terminal, { onInterrupt: () => {}, isWorkflow: false, written: async () => [], onLeak: () => {} })
+  await run(args, terminal, byHand)
   return text
 }
 

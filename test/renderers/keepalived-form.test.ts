@@ -6,6 +6,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sameMeaning } from '../../scripts/lib/bundle/meaning/same-meaning.ts'
 import { inNamespace, missing } from './daemons/namespace.ts'
+import { unless } from '../tools/unless.ts'
 
 const syntax = { comments: '#!', between: ' ', order: 'lines', form: 'keepalived.conf' } as const
 const same = (one: string, other: string) => sameMeaning(syntax, one, other)
@@ -77,9 +78,7 @@ done
 exit 0
 `
 
-const why = missing('keepalived', 'ip')
-const it = (title: string, run: () => void) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('keepalived', 'ip'), test)
 
 /** What changes by itself. */
 const passing = /^ *(?:State|Master router|Master priority|Last transition|Read timeout|Master down timer|fd_in) /

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { FailureError } from '../../scripts/lib/failure.ts'
 import { writeRepository } from '../../scripts/lib/repository/write-repository.ts'
+import { refusalOf } from '../tools/failure-of.ts'
 
 const test = suite<{ folder: string }>('writing a repository')
 test.before.each(async (context) => {
@@ -16,14 +16,8 @@ test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true 
 const files = { 'a.txt': 'a', '.hidden/deep/b.txt': 'b' }
 const names = async (folder: string) => (await readdir(folder)).toSorted()
 
-async function refusedFor(folder: string, wanted: Readonly<Record<string, string>> = files): Promise<string> {
-  try {
-    await writeRepository(folder, wanted)
-  } catch (error) {
-    assert.instance(error, FailureError)
-    return (error as FailureError).message
-  }
-  return assert.unreachable('it was written') as never
+function refusedFor(folder: string, wanted: Readonly<Record<string, string>> = files) {
+  return refusalOf(writeRepository(folder, wanted))
 }
 
 test('a new folder is made with all files and a git repository on "main", and nothing beside it', async ({

@@ -10,6 +10,7 @@ import { deployedScript } from '../workflows/deployed-script.ts'
 import { standIn, type StandIn } from './github-stand-in.ts'
 import { assertWhole } from './markdown-rules.ts'
 import { nasty } from './reviews.ts'
+import { paper } from '../tools/paper.ts'
 
 const token = 'ghs_poisonousToken'
 const probe = '  probe: [{ title: it is well, run: [systemctl, is-active, missing.service], withinSeconds: 1 }]\n'
@@ -85,7 +86,7 @@ async function run(context: Context, { by, breaksOff = false }: { by?: string; b
 }
 
 async function tell({ github }: Context, options: Omit<Parameters<typeof announce>[0], 'dryRun' | 'json'>) {
-  const terminal = { out: () => {}, note: () => {}, colour: false, columns: 80, live: false }
+  const { terminal } = paper()
   await announce({ dryRun: false, json: false, ...options }, terminal, {
     GITHUB_API_URL: github.url,
     GITHUB_SERVER_URL: 'https://github.example',

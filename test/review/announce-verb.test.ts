@@ -11,6 +11,7 @@ import { commit, endings } from './endings.ts'
 import { standIn, type StandIn } from './github-stand-in.ts'
 import { assertWhole } from './markdown-rules.ts'
 import { nasty } from './reviews.ts'
+import { paper } from '../tools/paper.ts'
 
 const token = 'ghs_poisonousToken'
 const bot = { login: 'github-actions[bot]' }
@@ -34,14 +35,7 @@ test.after.each(async ({ github, folder }) => {
 
 /** Runs the verb; the token is in nothing that it prints or throws. */
 async function called({ github }: Context, options: Partial<AnnounceOptions>, over: NodeJS.ProcessEnv = {}) {
-  const printed = { out: '', note: '' }
-  const terminal = {
-    out: (text: string) => void (printed.out += text),
-    note: (text: string) => void (printed.note += text),
-    colour: false,
-    columns: 80,
-    live: false,
-  }
+  const { printed, terminal } = paper()
   const environment = {
     GITHUB_API_URL: github.url,
     GITHUB_SERVER_URL: 'https://github.example',

@@ -7,11 +7,11 @@ import * as assert from 'uvu/assert'
 import { comment, type CommentOptions } from '../../scripts/comment.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import type { Review } from '../../scripts/lib/review/markdown/comment.ts'
-import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { top } from '../house/source-tree.ts'
 import { standIn, type StandIn } from './github-stand-in.ts'
 import { head, reviews } from './reviews.ts'
+import { paper } from '../tools/paper.ts'
 
 const token = 'ghs_poisonousToken'
 const second = '7'.repeat(40)
@@ -35,14 +35,7 @@ interface Call {
 
 /** Runs the verb; the token is in nothing that it prints or throws. */
 async function called({ github, folder }: { github: StandIn; folder: string }, call: Call = {}) {
-  const printed = { out: '', note: '' }
-  const terminal: Terminal = {
-    out: (text) => void (printed.out += text),
-    note: (text) => void (printed.note += text),
-    colour: false,
-    columns: 80,
-    live: false,
-  }
+  const { printed, terminal } = paper()
   const file = join(folder, 'event.json')
   await writeFile(file, JSON.stringify(call.event ?? pullRequestEvent(head)))
   const environment = {

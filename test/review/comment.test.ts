@@ -1,4 +1,3 @@
-import { readFile, writeFile } from 'node:fs/promises'
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,6 +7,7 @@ import { rendering } from '../rollout/sketch.ts'
 import { assertWhole as assertMarkdown } from './markdown-rules.ts'
 import { broken } from './rehearsal-reports.ts'
 import { head, nasty, nothingKnown, problem, requirement, reviewOf, reviews } from './reviews.ts'
+import { assertGolden } from '../tools/golden.ts'
 
 /** Without what changes with every letter of the configuration. */
 function undigested(text: string): string {
@@ -25,14 +25,12 @@ for (const [name, make] of Object.entries(reviews)) {
   test(`the comment on a pull request: ${name}`, async () => {
     const body = commentBody(await make(), null)
     assertWhole(body)
-    await assertGolden(name, body)
+    assertComment(name, body)
   })
 }
 
-async function assertGolden(name: string, body: string): Promise<void> {
-  const file = new URL(`golden/comment-${name}.md.txt`, import.meta.url)
-  if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await writeFile(file, undigested(body))
-  assert.fixture(undigested(body), await readFile(file, 'utf8'))
+function assertComment(name: string, body: string): void {
+  assertGolden(`review/golden/comment-${name}.md.txt`, undigested(body))
 }
 
 const anyText = fc.oneof(
@@ -221,7 +219,7 @@ test('a later push that changes nothing on the hosts is told so in the verdict, 
   const same = /^### .*the hosts get the same as with `9e8d7c6`: what was pushed since changes nothing there$/m
   assert.not.match(body, same)
   assert.match(again, same)
-  await assertGolden('pushed-again', again)
+  assertComment('pushed-again', again)
   assert.match(commentBody({ ...first, head: third }, again), same, 'and so on')
   assert.is(commentBody({ ...first, head: second }, again), again, 'the same run again says the same')
   assert.is(commentBody({ ...first, head }, body), body)

@@ -1,4 +1,3 @@
-import { readFile, writeFile } from 'node:fs/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
@@ -16,6 +15,7 @@ import { stateOf } from '../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { around, commit, endings } from './endings.ts'
 import { assertWhole } from './markdown-rules.ts'
+import { assertGolden } from '../tools/golden.ts'
 
 for (const [name, ending] of Object.entries(endings)) {
   test(`what is told of a deployment: ${name}`, async () => {
@@ -24,9 +24,7 @@ for (const [name, ending] of Object.entries(endings)) {
     assertWhole(deploymentBody(ending, around, null), mostCharacters)
     assert.not.match(deploymentTitle(ending) + closingText(ending), /evil|someone|\n./)
     assert.ok(statusText(endOf(ending)).length <= 140)
-    const file = new URL(`golden/deployment-${name}.md.txt`, import.meta.url)
-    if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await writeFile(file, summary)
-    assert.fixture(summary, await readFile(file, 'utf8'))
+    assertGolden(`review/golden/deployment-${name}.md.txt`, summary)
   })
 }
 

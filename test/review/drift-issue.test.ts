@@ -11,6 +11,7 @@ import { assertContract } from '../contracts/contract.ts'
 import { startBench } from '../deployment/bench.ts'
 import { smallRendering, web } from '../deployment/labs/small-lab.ts'
 import { standIn } from './github-stand-in.ts'
+import { paper } from '../tools/paper.ts'
 
 test('one issue is open from the first edit on a host until every file is as deployed again', async () => {
   const wanted = smallRendering({ body: 'one', more: true })
@@ -21,7 +22,7 @@ test('one issue is open from the first edit on a host until every file is as dep
     const document = driftDocument(await stateOfLab(wanted, [], bench.connect))
     assertContract('drift', document)
     await writeFile(join(folder, 'drift.json'), JSON.stringify(document))
-    const terminal = { out: () => {}, note: () => {}, colour: false, columns: 80, live: false }
+    const { terminal } = paper()
     const environment = { GITHUB_API_URL: github.url, GITHUB_TOKEN: 'ghs_token', GITHUB_REPOSITORY: 'o/r' }
     await announce({ drift: join(folder, 'drift.json'), dryRun: false, json: false }, terminal, environment)
     return github.afterMerge.issues.map(({ state, body }) => [state, body.match(/^\| `n.*$/gm) ?? []])

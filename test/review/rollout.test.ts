@@ -1,4 +1,3 @@
-import { readFile, writeFile } from 'node:fs/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
@@ -14,6 +13,7 @@ import { textTable } from '../../scripts/lib/review/text/text-table.ts'
 import { planned, rolled, threeNodeGroups, threeNodes } from '../rollout/lab.ts'
 import { type PartSketch, rendering } from '../rollout/sketch.ts'
 import { example, renderedFrom, withSecrets } from './labs.ts'
+import { assertGolden } from '../tools/golden.ts'
 
 const options = { columns: 120, from: 'a1b2c3d', to: '9e8d7c6', lines: () => 2 }
 
@@ -22,22 +22,18 @@ function undigested(text: string): string {
   return text.replace(/^rollout [0-9a-f]{8}/m, 'rollout DIGEST')
 }
 
-async function assertGolden(name: string, text: string): Promise<void> {
-  const file = new URL(`golden/rollout-${name}`, import.meta.url)
-  if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await writeFile(file, text)
-  assert.fixture(text, await readFile(file, 'utf8'))
-}
+const golden = (name: string, text: string) => assertGolden(`review/golden/rollout-${name}`, text)
 
 test('a plan shows every step with its votes, and where one more failure would be one too many', async () => {
   const young = threeNodes({ keepalived: 'young', interfaces: 'young', 'tinc.cluster': 'young' })
   const plan = planned(threeNodes(), young, { last: ['pve1'] })
-  await assertGolden('plan.txt', undigested(rolloutText(plan, options)))
+  golden('plan.txt', undigested(rolloutText(plan, options)))
 })
 
 test('a plan fits a terminal of eighty columns without losing a letter', async () => {
   const plan = planned(threeNodes(), threeNodes({ interfaces: 'young' }))
   const text = rolloutText(plan, { ...options, columns: 80 })
-  await assertGolden('narrow.txt', undigested(text))
+  golden('narrow.txt', undigested(text))
   const [, table = ''] = text.split('\n\n')
   assert.ok(table.split('\n').every((line) => line.length <= 80))
 })
@@ -55,7 +51,7 @@ test('a refusal says which step takes which group how far, and the ways out', as
     )
   const plan = planned(side('old'), side('young'))
   assert.is(plan.kind, 'refused')
-  await assertGolden('refusal.txt', rolloutText(plan, options))
+  golden('refusal.txt', rolloutText(plan, options))
   const accepted = planned(side('old'), side('young'), { acceptOutage: ['corosync'] })
   assert.match(rolloutText(accepted, options), /NOT safe, and accepted: step 1 takes corosync from 2 to 1 \(needs 2\)/)
 })
@@ -115,10 +111,7 @@ test('the example lab from nothing', async () => {
   const after = await example((text) => text)
   const before = emptyRendering(after.lab)
   const plan = planned(before, after, {}, renderers)
-  await assertGolden(
-    'example-from-nothing.txt',
-    undigested(rolloutText(plan, { ...options, from: null, columns: 140 })),
-  )
+  golden('example-from-nothing.txt', undigested(rolloutText(plan, { ...options, from: null, columns: 140 })))
 })
 
 test('smaller packets in the VPN under the quorum of the example lab: one node at a time, the jump host last', async () => {
@@ -126,7 +119,7 @@ test('smaller packets in the VPN under the quorum of the example lab: one node a
   const after = await example((text) => text.replace('mtu: 1400', 'mtu: 1380'))
   const plan = planned(before, after, { last: ['pve1'] }, renderers)
   const lines = linesBetween(before, after)
-  await assertGolden('example-mtu.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
+  golden('example-mtu.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
 })
 
 test('another token for the quorum of the example lab: one file for all, and every node armed', async () => {
@@ -135,7 +128,7 @@ test('another token for the quorum of the example lab: one file for all, and eve
   const plan = planned(before, after, { last: ['pve1'] }, renderers)
   assert.equal(plan.kind === 'rollout' ? plan.rollout.waves.flat()[0]?.affects : [], ['pve1', 'pve2', 'pve3'])
   const lines = linesBetween(before, after)
-  await assertGolden('example-token.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
+  golden('example-token.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
 })
 
 test('a new port for the VPN under the quorum of the example lab', async () => {
@@ -143,7 +136,7 @@ test('a new port for the VPN under the quorum of the example lab', async () => {
   const after = await example((text) => text.replace('port: 655', 'port: 700'))
   const plan = planned(before, after, { last: ['pve1'] }, renderers)
   const lines = linesBetween(before, after)
-  await assertGolden('example-port.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
+  golden('example-port.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
 })
 
 test('the port of sshd moves on three Debian servers: the new one beside the old one, then without it, and never at once', async () => {
@@ -165,7 +158,7 @@ test('the port of sshd moves on three Debian servers: the new one beside the old
   ] as const) {
     const plan = planned(before, after, {}, renderers)
     const text = rolloutText(plan, { ...options, lines: linesBetween(before, after) })
-    await assertGolden(name, undigested(text))
+    golden(name, undigested(text))
   }
 })
 
@@ -173,7 +166,7 @@ test('another VRRP password in the example lab: the backups stop, the master cha
   const sides = [await withSecrets('old'), await withSecrets('new')] as const
   const plan = planned(...sides, { last: ['pve1'] }, renderers)
   const text = rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
-  await assertGolden('example-password.txt', undigested(text))
+  golden('example-password.txt', undigested(text))
 })
 
 test('another key of a host in the example lab: its peers get the public half first, and only it restarts', async () => {
@@ -184,16 +177,16 @@ test('another key of a host in the example lab: its peers get the public half fi
   ] as const
   const plan = planned(...sides, { last: ['pve1'] }, renderers)
   const text = rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
-  await assertGolden('example-key.txt', undigested(text))
+  golden('example-key.txt', undigested(text))
 })
 
 test('another router id in the example lab: the address is away for seconds, so somebody has to accept it', async () => {
   const sides = [await example((text) => text), await example((text) => text.replace('id: 10', 'id: 11'))] as const
   const shown = (plan: ReturnType<typeof planned>) =>
     undigested(rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 }))
-  await assertGolden('example-router-id-refused.txt', shown(planned(...sides, { last: ['pve1'] }, renderers)))
+  golden('example-router-id-refused.txt', shown(planned(...sides, { last: ['pve1'] }, renderers)))
   const accepted = planned(...sides, { last: ['pve1'], acceptOutage: ['keepalived.services'] }, renderers)
-  await assertGolden('example-router-id.txt', shown(accepted))
+  golden('example-router-id.txt', shown(accepted))
 })
 
 test('a link of corosync goes to other addresses: it becomes another number, in one version, while the other link stays', async () => {
@@ -206,20 +199,20 @@ test('a link of corosync goes to other addresses: it becomes another number, in 
   const sides = [renderedFrom(duo), renderedFrom(moved)] as const
   const plan = planned(...sides, { last: [] }, renderers)
   const text = rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
-  await assertGolden('corosync-link.txt', undigested(text))
+  golden('corosync-link.txt', undigested(text))
   const inPlace = duo.map(edit('nodes/left.yaml', '192.0.2.11/24', '192.0.2.111/24'))
   const refusal = planned(sides[0], renderedFrom(inPlace), { last: [] }, renderers)
-  await assertGolden('corosync-address-refused.txt', rolloutText(refusal, options))
+  golden('corosync-address-refused.txt', rolloutText(refusal, options))
   const both = moved.map(edit('nodes/left.yaml', 'address: 10.5.0.11/24', 'address: 10.5.0.111/24'))
   const two = planned(sides[0], renderedFrom(both), { last: [] }, renderers)
-  await assertGolden('corosync-two-links-refused.txt', rolloutText(two, options))
+  golden('corosync-two-links-refused.txt', rolloutText(two, options))
 })
 
 test('two nodes and a quorum device: from nothing, an interface, and by the same way without the device', async () => {
   const duo = readSources(new URL('../labs/duo', import.meta.url).pathname)
   const after = renderedFrom(duo)
   const first = planned(emptyRendering(after.lab), after, {}, renderers)
-  await assertGolden('duo-from-nothing.txt', undigested(rolloutText(first, { ...options, from: null, columns: 140 })))
+  golden('duo-from-nothing.txt', undigested(rolloutText(first, { ...options, from: null, columns: 140 })))
   const mtu = (sources: readonly Source[]) =>
     renderedFrom(
       sources.map((each) => ({
@@ -229,12 +222,12 @@ test('two nodes and a quorum device: from nothing, an interface, and by the same
     )
   const plan = planned(after, mtu(duo), {}, renderers)
   const lines = linesBetween(after, mtu(duo))
-  await assertGolden('duo-interface.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
+  golden('duo-interface.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
   const alone = duo.map((each) => ({ ...each, text: each.text.replace(/device:[^]*/, '') }))
   const refused = planned(renderedFrom(alone), mtu(alone), {}, renderers)
-  await assertGolden('duo-without-device.txt', rolloutText(refused, options))
+  golden('duo-without-device.txt', rolloutText(refused, options))
   const removed = planned(after, renderedFrom(alone), {}, renderers)
-  await assertGolden('duo-device-goes.txt', rolloutText(removed, options))
+  golden('duo-device-goes.txt', rolloutText(removed, options))
 })
 
 test('a node joins a cluster on Proxmox VE once its VPN is there, and one that leaves goes before the VPN does', async () => {
@@ -248,9 +241,9 @@ test('a node joins a cluster on Proxmox VE once its VPN is there, and one that l
   const sides = [renderedFrom(three), renderedFrom(four)] as const
   const shown = { ...options, lines: linesBetween(...sides), columns: 140 }
   const joins = planned(...sides, { last: ['pve1'] }, renderers)
-  await assertGolden('pve-joins.txt', undigested(rolloutText(joins, shown)))
+  golden('pve-joins.txt', undigested(rolloutText(joins, shown)))
   const leaves = planned(sides[1], sides[0], { last: ['pve1'] }, renderers)
-  await assertGolden('pve-leaves.txt', undigested(rolloutText(leaves, shown)))
+  golden('pve-leaves.txt', undigested(rolloutText(leaves, shown)))
 })
 
 test('a fourth node comes to three Debian servers, and goes again', async () => {
@@ -268,7 +261,7 @@ test('a fourth node comes to three Debian servers, and goes again', async () => 
     const sides = [renderedFrom(before), renderedFrom(after)] as const
     const plan = planned(...sides, { last: [] }, renderers)
     const text = rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
-    await assertGolden(name, undigested(text))
+    golden(name, undigested(text))
   }
 })
 

@@ -8,6 +8,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { secretValues } from '../../scripts/lib/deployment/secrets/secret-values.ts'
 import { ageLines, sopsText } from './sops-writer.ts'
+import { refusalOf } from '../tools/failure-of.ts'
 
 const variables = ['HOME', 'XDG_CONFIG_HOME', 'PATH', 'SOPS_AGE_KEY', 'SOPS_AGE_KEY_FILE', 'SOPS_AGE_KEY_CMD']
 const test = suite<{ folder: string; before: readonly (string | undefined)[] }>('age')
@@ -38,13 +39,8 @@ async function isRead(path: string): Promise<void> {
   assert.equal([...(await secretValues(path))], [['a', 'hunter2secret']])
 }
 
-async function refused(path: string): Promise<string> {
-  try {
-    await secretValues(path)
-  } catch (error) {
-    return (error as Error).message
-  }
-  return assert.unreachable('it was read') as never
+function refused(path: string) {
+  return refusalOf(secretValues(path))
 }
 
 test('each of several recipients reads the file, one with a post-quantum identity too', async ({ folder }) => {

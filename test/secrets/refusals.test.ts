@@ -1,5 +1,4 @@
 /** What a person reads when a file is refused, whole: secrets/refusals.txt; QUORATE_UPDATE_GOLDENS=1 writes it anew. */
-import { readFile, writeFile } from 'node:fs/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
@@ -8,6 +7,7 @@ import * as refusals from '../../scripts/lib/secrets/refusals.ts'
 import { sopsFile } from '../../scripts/lib/secrets/sops-file.ts'
 import { explain } from '../../scripts/quorate.ts'
 import { sealed, sopsText } from './sops-writer.ts'
+import { assertGolden } from '../tools/golden.ts'
 
 const key = Buffer.alloc(32, 7)
 const text = sopsText(
@@ -86,9 +86,7 @@ test('a file that was tampered with is refused: what was done, in which line, an
   })
   const report = parts.join('\n')
   assert.not.match(report, /hunter|another-secret|AGE-SECRET-KEY-1[A-Z0-9]/)
-  const golden = new URL('refusals.txt', import.meta.url)
-  if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await writeFile(golden, report)
-  assert.fixture(report, await readFile(golden, 'utf8'))
+  assertGolden('secrets/refusals.txt', report)
 })
 
 test.run()

@@ -10,15 +10,15 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Keyboard } from '../../scripts/cli/keyboard.ts'
-import { FailureError } from '../../scripts/lib/failure.ts'
 import { checkSecrets } from '../../scripts/secrets/check.ts'
 import { edit } from '../../scripts/secrets/edit.ts'
 import { rotate } from '../../scripts/secrets/rotate.ts'
 import { set } from '../../scripts/secrets/set.ts'
-import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { ageLines, sopsText, type SopsOptions, type Tree } from './sops-writer.ts'
 import { standInSops } from './stand-in-sops.ts'
+import { failureOf } from '../tools/failure-of.ts'
+import { paper } from '../tools/paper.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 const mine = await identityToRecipient(await generateIdentity())
@@ -51,18 +51,6 @@ test.after.each(async ({ folder, path }) => {
   await rm(folder, { recursive: true, force: true })
 })
 
-function paper() {
-  const printed = { out: '', note: '' }
-  const terminal: Terminal = {
-    out: (text) => void (printed.out += text),
-    note: (text) => void (printed.note += text),
-    colour: false,
-    columns: 80,
-    live: false,
-  }
-  return { printed, terminal }
-}
-
 async function textFor(recipients: readonly string[], tree: Tree = all, over: SopsOptions = {}): Promise<string> {
   const key = randomBytes(32)
   return sopsText(tree, { key, age: await ageLines(recipients, key), ...over })
@@ -81,16 +69,6 @@ async function checked(lab: string) {
   assertContract('secrets', document)
   assert.not.match(printed.out, /hunter2/)
   return { exit, document, rules: document.problems.map(({ rule }) => rule) }
-}
-
-async function refused(action: () => Promise<unknown>): Promise<FailureError> {
-  try {
-    await action()
-  } catch (error) {
-    if (error instanceof FailureError) return error
-    throw error
-  }
-  return assert.unreachable('it succeeded') as never
 }
 
 function piped(text: string): Keyboard {
@@ -155,7 +133,7 @@ test('a key that its host makes is not asked for, is told of where it is there a
   await checkSecrets({ lab, json: false }, terminal)
   assert.match(printed.out, /^host   tinc\.cluster\.pve1 +rsa-key-pair, made on pve1$/m)
   assert.match(printed.out, '4 secrets, all set')
-  const no = await refused(async () => set({ lab, json: false, words: ['tinc.cluster.pve1'] }, terminal, piped(pem)))
+  const no = await failureOf(async () => set({ lab, json: false, words: ['tinc.cluster.pve1'] }, terminal, piped(pem)))
   assert.match(no.message, 'pve1 makes the key "tinc.cluster.pve1" by itself')
 })
 
@@ -213,11 +191,11 @@ test('the first secret makes the file, encrypted before it is written', async ({
   assert.equal((await sops.calls())[0]?.slice(0, 2), ['encrypt', '--filename-override'])
   await rm(join(lab, 'secrets.yaml'))
   await standInSops(folder, { prints: made.replace(/ENC\[.*?\]/, 'hunter2s') })
-  const clear = await refused(async () => set({ lab, json: false, words: [password] }, paper().terminal, piped('x')))
+  const clear = await failureOf(async () => set({ lab, json: false, words: [password] }, paper().terminal, piped('x')))
   assert.match(clear.message, /would leave the secret "keepalived.services.password" in clear/)
   assert.not.ok(existsSync(join(lab, 'secrets.yaml')))
   await rm(join(folder, '.sops.yaml'))
-  const unsaid = await refused(async () => set({ lab, json: false, words: [password] }, paper().terminal, piped('x')))
+  const unsaid = await failureOf(async () => set({ lab, json: false, words: [password] }, paper().terminal, piped('x')))
   assert.match(unsaid.message, /there is no \.sops\.yaml that says for whom/)
 })
 
@@ -239,7 +217,7 @@ for (const [exit, says, id, value, metadata] of wrong) {
   test(`set refuses before sops is called: ${says.source}`, async ({ folder, lab }) => {
     await furnish(lab, await textFor([mine, others], all, { metadata }))
     const sops = await standInSops(folder)
-    const failure = await refused(async () => set({ lab, json: false, words: [id] }, paper().terminal, piped(value)))
+    const failure = await failureOf(async () => set({ lab, json: false, words: [id] }, paper().terminal, piped(value)))
     assert.is(failure.exit, exit)
     assert.match(failure.message, says)
     assert.not.match(failure.message, /hunter2/)
@@ -251,7 +229,7 @@ test('what sops says is passed on without the value', async ({ folder, lab }) =>
   await furnish(lab, await textFor([mine, others]))
   await standInSops(folder, { says: 'cannot do this with', code: 128 })
   const words = [password]
-  const failure = await refused(async () => set({ lab, json: false, words }, paper().terminal, piped('hunter2s')))
+  const failure = await failureOf(async () => set({ lab, json: false, words }, paper().terminal, piped('hunter2s')))
   assert.is(failure.exit, 4)
   assert.match(failure.message, /sops did not set the secret: cannot do this with "\*\*\*"/)
 })
@@ -263,7 +241,7 @@ test('without sops it is said how to install it, exit 4', async ({ lab }) => {
     async () => await edit({ lab, json: false }, paper().terminal),
     async () => await rotate({ lab, json: false }, paper().terminal),
   ]) {
-    const failure = await refused(change)
+    const failure = await failureOf(change)
     assert.is(failure.exit, 4)
     assert.match(failure.message, /"sops" is not installed .* from https:\/\/github\.com\/getsops\/sops\/releases/)
   }
@@ -284,7 +262,7 @@ test('edit looks at what came of it', async ({ folder, lab }) => {
   assert.is(await edit({ lab, json: false }, second.terminal), 0)
   assert.is(second.printed.out, 'nothing was changed\n')
   await standInSops(folder, { code: 128 })
-  assert.is((await refused(async () => edit({ lab, json: false }, paper().terminal))).exit, 4)
+  assert.is((await failureOf(async () => edit({ lab, json: false }, paper().terminal))).exit, 4)
 })
 
 test('rotate takes those out that are not named any more before it makes a new key', async ({ folder, lab }) => {
@@ -300,9 +278,9 @@ test('rotate takes those out that are not named any more before it makes a new k
   assert.match(printed.out, /a new data key, for 1 recipient/)
   await rm(join(folder, '.sops.yaml'))
   await standInSops(folder, { code: 1, says: 'no key' })
-  assert.match((await refused(async () => rotate({ lab, json: false }, paper().terminal))).message, /no key/)
+  assert.match((await failureOf(async () => rotate({ lab, json: false }, paper().terminal))).message, /no key/)
   await rm(path)
-  assert.is((await refused(async () => rotate({ lab, json: false }, paper().terminal))).exit, 1)
+  assert.is((await failureOf(async () => rotate({ lab, json: false }, paper().terminal))).exit, 1)
 })
 
 test.run()

@@ -10,6 +10,7 @@ import { packageRoot } from '../../scripts/lib/roots.ts'
 import { site, type SiteOptions } from '../../scripts/site.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { ageLines, sopsText } from '../secrets/sops-writer.ts'
+import { paper } from '../tools/paper.ts'
 
 const password = 'P0i%>~9z'
 const test = suite<{ folder: string }>('site')
@@ -107,7 +108,7 @@ test('with --live and no way to the hosts it is not written, and says what is mi
 
 test('without --out nothing is written', async ({ folder }) => {
   const { out: _, ...nowhere } = { lab: join(folder, 'lab'), out: '', live: false, json: false }
-  const terminal = { out: () => {}, note: () => {}, colour: false, columns: 80, live: false }
+  const { terminal } = paper()
   await site(nowhere, terminal).then(
     () => assert.unreachable(),
     (error: Error) => assert.match(error.message, '--out DIR'),

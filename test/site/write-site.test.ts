@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { FailureError } from '../../scripts/lib/failure.ts'
 import { writeSite } from '../../scripts/lib/site/write-site.ts'
+import { refusalOf } from '../tools/failure-of.ts'
 
 const test = suite<{ folder: string; out: string }>('writing a site')
 test.before.each(async (context) => {
@@ -14,16 +14,6 @@ test.before.each(async (context) => {
 test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true }))
 
 const index = { file: 'index.html', text: 'new' }
-
-async function refused(action: Promise<void>): Promise<string> {
-  try {
-    await action
-  } catch (error) {
-    assert.instance(error, FailureError)
-    return (error as FailureError).message
-  }
-  return assert.unreachable('it was written') as never
-}
 
 test('written again, pages that are gone are gone, and nothing is left beside the folder', async ({ out }) => {
   await writeSite(
@@ -41,12 +31,12 @@ test('written again, pages that are gone are gone, and nothing is left beside th
 
 test('a folder with anything that was not written here is left as it is', async ({ folder, out }) => {
   await writeFile(join(folder, 'letter.txt'), 'mine')
-  assert.match(await refused(writeSite([index], folder)), /letter\.txt/)
-  assert.match(await refused(writeSite([index], join(folder, 'letter.txt'))), 'EEXIST')
+  assert.match(await refusalOf(writeSite([index], folder)), /letter\.txt/)
+  assert.match(await refusalOf(writeSite([index], join(folder, 'letter.txt'))), 'EEXIST')
   assert.equal(await readdir(folder), ['letter.txt'])
   await writeSite([index], out)
   await writeFile(join(out, 'CNAME'), 'lab.example.com')
-  assert.match(await refused(writeSite([{ ...index, text: 'newer' }], out)), /"CNAME"/)
+  assert.match(await refusalOf(writeSite([{ ...index, text: 'newer' }], out)), /"CNAME"/)
   assert.is(await readFile(join(out, 'index.html'), 'utf8'), 'new')
 })
 
@@ -60,19 +50,19 @@ test('a marker that somebody forged has nothing removed but pages', async ({ out
     await mkdir(out, { recursive: true })
     await make(join(out, name))
     await writeFile(join(out, '.quorate-site.json'), JSON.stringify({ format: 1, files: [name, 3] }))
-    assert.match(await refused(writeSite([index], out)), name)
+    assert.match(await refusalOf(writeSite([index], out)), name)
   }
   await rm(out, { recursive: true })
   await mkdir(out)
   await writeFile(join(out, '.quorate-site.json'), 'no JSON')
   await writeFile(join(out, 'index.html'), 'mine')
-  assert.match(await refused(writeSite([index], out)), 'index.html')
+  assert.match(await refusalOf(writeSite([index], out)), 'index.html')
 })
 
 test('where writing fails the old site stays', async ({ out }) => {
   await writeSite([index], out)
   const tooLong = { file: `${'a'.repeat(300)}.html`, text: '' }
-  assert.match(await refused(writeSite([{ ...index, text: 'newer' }, tooLong], out)), 'ENAMETOOLONG')
+  assert.match(await refusalOf(writeSite([{ ...index, text: 'newer' }, tooLong], out)), 'ENAMETOOLONG')
   assert.is(await readFile(join(out, 'index.html'), 'utf8'), 'new')
   assert.equal(await readdir(join(out, '..')), ['out'])
 })

@@ -9,6 +9,7 @@ import { fingerprintOf } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { wallClock } from '../../scripts/lib/deployment/wall-clock.ts'
 import type { EmbeddedLab } from '../../scripts/lib/twin/embedded/lab.ts'
 import { run } from '../../scripts/quorate.ts'
+import { byHand } from '../tools/paper.ts'
 
 export interface Step {
   /** The heading that it stands under. */
@@ -52,11 +53,7 @@ export async function quorate(words: readonly string[]): Promise<Said> {
     out += text
     hear(text)
   }
-  const exit = await run(
-    words,
-    { out: print, note: hear, colour: false, columns: 100, live: false },
-    { onInterrupt: () => {}, isWorkflow: false, written: async () => [], onLeak: () => {} },
-  )
+  const exit = await run(words, { out: print, note: hear, colour: false, columns: 100, live: false }, byHand)
   return { exit, said, out }
 }
 

@@ -1,4 +1,4 @@
-import type { Effect, File, Place } from '../../renderer.ts'
+import type { Act, Effect, File, Place } from '../../renderer.ts'
 import { template } from '../templates/template.ts'
 import dropIn from './unit-drop-in.njk'
 
@@ -42,3 +42,5 @@ function deviceUnit(interfaceName: string): string {
   )
   return `sys-subsystem-net-devices-${escaped}.device`
 }
+
+export const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }

@@ -4,6 +4,7 @@ import type { Definition } from './definition.ts'
 import { excerptOffset } from './excerpt.ts'
 import { restRule } from './listed.ts'
 import type { Problem } from './problem.ts'
+import { plural } from '../plural.ts'
 
 export interface ReportOptions {
   readonly colour: boolean
@@ -49,9 +50,4 @@ export function counted(problems: readonly Problem[]): string {
     return all.length === 0 ? [] : [`${said.length < all.length ? 'more than ' : ''}${plural(said.length, kind)}`]
   })
   return counts.join(', ')
-}
-
-/** "1 file", "2 files". */
-export function plural(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }

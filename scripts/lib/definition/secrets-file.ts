@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { mistake, mistakenKey } from '../../../renderers/shared/model/mistake.ts'
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
+import { isMap } from './is-map.ts'
 
 export interface EncryptedSecrets {
   /** By secret ("tinc.cluster.pve1": the keys on the way, joined by dots) the SHA-256 of its ciphertext, hexadecimal. */
@@ -74,10 +75,6 @@ function branch(map: object, path: Path, found: Map<Id, Found>): Finding[] {
 
 function withoutMetadata(map: object): object {
   return Object.fromEntries(Object.entries(map).filter(([key]) => key !== 'sops'))
-}
-
-function isMap(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function inClear(path: Path): Finding {

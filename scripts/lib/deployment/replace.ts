@@ -1,6 +1,6 @@
 /** A server that is gone for good is taken out of its cluster, so that a new one can join under its name. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { FailureError } from '../failure.ts'
+import { refusedRun, FailureError } from '../failure.ts'
 import { inspect, lookAt, type Facts } from './state/inspect.ts'
 import { noExceptions, type DeployRequest } from './request.ts'
 import type { Session } from './host/session.ts'
@@ -136,7 +136,7 @@ async function awayWith(session: Session, { node, target }: ReplaceRequest): Pro
 
 async function refuseAway(session: Session, node: string): Promise<void> {
   try {
-    await inspect(node, session, { paths: [], needs: [], serials: [] })
+    await inspect(node, session)
   } catch (error) {
     if (!(error instanceof FailureError) || error.exit === 5) throw error
     throw new FailureError(
@@ -153,13 +153,9 @@ async function refuseAway(session: Session, node: string): Promise<void> {
 }
 
 function unsaid(node: string): FailureError {
-  return new FailureError(
-    {
-      what: `nobody has said that the old ${node} is off for good: if it ever started again with its old disks, it could tear the cluster apart`,
-      where: node,
-      now: 'nothing was changed on any host',
-      next: `switch it off where it is rented or stands, see to it that it stays off, and run again with --off-for-good`,
-    },
-    4,
+  return refusedRun(
+    `nobody has said that the old ${node} is off for good: if it ever started again with its old disks, it could tear the cluster apart`,
+    node,
+    `switch it off where it is rented or stands, see to it that it stays off, and run again with --off-for-good`,
   )
 }

@@ -1,7 +1,7 @@
 /** A long rollout for one screen: of each wave a line for what can lose nothing, and one for every risky part. */
 import { grouped } from '../rollout/grouped.ts'
 import type { Row } from './rollout-rows.ts'
-import { counted } from './step-numbers.ts'
+import { plural } from '../plural.ts'
 
 /** Of more lines nobody sees the first and the last one at the same time. */
 const screen = 40
@@ -31,7 +31,7 @@ function joined(rows: readonly Row[]): Row {
     steps,
     part: parts.join(', '),
     hosts: [...new Set(rows.flatMap(({ hosts }) => hosts))],
-    changes: [`${parts.join(', ')}: ${counted(files, 'file')}`],
+    changes: [`${parts.join(', ')}: ${plural(files, 'file')}`],
     acts: one(rows.flatMap(({ acts }) => acts)),
     // What is away is never left out.
     interrupts: [...new Set(rows.flatMap(({ interrupts }) => interrupts))],

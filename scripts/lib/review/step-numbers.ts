@@ -28,11 +28,6 @@ function runs(sorted: readonly number[]): readonly (readonly [number, number])[]
   return found
 }
 
-/** "1 host", "3 hosts". */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
-}
-
 /** "14 s", "3 min". */
 export function durationText(seconds: number): string {
   return seconds < 120 ? `${Math.round(seconds)} s` : `${Math.round(seconds / 60)} min`

@@ -2,12 +2,12 @@
 import { fixesOf } from '../analysis/fixes.ts'
 import type { Problem } from '../definition/problem.ts'
 import { told } from '../review/text/failures-text.ts'
-import { counted } from '../review/step-numbers.ts'
 import type { Documentation } from './documentation.ts'
 import { failureTable } from './failure-table.ts'
 import { html, type Markup } from './markup.ts'
 import type { PageContent } from './page.ts'
 import { table } from './table.ts'
+import { plural } from '../plural.ts'
 
 export function failuresPage(all: Documentation): PageContent {
   const { pairsLeftOut } = told(all.failures)
@@ -17,7 +17,7 @@ export function failuresPage(all: Documentation): PageContent {
       ${
         points.length === 0
           ? 'No single point of failure: any one thing may fail, and everything goes on.'
-          : `${counted(points.length, 'single point')} of failure.`
+          : `${plural(points.length, 'single point')} of failure.`
       }
     </p>
     ${points.length === 0 ? null : fixTable('Single points of failure', 'Problem', points)}

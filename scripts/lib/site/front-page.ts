@@ -3,13 +3,13 @@ import { nodesIn } from '../../../renderers/renderer.ts'
 import { listed } from '../definition/resolve/draft.ts'
 import { mustsText, type RequirementReport } from '../review/text/requirements-text.ts'
 import { groupsOf } from '../rollout/groups.ts'
-import { counted } from '../review/step-numbers.ts'
 import type { Documentation } from './documentation.ts'
 import { hostsNow, summaryNow } from './live.ts'
 import { html, type Markup, type Value } from './markup.ts'
 import type { PageContent } from './page.ts'
 import { physicalDiagram, type Votes } from './physical-diagram.ts'
 import { table } from './table.ts'
+import { plural } from '../plural.ts'
 
 export function frontPage(all: Documentation): PageContent {
   const { lab, title, requirements, problems, live } = all
@@ -54,7 +54,7 @@ function sizeOf({ lab }: Documentation): string {
     [Object.keys(lab.networks).length, 'network'],
     [Object.keys(lab.services).length, 'service'],
   ] as const
-  return listed(counts.flatMap(([count, noun]) => (count === 0 ? [] : [counted(count, noun)])))
+  return listed(counts.flatMap(([count, noun]) => (count === 0 ? [] : [plural(count, noun)])))
 }
 
 function state({ requirements, failures, problems, live }: Documentation): readonly (readonly [string, Value])[] {
@@ -78,7 +78,7 @@ function state({ requirements, failures, problems, live }: Documentation): reado
       'Checks',
       problems.length === 0
         ? html`<span class="good">no warnings</span>`
-        : html`<a class="doubtful" href="#warnings">${counted(problems.length, 'warning')}</a>`,
+        : html`<a class="doubtful" href="#warnings">${plural(problems.length, 'warning')}</a>`,
     ],
   ]
 }
@@ -87,7 +87,7 @@ function state({ requirements, failures, problems, live }: Documentation): reado
 function outageWords(single: Documentation['failures'], alone: number): string {
   const holds = single.every(({ kind, outcome }) => kind !== 'node' || outcome !== 'outage')
   const other = holds ? 'other ' : ''
-  const words = `${counted(alone, `${other}failure`)} ${alone === 1 ? 'causes' : 'cause'} an outage`
+  const words = `${plural(alone, `${other}failure`)} ${alone === 1 ? 'causes' : 'cause'} an outage`
   return holds ? `any one node may fail; ${words}` : words
 }
 

@@ -2,10 +2,10 @@
 import type { Host } from '../../../renderers/renderer.ts'
 import type { HostState, LabState } from '../deployment/drift.ts'
 import { driftKinds } from '../review/text/lab-state-text.ts'
-import { counted } from '../review/step-numbers.ts'
 import { link } from './links.ts'
 import { html, type Markup, type Value } from './markup.ts'
 import { facts, mono, stacked, table } from './table.ts'
+import { plural } from '../plural.ts'
 
 export interface Live {
   /** When they were asked: ISO 8601, UTC. */
@@ -35,7 +35,7 @@ export function summaryNow({ state }: Live): Markup {
   const count = (is: (host: HostState) => boolean) => hosts.filter(is).length
   const silent = count(({ reachable }) => !reachable)
   const faults = [
-    [silent, `${counted(silent, 'host')} ${silent === 1 ? 'does' : 'do'} not answer`],
+    [silent, `${plural(silent, 'host')} ${silent === 1 ? 'does' : 'do'} not answer`],
     [count(({ drift }) => drift.length > 0), 'drift on'],
     [count(({ pending }) => pending.length > 0), 'a deployment is not finished on'],
     [count(({ reachable, deployedAt }) => reachable && deployedAt === null), 'nothing was deployed yet to'],
@@ -43,7 +43,7 @@ export function summaryNow({ state }: Live): Markup {
   const said = faults.flatMap(([number, text], index) =>
     number === 0 ? [] : [index === 0 ? text : `${text} ${number}`],
   )
-  if (said.length === 0) return html`<a class="good" href="#now">${counted(hosts.length, 'host')} as deployed</a>`
+  if (said.length === 0) return html`<a class="good" href="#now">${plural(hosts.length, 'host')} as deployed</a>`
   return html`<a class="bad" href="#now">${said.join(', ')}</a>`
 }
 
@@ -85,7 +85,7 @@ function commitOf({ reachable, commit, deployedAt }: HostState): Value {
 function driftOf({ reachable, drift }: HostState): Markup {
   if (!reachable) return html`<span class="quiet">not known</span>`
   if (drift.length === 0) return html`<span class="good">none</span>`
-  return html`<span class="bad">${counted(drift.length, 'file')}</span>`
+  return html`<span class="bad">${plural(drift.length, 'file')}</span>`
 }
 
 /** What a deployment left to do, who deploys, and whether HA would reset the node. */

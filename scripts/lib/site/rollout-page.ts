@@ -1,7 +1,7 @@
 /** A rollout from its first wave to its last one, or why there is none. */
 import type { Lab } from '../../../renderers/renderer.ts'
 import { hostList, noBreak, rolloutRows, type Row } from '../review/rollout-rows.ts'
-import { counted, stepNumbers, stepWords } from '../review/step-numbers.ts'
+import { stepNumbers, stepWords } from '../review/step-numbers.ts'
 import { grouped } from '../rollout/grouped.ts'
 import type { Plan, Refusal, Rollout } from '../rollout/rollout.ts'
 import { link, listed } from './links.ts'
@@ -9,6 +9,7 @@ import { html, type Markup, type Value } from './markup.ts'
 import type { PageContent } from './page.ts'
 import { stacked, table } from './table.ts'
 import { timeLine } from './time-line.ts'
+import { plural } from '../plural.ts'
 
 export function rolloutPage(lab: Lab, plan: Plan): PageContent {
   const content = plan.kind === 'rollout' ? timeline(lab, plan.rollout) : refused(plan.refusals)
@@ -20,7 +21,7 @@ function timeline(lab: Lab, rollout: Rollout): Markup {
   const [steps, waves] = [rollout.waves.flat().length, rollout.waves.length]
   return html`<h1>Rollout</h1>
     <p class="lead">
-      ${counted(steps, 'step')} in ${counted(waves, 'wave')}: the steps of a wave may run at the same time.
+      ${plural(steps, 'step')} in ${plural(waves, 'wave')}: the steps of a wave may run at the same time.
     </p>
     ${interruptions(rows)}
     <ol class="plain timeline">
@@ -70,7 +71,7 @@ function stepsOf({ hosts }: Lab, row: Row): Markup {
     ${interrupts.length === 0 ? null : html`<p>interrupts ${interrupts.join('; ')}</p>`}
     ${[...new Set(left)].map((text) => html`<p class="doubtful">${text}</p>`)}
     <details>
-      <summary>${stepWords(row.steps.map(({ id }) => id))}, ${counted(row.changes.length, 'file')}</summary>
+      <summary>${stepWords(row.steps.map(({ id }) => id))}, ${plural(row.changes.length, 'file')}</summary>
       ${stacked(row.changes)}
     </details>`
 }

@@ -7,11 +7,11 @@ import { renderers } from '../../../renderers/index.ts'
 import { startBench } from '../bench.ts'
 import { allVote, nodes, votesIn } from '../labs/fresh-cluster.ts'
 import { newLab } from '../labs/new-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 test('one deployment brings three fresh servers into a cluster, and all restarted together are one again', async () => {
   const rendering = await newLab(nodes)
-  const bench = await startBench(rendering, 20, renderers, { proxmox: 'as-installed' })
-  try {
+  await closing(startBench(rendering, 20, renderers, { proxmox: 'as-installed' }), async (bench) => {
     const outcome = await bench.deploy(rendering)
     assert.is(outcome.exit, 0, JSON.stringify(outcome.failure, null, 2))
     assert.equal(await votesIn(bench, rendering), allVote)
@@ -24,9 +24,7 @@ test('one deployment brings three fresh servers into a cluster, and all restarte
     for (const node of nodes) await bench.lab.node(node).boot()
     await bench.lab.clock.sleep(30_000)
     assert.equal(await votesIn(bench, rendering), allVote)
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

@@ -5,6 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { forgetDead } from '../../../scripts/lib/deployment/cluster/leave.ts'
 import { localHost, type LocalHost } from '../local-host.ts'
+import { closing } from '../../tools/closing.ts'
 
 const files = {
   '/etc/corosync/corosync.conf': 'totem {}\n',
@@ -35,24 +36,19 @@ const running = ({ root }: LocalHost) => readdirSync(join(root, 'units')).toSort
 const leave = ({ session }: LocalHost) => session.write('host', 'cluster-leave', [], [['node', 'host']], 60_000)
 const kept = ({ root }: LocalHost) => join(root, 'var/lib/quorate/adopted/left-cluster.1')
 
-test('what it had of the cluster is kept, and only /etc/pve runs again', async () => {
-  const host = await member()
-  try {
+test('what it had of the cluster is kept, and only /etc/pve runs again', () =>
+  closing(member(), async (host) => {
     await leave(host)
     assert.equal(running(host), ['pve-cluster'])
     for (const [path, content] of Object.entries(files)) {
       assert.is(host.read(path), null, path)
       assert.is(host.read(join('/var/lib/quorate/adopted/left-cluster.1', path.replace(/.*\//, ''))), content)
     }
-  } finally {
-    host.close()
-  }
-})
+  }))
 
 for (const path of Object.keys(files)) {
-  test(`where ${path} cannot be moved away, the node stays in its cluster as before`, async () => {
-    const host = await member()
-    try {
+  test(`where ${path} cannot be moved away, the node stays in its cluster as before`, () =>
+    closing(member(), async (host) => {
       // What mv cannot write over, as on a disk that is full.
       mkdirSync(join(kept(host), path.replace(/.*\//, ''), 'something'), { recursive: true })
       let said = ''
@@ -61,10 +57,7 @@ for (const path of Object.keys(files)) {
       for (const [each, content] of Object.entries(files)) assert.is(host.read(each), content, each)
       assert.equal(running(host), ['corosync', 'pve-cluster'])
       assert.ok(existsSync(kept(host)))
-    } finally {
-      host.close()
-    }
-  })
+    }))
 }
 
 test('the key on a dead server’s disks opens no other one any more, and the deployer’s own stays whatever it is called', async () => {

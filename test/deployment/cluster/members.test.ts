@@ -9,6 +9,7 @@ import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
 import { withDeparting } from '../../../scripts/lib/deployment/state/departing.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
 import { startBench, type Bench } from '../bench.ts'
+import { closing } from '../../tools/closing.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-members-'))
 const lab = join(folder, 'lab')
@@ -39,9 +40,8 @@ async function typed({ connect }: Bench, node: string, command: string): Promise
   if (said.exit !== 0) throw new Error(`${node}: ${said.stderr}`)
 }
 
-test('a fourth node joins a cluster and leaves it again, and is still reached after a restart', async () => {
-  const bench = await startBench(four, 20, renderers)
-  try {
+test('a fourth node joins a cluster and leaves it again, and is still reached after a restart', () =>
+  closing(startBench(four, 20, renderers), async (bench) => {
     const first = await bench.deploy(three)
     assert.is(first.exit, 0, JSON.stringify(first.failure))
     assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
@@ -59,14 +59,10 @@ test('a fourth node joins a cluster and leaves it again, and is still reached af
     await bench.lab.node('pve4').boot()
     await typed(bench, 'pve4', 'true')
     assert.equal(membersIn(bench, 'pve4'), [])
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
-test('a dead node is taken out of the cluster by a person, as printed, and then of the lab', async () => {
-  const bench = await startBench(four, 20, renderers, { configured: true })
-  try {
+test('a dead node is taken out of the cluster by a person, as printed, and then of the lab', () =>
+  closing(startBench(four, 20, renderers, { configured: true }), async (bench) => {
     const first = await bench.deploy(four, { adopt: true })
     assert.is(first.exit, 0, JSON.stringify(first.failure))
     await bench.lab.node('pve4').kill()
@@ -82,9 +78,6 @@ test('a dead node is taken out of the cluster by a person, as printed, and then 
     assert.is(left.exit, 0, JSON.stringify(left.failure))
     assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
     assert.not.ok(existsSync(join(bench.lab.folder('pve1'), 'etc/tinc/cluster/hosts/pve4')))
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

@@ -12,6 +12,7 @@ import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { between, never, type Message } from '../between.ts'
 import { allVote, votesIn } from '../labs/fresh-cluster.ts'
 import { replaced, startReplaced, type ReplacedLab } from '../labs/replaced-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
 const pace = 20
@@ -63,8 +64,7 @@ test('whenever the deployer is killed while a dead node is replaced, one more ru
     .flatMap((at) => (['before', 'after'] as const).map((when) => ({ at, when })))
   const faults: string[] = []
   for (const { at, when } of cases) {
-    const lab = await startReplaced(pace)
-    try {
+    await closing(startReplaced(pace), async (lab) => {
       await killedAt(lab, at, when)
       await lab.bench.lab.clock.sleep((leaseSeconds + 5) * 1000)
       const outcome = await replaced(lab)
@@ -74,9 +74,7 @@ test('whenever the deployer is killed while a dead node is replaced, one more ru
       else if (votes.join() !== allVote.join()) faults.push(`${words}: ${votes.join('; ')}`)
       const kept = join(lab.bench.lab.folder('pve1'), 'etc/pve/replaced/pve2/lxc/110.conf')
       if (!existsSync(kept)) faults.push(`${words}: the definition of 110 is lost`)
-    } finally {
-      await lab.close()
-    }
+    })
   }
   assert.equal(faults, [])
 })

@@ -23,6 +23,7 @@ import { remainsOn, untilQuiet } from '../remains.ts'
 import { smallRendering } from '../labs/small-lab.ts'
 import { layTripwires, tripwire } from './tripwire.ts'
 import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const runs = 500
 const sideBySide = 3
@@ -65,19 +66,15 @@ test('whatever happens in the middle of a step, nothing is lost, and the next de
     )
 })
 
-test('a host that does not see what a person saves in the last moment is found out', async () => {
-  const lab = await startLab({ sha256sum: 'case "$*" in *--check*) exit 0 ;; esac' })
-  try {
+test('a host that does not see what a person saves in the last moment is found out', () =>
+  closing(startLab({ sha256sum: 'case "$*" in *--check*) exit 0 ;; esac' }), async (lab) => {
     const programs = await programsOf(lab)
     for (let seed = 0; seed < 40; seed += 1) {
       const { found } = await tryOut(lab, seed, programs, 'activate', ['edit'])
       if (found.some((what) => what.includes('is lost'))) return
     }
     assert.unreachable('40 edits, and none was missed')
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
 function upTo(first: number, last = first): readonly number[] {
   return Array.from({ length: last - first + 1 }, (_, index) => first + index)

@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert'
 import { disturbed } from './disturbance.ts'
 import { remainsOn, untilQuiet } from '../remains.ts'
 import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side } from '../labs/watched-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 /** What is sent to the second host while the first one is watched, and what ends that. */
 const messages = [
@@ -12,9 +13,8 @@ const messages = [
   { host: 'n2', verb: 'arm', nth: 1 },
 ]
 
-test('whenever it is killed, the next run finishes, and nothing of the files that were sent ahead is left', async () => {
-  const lab = await startWatchedLab(100)
-  try {
+test('whenever it is killed, the next run finishes, and nothing of the files that were sent ahead is left', () =>
+  closing(startWatchedLab(100), async (lab) => {
     // To the hosts a death before a message is one after the message before it.
     for (const at of messages) {
       const what = `killed before ${at.host} ${at.verb}`
@@ -30,9 +30,6 @@ test('whenever it is killed, the next run finishes, and nothing of the files tha
         assert.equal(remainsOn(lab.bench.lab.folder(host)), [], `${what}: ${host}`)
       }
     }
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
 test.run()

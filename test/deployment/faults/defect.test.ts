@@ -4,37 +4,27 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { startBench, type Bench } from '../bench.ts'
+import { fileOf, startBench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { between } from '../between.ts'
+import { closing } from '../../tools/closing.ts'
 
 const one = smallRendering({ body: 'one' })
 const two = smallRendering({ body: 'two' })
 const hosts = ['n1', 'n2', 'n3']
 
-const fileOf = (bench: Bench, host: string, path: string) => join(bench.lab.folder(host), path)
-
 /** From the second activation on every probe meets a defect. */
 function defective(connect: Connect): Connect {
   let activations = 0
-  return async (host, way) => {
-    const remote = await connect(host, way)
-    return {
-      ...remote,
-      exec: async (command, input, ms) => {
-        const call = input.slice(input.lastIndexOf('\nmain ') + 1)
-        if (call.startsWith("main 'activate ")) activations += 1
-        if (activations >= 2 && call.startsWith("main 'probe ")) throw new TypeError('a defect')
-        return remote.exec(command, input, ms)
-      },
-      put: (files, ms) => remote.put(files, ms),
-      close: () => remote.close(),
-    }
-  }
+  return between(connect, async ({ verb }, send) => {
+    if (verb === 'activate') activations += 1
+    if (activations >= 2 && verb === 'probe') throw new TypeError('a defect')
+    return send()
+  })
 }
 
-test('it comes out only once the step is undone and the lease given back', async () => {
-  const bench = await startBench(one, 20, [web])
-  try {
+test('it comes out only once the step is undone and the lease given back', () =>
+  closing(startBench(one, 20, [web]), async (bench) => {
     assert.is((await bench.deploy(one)).exit, 0)
     const thrown = await bench.deploy(two, { connect: defective(bench.connect) }).then(
       () => null,
@@ -52,9 +42,6 @@ test('it comes out only once the step is undone and the lease given back', async
         assert.not.ok(existsSync(join(generations, name, 'armed')), `${name} on ${host} is not armed`)
     }
     assert.is((await bench.deploy(two)).exit, 0)
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

@@ -4,11 +4,11 @@
  */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { allOf } from '../../../scripts/lib/deployment/all-of.ts'
 import { disturbed, type Disturbance } from './disturbance.ts'
 import { remainsOn, untilQuiet } from '../remains.ts'
 import { hosts, passwords, startRouterLab, type RouterLab, type Side } from '../labs/router-lab.ts'
+import { unwell } from '../labs/small-lab.ts'
 
 const sideBySide = 3
 const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
@@ -51,15 +51,6 @@ test('the backups stop, the master changes and keeps its address, the backups st
   assert.is(told[2], `n1 reload ${is}`)
   assert.equal(told.slice(3).toSorted(), [`n2 start ${is}`, `n3 start ${is}`])
 })
-
-/** The same files, and a part that does not get well with them. */
-function unwell(rendering: Rendering): Rendering {
-  const probe = { title: 'it is as it should be', run: ['test', '-e', '/nowhere'], exit: [0], withinSeconds: 2 }
-  const bundles = Object.entries(rendering.hosts).map(([host, bundle]) => {
-    return [host, { ...bundle, parts: bundle.parts.map((part) => ({ ...part, probe: [probe] })) }] as const
-  })
-  return { ...rendering, hosts: Object.fromEntries(bundles) }
-}
 
 test('what does not get well goes back in turn, too', async ({ lab }) => {
   const before = now(lab)

@@ -13,6 +13,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { disturbed, type At } from '../faults/disturbance.ts'
 import { guestLab } from '../labs/guest-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const guest = (create: string) => `type: lxc
 vmid: 110
@@ -26,14 +27,11 @@ const young = guestLab({ 'guests/wiki.yaml': guest('cores: 1, features: [keyctl,
 const definition = ({ lab }: Bench) => readFileSync(join(lab.folder('pve1'), 'etc/pve/nodes/pve1/lxc/110.conf'), 'utf8')
 
 async function withGuest(does: (bench: Bench) => Promise<void>, first: Rendering = old) {
-  const bench = await startBench(old, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] })
-  try {
+  await closing(startBench(old, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
     const made = await bench.deploy(first)
     assert.is(made.exit, 0, JSON.stringify(made.failure))
     await does(bench)
-  } finally {
-    await bench.close()
-  }
+  })
 }
 
 test('a guest that does not come up with a change has what it had before, and runs', () =>

@@ -2,6 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { labOf, startGitLab } from '../labs/git-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const banner = (hosts: string) => `banner:
   title: What a person reads after logging in
@@ -17,9 +18,8 @@ const labWith = (hosts: string) => ({
   'guests/desk.yaml': guest(102),
 })
 
-test('the file is taken off it, and guests that never had one need not even answer', async () => {
-  const lab = await startGitLab(labWith('n1, g1'))
-  try {
+test('the file is taken off it, and guests that never had one need not even answer', () =>
+  closing(startGitLab(labWith('n1, g1')), async (lab) => {
     await lab.hosts.node('desk').kill()
     await lab.commit(labWith('n1, g1'))
     const first = await lab.deploy()
@@ -33,9 +33,6 @@ test('the file is taken off it, and guests that never had one need not even answ
     await lab.commit({ ...labWith('n1'), 'files/nodes/etc/motd.d/banner': 'two\n' })
     const third = await lab.deploy()
     assert.is(third.exit, 0, third.note)
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
 test.run()

@@ -14,6 +14,7 @@ import { between } from '../between.ts'
 import { disturbed, type At } from '../faults/disturbance.ts'
 import { guestLab, labFile } from '../labs/guest-lab.ts'
 import { wikiFiles, wikiName, type Surroundings } from '../labs/wiki-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const around: Surroundings = {
   network: 'public',
@@ -34,14 +35,11 @@ const after = guestLab({
 })
 
 async function onHosts(does: (bench: Bench) => Promise<void>) {
-  const bench = await startBench(after, 40, renderers, { proxmox: 'clustered', unmade: ['wiki'] })
-  try {
+  await closing(startBench(after, 40, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
     const first = await bench.deploy(before)
     assert.is(first.exit, 0, JSON.stringify(first.failure))
     await does(bench)
-  } finally {
-    await bench.close()
-  }
+  })
 }
 
 /** What is not there of all that the pull request brings. */

@@ -1,16 +1,13 @@
 /** The host side with a file that others write too, at the moments in which they do. */
-import { createHash } from 'node:crypto'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 
 const test = suite<{ host: LocalHost }>('among others')
 const path = '/etc/web/shared.cfg'
 const [old, ours, theirs] = ['# top\n\nold\n', 'ours\n\n', '\ntheirs\n']
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
-const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 
 test.before.each(async (context) => {
   const host = await localHost()

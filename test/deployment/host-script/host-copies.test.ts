@@ -1,14 +1,13 @@
 /** A host's own copy of a file that all share, when the change of that file is taken back: the real host side over a folder. */
-import { createHash } from 'node:crypto'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, type LocalHost } from '../local-host.ts'
+import { sha, localHost, type LocalHost } from '../local-host.ts'
+import { closing } from '../../tools/closing.ts'
 
 const test = suite<{ host: LocalHost }>('copies of what is shared')
 
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
 const text = (word: string, version: number) => `${word}\nversion: ${version}\n`
 const [old, young, back] = [text('old', 1), text('young', 2), text('old', 3)]
 const shared = '/etc/pve/votes.conf'
@@ -24,8 +23,7 @@ const copy: StagedFile = {
   of: shared,
   serial: { prefix: 'version: ', onRevert: 3 },
 }
-const nothing = { paths: [], needs: [], serials: [] }
-const state = async (host: LocalHost) => (await inspect('host', host.session, nothing)).generations[0]?.state
+const state = async (host: LocalHost) => (await inspect('host', host.session)).generations[0]?.state
 const timer = (host: LocalHost) => host.session.ask('host', 'timer', ['g1'], [], 60_000)
 const readOnly = (host: LocalHost) =>
   host.replace('tee', 'case $1 in */etc/pve/*) exit 1 ;; esac\nexec /usr/bin/tee "$@"')
@@ -149,8 +147,7 @@ test('one that differs from what was seen is not armed', async ({ host }) => {
 
 test('killed anywhere on its way back, the next try ends it, and the daemon was told', async () => {
   for (let call = 1, killed = true; killed; call += 3) {
-    const host = await localHost()
-    try {
+    await closing(localHost(), async (host) => {
       host.write(shared, old)
       host.write(path, old)
       await armed(host)
@@ -163,9 +160,7 @@ test('killed anywhere on its way back, the next try ends it, and the daemon was 
       await timer(host)
       assert.is(host.read(path), back, `killed at call ${call}`)
       assert.ok(restarts(host) > 0, `killed at call ${call}`)
-    } finally {
-      host.close()
-    }
+    })
   }
 })
 

@@ -1,6 +1,5 @@
 /** A disk that has lost what the host side keeps: the real host side over a folder. */
 import { execFileSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -9,18 +8,16 @@ import { driftOf } from '../../../scripts/lib/deployment/state/assess.ts'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
+import { closing } from '../../tools/closing.ts'
 
 const test = suite('a disk that has lost something')
 
 const names = ['a', 'b'] as const
 const pathOf = (name: string) => `/etc/web/${name}.conf`
 const state = '/var/lib/quorate'
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
-const nothing = { paths: [], needs: [], serials: [] }
-const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 
 function put(name: string, before: string, after: string): StagedFile {
   const place = { path: pathOf(name), mode: '0644', owner: 'root:root', store: 'disk', expect: sha(before) } as const
@@ -94,9 +91,8 @@ function saved(host: LocalHost): () => void {
 }
 
 for (const [how, damage] of Object.entries(damages)) {
-  test(`whatever file of a step on trial is ${how}, all goes back, and its unit is told`, async () => {
-    const host = await deployed()
-    try {
+  test(`whatever file of a step on trial is ${how}, all goes back, and its unit is told`, () =>
+    closing(deployed(), async (host) => {
       await activated(host, 2)
       const restore = saved(host)
       for (const name of pendingFiles) {
@@ -108,24 +104,20 @@ for (const [how, damage] of Object.entries(damages)) {
         assert.equal([inPlace(host), records.at(-1)], [at(1), ['reverted', 'deployer']], `${name} ${how}`)
         assert.is(restarts(), before + 1, `${name} ${how}`)
       }
-    } finally {
-      host.close()
-    }
-  })
+    }))
 
-  test(`whatever is ${how} of what is known of a host, it is known all the same, and the next step finds its way`, async () => {
-    const host = await deployed(2)
-    try {
+  test(`whatever is ${how} of what is known of a host, it is known all the same, and the next step finds its way`, () =>
+    closing(deployed(2), async (host) => {
       const known = filesIn(join(host.root, state)).filter((name) => !/^(generations|adopted)\//.test(name))
       assert.ok(known.includes('files') && known.includes('fence'), known.join())
-      const before = await inspect('host', host.session, nothing)
+      const before = await inspect('host', host.session)
       const restore = saved(host)
       // What form the state has nobody may guess: that is said, with what to do.
       for (const name of known.filter((each) => each !== 'format')) {
         restore()
         host.write(pathOf('b'), 'by hand\n')
         damage(join(host.root, state, name))
-        const after = await inspect('host', host.session, nothing)
+        const after = await inspect('host', host.session)
         const drift = driftOf(new Map([['host', after]]))
         assert.equal(drift, [{ host: 'host', path: pathOf('b'), kind: 'edited' }], `${name} ${how}`)
         assert.equal([after.manifest, after.deployed], [before.manifest, before.deployed], `${name} ${how}`)
@@ -137,15 +129,11 @@ for (const [how, damage] of Object.entries(damages)) {
         await call(host, 'confirm', '000003-s0001')
         assert.equal(inPlace(host), at(3))
       }
-    } finally {
-      host.close()
-    }
-  })
+    }))
 }
 
-test('a run that was overtaken is not let in by a fence that is lost', async () => {
-  const host = await deployed(2)
-  try {
+test('a run that was overtaken is not let in by a fence that is lost', () =>
+  closing(deployed(2), async (host) => {
     await host.session.ask('host', 'fence', [], [['raise', '2', 'other']], 10_000)
     writeFileSync(join(host.root, state, 'fence'), '')
     const refused = await call(host, 'prune').then(
@@ -153,14 +141,10 @@ test('a run that was overtaken is not let in by a fence that is lost', async () 
       (error: Error) => error.message,
     )
     assert.match(refused ?? '', 'the fence here is 2')
-  } finally {
-    host.close()
-  }
-})
+  }))
 
-test('where nobody has the old bytes any more the new file stays, and is named with the way to write it anew', async () => {
-  const host = await localHost()
-  try {
+test('where nobody has the old bytes any more the new file stays, and is named with the way to write it anew', () =>
+  closing(localHost(), async (host) => {
     for (const name of names) host.write(pathOf(name), text(name, 0))
     await activated(host, 1)
     writeFileSync(join(host.root, state, 'generations/000001-s0001/old/1'), '')
@@ -176,14 +160,10 @@ test('where nobody has the old bytes any more the new file stays, and is named w
     assert.match(end?.detail ?? '', `${pathOf('b')}: the copy of what stood there is damaged`)
     assert.match(end?.detail ?? '', `--override host:${pathOf('b')}`)
     assert.equal(inPlace(host), [text('a', 0), text('b', 1)])
-  } finally {
-    host.close()
-  }
-})
+  }))
 
-test('a confirmed step that is taken back lays nothing that is damaged', async () => {
-  const host = await deployed(2)
-  try {
+test('a confirmed step that is taken back lays nothing that is damaged', () =>
+  closing(deployed(2), async (host) => {
     writeFileSync(join(host.root, state, 'generations/000002-s0001/old/0'), '')
     const file = { ...put('a', text('a', 2), ''), hash: '-', source: '000002-s0001/old/0' } as StagedFile
     await stage(host.session, {
@@ -196,25 +176,18 @@ test('a confirmed step that is taken back lays nothing that is damaged', async (
     })
     for (const verb of ['arm', 'activate']) await call(host, verb, '000002-b0001', ...(verb === 'arm' ? ['600'] : []))
     assert.is(host.read(pathOf('a')), text('a', 1))
-  } finally {
-    host.close()
-  }
-})
+  }))
 
-test('what an earlier version wrote after a later one counts, and not the copy', async () => {
-  const host = await deployed(2)
-  try {
+test('what an earlier version wrote after a later one counts, and not the copy', () =>
+  closing(deployed(2), async (host) => {
     const copy = (name: string) => host.read(`${state}/copy/${name}`) ?? ''
     assert.is(copy('files'), host.read(`${state}/files`))
     const [row = ''] = copy('files').split('\n')
     // As a step leaves it that took the last file away.
     host.write(`${state}/files`, `${row}\n`)
     host.write(`${state}/deployed`, '{"commit":null,"rollout":"later"}\n')
-    const { managed, deployed: last } = await inspect('host', host.session, nothing)
+    const { managed, deployed: last } = await inspect('host', host.session)
     assert.equal([managed.length, last?.rollout], [1, 'later'])
-  } finally {
-    host.close()
-  }
-})
+  }))
 
 test.run()

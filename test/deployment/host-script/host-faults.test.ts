@@ -1,6 +1,5 @@
 /** What the host side does where the host itself is in trouble. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
-import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,14 +10,15 @@ import type { Act } from '../../../renderers/renderer.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
 import { callText } from '../../../scripts/lib/deployment/host/host-side.ts'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { recover } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
 import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
+import { failureOf } from '../../tools/failure-of.ts'
 
 const test = suite<{ host: LocalHost }>('host side in trouble')
 
@@ -28,11 +28,8 @@ test.before.each(async (context) => {
 })
 test.after.each(({ host }) => host.close())
 
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
-const nothing = { paths: [], needs: [], serials: [] }
-const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 const state = async (host: LocalHost) =>
-  (await inspect('host', host.session, nothing)).generations.find(({ name }) => name === 'g1')?.state
+  (await inspect('host', host.session)).generations.find(({ name }) => name === 'g1')?.state
 const restart: Act = { unit: 'web.service', do: 'restart' }
 const count = (host: LocalHost, line: string) => host.told().filter((each) => each === line).length
 const journal = (host: LocalHost) => host.read('/var/lib/quorate/generations/g1/journal') ?? ''
@@ -65,15 +62,6 @@ async function armed(host: LocalHost, files: readonly StagedFile[], acts: readon
 }
 
 const web = put('/etc/web/web.conf', 'old\n', 'new\n')
-
-async function failure(promise: Promise<unknown>): Promise<FailureError> {
-  const error: unknown = await promise.then(
-    () => null,
-    (thrown: unknown) => thrown,
-  )
-  assert.instance(error, FailureError)
-  return error as FailureError
-}
 
 /** Holds a lock of the host side's until it is ended. */
 async function holding(host: LocalHost, name: string): Promise<ChildProcess> {
@@ -149,7 +137,7 @@ for (const [what, name] of [
       [...file, '-', '-'],
       ['act', 'systemctl', 'restart', 'web.service'],
     ]
-    const error = await failure(host.session.write('host', 'stage', ['g1'], lines, 60_000))
+    const error = await failureOf(host.session.write('host', 'stage', ['g1'], lines, 60_000))
     assert.match(error.message, 'cannot be written down')
     assert.is(await state(host), 'open')
   })
@@ -194,7 +182,7 @@ for (const [what, file, after] of [
     const before = host.read(file.path)
     await armed(host, [file])
     const mount = unmounted(host)
-    assert.match((await failure(call(host, 'activate', 'g1'))).message, 'cannot be written: /etc/pve is not mounted')
+    assert.match((await failureOf(call(host, 'activate', 'g1'))).message, 'cannot be written: /etc/pve is not mounted')
     mount()
     await call(host, 'activate', 'g1')
     assert.is(host.read(file.path), after)
@@ -252,7 +240,7 @@ test('a step that is taken back while its write to /etc/pve hangs ends with the 
 
 test('where nothing can be written down about a command, it did not succeed', async ({ host }) => {
   host.replace('timeout', 'rm -rf "$QUORATE_ROOT"/run/quorate.*')
-  const error = await failure(runOn('host', host.session, [['false']]))
+  const error = await failureOf(runOn('host', host.session, [['false']]))
   assert.match(error.message, 'is /run full?')
 })
 
@@ -310,7 +298,7 @@ test('a file that somebody changes at the last moment stays theirs, and none of 
 }) => {
   for (const { path } of several) host.write(path, 'old\n')
   host.replace('sync', `case "$*" in *~) echo mine >'${host.root}/etc/web/b.conf' ;; esac`)
-  const error = await failure(activated(host, several))
+  const error = await failureOf(activated(host, several))
   assert.match(error.message, '/etc/web/b.conf changed since it was staged')
   assert.equal(held(host), ['old\n', 'mine\n', 'old\n'])
   assert.equal((await call(host, 'revert', 'g1')).records.at(-1), ['reverted', 'deployer'])
@@ -320,7 +308,7 @@ test('a file that somebody changes at the last moment stays theirs, and none of 
 
 test('a step that is activated twice puts nothing in place again, and goes back whole', async ({ host }) => {
   await activated(host, [web])
-  assert.match((await failure(call(host, 'activate', 'g1'))).message, 'changed since it was staged')
+  assert.match((await failureOf(call(host, 'activate', 'g1'))).message, 'changed since it was staged')
   await call(host, 'revert', 'g1')
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
   assert.equal(beside(host), [])
@@ -328,13 +316,13 @@ test('a step that is activated twice puts nothing in place again, and goes back 
 
 test('where nothing can be compared, nothing is staged and nothing comes into its place', async ({ host }) => {
   host.replace('sha256sum', 'exit 1')
-  assert.match((await failure(activated(host, [web]))).message, 'what was staged cannot be read back')
+  assert.match((await failureOf(activated(host, [web]))).message, 'what was staged cannot be read back')
   await call(host, 'discard', 'g1')
   host.replace(
     'sha256sum',
     '[ "$2" != --quiet ] || [ ! -e "$QUORATE_ROOT/etc/web/.quorate-g1-0~" ] || exit 1\nexec /usr/bin/sha256sum "$@"',
   )
-  assert.match((await failure(activated(host, [web]))).message, 'cannot be compared with what was staged')
+  assert.match((await failureOf(activated(host, [web]))).message, 'cannot be compared with what was staged')
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
 })
 
@@ -391,10 +379,10 @@ test('a command that fails each time is given up, by name, once all else is back
   assert.equal([...new Set(pauses.slice(29))], [300], 'nobody has come in: the host may need just that')
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
   assert.is(count(host, 'restart web.service'), before + 1)
-  const generation = async () => (await inspect('host', host.session, nothing)).generations[0]
+  const generation = async () => (await inspect('host', host.session)).generations[0]
   assert.equal((await generation())?.trouble, { what: 'ifreload -a (no such folder)', isTriedAgain: true })
 
-  const facts = await inspect('host', host.session, nothing)
+  const facts = await inspect('host', host.session)
   const error = await recover(tools(host), [facts]).catch((caught: unknown) => caught)
   assert.instance(error, FailureError)
   const { what, now, next } = (error as FailureError).failure
@@ -465,7 +453,7 @@ test('what a step has put in place that is not over is nobody’s edit', async (
   const wanted = { host: 'host', generation: 'g2', files: [next], acts: [], copied: [] }
   await stage(host.session, { ...wanted, record: { manifest, deployed: '{}\n' } })
   for (const verb of ['arm', 'activate']) await call(host, verb, 'g2', ...(verb === 'arm' ? ['600'] : []))
-  const intact = async () => (await inspect('host', host.session, nothing)).managed.map((each) => each.intact)
+  const intact = async () => (await inspect('host', host.session)).managed.map((each) => each.intact)
   assert.equal(await intact(), ['pending'])
   host.write('/etc/web/web.conf', 'by hand\n')
   assert.equal(await intact(), ['edited'])
@@ -569,7 +557,10 @@ for (const [title, before, line] of [
   }) => {
     host.write('/etc/web/web.conf', before)
     const prefix = '  config_version: '
-    const facts = await inspect('host', host.session, { ...nothing, serials: [{ path: '/etc/web/web.conf', prefix }] })
+    const facts = await inspect('host', host.session, {
+      ...noQuestions,
+      serials: [{ path: '/etc/web/web.conf', prefix }],
+    })
     assert.is(facts.serials['/etc/web/web.conf'], 7)
     const file = put('/etc/web/web.conf', before, 'totem {\n  config_version: 8\n}\n') as StagedFile & { op: 'put' }
     await activated(host, [{ ...file, serial: { prefix, onRevert: 9 } }])
@@ -581,7 +572,7 @@ for (const [title, before, line] of [
 test('a word that only begins like the one before the number is another one', async ({ host }) => {
   host.write('/etc/web/web.conf', '# config_version: 3\nconfig_versions: 4\nserialno 5\nserial 6\n')
   const at = async (prefix: string) =>
-    (await inspect('host', host.session, { ...nothing, serials: [{ path: '/etc/web/web.conf', prefix }] })).serials
+    (await inspect('host', host.session, { ...noQuestions, serials: [{ path: '/etc/web/web.conf', prefix }] })).serials
   assert.equal(await at('  config_version: '), { '/etc/web/web.conf': 0 })
   assert.equal(await at('serial '), { '/etc/web/web.conf': 6 })
 })
@@ -589,7 +580,7 @@ test('a word that only begins like the one before the number is another one', as
 test('a manifest that is no JSON makes its host one that cannot be understood', async ({ host }) => {
   for (const text of ['', '{', '7']) {
     host.write('/var/lib/quorate/manifest.json', text)
-    const error = await failure(inspect('host', host.session, nothing))
+    const error = await failureOf(inspect('host', host.session))
     assert.match(error.message, 'manifest.json is not what was written there')
   }
 })

@@ -18,7 +18,6 @@ const test = suite<Node>('HA on a host')
 
 const step = '000001-s0002'
 const script = [['script', Buffer.from(hostScript).toString('base64')]]
-const nothing = { paths: [], needs: [], serials: [] }
 
 async function freshNode(): Promise<Node> {
   const host = await localHost()
@@ -33,7 +32,7 @@ const write = ({ host }: Node, [word, ...words]: readonly string[], input: reado
 const note = (node: Node, of = step) => write(node, ['note', of, '300'], script)
 const disarm = (node: Node) => write(node, ['disarm', step, '200'])
 const timer = ({ host }: Node, of = step) => host.session.ask('host', 'timer-ha', [of], [], 60_000)
-const looked = ({ host }: Node) => inspect('host', host.session, nothing)
+const looked = ({ host }: Node) => inspect('host', host.session)
 const isNoted = ({ host }: Node) => host.read('/var/lib/quorate/ha') !== null
 
 const refusal = (does: Promise<unknown>): Promise<string> =>

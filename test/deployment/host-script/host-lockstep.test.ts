@@ -1,14 +1,12 @@
 /** The host side of a step whose hosts change in turn, on the one that is stopped while another changes. */
-import { createHash } from 'node:crypto'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { HostRefusal } from '../../../scripts/lib/deployment/host/session.ts'
 import { stage, type Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 
 const test = suite<{ host: LocalHost }>('host side in lockstep')
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
 
 const wanted: Stage = {
   host: 'host',
@@ -33,11 +31,9 @@ const wanted: Stage = {
   record: { manifest, deployed: '{"commit":null}\n' },
 }
 
-const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 const unfenced = (host: LocalHost, verb: string, ...args: string[]) => host.session.ask('host', verb, args, [], 60_000)
 const file = (host: LocalHost) => host.read('/etc/web/web.conf')?.trim()
-const state = async (host: LocalHost) =>
-  (await inspect('host', host.session, { paths: [], needs: [], serials: [] })).generations[0]?.state
+const state = async (host: LocalHost) => (await inspect('host', host.session)).generations[0]?.state
 
 /** What the unit was told since, with what its file held then. */
 const log = `case $1 in is-active | is-enabled) exit 0 ;; *web.service) ;; esac

@@ -1,5 +1,5 @@
 /** Key pairs that the host side makes, by the real sh and the real openssl. */
-import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
+import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -7,7 +7,8 @@ import * as assert from 'uvu/assert'
 import { inspect, type MadeKey } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { HostRefusal } from '../../../scripts/lib/deployment/host/session.ts'
 import { stage, type Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { closing } from '../../tools/closing.ts'
 
 const test = suite<{ host: LocalHost }>('keys that a host makes')
 test.before.each(async (context) => {
@@ -17,7 +18,6 @@ test.after.each(({ host }) => host.close())
 
 const id = 'tinc.mesh.n1'
 const place = `/var/lib/quorate/keys/${id}.pem`
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
 
 const make = (host: LocalHost, name = id) => host.session.write('host', 'keys', [], [['key', name]], 60_000)
 const known = async (host: LocalHost): Promise<MadeKey | undefined> =>
@@ -43,8 +43,7 @@ test('a key is made once, by whomever of two, and only its public half and a has
 test('killed anywhere while it is made, the next run has one whole key and nothing besides', async () => {
   let kills = 0
   for (let at = 1, killed = true; killed; at++) {
-    const host = await localHost()
-    try {
+    await closing(localHost(), async (host) => {
       host.killAt(at)
       await make(host).catch(() => {})
       killed = host.wasKilled()
@@ -55,9 +54,7 @@ test('killed anywhere while it is made, the next run has one whole key and nothi
       assert.ok(createPrivateKey(pem))
       assert.ok(before === null || before === pem, 'what was made stays')
       assert.equal(readdirSync(join(host.root, 'var/lib/quorate/keys')), [`${id}.pem`])
-    } finally {
-      host.close()
-    }
+    })
   }
   assert.ok(kills > 3)
 })

@@ -1,9 +1,8 @@
 /** What hundreds of files on one host cost it: programs that are started, for nothing else there takes as long. */
-import { createHash } from 'node:crypto'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 
 const test = suite<{ host: LocalHost }>('many files on a host')
 
@@ -11,9 +10,6 @@ test.before.each(async (context) => {
   context.host = await localHost()
 })
 test.after.each(({ host }) => host.close())
-
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
-const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 
 const programs =
   'awk base64 cat chmod cmp cp df grep head install ln mv perl rm sed sha256sum stat sync tail tr wc'.split(' ')

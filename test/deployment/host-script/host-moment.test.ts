@@ -1,11 +1,10 @@
 /** What a person saves in the very moment of a step: the real host side over a folder. */
-import { createHash } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 
 const test = suite<{ host: LocalHost }>('what a person saves in the moment of a step')
 
@@ -17,9 +16,6 @@ test.before.each(async (context) => {
   for (const name of names) context.host.write(pathOf(name), `old ${name}\n`)
 })
 test.after.each(({ host }) => host.close())
-
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
-const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 
 const files = names.map((name): StagedFile => {
   const place = { path: pathOf(name), mode: '0644', owner: 'root:root', store: 'disk' } as const

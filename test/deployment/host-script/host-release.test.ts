@@ -1,16 +1,14 @@
 /** A host that is let go, by the real host side: what goes, what stays, and what a kill in the middle leaves. */
-import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { closing } from '../../tools/closing.ts'
 
 const test = suite<{ host: LocalHost }>('host side that is let go')
 
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
-const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 const guard = '/etc/systemd/system/quorate-guard.service'
 const key = '-----BEGIN RSA PRIVATE KEY-----\n'
 
@@ -61,9 +59,8 @@ function assertLetGo(host: LocalHost): void {
   assert.equal(readdirSync(join(host.root, 'run')), [])
 }
 
-test("nothing of ours is left but what is somebody's only copy, and no service is told anything", async () => {
-  const host = await deployed()
-  try {
+test("nothing of ours is left but what is somebody's only copy, and no service is told anything", () =>
+  closing(deployed(), async (host) => {
     assert.ok(host.read(guard))
     mkdirSync(join(host.root, 'run/quorate.abc123'))
     const told = host.told().length
@@ -80,14 +77,10 @@ test("nothing of ours is left but what is somebody's only copy, and no service i
       'disable quorate-guard.service',
       'daemon-reload',
     ])
-  } finally {
-    host.close()
-  }
-})
+  }))
 
-test('of a file that still stands there as it was found no copy is kept', async () => {
-  const host = await deployed()
-  try {
+test('of a file that still stands there as it was found no copy is kept', () =>
+  closing(deployed(), async (host) => {
     host.write('/etc/web/theirs.conf', 'theirs\n')
     host.write('/var/lib/quorate/adopted/g1-1', 'theirs\n')
     host.write('/var/lib/quorate/adopted/list', 'g1-1\t/etc/web/theirs.conf\ng1-0\t/etc/web/web.conf\n')
@@ -98,18 +91,14 @@ test('of a file that still stands there as it was found no copy is kept', async 
     )
     assert.equal(readdirSync(join(host.root, 'var/lib/quorate/adopted')).toSorted(), ['g1-0', 'list'])
     assert.is(host.read('/var/lib/quorate/adopted/list'), 'g1-0\t/etc/web/web.conf\n')
-  } finally {
-    host.close()
-  }
-})
+  }))
 
 test('killed at any program that changes something, it is let go by the next call', async () => {
   let calls = 0
   let wasKilled = true
   while (wasKilled) {
     calls += 1
-    const host = await written()
-    try {
+    await closing(written(), async (host) => {
       host.killAt(calls)
       await call(host, 'release', 'apply').catch(() => {})
       wasKilled = host.wasKilled()
@@ -121,47 +110,33 @@ test('killed at any program that changes something, it is let go by the next cal
         await call(host, 'release', 'apply')
       }
       assertLetGo(host)
-    } finally {
-      host.close()
-    }
+    })
   }
   assert.ok(calls > 5, `it was over after ${calls} calls`)
 })
 
-test('a step that is not over keeps the host, and its way back', async () => {
-  const host = await deployed('armed')
-  try {
+test('a step that is not over keeps the host, and its way back', () =>
+  closing(deployed('armed'), async (host) => {
     const why = await refusal(host)
     assert.match(why, 'host refuses to release: generation g1 is still armed')
     assert.ok(existsSync(join(host.root, 'var/lib/quorate/generations/g1/armed')))
     assert.ok(host.read(guard))
-  } finally {
-    host.close()
-  }
-})
+  }))
 
-test('a host where HA is to be armed again is kept', async () => {
-  const host = await written()
-  try {
+test('a host where HA is to be armed again is kept', () =>
+  closing(written(), async (host) => {
     host.write('/var/lib/quorate/ha', 'step 1 boot\n')
     const why = await refusal(host)
     assert.match(why, 'HA is disarmed for a step, and armed again from here')
     assert.ok(host.read('/var/lib/quorate/ha'))
-  } finally {
-    host.close()
-  }
-})
+  }))
 
-test('a run that another one has overtaken releases nothing', async () => {
-  const host = await written()
-  try {
+test('a run that another one has overtaken releases nothing', () =>
+  closing(written(), async (host) => {
     host.session.setFence(0)
     const why = await refusal(host)
     assert.match(why, 'another run has taken over')
     assert.ok(host.read('/var/lib/quorate/manifest.json'))
-  } finally {
-    host.close()
-  }
-})
+  }))
 
 test.run()

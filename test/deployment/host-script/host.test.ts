@@ -1,14 +1,14 @@
-import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { HostRefusal } from '../../../scripts/lib/deployment/host/session.ts'
 import { stage, validate, type Stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { localHost, manifest, type LocalHost } from '../local-host.ts'
+import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { failureOf } from '../../tools/failure-of.ts'
 
 const test = suite<{ host: LocalHost }>('host side')
 
@@ -18,9 +18,6 @@ test.before.each(async (context) => {
   context.host.write('/etc/web/removed.conf', 'going\n')
 })
 test.after.each(({ host }) => host.close())
-
-const sha = (content: string) => createHash('sha256').update(content).digest('hex')
-const nothing = { paths: [], needs: [], serials: [] }
 
 function put(path: string, content: string, expect: string): StagedFile {
   const place = { path, mode: '0600', owner: 'root:root', store: 'disk', expect } as const
@@ -54,9 +51,8 @@ const wanted: Stage = {
   record: { manifest, deployed: '{"commit":null}\n' },
 }
 
-const call = (host: LocalHost, verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 60_000)
 const state = async (host: LocalHost) =>
-  (await inspect('host', host.session, nothing)).generations.find(({ name }) => name === 'g1')?.state ?? 'gone'
+  (await inspect('host', host.session)).generations.find(({ name }) => name === 'g1')?.state ?? 'gone'
 
 function look(host: LocalHost): 'old' | 'new' | 'mixed' {
   const mode = (path: string) => (existsSync(join(host.root, path)) ? statSync(join(host.root, path)).mode & 0o777 : 0)
@@ -77,16 +73,6 @@ async function recover(host: LocalHost): Promise<void> {
     (await state(host)) as 'open'
   ]
   if (verb !== undefined) await call(host, verb, 'g1')
-}
-
-async function broken(promise: Promise<unknown>): Promise<FailureError> {
-  try {
-    await promise
-  } catch (error) {
-    if (error instanceof FailureError) return error
-    throw error
-  }
-  throw new Error('it should have failed')
 }
 
 async function armed(host: LocalHost): Promise<void> {
@@ -231,7 +217,7 @@ test('of confirm and revert at the same moment exactly one wins', async () => {
 
 test('what was not activated cannot be confirmed', async ({ host }) => {
   await armed(host)
-  assert.match((await broken(call(host, 'confirm', 'g1'))).message, 'was not activated')
+  assert.match((await failureOf(call(host, 'confirm', 'g1'))).message, 'was not activated')
   assert.is(await state(host), 'armed')
 })
 
@@ -274,7 +260,7 @@ test('an older fence is refused at every write', async ({ host }) => {
     ['record', 'g1'],
     ['prune'],
   ] as const) {
-    const error = await broken(call(host, verb, ...args))
+    const error = await failureOf(call(host, verb, ...args))
     assert.is(error.exit, 5, verb)
   }
   const lower = await host.session.ask('host', 'fence', [], [['raise', '1', 'token']], 10_000)
@@ -292,7 +278,7 @@ test('nobody raises the fence on a host whose lease somebody else holds', async 
 test('a file that was edited after it was staged is not touched', async ({ host }) => {
   await armed(host)
   host.write('/etc/web/changed.conf', 'edited meanwhile\n')
-  const error = await broken(call(host, 'activate', 'g1'))
+  const error = await failureOf(call(host, 'activate', 'g1'))
   assert.instance(error, HostRefusal)
   assert.match(error.message, 'changed since it was staged')
   await call(host, 'revert', 'g1')
@@ -313,7 +299,7 @@ test('what does not arrive as it was sent is refused', async ({ host }) => {
     ...wanted,
     files: [{ ...(wanted.files[0] as StagedFile & { op: 'put' }), hash: sha('something else') }],
   }
-  const error = await broken(stage(host.session, lying))
+  const error = await failureOf(stage(host.session, lying))
   assert.match(error.message, 'did not arrive as it was sent')
 })
 
@@ -327,15 +313,15 @@ test('where there is no room to note what has to be looked at, nothing passes un
     'stat',
     `for each in ${host.root}/run/quorate.*; do mkdir -p "$each/expected"; done; exec /usr/bin/stat "$@"`,
   )
-  const error = await broken(stage(host.session, lying))
+  const error = await failureOf(stage(host.session, lying))
   assert.match(error.message, 'what has to be looked at cannot be noted')
 })
 
 test('a link where a file should be is refused, and what it leads to stays', async ({ host }) => {
-  const facts = await inspect('host', host.session, { ...nothing, paths: ['/etc/web/changed.conf', '/etc/web'] })
+  const facts = await inspect('host', host.session, { ...noQuestions, paths: ['/etc/web/changed.conf', '/etc/web'] })
   assert.is(facts.paths['/etc/web']?.kind, 'other')
   mkdirSync(join(host.root, 'etc/web/changed.d'))
-  const error = await broken(stage(host.session, { ...wanted, files: [put('/etc/web/changed.d', 'x\n', 'other')] }))
+  const error = await failureOf(stage(host.session, { ...wanted, files: [put('/etc/web/changed.d', 'x\n', 'other')] }))
   assert.match(error.message, 'no regular file')
 })
 
@@ -354,7 +340,7 @@ test('checkers see the staged bytes at their real paths, and nobody else does', 
   const { real } = await validate(host.session, 'host', 'g1', checks)
   if (userInfo().uid === 0) assert.ok(real, 'root may mount')
   assert.is(look(host), 'old')
-  const error = await broken(validate(host.session, 'host', 'g1', [says('/etc/web/changed.conf', 'old')]))
+  const error = await failureOf(validate(host.session, 'host', 'g1', [says('/etc/web/changed.conf', 'old')]))
   assert.match(error.message, 'nothing was put in place')
 })
 
@@ -368,7 +354,7 @@ test('where mounts are denied they see a copy instead, of a file and of its fold
   const { real } = await validate(host.session, 'host', 'g1', [says('/etc/web/changed.conf', 'new'), inFolder])
   assert.is(real, false)
   assert.is(look(host), 'old')
-  await broken(validate(host.session, 'host', 'g1', [reading('/etc/web/other.conf')]))
+  await failureOf(validate(host.session, 'host', 'g1', [reading('/etc/web/other.conf')]))
 })
 
 test('a number that may only rise is raised when its file is taken back', async ({ host }) => {
@@ -397,7 +383,7 @@ test('what is back under a raised number is nobody’s edit, and what was edited
     await call(host, 'arm', generation, '600')
     await call(host, 'activate', generation)
     await call(host, 'revert', generation)
-    return (await inspect('host', host.session, nothing)).managed.map(({ intact }) => intact)
+    return (await inspect('host', host.session)).managed.map(({ intact }) => intact)
   }
   await stage(host.session, { ...wanted, files: [numbered(first, 3, sha(host.read('/etc/web/changed.conf') ?? ''))] })
   await call(host, 'arm', 'g1', '600')
@@ -414,7 +400,7 @@ test('intact tells edited, mode and missing apart', async ({ host }) => {
   await call(host, 'activate', 'g1')
   await call(host, 'confirm', 'g1')
   const managed = async () =>
-    Object.fromEntries((await inspect('host', host.session, nothing)).managed.map(({ path, intact }) => [path, intact]))
+    Object.fromEntries((await inspect('host', host.session)).managed.map(({ path, intact }) => [path, intact]))
   assert.equal(await managed(), { '/etc/web/changed.conf': 'yes', '/etc/web/deep/er/added.conf': 'yes' })
   host.write('/etc/web/changed.conf', 'new\n', 0o644)
   writeFileSync(join(host.root, 'etc/web/deep/er/added.conf'), 'edited\n')

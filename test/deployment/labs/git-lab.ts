@@ -10,6 +10,7 @@ import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startEmbeddedLab, type EmbeddedLab } from '../../../scripts/lib/twin/embedded/lab.ts'
 import { temporaryRepository, type TemporaryRepository } from '../../bundle/temporary-repository.ts'
 import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { paper } from '../../tools/paper.ts'
 
 export interface GitLab {
   readonly repository: TemporaryRepository
@@ -86,14 +87,7 @@ export async function startGitLab(whole: LabFiles): Promise<GitLab> {
       return repository.commit({ '.gitignore': 'node_modules/\n' })
     },
     async deploy(options = {}, through = (connect) => connect) {
-      const printed = { out: '', note: '' }
-      const terminal = {
-        out: (text: string) => void (printed.out += text),
-        note: (text: string) => void (printed.note += text),
-        colour: false,
-        columns: 120,
-        live: false,
-      }
+      const { printed, terminal } = paper({ columns: 120 })
       const asked = { ...nothingSpecial, lab, apply: true, ...options }
       const connect: Reach['connect'] = async (...input) => through(await reach.connect(...input))
       const exit = await deploy(asked, terminal, { ...reach, connect })

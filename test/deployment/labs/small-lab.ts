@@ -136,3 +136,12 @@ function node(name: string, id: number): Host {
     guest: null,
   }
 }
+
+/** With a probe that never passes. */
+export function unwell(rendering: Rendering): Rendering {
+  const probe = { title: 'it is as it should be', run: ['test', '-e', '/nowhere'], exit: [0], withinSeconds: 2 }
+  const bundles = Object.entries(rendering.hosts).map(([host, bundle]) => {
+    return [host, { ...bundle, parts: bundle.parts.map((part) => ({ ...part, probe: [probe] })) }] as const
+  })
+  return { ...rendering, hosts: Object.fromEntries(bundles) }
+}

@@ -5,7 +5,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { stableSeconds } from '../../../scripts/lib/rollout/duration.ts'
-import { startDeployed, type Bench } from '../bench.ts'
+import { fileOf, startDeployed, type Bench } from '../bench.ts'
 import { between, type Message } from '../between.ts'
 import { remainsOn } from '../remains.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
@@ -38,8 +38,7 @@ async function watched(bench: Bench, at: (message: Message) => void = () => {}) 
   return { outcome, asked }
 }
 
-const file = (bench: Bench, host: string) => join(bench.lab.folder(host), 'etc/web/web.conf')
-const texts = (bench: Bench) => ['n1', 'n2', 'n3'].map((host) => readFileSync(file(bench, host), 'utf8').trim())
+const texts = (bench: Bench) => ['n1', 'n2', 'n3'].map((host) => readFileSync(fileOf(bench, host), 'utf8').trim())
 const remains = (bench: Bench) => ['n1', 'n2', 'n3'].flatMap((host) => remainsOn(bench.lab.folder(host)))
 const generations = (bench: Bench, host: string) =>
   readdirSync(join(bench.lab.folder(host), 'var/lib/quorate/generations')).toSorted()
@@ -77,7 +76,7 @@ test('the next step is staged and checked while one is watched, and begins only 
 test('what somebody edits after it was staged ahead is noticed, and stays', async ({ bench }) => {
   const isStaged = isLast('n2', 'validate')
   const { outcome, asked } = await watched(bench, (message) => {
-    if (isStaged(message)) writeFileSync(file(bench, 'n2'), 'by hand\n')
+    if (isStaged(message)) writeFileSync(fileOf(bench, 'n2'), 'by hand\n')
   })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   assert.match(outcome.failure?.what ?? '', '/etc/web/web.conf on n2 was changed by somebody')

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import { between } from '../between.ts'
 import { startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const one = smallRendering({ body: 'one' })
 
@@ -26,9 +27,8 @@ async function again(bench: Bench, token = 'again') {
   return { verbs: [...new Set(verbs)], exit, outcomes: [...outcomes], steps, begun, isPlanned: rollout !== null }
 }
 
-test('where every host is as wanted each is asked once, and nobody takes the lease', async () => {
-  const bench = await startDeployed(one, 20, [web])
-  try {
+test('where every host is as wanted each is asked once, and nobody takes the lease', () =>
+  closing(startDeployed(one, 20, [web]), async (bench) => {
     const nothing = { exit: 0, outcomes: ['unchanged'], steps: [], isPlanned: true }
     assert.equal(await again(bench), { ...nothing, verbs: ['inspect'], begun: 0 })
 
@@ -44,14 +44,10 @@ test('where every host is as wanted each is asked once, and nobody takes the lea
     mkdirSync(generation)
     writeFileSync(join(generation, 'staged'), '')
     assert.ok((await again(bench, 'late')).verbs.includes('discard'))
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
-test('while somebody else holds the lease nobody says that all is as wanted', async () => {
-  const bench = await startDeployed(one, 20, [web])
-  try {
+test('while somebody else holds the lease nobody says that all is as wanted', () =>
+  closing(startDeployed(one, 20, [web]), async (bench) => {
     const two = smallRendering({ body: 'two' })
     let company: Awaited<ReturnType<typeof again>> | undefined
     const connect = between(bench.connect, async ({ verb, host, nth }, send) => {
@@ -61,9 +57,6 @@ test('while somebody else holds the lease nobody says that all is as wanted', as
     const first = await bench.deploy(two, { connect, token: 'first' })
     assert.is(first.exit, 0, JSON.stringify(first.failure))
     assert.is(company?.exit, 5)
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

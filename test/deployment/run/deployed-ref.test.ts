@@ -3,8 +3,8 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { FailureError } from '../../../scripts/lib/failure.ts'
 import { labOf, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { failureOf } from '../../tools/failure-of.ts'
 
 const test = suite<{ lab: GitLab }>('the deployed commit')
 
@@ -47,13 +47,6 @@ test.after.each(async ({ lab }) => lab.close())
 
 const active = (lab: GitLab, host: string) =>
   /^ActiveState=active$/m.test(lab.read(host, 'run/sim/units/web.service') ?? '')
-
-async function refused(action: Promise<unknown>): Promise<FailureError> {
-  return action.then(
-    () => assert.unreachable('it succeeded'),
-    (error: FailureError) => error,
-  ) as Promise<FailureError>
-}
 
 test('the ref is made when all hosts are at a commit, and follows the next; looking moves nothing', async ({ lab }) => {
   const first = await lab.commit(older)
@@ -108,7 +101,7 @@ test('a mistake in the newest commit, which cannot even be rendered, does not st
   const first = await lab.commit(older)
   assert.is((await lab.deploy()).exit, 0)
   await lab.commit({ ...newer, 'nodes/n3.yaml': 'title: [\n' })
-  assert.is((await refused(lab.deploy())).exit, 1)
+  assert.is((await failureOf(lab.deploy())).exit, 1)
   const back = await lab.deploy({ at: first })
   assert.is(back.exit, 0, back.note)
   assert.is(lab.deployed(), first)
@@ -169,9 +162,9 @@ test('what is not committed is shown and never deployed, also where git shows no
   const file = join(lab.lab, 'files/nodes/etc/motd.d/banner')
   writeFileSync(file, 'edited\n')
   assert.match((await lab.deploy({ apply: false })).note, `deploys ${first.slice(0, 7)} and what is not committed`)
-  assert.match((await refused(lab.deploy())).message, 'not everything is committed')
+  assert.match((await failureOf(lab.deploy())).message, 'not everything is committed')
   lab.repository.git('update-index', '--skip-worktree', 'lab/files/nodes/etc/motd.d/banner')
-  const { message, exit } = await refused(lab.deploy())
+  const { message, exit } = await failureOf(lab.deploy())
   assert.is(exit, 2)
   assert.match(
     message,
@@ -185,7 +178,7 @@ test('a lab that git ignores is refused, and one in no repository moves nothing'
   await lab.commit(older)
   lab.repository.git('rm', '-q', '-r', '--cached', 'lab')
   await lab.repository.commit({ '.gitignore': 'node_modules/\nlab/\n' })
-  assert.match((await refused(lab.deploy())).message, 'gives other files than the working tree does')
+  assert.match((await failureOf(lab.deploy())).message, 'gives other files than the working tree does')
   rmSync(join(lab.repository.folder, '.git'), { recursive: true })
   const done = await lab.deploy()
   assert.is(done.exit, 0, done.note)

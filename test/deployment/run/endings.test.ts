@@ -9,27 +9,18 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
-import { startBench, startDeployed, type Bench } from '../bench.ts'
+import { fileOf, startBench, startDeployed } from '../bench.ts'
 import { smallLab, smallRendering, web, type Web } from '../labs/small-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const one = smallRendering({ body: 'one' })
 const two = smallRendering({ body: 'two' })
 
 const details = ({ hosts }: Outcome) => Object.values(hosts).map(({ detail }) => detail)
 const behind = ({ hosts }: Outcome) => Object.keys(hosts).filter((host) => hosts[host]?.behind === true)
-const conf = ({ lab }: Bench, host: string) => join(lab.folder(host), 'etc/web/web.conf')
-
-async function onHosts(start: Promise<Bench>, act: (bench: Bench) => Promise<void>): Promise<void> {
-  const bench = await start
-  try {
-    await act(bench)
-  } finally {
-    await bench.close()
-  }
-}
 
 test('hosts that nothing was deployed to are not said to be up to date, and the named package is all that is missing', () =>
-  onHosts(startBench(one, 20, [web]), async (bench) => {
+  closing(startBench(one, 20, [web]), async (bench) => {
     const program = join(bench.lab.folder('n2'), 'usr/sbin/web')
     rmSync(program)
     const refused = await bench.deploy(one)
@@ -39,7 +30,7 @@ test('hosts that nothing was deployed to are not said to be up to date, and the 
     assert.is(refused.failure?.where, 'n2')
     assert.is(refused.failure?.next, 'on n2: apt-get install web; then deploy again')
     writeFileSync(program, '')
-    writeFileSync(conf(bench, 'n2'), 'by hand\n')
+    writeFileSync(fileOf(bench, 'n2'), 'by hand\n')
     const foreign = await bench.deploy(one)
     assert.is(foreign.exit, 4)
     assert.is(
@@ -47,12 +38,12 @@ test('hosts that nothing was deployed to are not said to be up to date, and the 
       'nothing was changed on any host',
       'the others need n2, and cannot go on without it',
     )
-    rmSync(conf(bench, 'n2'))
+    rmSync(fileOf(bench, 'n2'))
     assert.is((await bench.deploy(one)).exit, 0)
   }))
 
 test('a host without systemd is refused alike by a run that only looks and by one that applies', () =>
-  onHosts(startBench(one, 20, [web]), async (bench) => {
+  closing(startBench(one, 20, [web]), async (bench) => {
     const booted = join(bench.lab.folder('n2'), 'run/systemd/system')
     rmSync(booted, { recursive: true })
     for (const apply of [false, true]) {
@@ -66,8 +57,8 @@ test('a host without systemd is refused alike by a run that only looks and by on
   }))
 
 test('before a rollout is planned, each host is told apart by what it holds: up to date, edited, or another one', () =>
-  onHosts(startDeployed(one, 20, [web]), async (bench) => {
-    writeFileSync(conf(bench, 'n2'), 'by hand\n')
+  closing(startDeployed(one, 20, [web]), async (bench) => {
+    writeFileSync(fileOf(bench, 'n2'), 'by hand\n')
     const same = await bench.deploy(one)
     assert.equal(details(same), ['up to date', 'not up to date: /etc/web/web.conf', 'up to date'])
     assert.equal(behind(same), ['n2'])
@@ -84,8 +75,8 @@ test('before a rollout is planned, each host is told apart by what it holds: up 
   }))
 
 test('where a host that was set up by hand is blocked, the others go on without it, as the message says', () =>
-  onHosts(startBench(one, 20, [web], { configured: true }), async (bench) => {
-    writeFileSync(conf(bench, 'n2'), 'mine\n')
+  closing(startBench(one, 20, [web], { configured: true }), async (bench) => {
+    writeFileSync(fileOf(bench, 'n2'), 'mine\n')
     const refused = await bench.deploy(one)
     assert.match(refused.failure?.now ?? '', 'only n2 is blocked, and --only n1 n3 goes on without')
     assert.is((await bench.deploy(one, { only: ['n1', 'n3'] })).exit, 0)
@@ -97,7 +88,7 @@ const apartWith = (settings: Web) =>
   renderLab({ ...smallLab(['n1', 'n2'], 'root'), services: { web: { ...settings } } }, [apart], {}).rendering
 
 test('of two steps that fail side by side, one that is not known to be undone has a person look at its host', () =>
-  onHosts(startDeployed(apartWith({ body: 'one' }), 20, [apart]), async (bench) => {
+  closing(startDeployed(apartWith({ body: 'one' }), 20, [apart]), async (bench) => {
     const report = (event: Event) => {
       if (event.kind === 'phase' && event.phase === 'activated' && event.hosts.includes('n2'))
         void bench.lab.node('n2').kill()
@@ -113,7 +104,7 @@ test('of two steps that fail side by side, one that is not known to be undone ha
   }))
 
 test('while somebody deploys, a run that only looks says so, and one that applies changes nothing and says who was first', () =>
-  onHosts(startDeployed(one, 20, [web]), async (bench) => {
+  closing(startDeployed(one, 20, [web]), async (bench) => {
     const looked: string[] = []
     const others: Promise<Outcome>[] = []
     const waiting = (event: Event) => void (event.kind === 'waiting' && looked.push(event.detail))
@@ -135,7 +126,7 @@ test('while somebody deploys, a run that only looks says so, and one that applie
   }))
 
 test('a host that was left out is not said to be up to date where there was nothing to do', () =>
-  onHosts(startDeployed(one, 20, [web]), async (bench) => {
+  closing(startDeployed(one, 20, [web]), async (bench) => {
     const look = await bench.deploy(one, { apply: false })
     assert.match(outcomeText(look, false), /^nothing to do: every host is up to date\n/)
     await bench.lab.node('n3').kill()
@@ -150,7 +141,7 @@ function withGuest(rendering: Rendering): Rendering {
 }
 
 test('of a guest that does not answer it is said that it may have to be created, and that works', () =>
-  onHosts(startBench(withGuest(one), 20, [web]), async (bench) => {
+  closing(startBench(withGuest(one), 20, [web]), async (bench) => {
     await bench.lab.node('n3').kill()
     const refused = await bench.deploy(withGuest(one))
     assert.is(refused.exit, 4)

@@ -5,6 +5,7 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import { startDeployed } from '../bench.ts'
 import { smallLab, web } from '../labs/small-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const clusters = [
   ['a1', 'a2', 'a3'],
@@ -27,9 +28,8 @@ const voting: Renderer = {
 const rendering = (body: string) =>
   renderLab({ ...smallLab(hosts), services: { web: { body, tells: 'restart' } } }, [voting], {}).rendering
 
-test('two quorums that have nothing to do with each other are watched at the same time, where no HA is to be disarmed', async () => {
-  const bench = await startDeployed(rendering('one'), 30, [voting])
-  try {
+test('two quorums that have nothing to do with each other are watched at the same time, where no HA is to be disarmed', () =>
+  closing(startDeployed(rendering('one'), 30, [voting]), async (bench) => {
     const watched = new Set<string>()
     const most = new Map<string, number>()
     const report = (event: Event) => {
@@ -44,9 +44,6 @@ test('two quorums that have nothing to do with each other are watched at the sam
     const outcome = await bench.deploy(rendering('two'), { report })
     assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
     assert.equal(Object.fromEntries(most), { a: 1, b: 1, all: 2 })
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startDeployed } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const one = smallRendering({ body: 'one' })
 const two = smallRendering({ body: 'two' })
@@ -27,9 +28,8 @@ function spied(connect: Connect, before: (call: string) => Promise<void>): Conne
   }
 }
 
-test('what another run did between the first look and the lease is seen', async () => {
-  const bench = await startDeployed(one, 20, [web])
-  try {
+test('what another run did between the first look and the lease is seen', () =>
+  closing(startDeployed(one, 20, [web]), async (bench) => {
     const at = { opened: () => {}, looked: () => {}, finished: () => {} }
     const opened = new Promise<void>((resolve) => (at.opened = resolve))
     const looked = new Promise<void>((resolve) => (at.looked = resolve))
@@ -61,14 +61,10 @@ test('what another run did between the first look and the lease is seen', async 
       assert.is(second.hosts[host]?.outcome, 'applied')
       assert.is(readFileSync(join(bench.lab.folder(host), 'etc/web/web.conf'), 'utf8'), 'one\n')
     }
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
-test('a host that answers and refuses is not to be counted as lost', async () => {
-  const bench = await startDeployed(one, 20, [web])
-  try {
+test('a host that answers and refuses is not to be counted as lost', () =>
+  closing(startDeployed(one, 20, [web]), async (bench) => {
     const file = join(bench.lab.folder('n2'), 'var/lib/quorate/format')
     writeFileSync(file, '2\n')
     const { exit, failure } = await bench.deploy(two)
@@ -77,9 +73,6 @@ test('a host that answers and refuses is not to be counted as lost', async () =>
     assert.is(failure?.next, 'fix what n2 says; then deploy again')
     writeFileSync(file, '1\n')
     assert.is((await bench.deploy(two)).exit, 0)
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

@@ -10,6 +10,7 @@ import { define } from '../../../scripts/lib/definition/definition.ts'
 import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startBench } from '../bench.ts'
 import { between } from '../between.ts'
+import { closing } from '../../tools/closing.ts'
 
 const hosts = Array.from({ length: 300 }, (_, index) => `h${String(index + 1).padStart(4, '0')}`)
 const addresses = Object.fromEntries(
@@ -60,9 +61,8 @@ function counted(connect: Connect) {
   return { connect: counting, most: () => ({ opening: atOnce, perHost }) }
 }
 
-test('three hundred hosts are deployed by one run', async () => {
-  const bench = await startBench(rendered(0), 5, renderers, { configured: true })
-  try {
+test('three hundred hosts are deployed by one run', () =>
+  closing(startBench(rendered(0), 5, renderers, { configured: true }), async (bench) => {
     const { connect, most } = counted(bench.connect)
     let [confirmed, early] = [0, 0]
     let go = () => {}
@@ -90,9 +90,6 @@ test('three hundred hosts are deployed by one run', async () => {
     )
     assert.ok(opening <= 32 && perHost <= 2)
     assert.ok(growth < 1.5)
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

@@ -11,6 +11,7 @@ import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { smallRendering, web, type Web } from '../labs/small-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const hosts = (count: number) => Array.from({ length: count }, (_, index) => `n${index + 1}`)
 const rendered = (count: number, body: string, by: Readonly<Record<string, Partial<Web>>> = {}) =>
@@ -24,15 +25,12 @@ const gates = (bench: Bench) =>
 const ends = ({ hosts: all }: Outcome) => Object.values(all).map(({ outcome }) => outcome)
 
 async function withLab(count: number, does: (bench: Bench) => Promise<void>): Promise<void> {
-  const bench = await startBench(rendered(count, 'one'), 20, [web])
-  try {
+  await closing(startBench(rendered(count, 'one'), 20, [web]), async (bench) => {
     const first = await bench.deploy(rendered(count, 'one'))
     assert.is(first.exit, 0, JSON.stringify(first.failure))
     bench.events.length = 0
     await does(bench)
-  } finally {
-    await bench.close()
-  }
+  })
 }
 
 test('a lost host does not stand: what would be left without it is refused, with the numbers', async () => {
@@ -81,8 +79,7 @@ test('when a later step fails without a lost host, the earlier ones are taken ba
 
 test('a run after a half-finished one is gated by all that the first one finished', async () => {
   const all = rendered(5, 'one', { n5: { asks: 'missing.service' } })
-  const bench = await startBench(all, 20, [web])
-  try {
+  await closing(startBench(all, 20, [web]), async (bench) => {
     assert.is((await bench.deploy(all, { keep: true })).exit, 4)
     for (const host of ['n2', 'n3', 'n4']) fail(bench, host)
     bench.events.length = 0
@@ -90,24 +87,19 @@ test('a run after a half-finished one is gated by all that the first one finishe
     assert.is(outcome.exit, 4, JSON.stringify(gates(bench)))
     assert.match(outcome.failure?.what ?? '', 'web@n2')
     assert.equal(bodies(bench, 4), ['one', 'one', 'one', 'one'])
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test('and it goes through where those are well, the unfinished host first', async () => {
   const all = rendered(5, 'one', { n5: { asks: 'missing.service' } })
-  const bench = await startBench(all, 20, [web])
-  try {
+  await closing(startBench(all, 20, [web]), async (bench) => {
     assert.is((await bench.deploy(all, { keep: true })).exit, 4)
     bench.events.length = 0
     const outcome = await bench.deploy(rendered(5, 'two'))
     assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
     assert.is(gates(bench)[0], 'web healthy but for web@n5')
     assert.ok(gates(bench).every((gate) => gate.startsWith('web healthy')))
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test('of the example lab with a dead node the router can change, and the VPN under the quorum cannot', async () => {

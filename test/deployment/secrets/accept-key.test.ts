@@ -8,8 +8,8 @@ import type { Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { withMadeKeys } from '../../../scripts/lib/deployment/step/files/made-keys.ts'
 import { noExceptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
-import { FailureError } from '../../../scripts/lib/failure.ts'
 import { meshRendering } from '../labs/mesh-lab.ts'
+import { failureOf } from '../../tools/failure-of.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
 const target = meshRendering(hosts, {}, { keys: 'on-host' })
@@ -48,14 +48,8 @@ async function asked(facts: readonly (readonly [string, Facts])[], more: Partial
   return withMadeKeys({ ...request, session: silent }, new Map(facts))
 }
 
-async function refusal(facts: readonly (readonly [string, Facts])[], more: Partial<DeployRequest> = {}) {
-  try {
-    await asked(facts, more)
-  } catch (error) {
-    if (error instanceof FailureError) return error
-    throw error
-  }
-  throw new Error('it was not refused')
+function refusal(facts: readonly (readonly [string, Facts])[], more: Partial<DeployRequest> = {}) {
+  return failureOf(() => asked(facts, more))
 }
 
 test('the keys that were deployed are those that peers get', async () => {

@@ -11,6 +11,7 @@ import { startBench, type Bench } from '../bench.ts'
 import { disturbed, type Disturbance } from '../faults/disturbance.ts'
 import { meshRendering } from '../labs/mesh-lab.ts'
 import { remainsOn, untilQuiet } from '../remains.ts'
+import { unwell } from '../labs/small-lab.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
 const key = 'tinc.mesh.n2'
@@ -73,15 +74,6 @@ test('secrets that were only encrypted again change nothing, though several keys
   assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
   assert.equal(outcome.steps, [])
 })
-
-/** The same files, and a part that does not get well with them. */
-function unwell(rendering: Rendering): Rendering {
-  const probe = { title: 'it is as it should be', run: ['test', '-e', '/nowhere'], exit: [0], withinSeconds: 2 }
-  const bundles = Object.entries(rendering.hosts).map(([host, bundle]) => {
-    return [host, { ...bundle, parts: bundle.parts.map((part) => ({ ...part, probe: [probe] })) }] as const
-  })
-  return { ...rendering, hosts: Object.fromEntries(bundles) }
-}
 
 test('what does not get well is taken back on all of them, and they hear each other with the old key', async ({
   bench,

@@ -1,13 +1,13 @@
 /** Key pairs that are made on their hosts, from the first deployment on; on simulated hosts. */
 import { createPrivateKey, createPublicKey } from 'node:crypto'
-import { mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
 import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { formsOf } from '../../../scripts/lib/deployment/secrets/secret-forms.ts'
-import { startBench, type Bench } from '../bench.ts'
+import { read, startBench, type Bench } from '../bench.ts'
 import { disturbed } from '../faults/disturbance.ts'
 import { meshRendering } from '../labs/mesh-lab.ts'
 import { leaseSeconds } from '../labs/watched-lab.ts'
@@ -22,7 +22,6 @@ test.before(async (context) => {
 })
 test.after(({ bench }) => bench.close())
 
-const read = (bench: Bench, host: string, path: string) => readFileSync(join(bench.lab.folder(host), path), 'utf8')
 const keyOf = (bench: Bench, host: string) => read(bench, host, `var/lib/quorate/keys/tinc.mesh.${host}.pem`)
 
 /** Every host uses the private half that it made, and all have the public one. */

@@ -8,6 +8,7 @@ import * as assert from 'uvu/assert'
 import { fill } from '../../../scripts/lib/bundle/fill.ts'
 import { sopsSecrets, standInSecrets } from '../../../scripts/lib/deployment/secrets/secrets.ts'
 import { ageLines, sopsText, type Tree } from '../../secrets/sops-writer.ts'
+import { refusalOf } from '../../tools/failure-of.ts'
 
 const test = suite<{ folder: string; path: string | undefined }>('secrets')
 test.before.each(async (context) => {
@@ -43,15 +44,6 @@ async function withSops(folder: string, prints: unknown, fails = ''): Promise<vo
   await writeFile(join(bin, 'sops'), `#!/bin/sh\necho "$*" > '${folder}/called'\n${fail}\ncat '${folder}/answer'\n`)
   await chmod(join(bin, 'sops'), 0o755)
   process.env['PATH'] = `${bin}:${process.env['PATH']}`
-}
-
-async function refused(action: () => unknown): Promise<string> {
-  try {
-    await action()
-  } catch (error) {
-    return (error as Error).message
-  }
-  return assert.unreachable('it went through') as never
 }
 
 test('made-up keys are pairs: what the public half says, the private half answers', () => {
@@ -145,7 +137,7 @@ test('a lab that declares no secret needs neither sops nor a file', async ({ fol
 test('without sops, where it takes sops, it is said how to install it', async ({ folder }) => {
   await writeFile(join(folder, 'secrets.yaml'), forPgp)
   process.env['PATH'] = '/nonexistent'
-  const message = await refused(async () => sopsSecrets(folder, declared('a')))
+  const message = await refusalOf(async () => sopsSecrets(folder, declared('a')))
   assert.match(
     message,
     /takes the program "sops" .*\(it is encrypted with pgp, not with age\), and it is not installed/,
@@ -155,12 +147,12 @@ test('without sops, where it takes sops, it is said how to install it', async ({
 
 test('when sops fails, its own words are passed on', async ({ folder }) => {
   await withSops(folder, {}, 'no identity matched')
-  assert.match(await refused(async () => sopsSecrets(folder, declared('a'))), /no identity matched/)
+  assert.match(await refusalOf(async () => sopsSecrets(folder, declared('a'))), /no identity matched/)
 })
 
 test('what sops prints is never quoted, also when it cannot be read', async ({ folder }) => {
   await withSops(folder, 'hunter2: not JSON')
-  const message = await refused(async () => sopsSecrets(folder, declared('a')))
+  const message = await refusalOf(async () => sopsSecrets(folder, declared('a')))
   assert.match(message, /printed no JSON/)
   assert.not.match(message, /hunter2/)
 })
@@ -170,8 +162,8 @@ test('every declared secret without a value is named at once, before anything is
     ['a', 'x'],
     ['b', ''],
   ])
-  assert.match(await refused(async () => sopsSecrets(folder, declared('a', 'b', 'c.d'))), /"b", "c\.d"/)
-  assert.match(await refused(async () => sopsSecrets(join(folder, 'elsewhere'), declared('a'))), /"a" has no value/)
+  assert.match(await refusalOf(async () => sopsSecrets(folder, declared('a', 'b', 'c.d'))), /"b", "c\.d"/)
+  assert.match(await refusalOf(async () => sopsSecrets(join(folder, 'elsewhere'), declared('a'))), /"a" has no value/)
 })
 
 test('of a key only the private half is stored, in any PEM form; what is no RSA key of 2048 bits is refused and not shown', async ({
@@ -196,7 +188,7 @@ test('of a key only the private half is stored, in any PEM form; what is no RSA 
     createPublicKey(privateKey).export({ type: 'pkcs1', format: 'pem' }),
   )
   for (const id of ['short', 'other', 'junk']) {
-    const message = await refused(() => secrets.value(id, 'rsa-key-pair', 'public'))
+    const message = await refusalOf(() => secrets.value(id, 'rsa-key-pair', 'public'))
     assert.match(message, /is no RSA private key/)
     assert.not.match(message, /hunter2|BEGIN/)
   }

@@ -7,6 +7,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { labIn } from '../../renderers/lab-folder.ts'
 import { startBench } from '../bench.ts'
+import { closing } from '../../tools/closing.ts'
 
 const basics = await labIn('basics')
 
@@ -16,16 +17,13 @@ for (const [name, what] of [
 ] as const) {
   test(`a lab of ${what}, and nothing is left to do`, async () => {
     const { rendering } = renderLab(await labIn(name), renderers, {})
-    const bench = await startBench(rendering, 20, renderers)
-    try {
+    await closing(startBench(rendering, 20, renderers), async (bench) => {
       const first = await bench.deploy(rendering)
       assert.is(first.exit, 0, JSON.stringify(first.failure))
       const again = await bench.deploy(rendering)
       assert.is(again.exit, 0, JSON.stringify(again.failure))
       assert.is(again.steps.length, 0)
-    } finally {
-      await bench.close()
-    }
+    })
   })
 }
 

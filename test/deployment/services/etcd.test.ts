@@ -8,6 +8,7 @@ import { changed } from '../../renderers/changed.ts'
 import { labIn } from '../../renderers/lab-folder.ts'
 import { rolled } from '../../rollout/lab.ts'
 import { startBench, startDeployed, type Bench } from '../bench.ts'
+import { closing } from '../../tools/closing.ts'
 
 const trinity = await labIn('trinity')
 const { k1: _1, k2: _2, k3: _3, w1: _4, ...nodes } = trinity.hosts
@@ -29,9 +30,8 @@ async function told({ connect, lab }: Bench, host: string, command: string): Pro
 const known = rendering()
 const names = Object.keys(nodes)
 
-test('members that ran alone since their package was installed become one cluster', async () => {
-  const bench = await startBench(known, 20, [etcd])
-  try {
+test('members that ran alone since their package was installed become one cluster', () =>
+  closing(startBench(known, 20, [etcd]), async (bench) => {
     for (const host of names) await told(bench, host, 'systemctl start etcd')
     const first = await bench.deploy(known)
     assert.is(first.exit, 0, JSON.stringify(first.failure))
@@ -42,14 +42,10 @@ test('members that ran alone since their package was installed become one cluste
         names,
       )
     }
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
-test('a cluster leaves the lab member by member, though what is left of it has no majority', async () => {
-  const bench = await startDeployed(known, 20, [etcd])
-  try {
+test('a cluster leaves the lab member by member, though what is left of it has no majority', () =>
+  closing(startDeployed(known, 20, [etcd]), async (bench) => {
     const hosts = Object.entries(known.hosts).map(([host, bundle]) => {
       return [host, { ...bundle, parts: [], groups: [], services: {} }] as const
     })
@@ -57,10 +53,7 @@ test('a cluster leaves the lab member by member, though what is left of it has n
     const gone = await bench.deploy(without, { acceptOutage: ['etcd'] })
     assert.is(gone.exit, 0, JSON.stringify(gone.failure))
     for (const host of names) assert.match(await told(bench, host, 'systemctl is-active etcd'), 'inactive')
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test('members restart one after the other, each while the other two stay', () => {
   const { waves } = rolled(known, rendering({ heartbeat: 200 }), {}, [etcd])

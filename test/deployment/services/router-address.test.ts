@@ -5,6 +5,7 @@ import { keepalived } from '../../../renderers/keepalived/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { startBench } from '../bench.ts'
 import { smallLab } from '../labs/small-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const hosts = ['n1', 'n2', 'n3']
 
@@ -18,16 +19,13 @@ function withRouter(...router: readonly string[]) {
 
 test('a router moves to another address and gets one more: until then its hosts are asked for the one that they have', async () => {
   const first = withRouter('192.0.2.1')
-  const bench = await startBench(first, 50, [keepalived])
-  try {
+  await closing(startBench(first, 50, [keepalived]), async (bench) => {
     for (const rendering of [first, withRouter('192.0.2.254'), withRouter('192.0.2.254', '192.0.2.253')]) {
       const outcome = await bench.deploy(rendering)
       assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
       assert.is((await bench.deploy(rendering)).steps.length, 0)
     }
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

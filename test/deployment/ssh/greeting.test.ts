@@ -4,10 +4,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import type { ConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { FailureError } from '../../../scripts/lib/failure.ts'
 import { newKeyPair, sshServer, type SshService } from '../../../scripts/lib/twin/embedded/server.ts'
 import { keyReader } from '../../../scripts/lib/deployment/ssh/key-reader.ts'
 import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { failureOf } from '../../tools/failure-of.ts'
 
 const key = newKeyPair()
 const turnAway = (line: string) => (socket: Socket) =>
@@ -41,12 +41,7 @@ async function withServer<T>(
 }
 
 async function whyNot(promise: Promise<unknown>) {
-  const error: unknown = await promise.then(
-    () => null,
-    (caught: unknown) => caught,
-  )
-  assert.instance(error, FailureError)
-  return (error as FailureError).failure
+  return (await failureOf(promise)).failure
 }
 
 for (const line of ['Not allowed at this time\r\n', 'Exceeded MaxStartups\r\n']) {

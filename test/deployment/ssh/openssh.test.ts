@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { FailureError } from '../../../scripts/lib/failure.ts'
 import { deploy } from '../../../scripts/lib/deployment/deploy.ts'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import type { ConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
@@ -16,10 +15,11 @@ import { demandRoot, startOpenSsh, type OpenSshLab } from '../../../scripts/lib/
 import { newKeyPair } from '../../../scripts/lib/twin/embedded/server.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { failureOf } from '../../tools/failure-of.ts'
+import { unless } from '../../tools/unless.ts'
 
 const test = suite<{ lab: OpenSshLab }>('deploy over OpenSSH')
-const real =
-  openSshSkip === null ? test : (name: string, ..._rest: readonly unknown[]) => test.skip(`${name} (${openSshSkip})`)
+const real = unless(openSshSkip, test)
 
 const addresses = { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' }
 const { username } = userInfo()
@@ -73,16 +73,6 @@ function request(lab: OpenSshLab, target: DeployRequest['target']): DeployReques
 const ends = (outcome: { hosts: Readonly<Record<string, { outcome: string }>> }) =>
   Object.values(outcome.hosts).map(({ outcome: end }) => end)
 
-async function refused(promise: Promise<unknown>): Promise<FailureError> {
-  try {
-    await promise
-  } catch (error) {
-    if (error instanceof FailureError) return error
-    throw error
-  }
-  throw new Error('it should have been refused')
-}
-
 real('puts files in place, then finds nothing to do', async ({ lab }: { lab: OpenSshLab }) => {
   const first = await deploy(request(lab, rendering('one')))
   assert.is(first.exit, 0, JSON.stringify(first.failure))
@@ -108,11 +98,11 @@ real(
   async ({ lab }: { lab: OpenSshLab }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
-    const unknown = await refused(connector(options(lab, { knownHosts: parseKnownHosts('') }))('n1', way))
+    const unknown = await failureOf(connector(options(lab, { knownHosts: parseKnownHosts('') }))('n1', way))
     assert.match(unknown.message, 'not pinned')
     assert.is(unknown.exit, 4)
     const [, other] = lab.knownHosts.split('\n')
-    const swapped = await refused(
+    const swapped = await failureOf(
       connector(options(lab, { knownHosts: parseKnownHosts((other ?? '').replace('192.0.2.12', '192.0.2.11')) }))(
         'n1',
         way,
@@ -127,7 +117,7 @@ real('says in plain words that the key is refused', async ({ lab }: { lab: OpenS
   const way = ways['n1']
   if (way === undefined) throw new Error('n1 has no way')
   const { privateKey: stranger } = newKeyPair()
-  const error = await refused(connector(options(lab, { identity: { privateKey: stranger } }))('n1', way))
+  const error = await failureOf(connector(options(lab, { identity: { privateKey: stranger } }))('n1', way))
   assert.match(error.message, 'refuses the key')
 })
 
@@ -142,7 +132,7 @@ real(
       addresses: ['192.0.2.99', ...way.addresses],
     })
     assert.is(remote.entry.address, '192.0.2.11')
-    const late = await refused(remote.exec('sleep 5', '', 200))
+    const late = await failureOf(remote.exec('sleep 5', '', 200))
     assert.match(late.message, 'no answer within')
     remote.close()
   },
@@ -189,7 +179,7 @@ real(
     await remote.put([file('second'), file('third')], 5000)
     assert.is(sockets.length, 2)
     sockets[1]?.destroy()
-    const { message } = await refused(remote.put([file('fourth')], 5000))
+    const { message } = await failureOf(remote.put([file('fourth')], 5000))
     assert.match(message, 'the upload was cut off')
     assert.is((await remote.exec('echo here', '', 5000)).stdout, 'here\n')
     remote.close()
@@ -205,7 +195,7 @@ real(
     const remote = await connector(options(lab))('n1', way)
     const path = join(lab.root('n1'), 'run/upload')
     await remote.put([{ path, content: Buffer.from('first') }], 5000)
-    await refused(remote.put([{ path, content: Buffer.from('second') }], 5000))
+    await failureOf(remote.put([{ path, content: Buffer.from('second') }], 5000))
     assert.is(readFileSync(path, 'utf8'), 'first')
     assert.is(statSync(join(lab.root('n1'), 'var/lib/quorate')).mode & 0o777, 0o700)
     assert.ok(existsSync(path))

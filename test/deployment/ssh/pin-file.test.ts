@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { openPinFile } from '../../../scripts/lib/deployment/trust/pin-file.ts'
-import { FailureError } from '../../../scripts/lib/failure.ts'
+import { failureOf } from '../../tools/failure-of.ts'
 
 async function inFolder(does: (folder: string, file: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-pins-'))
@@ -23,12 +23,6 @@ async function inFolder(does: (folder: string, file: string) => Promise<void>): 
   } finally {
     rmSync(folder, { recursive: true })
   }
-}
-
-async function failureOf(promise: Promise<unknown>): Promise<FailureError> {
-  const error = await promise.catch((thrown: unknown) => thrown)
-  if (error instanceof FailureError) return error
-  throw new Error(`it should have been refused, and came to ${String(error)}`)
 }
 
 test('a file that is not there is empty, and is made', async () => {

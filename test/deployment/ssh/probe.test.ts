@@ -6,6 +6,7 @@ import { matched } from '../../../scripts/lib/deployment/host/pattern.ts'
 import { answersOf, fault, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { localHost } from '../local-host.ts'
+import { closing } from '../../tools/closing.ts'
 
 for (const [title, records] of [
   ['no exit code', [['ran', '0', '', '0', '0']]],
@@ -92,19 +93,15 @@ test('a pattern that never ends is given up, and said to be the reason', () => {
   assert.match(said(`${'a'.repeat(40)}!`) ?? '', 'takes more than a second')
 })
 
-test('every word of a command arrives as it is, also one that is empty or has several lines', async () => {
-  const host = await localHost()
-  try {
+test('every word of a command arrives as it is, also one that is empty or has several lines', () =>
+  closing(localHost(), async (host) => {
     const words = ['', 'a\tb', 'two\nlines\n', 'base64:', 'base64:eA==', '$HOME "\'', '']
     const [plain, odd] = await runOn('host', host.session, [
       ['printf', '<%s>', 'plain'],
       ['printf', '<%s>', ...words],
     ])
     assert.equal([plain?.stdout, odd?.stdout], ['<plain>', words.map((word) => `<${word}>`).join('')])
-  } finally {
-    host.close()
-  }
-})
+  }))
 
 test('a pattern with nothing to choose from is not ended, however long a busy machine takes for it', () => {
   const busy = () => {

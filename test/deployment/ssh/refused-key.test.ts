@@ -8,11 +8,11 @@ import * as assert from 'uvu/assert'
 import { answering, freePort, sshdPath } from '../../../scripts/lib/bench/openssh.ts'
 import { access } from '../../../scripts/lib/deployment/trust/access.ts'
 import { AnsweredError } from '../../../scripts/lib/deployment/ssh/answered.ts'
-import { FailureError } from '../../../scripts/lib/failure.ts'
 import { openSshSkip } from '../openssh-skip.ts'
+import { failureOf } from '../../tools/failure-of.ts'
+import { unless } from '../../tools/unless.ts'
 
-const real =
-  openSshSkip === null ? test : (name: string, ..._rest: readonly unknown[]) => test.skip(`${name} (${openSshSkip})`)
+const real = unless(openSshSkip, test)
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-refused-'))
 test.after(() => rmSync(folder, { recursive: true }))
@@ -23,21 +23,12 @@ function keyPair(name: string, passphrase: string, ...format: readonly string[])
   return file
 }
 
-async function refused(action: () => Promise<unknown>): Promise<FailureError> {
-  const error: unknown = await action().then(
-    () => null,
-    (caught: unknown) => caught,
-  )
-  assert.instance(error, FailureError)
-  return error as FailureError
-}
-
 for (const format of [[], ['-m', 'PEM'], ['-m', 'PKCS8']]) {
   real(`a key with a passphrase is said to be one: ${format.at(-1) ?? 'OpenSSH'}`, async () => {
     const identity = keyPair(`locked-${format.at(-1)}`, 'hunter2', ...format)
     const knownHosts = join(folder, 'nobody')
     writeFileSync(knownHosts, '')
-    const { failure, exit } = await refused(() => access({}, { lab: folder, identity, knownHosts }, undefined))
+    const { failure, exit } = await failureOf(() => access({}, { lab: folder, identity, knownHosts }, undefined))
     assert.equal([exit, failure.what], [2, 'the key has a passphrase, and quorate asks for none'])
     assert.match(failure.next, `ssh-add ${identity}`)
   })
@@ -57,7 +48,7 @@ real('a server that looks at no more keys has answered, and its reason is told',
     writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${host}.pub`, 'utf8')}`)
     const way = { addresses: ['127.0.0.1'], port, user: userInfo().username, via: [], carriers: [] }
     const connect = await access({ n1: way }, { lab: folder, identity, knownHosts }, undefined)
-    const error = await refused(() => connect('n1', way))
+    const error = await failureOf(() => connect('n1', way))
     assert.instance(error, AnsweredError)
     assert.match(error.failure.what, 'looks at no more (MaxAuthTries')
     assert.match(error.failure.next, '--identity')

@@ -16,6 +16,7 @@ import { openSshSkip } from '../openssh-skip.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { keyReader } from '../../../scripts/lib/deployment/ssh/key-reader.ts'
 import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { unless } from '../../tools/unless.ts'
 
 interface Context {
   readonly lab: OpenSshLab
@@ -24,8 +25,7 @@ interface Context {
 }
 
 const test = suite<Context>('trust over OpenSSH')
-const real =
-  openSshSkip === null ? test : (name: string, ..._rest: readonly unknown[]) => test.skip(`${name} (${openSshSkip})`)
+const real = unless(openSshSkip, test)
 
 const addresses = { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' }
 const { username } = userInfo()

@@ -6,11 +6,11 @@ import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
 import { startBench } from '../bench.ts'
 import { meshRendering } from '../labs/mesh-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 test('hosts that are taken over keep their keys, and nobody restarts', async () => {
   const target = meshRendering(['n1', 'n2'], {}, { keys: 'on-host' })
-  const bench = await startBench(target, 40, [tinc], { configured: true })
-  try {
+  await closing(startBench(target, 40, [tinc], { configured: true }), async (bench) => {
     const keys = () =>
       ['n1', 'n2'].map((host) => readFileSync(join(bench.lab.folder(host), 'etc/tinc/mesh/rsa_key.priv'), 'utf8'))
     const before = keys()
@@ -20,9 +20,7 @@ test('hosts that are taken over keep their keys, and nobody restarts', async () 
     assert.equal(keys(), before)
     const again = await bench.deploy(target)
     assert.is(again.hosts['n1']?.outcome, 'unchanged')
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

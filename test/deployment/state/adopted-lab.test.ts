@@ -10,10 +10,9 @@ import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
 import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
 import { memoryFolder } from '../../memory-folder.ts'
-import { disturbances, startBench, type Bench } from '../bench.ts'
+import { fileOf, disturbances, startBench, type Bench } from '../bench.ts'
 
 const isDropIn = (path: string) => /^\/etc\/systemd\/system\/.*\.d\//.test(path)
-const fileOf = (bench: Bench, host: string, path: string) => join(bench.lab.folder(host), path)
 
 /** As somebody else would have written it: with remarks, and in another order where that says nothing. */
 function reworded({ order, blocks, indents, inline, between }: Syntax, text: string): string {

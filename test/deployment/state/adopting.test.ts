@@ -8,14 +8,14 @@ import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
 import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
-import { startBench, type Bench } from '../bench.ts'
+import { fileOf, startBench, type Bench } from '../bench.ts'
 import { enableUnit } from '../enabled-unit.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const one = smallRendering({ body: 'one' })
 const hosts = ['n1', 'n2', 'n3']
 
-const fileOf = (bench: Bench, host: string, path: string) => join(bench.lab.folder(host), path)
 const read = (bench: Bench, host: string, path = 'etc/web/web.conf') =>
   readFileSync(fileOf(bench, host, path), 'utf8').trim()
 const gates = (bench: Bench) =>
@@ -35,12 +35,9 @@ function byHand(bench: Bench, host: string, state: 'active' | 'failed', text = '
 }
 
 async function withBench(does: (bench: Bench) => Promise<void>): Promise<void> {
-  const bench = await startBench(one, 20, [web])
-  try {
+  await closing(startBench(one, 20, [web]), async (bench) => {
     await does(bench)
-  } finally {
-    await bench.close()
-  }
+  })
 }
 
 test('a running service that is adopted is gated, counted and soaked like any other', async () => {

@@ -1,6 +1,5 @@
 /** A lab that somebody set up by hand, as an import brings it into a repository: the first deployment changes nothing, and each later one what its reviewer wants. */
-import { chmodSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
@@ -8,14 +7,11 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { handMade } from '../../inventory/hand-made.ts'
 import { imported } from '../../inventory/found-lab.ts'
-import { disturbances, startBench, type Bench } from '../bench.ts'
+import { read, fileOf, disturbances, startBench, type Bench } from '../bench.ts'
 
 const inventory = imported(handMade())
 const { lab } = inventory.definition
 const nodes = ['pve1', 'pve2', 'pve3']
-
-const fileOf = (bench: Bench, host: string, path: string) => join(bench.lab.folder(host), path)
-const read = (bench: Bench, host: string, path: string) => readFileSync(fileOf(bench, host, path), 'utf8')
 
 /** With what the services write, in place of these files that were found. */
 function without(isOut: (name: string) => boolean): Rendering {

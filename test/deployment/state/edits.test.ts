@@ -8,7 +8,7 @@ import { withDeparting } from '../../../scripts/lib/deployment/state/departing.t
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { startBench, startDeployed, type Bench } from '../bench.ts'
+import { read, fileOf, startBench, startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 
 const test = suite<{ bench: Bench }>('edits')
@@ -34,8 +34,6 @@ later.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-const fileOf = (bench: Bench, host: string, path = conf) => join(bench.lab.folder(host), path)
-const read = (bench: Bench, host: string, path?: string) => readFileSync(fileOf(bench, host, path), 'utf8')
 const kept = (bench: Bench) =>
   bench.events.flatMap((event) => (event.kind === 'kept' ? [{ host: event.host, path: event.path, at: event.at }] : []))
 

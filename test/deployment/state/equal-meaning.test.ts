@@ -1,6 +1,5 @@
 /** Hosts that somebody set up by hand, in other words than ours: they are taken over as they are, and nobody is told anything. */
-import { chmodSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { chmodSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
@@ -9,7 +8,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
 import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { startBench, type Bench } from '../bench.ts'
+import { read, fileOf, startBench, type Bench } from '../bench.ts'
 import { smallLab, web, type Web } from '../labs/small-lab.ts'
 
 /** The web service, whose files may have comments and other blanks. */
@@ -45,8 +44,6 @@ test.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-const fileOf = (bench: Bench, host: string, path = conf) => join(bench.lab.folder(host), path)
-const read = (bench: Bench, host: string, path?: string) => readFileSync(fileOf(bench, host, path), 'utf8')
 const write = (bench: Bench, host: string, text: string) => writeFileSync(fileOf(bench, host), text)
 const driftOn = async (bench: Bench) =>
   Object.values((await stateOfLab(one, [], bench.connect)).hosts).flatMap(({ drift }) => drift)

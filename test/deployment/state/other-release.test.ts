@@ -1,25 +1,22 @@
 /** What hosts run, held against what the lab says. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inspect, type Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { noQuestions, inspect, type Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { otherReleases } from '../../../scripts/lib/deployment/run/other-release.ts'
 import { renderEdited } from '../../twin/edited-lab.ts'
 import { localHost } from '../local-host.ts'
+import { closing } from '../../tools/closing.ts'
 
 const runs = (all: Readonly<Record<string, string>>) =>
   Object.entries(all).map(([host, debian]) => ({ host, debian }) as Facts)
 
-test('a host says what it runs, and one without the file says nothing', async () => {
-  const host = await localHost()
-  try {
-    const questions = { paths: [], needs: [], serials: [] }
+test('a host says what it runs, and one without the file says nothing', () =>
+  closing(localHost(), async (host) => {
+    const questions = noQuestions
     assert.is((await inspect('host', host.session, questions)).debian, '')
     host.write('/etc/debian_version', '13.2\n')
     assert.is((await inspect('host', host.session, questions)).debian, '13.2')
-  } finally {
-    host.close()
-  }
-})
+  }))
 
 test('hosts that run another release than the lab says are named, with what to write', async () => {
   const { hosts } = (await renderEdited('test/labs/trio', [['nodes/n3.yaml', 'id: 3', 'id: 3\ndebian: 13']])).rendering

@@ -9,6 +9,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { startBench, startDeployed, type Bench } from '../bench.ts'
 import { between } from '../between.ts'
 import { smallLab, smallRendering, web } from '../labs/small-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const names = ['first', 'second'] as const
 
@@ -104,8 +105,7 @@ const fresh = suite('a new group')
 
 fresh('is asked whether it is whole once all its members have begun, however slow one is', async () => {
   const target = smallRendering({ body: 'one' })
-  const bench = await startBench(target, 20, [web])
-  try {
+  await closing(startBench(target, 20, [web]), async (bench) => {
     const connect = between(bench.connect, async ({ host, verb }, send) => {
       // Longer than the group's members may take to be up.
       if (host === 'n1' && verb === 'activate') await bench.lab.clock.sleep(8000)
@@ -115,9 +115,7 @@ fresh('is asked whether it is whole once all its members have begun, however slo
     assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
     const armed = bench.events.flatMap((event) => (event.kind === 'planned' ? event.rollout.waves.length : []))
     assert.equal(armed, [1])
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

@@ -9,6 +9,7 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { define } from '../../../scripts/lib/definition/definition.ts'
 import { startBench, type Bench } from '../bench.ts'
+import { closing } from '../../tools/closing.ts'
 
 const somebody = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
 
@@ -35,9 +36,8 @@ function keyOf({ lab }: Bench): string {
   return `${key.type} ${key.getPublicSSH().toString('base64')}`
 }
 
-test('it goes only when another file lets it in', async () => {
-  const bench = await startBench(withKeys({}), 20, renderers)
-  try {
+test('it goes only when another file lets it in', () =>
+  closing(startBench(withKeys({}), 20, renderers), async (bench) => {
     const own = keyOf(bench)
     const first = await bench.deploy(withKeys({ root: [own, somebody] }))
     assert.is(first.exit, 0, JSON.stringify(first.failure))
@@ -57,15 +57,11 @@ test('it goes only when another file lets it in', async () => {
     }
     const gone = await bench.deploy(withKeys({ root: [somebody] }))
     assert.is(gone.exit, 0, JSON.stringify(gone.failure))
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test('on Proxmox VE the cluster has a file of keys as well, to which a link leads', async () => {
   const proxmox = (keys: readonly string[]) => withKeys({ root: keys }, 'proxmox')
-  const bench = await startBench(proxmox([somebody]), 20, renderers)
-  try {
+  await closing(startBench(proxmox([somebody]), 20, renderers), async (bench) => {
     const own = keyOf(bench)
     const deploy = async (keys: readonly string[]) => (await bench.deploy(proxmox(keys))).exit
     assert.is(await deploy([own, somebody]), 0)
@@ -76,9 +72,7 @@ test('on Proxmox VE the cluster has a file of keys as well, to which a link lead
       writeFileSync(file, readFileSync(file, 'utf8').replace(own, somebody))
     }
     assert.is(await deploy([somebody]), 4, 'nobody else does')
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { startBench, startDeployed, type Bench } from '../bench.ts'
+import { fileOf, startBench, startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 
 const test = suite<{ bench: Bench }>('taking back what was not ours')
@@ -28,9 +28,8 @@ later.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-const path = (bench: Bench, host: string) => join(bench.lab.folder(host), '/etc/web/web.conf')
 const runsByHand = (bench: Bench, host: string) => {
-  writeFileSync(path(bench, host), 'mine\n')
+  writeFileSync(fileOf(bench, host), 'mine\n')
   writeFileSync(join(bench.lab.folder(host), 'run/sim/units/web.service'), 'ActiveState=active\n')
 }
 
@@ -42,13 +41,13 @@ test('a step that adopted a file is not taken back: that would remove the file, 
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   assert.match(outcome.failure?.now ?? '', 'n1:/etc/web/web.conf')
   assert.match(outcome.failure?.now ?? '', 'kept in /var/lib/quorate/adopted')
-  assert.is(readFileSync(path(bench, 'n1'), 'utf8'), 'two\n')
-  assert.is(readFileSync(path(bench, 'n3'), 'utf8'), 'mine\n', 'the refused step was not begun')
+  assert.is(readFileSync(fileOf(bench, 'n1'), 'utf8'), 'two\n')
+  assert.is(readFileSync(fileOf(bench, 'n3'), 'utf8'), 'mine\n', 'the refused step was not begun')
   assert.match(readFileSync(join(bench.lab.folder('n1'), 'run/sim/units/web.service'), 'utf8'), 'ActiveState=active')
 })
 
 later('a step that overwrote an edited file is not said to be taken back', async ({ bench }) => {
-  writeFileSync(path(bench, 'n1'), 'by hand\n')
+  writeFileSync(fileOf(bench, 'n1'), 'by hand\n')
   const outcome = await bench.deploy(bad, { override: ['n1:/etc/web/web.conf'] })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   assert.match(outcome.failure?.now ?? '', 'n1:/etc/web/web.conf')
@@ -58,7 +57,7 @@ later('a step that overwrote an edited file is not said to be taken back', async
 later('steps that overwrote only our own files are taken back', async ({ bench }) => {
   const outcome = await bench.deploy(bad)
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
-  for (const host of ['n1', 'n2', 'n3']) assert.is(readFileSync(path(bench, host), 'utf8'), 'one\n')
+  for (const host of ['n1', 'n2', 'n3']) assert.is(readFileSync(fileOf(bench, host), 'utf8'), 'one\n')
 })
 
 test.run()

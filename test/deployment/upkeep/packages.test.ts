@@ -1,6 +1,5 @@
 /** Packages that a run installs, on simulated hosts. */
 import { existsSync, lstatSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
@@ -8,30 +7,28 @@ import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import { outcomeBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { startBench, type Bench } from '../bench.ts'
+import { fileOf, startBench, type Bench } from '../bench.ts'
 import { guestLab, labFile } from '../labs/guest-lab.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { withoutPackage } from '../without-package.ts'
+import { closing } from '../../tools/closing.ts'
 
 const one = { ...smallRendering({ body: 'one' }), packages: 'install' } as const
 
-const at = ({ lab }: Bench, host: string, path: string) => join(lab.folder(host), path)
-const journal = (bench: Bench, host: string) => readFileSync(at(bench, host, 'run/sim/journal'), 'utf8')
+const journal = (bench: Bench, host: string) => readFileSync(fileOf(bench, host, 'run/sim/journal'), 'utf8')
 const isActive = (bench: Bench, host: string) =>
-  readFileSync(at(bench, host, 'run/sim/units/web.service'), 'utf8').startsWith('ActiveState=active')
+  readFileSync(fileOf(bench, host, 'run/sim/units/web.service'), 'utf8').startsWith('ActiveState=active')
 /** It is a link to where the unit's file is on the host. */
 const isEnabled = (bench: Bench, host: string) =>
-  lstatSync(at(bench, host, 'etc/systemd/system/multi-user.target.wants/web.service'), { throwIfNoEntry: false }) !==
-  undefined
+  lstatSync(fileOf(bench, host, 'etc/systemd/system/multi-user.target.wants/web.service'), {
+    throwIfNoEntry: false,
+  }) !== undefined
 const starts = (bench: Bench, host: string) => journal(bench, host).match(/Started web\.service\./g)?.length ?? 0
 
 async function onHosts(act: (bench: Bench) => Promise<void>): Promise<void> {
-  const bench = await startBench(one, 20, [web])
-  try {
+  await closing(startBench(one, 20, [web]), async (bench) => {
     await act(bench)
-  } finally {
-    await bench.close()
-  }
+  })
 }
 
 test('a run that only looks says which packages are lacking; one that applies installs them, and nothing starts before its file is there', () =>
@@ -46,11 +43,11 @@ test('a run that only looks says which packages are lacking; one that applies in
       { host: 'n3', state: 'lacking', packages: ['web'] },
     ])
     assert.match(outcomeText(looked, false), 'n1  lacks web: --apply installs it before the first step')
-    assert.not.ok(existsSync(at(bench, 'n1', 'usr/sbin/web')))
+    assert.not.ok(existsSync(fileOf(bench, 'n1', 'usr/sbin/web')))
     const isUnknown = () =>
       bench.events.some((event) => event.kind === 'waiting' && event.detail.startsWith('n1 lacks web, which no source'))
     assert.not(isUnknown())
-    const archive = at(bench, 'n1', 'run/sim/archive/web')
+    const archive = fileOf(bench, 'n1', 'run/sim/archive/web')
     const description = readFileSync(archive, 'utf8')
     rmSync(archive)
     await bench.deploy(one, { apply: false })
@@ -63,8 +60,8 @@ test('a run that only looks says which packages are lacking; one that applies in
       { host: 'n1', state: 'installed', packages: ['web'] },
       { host: 'n3', state: 'installed', packages: ['web'] },
     ])
-    assert.is(readFileSync(at(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
-    assert.is(readFileSync(at(bench, 'n1', 'etc/web/web.conf.dpkg-dist'), 'utf8'), '# the default of web\n')
+    assert.is(readFileSync(fileOf(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
+    assert.is(readFileSync(fileOf(bench, 'n1', 'etc/web/web.conf.dpkg-dist'), 'utf8'), '# the default of web\n')
     assert.is(starts(bench, 'n1'), 1)
     assert.match(journal(bench, 'n1'), 'Started web.service')
     for (const left of [
@@ -72,7 +69,7 @@ test('a run that only looks says which packages are lacking; one that applies in
       'var/lib/quorate/packages/begun',
       'var/lib/quorate/packages/held',
     ])
-      assert.not.ok(existsSync(at(bench, 'n1', left)), left)
+      assert.not.ok(existsSync(fileOf(bench, 'n1', left)), left)
     const again = await bench.deploy(one)
     assert.equal([again.exit, again.packages, again.steps.length], [0, undefined, 0])
   }))
@@ -86,21 +83,21 @@ test('what apt would remove, or change beside what is asked for, is refused with
   ]
   await onHosts(async (bench) => {
     for (const name of ['exim4', 'network-manager'])
-      writeFileSync(at(bench, 'n2', `run/sim/archive/${name}`), 'path /usr/sbin/other\n')
-    writeFileSync(at(bench, 'n2', 'run/sim/archive/exim4-daemon'), 'source exim4\nunit exim4.service\n')
-    for (const name of ['exim4', 'exim4-daemon']) writeFileSync(at(bench, 'n2', `run/sim/dpkg/${name}`), 'ii\n')
+      writeFileSync(fileOf(bench, 'n2', `run/sim/archive/${name}`), 'path /usr/sbin/other\n')
+    writeFileSync(fileOf(bench, 'n2', 'run/sim/archive/exim4-daemon'), 'source exim4\nunit exim4.service\n')
+    for (const name of ['exim4', 'exim4-daemon']) writeFileSync(fileOf(bench, 'n2', `run/sim/dpkg/${name}`), 'ii\n')
     withoutPackage(bench.lab.folder('n2'), 'web')
-    const description = readFileSync(at(bench, 'n2', 'run/sim/archive/web'), 'utf8')
+    const description = readFileSync(fileOf(bench, 'n2', 'run/sim/archive/web'), 'utf8')
     for (const [line, why = ''] of reasons) {
-      writeFileSync(at(bench, 'n2', 'run/sim/archive/web'), `${description}${line}\n`)
+      writeFileSync(fileOf(bench, 'n2', 'run/sim/archive/web'), `${description}${line}\n`)
       const refused = await bench.deploy(one)
       assert.is(refused.exit, 4)
       assert.match(refused.failure?.what ?? '', why)
       assert.is(refused.failure?.next, 'look at that yourself: on n2: apt-get install web; then deploy again')
       assert.equal(refused.packages, [{ host: 'n2', state: 'lacking', packages: ['web'] }])
     }
-    assert.not.ok(existsSync(at(bench, 'n2', 'usr/sbin/web')))
-    assert.not.ok(existsSync(at(bench, 'n1', 'etc/web/web.conf')))
+    assert.not.ok(existsSync(fileOf(bench, 'n2', 'usr/sbin/web')))
+    assert.not.ok(existsSync(fileOf(bench, 'n1', 'etc/web/web.conf')))
   })
 })
 
@@ -117,7 +114,7 @@ test('what a run has installed stays when it is taken back: without its files th
       outcomeText(back, true),
       'n1  web installed; web.service is stopped and disabled, for no file of the lab is there',
     )
-    assert.not.ok(existsSync(at(bench, 'n1', 'etc/web/web.conf')))
+    assert.not.ok(existsSync(fileOf(bench, 'n1', 'etc/web/web.conf')))
     assert.equal([isActive(bench, 'n1'), isEnabled(bench, 'n1')], [false, false])
     assert.is((await bench.deploy(one)).exit, 0)
     assert.equal([isActive(bench, 'n1'), isEnabled(bench, 'n1')], [true, true])
@@ -134,15 +131,15 @@ test('a host that loses its power while dpkg is at work is finished by the next 
     await killed
     assert.is(lost.exit, 4, JSON.stringify(lost.failure))
     assert.match(lost.failure?.what ?? '', 'n1 does not answer any more while it is at work on packages')
-    assert.is(readFileSync(at(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
-    const description = at(bench, 'n1', 'run/sim/archive/web')
+    assert.is(readFileSync(fileOf(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
+    const description = fileOf(bench, 'n1', 'run/sim/archive/web')
     writeFileSync(description, readFileSync(description, 'utf8').replace('waits 600\n', ''))
     await bench.lab.node('n1').boot()
     const next = await bench.deploy(one)
     assert.is(next.exit, 0, JSON.stringify(next.failure))
-    assert.is(readFileSync(at(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'ii\n')
+    assert.is(readFileSync(fileOf(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'ii\n')
     assert.is(starts(bench, 'n1'), 1)
-    assert.is(readFileSync(at(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
+    assert.is(readFileSync(fileOf(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
   }))
 
 test('what a host is at when its deployer is gone goes on, and the next run waits for it', () =>
@@ -153,7 +150,7 @@ test('what a host is at when its deployer is gone goes on, and the next run wait
       if (event.kind === 'installing' && event.detail.startsWith('Setting up')) throw gone
     }
     assert.is(await bench.deploy(one, { report }).catch((error: unknown) => error), gone)
-    assert.is(readFileSync(at(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
+    assert.is(readFileSync(fileOf(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
     const next = await bench.deploy(one)
     assert.is(next.exit, 0, JSON.stringify(next.failure))
     assert.is(starts(bench, 'n1'), 1)
@@ -163,50 +160,44 @@ test('what a host is at when its deployer is gone goes on, and the next run wait
 test('a guest that the run itself makes gets its packages, and then its service', async () => {
   const files = { 'services/dnsmasq.yaml': 'network: public\nservers: { wiki: {} }\n' }
   const lab = guestLab({ ...files, 'lab.yaml': `${labFile}packages: install\n` })
-  const bench = await startBench(lab, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] })
-  try {
+  await closing(startBench(lab, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
     withoutPackage(bench.lab.folder('wiki'), 'dnsmasq', 'conf /etc/dnsmasq.conf')
     const made = await bench.deploy(lab)
     assert.is(made.exit, 0, JSON.stringify(made.failure))
     assert.equal(made.packages, [{ host: 'wiki', state: 'installed', packages: ['dnsmasq'] }])
     assert.is(journal(bench, 'wiki').match(/Started dnsmasq\.service/g)?.length, 1)
-    assert.not.ok(existsSync(at(bench, 'wiki', 'var/lib/quorate/packages/held')))
-  } finally {
-    await bench.close()
-  }
+    assert.not.ok(existsSync(fileOf(bench, 'wiki', 'var/lib/quorate/packages/held')))
+  })
 })
 
 test('chrony takes the place of the time daemon that plain Debian has, and runs at once: a host is never without one', async () => {
   const files = { 'guests/wiki.yaml': null, 'services/time.yaml': 'hosts: [pve1]\nservers: [ntp.example.net]\n' }
   const lab = guestLab({ ...files, 'lab.yaml': `${labFile}packages: install\n` })
-  const bench = await startBench(lab, 20, renderers, { proxmox: 'clustered' })
-  try {
+  await closing(startBench(lab, 20, renderers, { proxmox: 'clustered' }), async (bench) => {
     const other = 'run/sim/dpkg/systemd-timesyncd'
-    writeFileSync(at(bench, 'pve1', other), 'ii\n')
-    writeFileSync(at(bench, 'pve1', 'run/sim/archive/systemd-timesyncd'), 'unit systemd-timesyncd.service\n')
+    writeFileSync(fileOf(bench, 'pve1', other), 'ii\n')
+    writeFileSync(fileOf(bench, 'pve1', 'run/sim/archive/systemd-timesyncd'), 'unit systemd-timesyncd.service\n')
     withoutPackage(bench.lab.folder('pve1'), 'chrony', 'removes systemd-timesyncd')
     let isSet = false
     const report = (event: Event) => {
-      const unit = at(bench, 'pve1', 'run/sim/units/chrony.service')
+      const unit = fileOf(bench, 'pve1', 'run/sim/units/chrony.service')
       if (event.kind === 'planned')
         isSet = existsSync(unit) && readFileSync(unit, 'utf8').startsWith('ActiveState=active')
     }
     const done = await bench.deploy(lab, { report })
     assert.is(done.exit, 0, JSON.stringify(done.failure))
-    assert.equal([isSet, existsSync(at(bench, 'pve1', other))], [true, false])
-  } finally {
-    await bench.close()
-  }
+    assert.equal([isSet, existsSync(fileOf(bench, 'pve1', other))], [true, false])
+  })
 })
 
 test('what apt complains of is named, with what to do about it', () =>
   onHosts(async (bench) => {
     withoutPackage(bench.lab.folder('n2'), 'web')
-    writeFileSync(at(bench, 'n2', 'run/sim/apt-offline'), '')
+    writeFileSync(fileOf(bench, 'n2', 'run/sim/apt-offline'), '')
     const offline = await bench.deploy(one)
     assert.is(offline.exit, 4)
     assert.match(offline.failure?.what ?? '', 'web cannot be installed on n2: E: Failed to fetch')
-    rmSync(at(bench, 'n2', 'run/sim/apt-offline'))
+    rmSync(fileOf(bench, 'n2', 'run/sim/apt-offline'))
     assert.is((await bench.deploy(one)).exit, 0)
   }))
 

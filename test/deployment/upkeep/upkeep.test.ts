@@ -14,6 +14,7 @@ import { variant } from '../../analysis/variant.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { standIn } from '../../review/github-stand-in.ts'
 import { demo, Killed, sunday, upkeepHosts } from './upkeep-hosts.ts'
+import { closing } from '../../tools/closing.ts'
 
 const everything = { corosync: '2', 'linux-image-2': '2', tinc: '2' }
 const dayMs = 86_400_000
@@ -168,9 +169,8 @@ test('a program that no package brings comes in its own order, which --only does
   assert.equal(state.done, ['pve1 program 2', 'dns2 program 2'])
 })
 
-test('one issue is open while updates are pending', async () => {
-  const server = await standIn('ghs_token')
-  try {
+test('one issue is open while updates are pending', () =>
+  closing(standIn('ghs_token'), async (server) => {
     const github = openGitHub(server.url, 'ghs_token')
     const audience = { github, repository: 'o/r', author: await loginOf(github) }
     const { run } = upkeepHosts(everything)
@@ -185,9 +185,6 @@ test('one issue is open while updates are pending', async () => {
         [expected],
       )
     }
-  } finally {
-    await server.close()
-  }
-})
+  }))
 
 test.run()

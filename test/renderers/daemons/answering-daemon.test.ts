@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert'
 import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespaceOfRoot, missing } from './namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 /**
  * $1, $2: the files of both hosts, of which the first ranks higher; each has a network namespace, and a cable between them. systemctl says that a host's
@@ -45,9 +46,10 @@ exit 0
 `
 
 // keepalived changes its groups before it runs a script.
-const why = process.getuid?.() === 0 ? missing('keepalived', 'ip', 'nsenter') : 'only root may change groups'
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(
+  process.getuid?.() === 0 ? missing('keepalived', 'ip', 'nsenter') : 'only root may change groups',
+  test,
+)
 
 it('the address of a proxy goes to the other host when the proxy dies, and comes back with it; that of a router stays', async () => {
   await withFilledFiles(await labIn('front'), (folder) => {

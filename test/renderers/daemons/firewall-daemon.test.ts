@@ -8,6 +8,7 @@ import { withFilledFiles } from '../filled-files.ts'
 import type { Outcome } from './firewall-traffic.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 /** The host's two attachments, and on their other ends everybody else in a namespace of their own. */
 const stage = `set -e
@@ -42,9 +43,7 @@ ip -6 route add default via 2001:db8:1::1
 exec "$@" /mnt/far
 `
 
-const why = missing('nft', 'ip', 'nsenter')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('nft', 'ip', 'nsenter'), test)
 
 const walled = await labIn('walled')
 const more = changed(walled, ['services', 'firewall', 'flows', 'web', 'tcp'], [9000])

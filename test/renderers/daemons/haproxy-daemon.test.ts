@@ -11,6 +11,7 @@ import { withFilledFiles } from '../filled-files.ts'
 import type { Outcome } from './haproxy-traffic.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 /** $1: the folder of /etc/haproxy; the rest is the program. All addresses of the lab but those that move to edge1 are the loopback's. */
 const stage = `
@@ -23,9 +24,7 @@ shift
 exec "$@"
 `
 
-const why = missing('haproxy', 'ip', 'ss')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('haproxy', 'ip', 'ss'), test)
 
 const front = await labIn('front')
 const balanced = changed(front, ['services', 'haproxy', 'backends', 'wiki', 'balance'], 'roundrobin')

@@ -6,6 +6,7 @@ import { changed } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 /** $1: the file; $2: a sed expression that changes it before. */
 const script = `
@@ -21,9 +22,7 @@ ip -o addr show dev vmbr1 | grep -o 'inet [^ ]*'
 for port in eno1 services veth101i0; do bridge link show dev $port | grep -o 'master [^ ]*' || echo "$port is alone"; done
 ip -o link show dev vmbr1 | grep -o 'mtu [0-9]*'
 `
-const why = missing('ifup', 'ifreload', 'ip', 'bridge')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('ifup', 'ifreload', 'ip', 'bridge'), test)
 
 async function reload(change: string): Promise<{ stdout: string; stderr: string }> {
   let answer = { stdout: '', stderr: '' }

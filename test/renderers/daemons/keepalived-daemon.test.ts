@@ -7,6 +7,7 @@ import { changed } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 /**
  * $1, $2: files of the master and of a backup; $3, $4: those that they get; $5, $6: their addresses; $7: the virtual one; $8: "stopped" where
@@ -47,8 +48,7 @@ exit 0
 `
 
 const why = missing('keepalived', 'ip', 'nsenter')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(why, test)
 
 const example = await labIn('example')
 const router = (key: string, value: number | boolean) =>

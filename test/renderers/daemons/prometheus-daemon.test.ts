@@ -10,14 +10,11 @@ import { changed } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 const watched = await labIn('watched')
 
-const skippedWith = (...programs: readonly [string, ...string[]]) => {
-  const why = missing(...programs)
-  return (title: string, run: () => Promise<void>) =>
-    why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
-}
+const skippedWith = (...programs: readonly [string, ...string[]]) => unless(missing(...programs), test)
 
 async function inFolder(use: (folder: string) => Promise<void>): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-prometheus-'))

@@ -9,6 +9,7 @@ import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
 import brokenLine from './tinc-broken-line.sh'
+import { unless } from '../../tools/unless.ts'
 
 /**
  * $1, $2: the configurations of two hosts; $3, $4: their addresses outside; $5, $6: those in the VPN; $7: node; $8: what to do to the first
@@ -62,9 +63,7 @@ kill $server $two $other 2>/dev/null
 exit 0
 `
 
-const why = missing('tincd', 'ip', 'nsenter', 'nft', 'ping')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('tincd', 'ip', 'nsenter', 'nft', 'ping'), test)
 
 function connect(one: string, two: string, spoil: string, patienceMs: number, another = '', name = '') {
   return inNamespace(

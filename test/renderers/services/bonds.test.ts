@@ -8,6 +8,7 @@ import base from '../../../scripts/lib/definition/schema/base.schema.json' with 
 import { changed } from '../changed.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from '../daemons/namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 const example = await labIn('example')
 
@@ -39,9 +40,7 @@ test('with LACP packets go by address, and a VLAN stands on the bond itself', ()
   assert.match(stanza(text, 'auto vmbr0'), 'bridge-ports bond0.20')
 })
 
-const why = missing('ifup')
-const it = (title: string, run: () => void) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('ifup'), test)
 
 /** What ifupdown2 has against the bond of such a file; it changes nothing. */
 function complaints(mode: string): readonly string[] {

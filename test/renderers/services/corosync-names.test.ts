@@ -8,15 +8,14 @@ import { changed } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from '../daemons/namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 const example = await labIn('example')
 const names = { pve1: 'pve1', pve2: 'pve2', pve3: 'pve3' }
 const linked = (link: Json) => changed(example, ['services', 'corosync', 'links', 0], link)
 const named = linked({ network: 'cluster', names })
 
-const why = missing('corosync', 'ip')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('corosync', 'ip'), test)
 
 it('corosync takes a name that /etc/hosts knows, and refuses one that nobody does', async () => {
   // Its key is on the nodes alone.

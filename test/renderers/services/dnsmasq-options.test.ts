@@ -8,10 +8,9 @@ import { changed } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { missing } from '../daemons/namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
-const why = missing('dnsmasq')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('dnsmasq'), test)
 
 async function checked(options: readonly string[], additions = true): Promise<{ text: string; said: string }> {
   const known = changed(await labIn('example'), ['services', 'dnsmasq', 'options'], options)

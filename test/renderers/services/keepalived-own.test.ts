@@ -9,6 +9,7 @@ import { changed } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from '../daemons/namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 const example = await labIn('example')
 const set = (lab: Lab, key: string, value: Json) => changed(lab, ['services', 'keepalived', key], value)
@@ -31,9 +32,7 @@ const own = inRouter(
   'VI_1',
 )
 
-const why = missing('keepalived', 'ip')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('keepalived', 'ip'), test)
 
 async function checked(lab: Lab): Promise<{ text: string; said: string; status: number | null }> {
   let answer = { text: '', said: '', status: null as number | null }

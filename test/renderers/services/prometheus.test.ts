@@ -12,6 +12,7 @@ import { changed } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from '../daemons/namespace.ts'
+import { unless } from '../../tools/unless.ts'
 
 const watched = await labIn('watched')
 const set = (value: Json | undefined, ...path: readonly (string | number)[]) =>
@@ -148,9 +149,7 @@ const email = {
     user: 'lab',
   },
 }
-const why = missing('amtool')
-const it = (title: string, run: () => Promise<void>) =>
-  why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, run)
+const it = unless(missing('amtool'), test)
 
 it('amtool accepts alerts by mail, with and without a login', async () => {
   const { user: _, ...anonymous } = email.email

@@ -4,7 +4,7 @@ import { join, relative, resolve, sep } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import { loadRenderers } from '../../definition/registry.ts'
-import { FailureError } from '../../failure.ts'
+import { wrongUsage, FailureError } from '../../failure.ts'
 import { packageRoot, repoRootOf } from '../../roots.ts'
 import { isAsCommitted } from './as-committed.ts'
 import { compare } from '../compare.ts'
@@ -53,7 +53,7 @@ export async function deployTarget(
     const { rendering, commit, note } = old
     const { git } = await asked
     if (note === null) return { rendering, git, commit, uncommitted: false, renderers, again: againFor(rendering.lab) }
-    throw refused(`there is nothing to deploy at ${options.at}: ${note}`, '--at', 'name a commit that has the lab')
+    throw wrongUsage(`there is nothing to deploy at ${options.at}: ${note}`, '--at', 'name a commit that has the lab')
   }
   const { rendering, sources } = await requireLab(lab, repoRoot, renderers, report)
   const again = againFor(rendering.lab)
@@ -96,9 +96,5 @@ async function refuseOthers(
 
 function notCommitted(what: string, where: string): FailureError {
   const next = 'commit first, or deploy a commit with --at REV (--at HEAD leaves out what is not committed)'
-  return refused(what, where, next)
-}
-
-function refused(what: string, where: string, next: string): FailureError {
-  return new FailureError({ what, where, now: 'no host was contacted', next }, 2)
+  return wrongUsage(what, where, next)
 }

@@ -8,6 +8,7 @@ import { promisify } from 'node:util'
 import { FailureError } from '../../failure.ts'
 import { sha256 } from '../canonical.ts'
 import type { Rendering } from '../rendering.ts'
+import { isMap } from '../../definition/is-map.ts'
 
 export interface OwnToolRequest {
   /** The repository whose packages are installed. */
@@ -123,10 +124,6 @@ function isRendering(value: unknown): value is Rendering {
   if (!isMap(value)) return false
   const { format, lab, hosts, contents, secrets }: Partial<Record<keyof Rendering, unknown>> = value
   return format === 1 && typeof lab === 'string' && [hosts, contents, secrets].every(isMap)
-}
-
-function isMap(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function lastWords(error: unknown): string {

@@ -1,9 +1,10 @@
 /** What the schema says of the lab's files, the services and every key in them, in an order and in words for people. */
-import { isMap, keysWithin, resolved, type Defs, type Schema } from './schema-keys.ts'
+import { keysWithin, resolved, type Defs, type Schema } from './schema-keys.ts'
 import type { LabSchema } from './schema.ts'
 import { definitionOf, topicNames } from './topics.ts'
 import { typeInWords } from './type-in-words.ts'
 import { yamlText } from '../yaml/yaml-text.ts'
+import { isMap } from '../is-map.ts'
 
 export interface Explanation {
   /** Way to it: "haproxy", "haproxy.backends.NAME.port". NAME is any name that the user gives. */

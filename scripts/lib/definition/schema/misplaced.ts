@@ -1,6 +1,7 @@
 /** Keys that are indented too little: they stand beside the key that they belong to. */
 import { nearest } from '../../../../renderers/shared/nearest.ts'
-import { isMap, resolved, type Defs, type Schema } from './schema-keys.ts'
+import { resolved, type Defs, type Schema } from './schema-keys.ts'
+import { isMap } from '../is-map.ts'
 
 export interface Misplaced {
   /** Of the map that holds both. */

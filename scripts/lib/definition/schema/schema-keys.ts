@@ -1,4 +1,5 @@
 /** The keys that a schema knows, through references, lists, names that the user gives, and several forms. */
+import { isMap } from '../is-map.ts'
 
 /** As much of JSON Schema as explains a key. */
 export interface Schema {
@@ -54,8 +55,4 @@ export function keysWithin(schema: Schema, examples: readonly unknown[], defs: D
   const forms = [...anyOf, ...oneOf].flatMap((form) => keysWithin(form, examples, defs))
   const all = [...named, ...byName.map((key) => ({ ...key, way: `NAME.${key.way}` })), ...listed, ...forms]
   return [...new Map(all.toReversed().map((key) => [key.way, key])).values()].toReversed()
-}
-
-export function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

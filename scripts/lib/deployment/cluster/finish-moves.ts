@@ -8,8 +8,6 @@ import { ended, settleMove } from './move.ts'
 import { leaveCluster } from './leave.ts'
 import { untilVoting } from './until-voting.ts'
 
-const nothing = { paths: [], needs: [], serials: [] }
-
 /** Whether there was anything. Throws a FailureError where it cannot be brought to an end. */
 export async function finishMoves(
   tools: Joining & { readonly report: Report },
@@ -37,7 +35,7 @@ async function finish(
   const { session, clock, report, keepLease } = tools
   const { move, said } = await ended(session, clock, host, keepLease)
   if (move === 'running') throw stuck(host)
-  const { pve } = await inspect(host, session, nothing)
+  const { pve } = await inspect(host, session)
   if (pve === null) return
   const others = facts.filter((each) => each.host !== host && each.pve?.cluster !== null && each.pve !== null)
   const peer = others.find((each) => each.pve?.nodes.includes(host)) ?? null

@@ -49,7 +49,7 @@ async function create(tools: Joining, { cluster, peer }: Formation): Promise<voi
   await beginMove(session, peer.host, ['pvecm', 'create', cluster.name, ...withPriorities(wordsFor(peer), peer)])
   const { said } = await ended(session, clock, peer.host, keepLease)
   // pvecm ends with 0 also where its task failed.
-  const { pve } = await inspect(peer.host, session, { paths: [], needs: [], serials: [] })
+  const { pve } = await inspect(peer.host, session)
   if (pve === null || pve.cluster === null) {
     throw new FailureError(
       {

@@ -1,7 +1,7 @@
 /** Which nodes of Proxmox VE have to come into one cluster, and in which order, or why they cannot. What the nodes report decides, not the lab. Pure. */
 import type { ClusterMember, NodeCluster, Renderer } from '../../../../renderers/renderer.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { refusedRun, FailureError } from '../../failure.ts'
 import type { Facts } from '../state/inspect.ts'
 import type { PveFacts } from '../state/pve-facts.ts'
 
@@ -56,13 +56,10 @@ export function refuseHalf(formation: Formation | null, only: readonly string[])
   const outside = moved.filter((host) => !only.includes(host))
   if (outside.length === 0) return
   const names = outside.join(', ')
-  throw new FailureError(
-    {
-      what: `${names} would join or leave the cluster, and --only leaves ${outside.length === 1 ? 'it' : 'them'} out`,
-      where: '--only',
-      now: 'nothing was changed on any host',
-      next: `deploy without --only, or name ${names} too`,
-    },
+  throw refusedRun(
+    `${names} would join or leave the cluster, and --only leaves ${outside.length === 1 ? 'it' : 'them'} out`,
+    '--only',
+    `deploy without --only, or name ${names} too`,
     2,
   )
 }
@@ -82,7 +79,7 @@ function leaving(
   const away = left.filter((host) => !facts.has(host))
   if (away.length > 0) {
     const names = away.join(', ')
-    throw refusal(
+    throw refusedRun(
       `${names} ${away.length === 1 ? 'leaves' : 'leave'} the cluster, and cannot be asked: with its old corosync it must never come back`,
       names,
       `when ${names} is off for good, on ${peer}: ${away.map((host) => `pvecm delnode ${host}`).join('; ')}; then quorate deploy ${away.map((host) => `--without ${host}`).join(' ')}`,
@@ -91,7 +88,7 @@ function leaving(
   const full = left.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)
   if (full.length > 0) {
     const names = full.join(', ')
-    throw refusal(
+    throw refusedRun(
       `${names} ${full.length === 1 ? 'leaves' : 'leave'} the cluster, and has guests: they would be in no cluster any more`,
       names,
       `move them to another node (qm migrate, pct migrate), and run quorate deploy again`,
@@ -164,7 +161,7 @@ function refuseUnasked({ nodes }: NodeCluster, standing: readonly Standing[], in
   const missing = nodes.filter(({ host }) => !known.includes(host))
   if (missing.length === 0) return
   const names = missing.map(({ host }) => host).join(', ')
-  throw refusal(
+  throw refusedRun(
     `${names} ${missing.length === 1 ? 'is' : 'are'} to be in the cluster, and ${missing.length === 1 ? 'was' : 'were'} not asked, or ${missing.length === 1 ? 'has' : 'have'} no Proxmox VE`,
     names,
     'let all nodes take part in this run, or take those that are gone out of the lab',
@@ -175,12 +172,12 @@ function refuseUnready(standing: readonly Standing[], inside: readonly Standing[
   const down = standing.filter(({ isMounted }) => !isMounted)
   if (down.length > 0) {
     const names = namesOf(down)
-    throw refusal(`/etc/pve is not there on ${names}`, names, `on ${names}: systemctl start pve-cluster`)
+    throw refusedRun(`/etc/pve is not there on ${names}`, names, `on ${names}: systemctl start pve-cluster`)
   }
   const clusters = new Set(inside.map(({ cluster }) => cluster))
   if (clusters.size > 1) {
     const each = inside.map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`).join('; ')
-    throw refusal(
+    throw refusedRun(
       `the nodes are in different clusters (${each}), and a node cannot change its cluster`,
       namesOf(inside),
       'keep one cluster, and install the nodes of the other one anew',
@@ -190,7 +187,7 @@ function refuseUnready(standing: readonly Standing[], inside: readonly Standing[
   const half = standing.filter(({ cluster, nodes }) => cluster === null && nodes.length > 0)
   if (half.length > 0) {
     const names = namesOf(half)
-    throw refusal(
+    throw refusedRun(
       `${names} ${half.length === 1 ? 'is' : 'are'} in no cluster, and has a corosync.conf in /etc/pve that names ${half[0]?.nodes.join(', ')}: after the next restart /etc/pve would be read-only`,
       names,
       `on ${names}, before anything restarts there: rm /etc/pve/corosync.conf`,
@@ -203,7 +200,7 @@ function refuseFencing({ member, nodes }: Standing, inside: readonly Standing[],
   const ha = facts.get(member.host)?.ha
   if (inside.length > 0 && nodes.length > 1) return
   if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return
-  throw refusal(
+  throw refusedRun(
     `HA is ${ha} on ${member.host}, which has no quorum while the second node joins: after a minute without one its watchdog would reset it`,
     member.host,
     `on ${member.host}: ha-manager crm-command disarm-ha freeze; and ha-manager crm-command arm-ha when the nodes are one cluster`,
@@ -216,7 +213,7 @@ function refuseThin(inside: readonly Standing[], joins: readonly Standing[]): vo
   if (listed < 2 || joins.length === 0) return
   const needed = Math.floor((listed + 1) / 2) + 1
   if (inside.length >= needed) return
-  throw refusal(
+  throw refusedRun(
     `${inside.length} of ${listed} nodes are there, and the cluster would have no quorum while ${joins[0]?.member.host} joins: it needs ${needed} then`,
     namesOf(inside),
     'bring the missing nodes back first',
@@ -228,7 +225,7 @@ const longestName = 15
 
 function refuseLong({ name }: NodeCluster): void {
   if (name.length <= longestName) return
-  throw refusal(
+  throw refusedRun(
     `Proxmox VE makes no cluster of the name "${name}": it has ${name.length} characters, and ${longestName} are the most`,
     'services/corosync.yaml',
     'give it a shorter name there (cluster:)',
@@ -238,7 +235,7 @@ function refuseLong({ name }: NodeCluster): void {
 function withGuests(full: readonly Standing[], first: Standing): FailureError {
   const names = namesOf(full)
   const counts = full.map((node) => `${guestsOf(node)} on ${node.member.host}`).join(', ')
-  return refusal(
+  return refusedRun(
     `${names} cannot join the cluster of ${first.member.host}: Proxmox VE takes no node that has guests (${counts}), for it replaces all of their /etc/pve`,
     names,
     'back these guests up, remove them there, run quorate deploy, and restore them when the node is in the cluster',
@@ -256,8 +253,4 @@ function hasGuests(node: Standing): boolean {
 
 function namesOf(nodes: readonly Standing[]): string {
   return nodes.map(({ member }) => member.host).join(', ')
-}
-
-function refusal(what: string, where: string, next: string): FailureError {
-  return new FailureError({ what, where, now: 'nothing was changed on any host', next }, 4)
 }

@@ -6,8 +6,6 @@ import { inspect } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
 import { settleMove } from './move.ts'
 
-const nothing = { paths: [], needs: [], serials: [] }
-
 export interface Leaving {
   readonly session: Session
   readonly clock: Pick<Clock, 'sleep'>
@@ -28,7 +26,7 @@ export interface Parting {
  */
 export async function leaveCluster(tools: Leaving, node: string, { peer, inside, as }: Parting): Promise<void> {
   const { session } = tools
-  const { pve } = await inspect(node, session, nothing)
+  const { pve } = await inspect(node, session)
   if (pve === null || pve.cluster !== null || pve.nodes.length > 0 || !pve.isMounted)
     await session.write(node, 'cluster-leave', [], [[as === 'joined' ? 'joined' : 'node', node]], 240_000)
   if (peer !== null && (await isListed(session, peer, node))) {
@@ -46,7 +44,7 @@ export async function forgetDead(tools: Leaving, node: string, peer: string): Pr
 }
 
 async function isListed(session: Session, peer: string, node: string): Promise<boolean> {
-  return (await inspect(peer, session, nothing)).pve?.nodes.includes(node) === true
+  return (await inspect(peer, session)).pve?.nodes.includes(node) === true
 }
 
 /** Older versions of pvecm end with an error where the node is off, and have removed it ("Could not kill node"). */

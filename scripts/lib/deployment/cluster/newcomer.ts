@@ -1,5 +1,5 @@
 /** A server in the place of a node that the others still count on. */
-import { FailureError } from '../../failure.ts'
+import { refusedRun } from '../../failure.ts'
 import type { Facts } from '../state/inspect.ts'
 import type { DeployRequest } from '../request.ts'
 
@@ -24,14 +24,10 @@ export function refuseNewcomer(
   )
   if (newcomer === undefined) return
   const others = inside.map(({ host }) => host)
-  throw new FailureError(
-    {
-      what: `${others.join(', ')} ${others.length === 1 ? 'counts' : 'count'} on ${newcomer.host}, and the server in its place is in no cluster: it is a new one, or was installed anew`,
-      where: newcomer.host,
-      now: 'nothing was changed on any host',
-      next: `where the old one is gone for good: quorate replace ${newcomer.host}`,
-    },
-    4,
+  throw refusedRun(
+    `${others.join(', ')} ${others.length === 1 ? 'counts' : 'count'} on ${newcomer.host}, and the server in its place is in no cluster: it is a new one, or was installed anew`,
+    newcomer.host,
+    `where the old one is gone for good: quorate replace ${newcomer.host}`,
   )
 }
 

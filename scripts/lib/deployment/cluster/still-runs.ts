@@ -1,5 +1,5 @@
 /** A server that is said to be gone, and answers: its corosync may be stopped or cut off, and its guests run. */
-import { FailureError } from '../../failure.ts'
+import { refusedRun } from '../../failure.ts'
 import { lookAt } from '../state/inspect.ts'
 import { runOn, type Answered } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
@@ -28,14 +28,10 @@ export async function refuseRunning(
   })
   const [first] = (await Promise.all(asked)).flat()
   if (first === undefined) return
-  throw new FailureError(
-    {
-      what: `the old ${node} still runs: it answers ${first.peer} at ${first.address}, with its own SSH host key`,
-      where: first.address,
-      now: 'nothing was changed on any host',
-      next: `if it can be saved, start its corosync again (on it: journalctl -u corosync); else switch it off for good, where it is rented or stands, and run again`,
-    },
-    4,
+  throw refusedRun(
+    `the old ${node} still runs: it answers ${first.peer} at ${first.address}, with its own SSH host key`,
+    first.address,
+    `if it can be saved, start its corosync again (on it: journalctl -u corosync); else switch it off for good, where it is rented or stands, and run again`,
   )
 }
 

@@ -1,5 +1,5 @@
 /** The place of a node that is gone for good, and the server that is to take it. Pure. */
-import { FailureError } from '../../failure.ts'
+import { refusedRun } from '../../failure.ts'
 import type { Facts } from '../state/inspect.ts'
 
 export interface Vacancy {
@@ -23,41 +23,45 @@ export function vacancyOf(node: string, { facts, members, isMarked }: Seen): Vac
   const pve = facts.get(node)?.pve ?? null
   if (pve === null) {
     const next = `install Proxmox VE there, with the host name ${node}, and run again`
-    throw refusal(`the server in the place of ${node} has no Proxmox VE`, node, next)
+    throw refusedRun(`the server in the place of ${node} has no Proxmox VE`, node, next)
   }
   const inside = [...facts.values()].filter((each) => each.host !== node && (each.pve?.cluster ?? null) !== null)
   const living = inside.map(({ host }) => host)
   const names = living.join(', ')
   if (living.length === 0)
-    throw refusal('no other node is in a cluster', node, 'quorate deploy --apply makes one of all nodes')
+    throw refusedRun('no other node is in a cluster', node, 'quorate deploy --apply makes one of all nodes')
   if (new Set(inside.map((each) => each.pve?.cluster)).size > 1)
-    throw refusal(
+    throw refusedRun(
       `${names} are in different clusters`,
       names,
       'keep one cluster, and install the nodes of the other one anew',
     )
   const views = living.map((host) => viewIn(members.get(host)))
   if (!views.every(({ isQuorate }) => isQuorate))
-    throw refusal(
+    throw refusedRun(
       `${names} ${living.length === 1 ? 'has' : 'have'} no quorum`,
       names,
       'docs/quorum-lost.md of quorate says how to get one; then run again',
     )
   if (pve.cluster !== null) {
     if (pve.cluster !== inside[0]?.pve?.cluster)
-      throw refusal(`the server in the place of ${node} is in another cluster`, node, 'install it anew, and run again')
+      throw refusedRun(
+        `the server in the place of ${node} is in another cluster`,
+        node,
+        'install it anew, and run again',
+      )
     if (isMarked) return { node, living, place: 'joined' }
     const next = `name the node that is gone for good; or switch ${node} off, and put a new server in its place`
-    throw refusal(`${node} is in the cluster, and answers: there is nobody to replace`, node, next)
+    throw refusedRun(`${node} is in the cluster, and answers: there is nobody to replace`, node, next)
   }
   if (views.some(({ online }) => online.includes(node))) {
     const next = `switch the old server off for good, where it is rented or stands, and run again`
-    throw refusal(`the old ${node} still runs: ${names} hear its corosync`, node, next)
+    throw refusedRun(`the old ${node} still runs: ${names} hear its corosync`, node, next)
   }
   const { name } = viewIn(members.get(node))
   if (name !== node) {
     const next = `install it anew with the host name ${node}: Proxmox VE cannot change the name of a node`
-    throw refusal(
+    throw refusedRun(
       `the server in the place of ${node} calls itself ${JSON.stringify(name)}, and would join as that`,
       node,
       next,
@@ -66,7 +70,7 @@ export function vacancyOf(node: string, { facts, members, isMarked }: Seen): Vac
   if (Object.keys(pve.guests).length > 0) {
     const next =
       'back them up, remove them there, and run again: Proxmox VE takes no node into a cluster that has guests'
-    throw refusal(`the server in the place of ${node} has guests of its own`, node, next)
+    throw refusedRun(`the server in the place of ${node} has guests of its own`, node, next)
   }
   const listed = new Set(inside.flatMap((each) => each.pve?.nodes ?? []))
   if (!listed.has(node)) return { node, living, place: 'free' }
@@ -79,7 +83,7 @@ function refuseThin(node: string, living: readonly string[], listed: number): vo
   const needed = listed === 2 ? 1 : Math.floor(listed / 2) + 1
   if (living.length >= needed) return
   const names = living.join(', ')
-  throw refusal(
+  throw refusedRun(
     `only ${names} of the ${listed - 1} other nodes ${living.length === 1 ? 'is' : 'are'} there: without the old ${node} they would lose their quorum, and nobody could join`,
     names,
     `bring the others back first: ${needed} have to be there`,
@@ -105,8 +109,4 @@ function viewIn(text = ''): View {
   } catch {
     return { name: '', isQuorate: false, online: [] }
   }
-}
-
-function refusal(what: string, where: string, next: string): FailureError {
-  return new FailureError({ what, where, now: 'nothing was changed on any host', next }, 4)
 }

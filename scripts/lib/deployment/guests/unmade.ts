@@ -1,7 +1,7 @@
 /** Guests that a deployment has still to make: the cluster itself tells which there are. */
 import type { NewGuest, PerHost } from '../../../../renderers/renderer.ts'
 import type { Rendering, Way } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { refusedRun, FailureError } from '../../failure.ts'
 import type { GuestFact } from '../state/guest-facts.ts'
 import type { Facts } from '../state/inspect.ts'
 import type { Survey } from '../state/survey.ts'
@@ -95,7 +95,7 @@ function another(changed: readonly Known[], former: PerHost<Way>): FailureError 
     return `${host} is ${kindOf(was)}, and cannot turn into ${kindOf(guest)}`
   })
   const names = changed.map(({ host }) => host).join(', ')
-  return refused(
+  return refusedRun(
     each.join('; '),
     names,
     `leave its number and type as they were; or, for a new guest beside the old one, give the new one a name of its own`,
@@ -114,7 +114,7 @@ function isSomebodyElses({ host, fact }: Known): boolean {
 function notSeen(unseen: readonly Known[]): FailureError {
   const nodes = [...new Set(unseen.map(({ guest }) => guest.node))].join(', ')
   const names = unseen.map(({ host }) => host).join(', ')
-  return refused(
+  return refusedRun(
     `${names} cannot be reached, and nobody can tell whether it exists: /etc/pve is not mounted on ${nodes}`,
     nodes,
     `on ${nodes}: systemctl status pve-cluster; when it runs again, deploy again`,
@@ -125,7 +125,7 @@ function gone(lost: readonly Known[], backups: PerHost<string | null>): FailureE
   const names = lost.map(({ host }) => host).join(', ')
   const ids = lost.map(({ guest }) => guest.vmid)
   const restore = lost.map(({ host, guest }) => restoring(guest, backups[host] ?? null))
-  return refused(
+  return refusedRun(
     `${lost.map(({ host, guest }) => `${host} (${kindOf(guest)})`).join(', ')} existed, and no node has ${lost.length === 1 ? 'it' : 'them'} any more: quorate does not make a guest anew and empty`,
     names,
     `${restore.join('; ')}; and deploy again; where a new and empty one is wanted, on any node: rm -f ${ids.map((id) => `/etc/pve/quorate/guests/${id}`).join(' ')}`,
@@ -145,7 +145,7 @@ function takenBy(taken: readonly Known[]): FailureError {
     ({ host, guest, fact }) =>
       `${kindOf(guest)}, which ${host} is to be, is "${fact?.name ?? 'without a name'}" on ${fact?.node}`,
   )
-  return refused(
+  return refusedRun(
     each.join('; '),
     names,
     `give ${names} another number in guests/${taken[0]?.host}.yaml (quorate next vmid), or, where it is the same guest, the same name on its node`,
@@ -157,7 +157,7 @@ function halfMade(half: readonly Known[]): FailureError {
   const ways = half.map(
     ({ guest: { tool, vmid }, fact }) => `on ${fact?.node}: ${tool} unlock ${vmid} && ${tool} destroy ${vmid}`,
   )
-  return refused(
+  return refusedRun(
     `${names} was being made when its node went down, and is half made`,
     names,
     `remove what there is, which nobody has used yet: ${ways.join('; ')}; then deploy again`,
@@ -176,15 +176,11 @@ function refuseBare(unmade: readonly Known[], { hosts, packages }: Rendering): v
     return names.length === 0 ? [] : [{ host, names: [...new Set(names)].toSorted() }]
   })
   if (lacking.length === 0) return
-  throw refused(
+  throw refusedRun(
     lacking.map(({ host, names }) => `${host} is to be made, and will need ${names.join(', ')}`).join('; '),
     lacking.map(({ host }) => host).join(', '),
     'write  packages: install  in lab/lab.yaml, and deploy again',
   )
-}
-
-function refused(what: string, where: string, next: string): FailureError {
-  return new FailureError({ what, where, now: 'nothing was changed on any host', next }, 4)
 }
 
 /** What a guest says that is not there. */

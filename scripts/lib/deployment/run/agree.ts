@@ -2,7 +2,7 @@
 import { compare } from '../../bundle/compare.ts'
 import type { Change } from '../../bundle/change.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { refusedRun } from '../../failure.ts'
 import type { Order } from '../../rollout/order.ts'
 import { plan, type Planned } from '../../rollout/plan.ts'
 import { acceptedTogether } from '../../rollout/refusal.ts'
@@ -125,14 +125,10 @@ function planned(
   const { renderers, last, acceptOutage, without: lost, postponeRestarts = false } = request
   const result = plan(before, after, changes, renderers, { last, acceptOutage, lost, postponeRestarts, ...known })
   if (result.kind === 'rollout') return result
-  throw new FailureError(
-    {
-      what: `no safe order exists: ${result.refusals.map(({ why }) => why).join('; ')}`,
-      where: result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '),
-      now: 'nothing was changed on any host',
-      next: nextFor(result.refusals),
-    },
-    4,
+  throw refusedRun(
+    `no safe order exists: ${result.refusals.map(({ why }) => why).join('; ')}`,
+    result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '),
+    nextFor(result.refusals),
   )
 }
 
@@ -162,13 +158,9 @@ function refuseUnreviewed(
   const steps = rollout.waves
     .flat()
     .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
-  throw new FailureError(
-    {
-      what: `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; it would do ${steps.join('; ') || 'nothing'}`,
-      where: '--reviewed',
-      now: 'nothing was changed on any host',
-      next: 'look at "quorate plan" again, and deploy with its digest',
-    },
-    4,
+  throw refusedRun(
+    `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; it would do ${steps.join('; ') || 'nothing'}`,
+    '--reviewed',
+    'look at "quorate plan" again, and deploy with its digest',
   )
 }

@@ -1,7 +1,7 @@
 /** What the hosts hold, as a rendering: rebuilt from the manifests that they keep, to compare and plan with. */
 import type { Group, Member } from '../../../../renderers/renderer.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { refusedRun } from '../../failure.ts'
 import type { Facts } from './inspect.ts'
 import { isOwn, memberBetween } from './member-between.ts'
 
@@ -24,27 +24,19 @@ function refuseRenamed(lab: string, held: readonly { readonly host: string; read
   const [old, ...others] = new Set(held.map(({ manifest }) => manifest.lab))
   if (old === undefined || old === lab || others.length > 0) return
   const hosts = held.map(({ host }) => host)
-  throw new FailureError(
-    {
-      what: `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", and this one is called "${lab}"`,
-      where: 'lab.yaml: name',
-      now: 'nothing was changed on any host',
-      next: `if "${old}" is the old name of this lab: quorate release ${hosts.join(' ')} --apply, then quorate deploy, which takes them over as they are; if not, correct the addresses of the hosts`,
-    },
-    4,
+  throw refusedRun(
+    `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", and this one is called "${lab}"`,
+    'lab.yaml: name',
+    `if "${old}" is the old name of this lab: quorate release ${hosts.join(' ')} --apply, then quorate deploy, which takes them over as they are; if not, correct the addresses of the hosts`,
   )
 }
 
 function checked(lab: string, host: string, manifest: Bundle): Bundle {
   if (manifest.format === 1 && manifest.host === host && manifest.lab === lab) return manifest
-  throw new FailureError(
-    {
-      what: `${host} holds a manifest of host "${manifest.host}" in lab "${manifest.lab}" (format ${String(manifest.format)}), not of "${host}" in "${lab}"`,
-      where: `${host}:/var/lib/quorate/manifest.json`,
-      now: 'nothing was changed on any host',
-      next: 'see whether the address leads to the right host, and whether another lab or a newer quorate deploys to it',
-    },
-    4,
+  throw refusedRun(
+    `${host} holds a manifest of host "${manifest.host}" in lab "${manifest.lab}" (format ${String(manifest.format)}), not of "${host}" in "${lab}"`,
+    `${host}:/var/lib/quorate/manifest.json`,
+    'see whether the address leads to the right host, and whether another lab or a newer quorate deploys to it',
   )
 }
 

@@ -143,7 +143,7 @@ export async function lookAt(
 }
 
 /** Asks one host. Throws a FailureError where it does not answer. */
-export async function inspect(host: string, session: Session, questions: Questions): Promise<Facts> {
+export async function inspect(host: string, session: Session, questions = noQuestions): Promise<Facts> {
   const input: Fields[] = [
     ...questions.paths.map((path) => ['path', path]),
     ...(questions.texts ?? []).map((path) => ['text', path]),
@@ -308,3 +308,5 @@ function pathOf([, , content, mode, owner]: Fields): PathFact {
   if (content === 'absent' || content === 'other') return { kind: content }
   return { kind: 'file', content: content ?? '', mode: mode ?? '', owner: owner ?? '' }
 }
+
+export const noQuestions: Questions = { paths: [], needs: [], serials: [] }

@@ -5,7 +5,7 @@ import type { Bundle, Rendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { isSharedFile, judged } from './shared-entries.ts'
 import { AnsweredError } from '../ssh/answered.ts'
-import { inspect, type Facts, type Questions } from './inspect.ts'
+import { noQuestions, inspect, type Facts, type Questions } from './inspect.ts'
 import { HostRefusal, type Session } from '../host/session.ts'
 import { lackedPackages, unmetNeeds } from './needs.ts'
 import { serialOf, type Serial } from './wanted.ts'
@@ -71,7 +71,7 @@ export function serialPaths(target: Rendering): Readonly<Record<string, Serial>>
 
 function questionsFor(target: Rendering, host: string): Questions {
   const bundle = target.hosts[host]
-  if (bundle === undefined) return { paths: [], needs: [], serials: [] }
+  if (bundle === undefined) return noQuestions
   const paths = new Set(filesOf(bundle).map(({ path }) => path))
   const needs = bundle.parts.flatMap(({ needs: each }) => [
     ...Object.values(each.packages),

@@ -15,7 +15,6 @@ export interface Reverted {
   readonly detail: string
 }
 
-const nothing = { paths: [], needs: [], serials: [] }
 /** How long a timer's work may take before its host counts as unknown; the units that it tells again are part of it. Seconds. */
 const graceSeconds = 30
 const againMs = 3000
@@ -149,7 +148,7 @@ async function byState(tools: Tools, stage: Laid, refused: FailureError): Promis
 /** What the generation is in; null where the host does not answer. */
 export async function stateOf({ session }: Tools, { host, generation }: Laid): Promise<GenerationState | null> {
   try {
-    const facts = await inspect(host, session, nothing)
+    const facts = await inspect(host, session)
     return facts.generations.find(({ name }) => name === generation)?.state ?? 'open'
   } catch (error) {
     if (error instanceof FailureError) return null

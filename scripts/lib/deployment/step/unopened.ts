@@ -2,7 +2,7 @@
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import { type Entry, entriesOf } from '../../bundle/entry.ts'
 import type { Bundle, Way } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { refusedRun } from '../../failure.ts'
 import type { Rollout, Write } from '../../rollout/rollout.ts'
 import { allOf } from '../all-of.ts'
 import { runOn } from '../host/probe.ts'
@@ -42,14 +42,10 @@ export async function refuseUnopened(
       const hosts = all.filter((each) => each[key] === text).map(({ host }) => host)
       return `on ${hosts.join(', ')}: ${text}`
     })
-  throw new FailureError(
-    {
-      what: `no step of this rollout changes how sshd lets quorate in; ${hostsBy('what').join('; ')}`,
-      where: [...new Set(all.map(({ host }) => host))].join(', '),
-      now: 'nothing was changed on any host',
-      next: `${hostsBy('way').join('; ')}; then deploy again`,
-    },
-    4,
+  throw refusedRun(
+    `no step of this rollout changes how sshd lets quorate in; ${hostsBy('what').join('; ')}`,
+    [...new Set(all.map(({ host }) => host))].join(', '),
+    `${hostsBy('way').join('; ')}; then deploy again`,
   )
 }
 

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { Way } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { wrongUsage, FailureError } from '../../failure.ts'
 import { parseKnownHosts, type KnownHosts } from '../ssh/known-hosts.ts'
 import type { Connect, ConnectOptions } from '../ssh/remote.ts'
 import { hasPassphrase } from '../ssh/private-key.ts'
@@ -97,12 +97,4 @@ async function identityOf({ identity }: AccessOptions, agent: string | undefined
 
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
-}
-
-function wrongUsage(what: string, where: string, next: string, cause?: unknown): FailureError {
-  return new FailureError(
-    { what, where, now: 'no host was contacted', next },
-    2,
-    cause === undefined ? undefined : { cause },
-  )
 }

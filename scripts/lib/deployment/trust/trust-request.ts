@@ -1,7 +1,7 @@
 /** Whose keys are to be looked at or pinned, from the words of a command line. */
 import { readFile } from 'node:fs/promises'
 import type { Rendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { wrongUsage } from '../../failure.ts'
 import { pinsIn } from './access.ts'
 import { confirmedIn, confirmedInFile, fingerprintIn, type Confirmed } from './fingerprints.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
@@ -41,7 +41,7 @@ export async function trustRequest(given: TrustWords, rendering: Rendering): Pro
   const from = file === undefined ? null : { known: pinsIn(await textOf(file), file), file }
   const bare = [...(confirmed.size === 0 ? [] : asked), ...replace].find((host) => !confirmed.has(host))
   if (bare !== undefined && from === null)
-    throw usage(`no fingerprint was given for ${bare}`, bare, `name it as ${bare}=SHA256:…, or leave ${bare} out`)
+    throw wrongUsage(`no fingerprint was given for ${bare}`, bare, `name it as ${bare}=SHA256:…, or leave ${bare} out`)
   // Of a guest that a deployment makes its node tells the keys.
   const pinned = hostsToAsk(rendering).filter((host) => rendering.hosts[host]?.way.guest === undefined)
   return { hosts: asked.length > 0 ? asked : pinned, confirmed, from, replace }
@@ -52,16 +52,12 @@ function singleOf(fingerprint: string, words: readonly string[]): Confirmed {
   if (host !== undefined && words.length === 1 && !host.includes('='))
     return new Map([[host, [fingerprintIn(fingerprint, '--fingerprint')]]])
   const next = 'name that host alone; for several at once: quorate trust HOST=SHA256:… HOST=SHA256:…'
-  throw usage('a fingerprint is that of one host', '--fingerprint', next)
+  throw wrongUsage('a fingerprint is that of one host', '--fingerprint', next)
 }
 
 async function textOf(file: string): Promise<string> {
   return await readFile(file, 'latin1').catch((error: unknown) => {
     const why = error instanceof Error ? error.message : String(error)
-    throw usage(`the file cannot be read: ${why}`, file, 'name a file that you may read')
+    throw wrongUsage(`the file cannot be read: ${why}`, file, 'name a file that you may read')
   })
-}
-
-function usage(what: string, where: string, next: string): FailureError {
-  return new FailureError({ what, where, now: 'no host was contacted', next }, 2)
 }

@@ -6,7 +6,7 @@ import { driftKinds } from '../text/lab-state-text.ts'
 import { shortCode } from '../markdown/markdown.ts'
 import { closeIssue, keepIssue, openIssue } from './own-issue.ts'
 import { tableWithin } from '../markdown/outcome-markdown.ts'
-import { counted } from '../step-numbers.ts'
+import { plural } from '../../plural.ts'
 
 /** What `drift --json` prints, as far as it is told here. */
 export interface DriftDocument {
@@ -26,8 +26,8 @@ const room = 40_000
 export function driftSummary({ hosts }: DriftDocument, run: string | null): string {
   const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
   const away = Object.entries(hosts).filter(([, { reachable }]) => !reachable)
-  const gone = away.length === 0 ? '' : `; ${counted(away.length, 'host')} did not answer`
-  const count = `${counted(drifted.length, 'file')} ${drifted.length === 1 ? 'is' : 'are'} not as deployed`
+  const gone = away.length === 0 ? '' : `; ${plural(away.length, 'host')} did not answer`
+  const count = `${plural(drifted.length, 'file')} ${drifted.length === 1 ? 'is' : 'are'} not as deployed`
   const place = run === null ? 'in the artifact "drift"' : `in the artifact "drift" of its [run](${run})`
   const rows = [
     ...drifted.map(({ host, path, kind }) => [shortCode(host, 80), shortCode(path, 300), driftKinds[kind]]),
@@ -60,7 +60,7 @@ export async function announceDrift(
       github,
       repository,
       before,
-      `Every file on ${counted(hosts.length, 'host')} is as it was deployed.\n`,
+      `Every file on ${plural(hosts.length, 'host')} is as it was deployed.\n`,
     )
     return `issue ${before.number} is closed`
   }

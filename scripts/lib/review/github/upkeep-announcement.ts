@@ -3,11 +3,11 @@ import type { Turn } from '../../deployment/upkeep/plan.ts'
 import type { UpkeepOutcome } from '../../deployment/upkeep/upkeep.ts'
 import { shortCode } from '../markdown/markdown.ts'
 import { tableWithin } from '../markdown/outcome-markdown.ts'
-import { counted } from '../step-numbers.ts'
 import { headOf, packageLines, remarksOn } from '../text/upkeep-text.ts'
 import type { Audience } from './announce-deployment.ts'
 import { markerFor } from './comment-marker.ts'
 import { closeIssue, keepIssue, openIssue } from './own-issue.ts'
+import { plural } from '../../plural.ts'
 
 /** GitHub-flavoured Markdown; ends with a newline. `run`: the address of the run, which may be linked. */
 export function upkeepSummary({ hosts, failure }: UpkeepOutcome, run: string | null): string {
@@ -20,7 +20,7 @@ export function upkeepSummary({ hosts, failure }: UpkeepOutcome, run: string | n
     cell(remarksOn(turn)),
   ])
   const blocks = [
-    failure === null ? `### Updates are pending on ${counted(due.length, 'host')}` : '### ❌ Updates need a person',
+    failure === null ? `### Updates are pending on ${plural(due.length, 'host')}` : '### ❌ Updates need a person',
     ...(failure === null ? [] : [failure.what, failure.now, failure.next].map((text) => shortCode(text, 1500))),
     tableWithin(['host', 'state', 'packages', 'notes'], rows, 40_000, 'host', 'in the artifact "upkeep"'),
     '`npx quorate upkeep --apply` brings them, one host at a time.',

@@ -5,7 +5,7 @@ import { shortCode, table } from './markdown.ts'
 import { editText } from '../text/edit-text.ts'
 import { packagesSentence } from '../text/packages-text.ts'
 import { commitList } from '../text/since-deployed-text.ts'
-import { counted } from '../step-numbers.ts'
+import { plural } from '../../plural.ts'
 
 /** What each section may take at most: together they stay below what GitHub takes as a comment. */
 const rooms = { failure: 6000, carries: 3000, hosts: 20_000, steps: 12_000, logs: 4000, edits: 8000, packages: 3000 }
@@ -36,7 +36,7 @@ function failureBlock({ failure }: Outcome, place: string): string {
 
 function carriesBlock(carries: NonNullable<Outcome['held']>['carries'], place: string): string {
   if (carries.length === 0) return ''
-  const head = `It would also deploy ${counted(carries.length, 'commit')}:`
+  const head = `It would also deploy ${plural(carries.length, 'commit')}:`
   return `${head}\n\n${fenceWithin('', commitList(carries), rooms.carries, place)}`
 }
 
@@ -105,7 +105,7 @@ function stepsBlock(steps: readonly StepOutcome[], place: string): string {
     [detail, ...faults.slice(0, 5)].map((text) => shortCode(text, 300)).join('<br>'),
   ])
   const all = tableWithin(['step', 'end', 'why'], rows, rooms.steps, 'step', place)
-  return `<details><summary>${counted(steps.length, 'step')}: ${counts.join(', ')}</summary>\n\n${all}\n\n</details>`
+  return `<details><summary>${plural(steps.length, 'step')}: ${counts.join(', ')}</summary>\n\n${all}\n\n</details>`
 }
 
 /** As many rows, from the front, as fit. */

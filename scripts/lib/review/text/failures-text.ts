@@ -6,8 +6,8 @@ import type { Fixes } from '../../analysis/fixes.ts'
 import { comesBack, type Remainder } from '../../analysis/remainder.ts'
 import { mostInPairs } from '../../analysis/two-nodes.ts'
 import { grouped } from '../../rollout/grouped.ts'
-import { counted } from '../step-numbers.ts'
 import { textTable } from './text-table.ts'
+import { plural } from '../../plural.ts'
 
 const outcomes = { outage: 'OUTAGE', pause: 'minutes', 'no-margin': 'no margin', fine: 'fine' } as const
 
@@ -82,7 +82,7 @@ function leftOut(all: readonly Aftermath[], harmless: number): string | null {
   if (all.filter(({ kind }) => kind === 'node').length > mostInPairs) {
     return `of more than ${mostInPairs} nodes, two at once are looked at only where they can bring down together what neither does alone`
   }
-  return harmless === 0 ? null : `${counted(harmless, 'more pair')} of nodes can fail together without an outage`
+  return harmless === 0 ? null : `${plural(harmless, 'more pair')} of nodes can fail together without an outage`
 }
 
 /** What goes on elsewhere, and what is reset: "10.0.1.1 to pve2". */
@@ -114,7 +114,7 @@ function groupLine(remainder: Remainder): string {
 
 function points(mends: readonly Problem[]): string {
   if (mends.length === 0) return 'no single point of failure: any one thing may fail, and everything goes on'
-  return `${counted(mends.length, 'single point')} of failure:\n${lines(mends)}`
+  return `${plural(mends.length, 'single point')} of failure:\n${lines(mends)}`
 }
 
 function lines(mends: readonly Problem[]): string {

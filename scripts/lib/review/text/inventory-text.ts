@@ -1,10 +1,11 @@
 /** What `quorate import` found, for a terminal: first how well the lab fits, then everything that a person should know. */
 import type { Spot } from '../../../../renderers/renderer.ts'
-import { plural, reportProblems } from '../../definition/report.ts'
+import { reportProblems } from '../../definition/report.ts'
 import { harmless } from '../../definition/shown.ts'
 import type { ComparedFile } from '../../inventory/compared-file.ts'
 import { setCommand } from '../../secrets/audit.ts'
 import { needsNothing, type InventoryDocument } from '../inventory-document.ts'
+import { plural } from '../../plural.ts'
 
 export function inventoryText(found: InventoryDocument, colour: boolean): string {
   const { folder, written, problems, files, disagreements, remarks, left } = found

@@ -7,9 +7,10 @@ import type { GroupMargin, Plan, Rollout, Step } from '../../rollout/rollout.ts'
 import { hostList, type Lines, type Row, rolloutRows } from '../rollout-rows.ts'
 import { refusalText } from './refusal-text.ts'
 import { shortRows } from '../short-rows.ts'
-import { counted, durationText, stepNumbers, stepWords } from '../step-numbers.ts'
+import { durationText, stepNumbers, stepWords } from '../step-numbers.ts'
 import { textTable } from './text-table.ts'
 import { waysLines } from './ways-text.ts'
+import { plural } from '../../plural.ts'
 
 export interface RolloutTextOptions {
   /** Width of the terminal, in characters. */
@@ -56,7 +57,7 @@ function makes({ makes: all = [], waves }: Rollout): string {
   const when = waves.length === 0 ? 'is made' : 'is made before its first step'
   const lines = all.slice(0, guestsShown).map(({ host, what }) => `${harmless(host)} ${when}: ${harmless(what)}\n`)
   const more = all.length - lines.length
-  return `${lines.join('')}${more > 0 ? `… and ${counted(more, 'guest')} more: --json has all\n` : ''}`
+  return `${lines.join('')}${more > 0 ? `… and ${plural(more, 'guest')} more: --json has all\n` : ''}`
 }
 
 /** What a person has to do afterwards. */
@@ -77,9 +78,9 @@ export function rolloutCounts({ waves }: Rollout): string {
   const writes = steps.flatMap((step) => step.writes)
   const files = writes.reduce((sum, write) => sum + write.changes.length, 0)
   return [
-    counted(new Set(writes.map((write) => write.host)).size, 'host'),
-    counted(files, 'file'),
-    `${counted(steps.length, 'step')} in ${counted(waves.length, 'wave')}`,
+    plural(new Set(writes.map((write) => write.host)).size, 'host'),
+    plural(files, 'file'),
+    `${plural(steps.length, 'step')} in ${plural(waves.length, 'wave')}`,
     `about ${durationText(rolloutSeconds({ waves }))}`,
   ].join(', ')
 }

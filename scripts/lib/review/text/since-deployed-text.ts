@@ -1,8 +1,8 @@
 /** Which commit the hosts are at, and what lies between it and another one, for a terminal. */
 import { deployedRef, unfinishedRef, type Commit } from '../../bundle/revisions/git.ts'
 import type { SinceDeployed } from '../../bundle/revisions/since-deployed.ts'
-import { counted } from '../step-numbers.ts'
 import { visible } from '../visible.ts'
+import { plural } from '../../plural.ts'
 
 const mostShown = 10
 
@@ -10,7 +10,7 @@ const mostShown = 10
 export function undeployedText(since: SinceDeployed | null): string {
   if (since === null || since.deployed === null || since.ahead.length === 0) return ''
   const { deployed, ahead } = since
-  const count = `${counted(ahead.length, 'commit')} of the base ${ahead.length === 1 ? 'touches' : 'touch'} the lab`
+  const count = `${plural(ahead.length, 'commit')} of the base ${ahead.length === 1 ? 'touches' : 'touch'} the lab`
   const head = `${count} and ${ahead.length === 1 ? 'is' : 'are'} not deployed: the hosts are at ${short(deployed)}, and get this as well`
   return `${head}\n${commitList(ahead)}`
 }
@@ -28,7 +28,7 @@ export function deployedText(since: SinceDeployed | null): string {
   if (deployed === null) return `no commit is known to be deployed: there is no ${deployedRef} here (${fetching})\n`
   const head = `all hosts were last at ${short(deployed)}`
   if (ahead.length === 0) return `${head}; no later commit touches the lab\n`
-  return `${head}; ${counted(ahead.length, 'later commit')} that ${ahead.length === 1 ? 'touches' : 'touch'} the lab:\n${commitList(ahead)}`
+  return `${head}; ${plural(ahead.length, 'later commit')} that ${ahead.length === 1 ? 'touches' : 'touch'} the lab:\n${commitList(ahead)}`
 }
 
 /** For the state of the hosts: the deployment that is not over (the full hash of its commit); empty where none is. */
@@ -51,9 +51,9 @@ export function journeyText(since: SinceDeployed | null, to: string | null, unco
     ...(ahead.length === 0
       ? []
       : [
-          `${counted(ahead.length, 'commit')} that ${ahead.length === 1 ? 'touches' : 'touch'} the lab:\n${commitList(ahead)}`,
+          `${plural(ahead.length, 'commit')} that ${ahead.length === 1 ? 'touches' : 'touch'} the lab:\n${commitList(ahead)}`,
         ]),
-    ...(behind.length === 0 ? [] : [`takes back ${counted(behind.length, 'commit')}:\n${commitList(behind)}`]),
+    ...(behind.length === 0 ? [] : [`takes back ${plural(behind.length, 'commit')}:\n${commitList(behind)}`]),
   ]
   return parts.length === 0 ? `${head}; no commit in between touches the lab\n` : `${head}; ${parts.join('')}`
 }

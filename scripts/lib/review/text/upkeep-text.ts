@@ -2,7 +2,7 @@
 import { harmless } from '../../definition/shown.ts'
 import type { Turn } from '../../deployment/upkeep/plan.ts'
 import type { UpkeepOutcome } from '../../deployment/upkeep/upkeep.ts'
-import { counted } from '../step-numbers.ts'
+import { plural } from '../../plural.ts'
 
 export function upkeepText({ hosts, failure }: UpkeepOutcome): string {
   const width = Math.max(0, ...hosts.map(({ host }) => host.length))
@@ -19,13 +19,13 @@ export function upkeepText({ hosts, failure }: UpkeepOutcome): string {
   const end =
     due.length === 0 || failure !== null
       ? []
-      : [`--apply updates ${counted(due.length, 'host')} in this order, in ${all}`]
+      : [`--apply updates ${plural(due.length, 'host')} in this order, in ${all}`]
   return [...lines, ...end, ''].map(harmless).join('\n')
 }
 
 export function headOf({ state, packages, seconds }: Turn): string {
   const security = packages.filter((each) => each.security).length
-  const count = packages.length === 0 ? [] : [`${counted(packages.length, 'package')}, ${security} for security`]
+  const count = packages.length === 0 ? [] : [`${plural(packages.length, 'package')}, ${security} for security`]
   return [state.replaceAll('-', ' '), ...count, ...(state === 'pending' ? [minutes(seconds)] : [])].join(' · ')
 }
 

@@ -1,6 +1,6 @@
 /** One deployer at a time: a lease on a majority of the nodes, and a fencing number on every host. */
 import pLimit from 'p-limit'
-import { FailureError } from '../../../failure.ts'
+import { refusedRun, FailureError } from '../../../failure.ts'
 import { allOf } from '../../all-of.ts'
 import { text, type HostAnswer } from '../../host/host-side.ts'
 import { refusal, type Session } from '../../host/session.ts'
@@ -59,14 +59,10 @@ export async function takeLease(session: Session, nodes: readonly string[], hold
   }
   if (held.length >= needed) return { kind: 'held', hosts: held.toSorted(), fence: fence + 1 }
   await dropLease(session, held, holder)
-  throw new FailureError(
-    {
-      what: `the lease is held on ${held.length} of ${sorted.length} nodes, and ${needed} are needed (${away.join('; ')})`,
-      where: 'lease',
-      now: 'nothing was changed on any host',
-      next: 'bring the nodes back first: without a majority two deployers could be at work at once',
-    },
-    4,
+  throw refusedRun(
+    `the lease is held on ${held.length} of ${sorted.length} nodes, and ${needed} are needed (${away.join('; ')})`,
+    'lease',
+    'bring the nodes back first: without a majority two deployers could be at work at once',
   )
 }
 
@@ -132,13 +128,10 @@ function heldBy(node: string, { records }: HostAnswer): FailureError | null {
   const other = records.find(([kind]) => kind === 'held')
   if (other === undefined) return null
   const seconds = Number(other[1])
-  return new FailureError(
-    {
-      what: `${text(other[2])} is deploying, and holds the lease on ${node} (${text(other[3])}); it runs out in ${seconds} s unless that run renews it`,
-      where: node,
-      now: 'nothing was changed on any host',
-      next: `wait for that run to end; if it was killed, run again in ${seconds} s: what it left is finished or taken back first`,
-    },
+  return refusedRun(
+    `${text(other[2])} is deploying, and holds the lease on ${node} (${text(other[3])}); it runs out in ${seconds} s unless that run renews it`,
+    node,
+    `wait for that run to end; if it was killed, run again in ${seconds} s: what it left is finished or taken back first`,
     5,
   )
 }

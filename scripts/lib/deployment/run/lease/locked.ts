@@ -42,8 +42,7 @@ export async function withLock<T>(
     if (taken.has(host)) return
     await raiseFence(session, host, lease.fence, holder)
     await followTask(session, clock, waits, host, 'none')
-    if (pending([await inspect(host, session, { paths: [], needs: [], serials: [] })]).length > 0)
-      throw halfDeployed(host)
+    if (pending([await inspect(host, session)]).length > 0) throw halfDeployed(host)
     taken.add(host)
   }
   const commands: Commands = {

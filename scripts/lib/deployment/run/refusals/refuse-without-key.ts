@@ -1,6 +1,6 @@
 /** A change that would take the deployer's key out of the last file that lets it in. */
 import type { Way, Rendering } from '../../../bundle/rendering.ts'
-import { FailureError } from '../../../failure.ts'
+import { refusedRun } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
 import { lookAt } from '../../state/inspect.ts'
 import { runOn } from '../../host/probe.ts'
@@ -32,14 +32,10 @@ export async function refuseWithoutKey(session: Session, target: Rendering, roll
   const first = lost[0]
   if (first === undefined) return
   const names = lost.map(({ host }) => host).join(', ')
-  throw new FailureError(
-    {
-      what: `nobody would let quorate in to ${names} any more: its key is only in ${first.path}, and this change takes it out there`,
-      where: lost.map(({ host, path }) => `${host}:${path}`).join(', '),
-      now: 'nothing was changed on any host',
-      next: 'leave that key in the lab; to replace it, add the new one, deploy, deploy once more with "--identity NEW-KEY", and then remove the old one',
-    },
-    4,
+  throw refusedRun(
+    `nobody would let quorate in to ${names} any more: its key is only in ${first.path}, and this change takes it out there`,
+    lost.map(({ host, path }) => `${host}:${path}`).join(', '),
+    'leave that key in the lab; to replace it, add the new one, deploy, deploy once more with "--identity NEW-KEY", and then remove the old one',
   )
 }
 

@@ -1,5 +1,5 @@
 /** Hosts on which no step could take itself back. */
-import { FailureError } from '../../../failure.ts'
+import { refusedRun } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
 import type { Facts } from '../../state/inspect.ts'
 
@@ -10,13 +10,9 @@ export function refuseWithoutSystemd(facts: ReadonlyMap<string, Facts>, rollout:
   if (bare.length === 0) return
   const names = bare.join(', ')
   const isOne = bare.length === 1
-  throw new FailureError(
-    {
-      what: `${names} ${isOne ? 'does' : 'do'} not run systemd, which has to take a step back when nobody is there to do it`,
-      where: names,
-      now: 'nothing was changed on any host',
-      next: `start ${isOne ? 'it' : 'them'} with systemd as the first process (on Debian: apt-get install systemd-sysv, then restart the host), and deploy again`,
-    },
-    4,
+  throw refusedRun(
+    `${names} ${isOne ? 'does' : 'do'} not run systemd, which has to take a step back when nobody is there to do it`,
+    names,
+    `start ${isOne ? 'it' : 'them'} with systemd as the first process (on Debian: apt-get install systemd-sysv, then restart the host), and deploy again`,
   )
 }

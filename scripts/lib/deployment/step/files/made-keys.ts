@@ -3,7 +3,7 @@ import type { Id } from '../../../../../renderers/shared/model/lab.ts'
 import type { Secrets } from '../../../bundle/fill.ts'
 import { deployedAs, deployedHalf, madeKeyIn } from '../../../bundle/made-key.ts'
 import type { Bundle, Rendering } from '../../../bundle/rendering.ts'
-import { FailureError } from '../../../failure.ts'
+import { refusedRun } from '../../../failure.ts'
 import { allOf } from '../../all-of.ts'
 import { isAsked } from '../../only.ts'
 import { noSecrets } from '../../state/assess.ts'
@@ -85,7 +85,7 @@ function there({ id, host, found, deployed }: Asked, facts: ReadonlyMap<string, 
   if (half !== undefined && more.length === 0) return [[id, { publicHalf: half, hash: '' }] as const]
   const what = `${host} is left out, and ${half === undefined ? 'nobody has' : 'its peers do not agree on'} the public half of its key "${id}"`
   const next = `bring ${host} back; or, if it is lost for good, take it out of the lab`
-  throw refused(what, host, next, 4)
+  throw refusedRun(what, host, next, 4)
 }
 
 async function made(
@@ -165,12 +165,12 @@ function pem(publicHalf: string): string {
 function refuseStray({ acceptKey, only }: DeployRequest, unknown: readonly Asked[]): void {
   if (acceptKey.length > 0 && only.length > 0) {
     const next = 'leave --only out: whoever has the public half of the old key has to get that of the new one'
-    throw refused('another key cannot be accepted on some hosts alone', '--accept-key', next, 2)
+    throw refusedRun('another key cannot be accepted on some hosts alone', '--accept-key', next, 2)
   }
   const stray = acceptKey.filter((id) => !unknown.some((each) => each.id === id))
   if (stray.length === 0) return
   const next = 'leave it out: only a key that is another one than was deployed has to be accepted'
-  throw refused(`there is no other key to accept for ${stray.join(', ')}`, '--accept-key', next, 2)
+  throw refusedRun(`there is no other key to accept for ${stray.join(', ')}`, '--accept-key', next, 2)
 }
 
 function refuseUnknown(unknown: readonly Asked[]): void {
@@ -186,14 +186,10 @@ function refuseUnknown(unknown: readonly Asked[]): void {
   const places = unknown.map(({ id, host }) => `${host}:/var/lib/quorate/keys/${id}.pem`)
   const accepted = unknown.map(({ id }) => `--accept-key ${id}`).join(' ')
   const next = `find out why: if the host was set up anew, or you removed the key to get another one, deploy with  ${accepted}; else somebody may stand in for the host, or a backup of the file has to be put back`
-  throw refused(what.join('; '), places.join(', '), next, 4)
+  throw refusedRun(what.join('; '), places.join(', '), next, 4)
 }
 
 /** "SHA256:…", of the public half. */
 function shown(publicHalf: string): string {
   return fingerprintOf(Buffer.from(publicHalf, 'base64'))
-}
-
-function refused(what: string, where: string, next: string, exit: 2 | 4): FailureError {
-  return new FailureError({ what, where, now: 'nothing was changed on any host', next }, exit)
 }

@@ -3,8 +3,6 @@ import { FailureError } from '../../../failure.ts'
 import { inspect, type Facts } from '../../state/inspect.ts'
 import type { Session } from '../../host/session.ts'
 
-const nothing = { paths: [], needs: [], serials: [] }
-
 export interface HaFact extends Pick<Facts, 'host' | 'ha' | 'canDisarm'> {
   /** What the host said is wrong, where it does not answer. */
   readonly why?: string
@@ -15,7 +13,7 @@ export function haNow(session: Session, hosts: readonly string[]): Promise<reado
   return Promise.all(
     hosts.map(async (host): Promise<HaFact> => {
       try {
-        return await inspect(host, session, nothing)
+        return await inspect(host, session)
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
         return { host, ha: 'unknown', canDisarm: false, why: error.failure.what }
