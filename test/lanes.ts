@@ -2,7 +2,7 @@
  * Runs the test files, several runs of run.ts side by side: of the twin's, whose machines mostly wait for each other, three at a time and each in a run
  * of its own; beside them all others, which may wait for a processor. Their simulated hosts live faster than the clock, and bear being held up.
  *
- *   node --import tsx test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips] [--costs FILE]
+ *   node test/ts.js test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips] [--costs FILE]
  *
  * Without --long those are left out that take longest and that few changes concern; with it all are run, with every case that some of them try only a
  * few of otherwise. --part: of as many parts as there are machines for it, the one with this number. --bare: also what .ci/bare does, and what takes
@@ -18,6 +18,7 @@ import { parseArgs } from 'node:util'
 import pLimit from 'p-limit'
 import { failuresIn } from './failed-tests.ts'
 import { costLine, costsIn, dearest, type FileCost } from './file-cost.ts'
+import { typescript } from './tools/typescript.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -33,7 +34,6 @@ const env = options.long ? { ...process.env, QUORATE_EVERY_CASE: '1' } : process
 const [part = 1, parts = 1] = options.part.split('/').map(Number)
 const bare = join(import.meta.dirname, '../.ci/bare')
 const run = join(import.meta.dirname, 'run.ts')
-const register = join(import.meta.dirname, 'register.js')
 
 /** Each takes three minutes or more: after a change of what it is about, and before a release. */
 const long: readonly string[] = [
@@ -100,7 +100,7 @@ async function outcomeOf(program: string, args: readonly string[], niceness: num
 }
 
 const runFiles = (files: readonly string[], niceness: number) =>
-  outcomeOf(process.execPath, ['--import', 'tsx', '--import', register, run, '--costs', ...words, ...files], niceness)
+  outcomeOf(process.execPath, typescript(run, '--costs', ...words, ...files), niceness)
 
 /** By their paths below this folder. */
 const files = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf8' })

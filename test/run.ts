@@ -1,7 +1,7 @@
 /**
  * Runs the test files with uvu and cannot report success for a failing suite.
  *
- *   node --import tsx --import ./test/register.js test/run.ts [--no-skips] [--costs] [--dir DIR] [PATTERN …]
+ *   node test/ts.js test/run.ts [--no-skips] [--costs] [--dir DIR] [PATTERN …]
  *
  * Files whose path contains one of the patterns are run; all of them where there is none. --costs: a line for each file, not only for the dearest.
  *
@@ -9,10 +9,10 @@
  * file matches. So the counts that it prints are compared here. The last line is always "N passed, N failed, N skipped".
  */
 import { basename } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { parseArgs, stripVTControlCharacters } from 'node:util'
 import { parse } from 'uvu/parse'
 import { costLine, dearest, processorSeconds, type FileCost } from './file-cost.ts'
+import { importBundled } from './tools/bundle.js'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -59,12 +59,16 @@ const costs: FileCost[] = []
 async function runAll(): Promise<void> {
   uvu.UVU_DEFER = 1
   const { exec } = await import('uvu')
-  for (const [index, { name, file }] of wanted.entries()) {
+  const imports = wanted.map(({ file }) => `() => import(${JSON.stringify(file)})`)
+  const { loads } = (await importBundled(`export const loads = [${imports.join()}]`)) as {
+    loads: (() => Promise<void>)[]
+  }
+  for (const [index, { name }] of wanted.entries()) {
     uvu.UVU_INDEX = index
     const group: [string, ...RunSuite[]] = [name]
     queue.push(group)
     const loading = { at: Date.now(), used: processorSeconds() }
-    await import(pathToFileURL(file).href)
+    await loads[index]?.()
     const cost = {
       file: name,
       processor: processorSeconds() - loading.used,

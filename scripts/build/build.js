@@ -11,8 +11,9 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join, relative, sep } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { textFile, textFiles } from './text-files.js'
 
 const top = join(dirname(fileURLToPath(import.meta.url)), '../..')
 const dist = join(top, 'dist')
@@ -65,7 +66,7 @@ function statesOf(path) {
   const stat = statSync(path, { throwIfNoEntry: false })
   if (stat === undefined) return []
   if (!stat.isDirectory()) return [`${path} ${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`]
-  return readdirSync(path).flatMap((name) => (name === 'golden' ? [] : statesOf(join(path, name))))
+  return readdirSync(path).flatMap((name) => (name === 'golden' ? [] : statesOf(`${path}/${name}`)))
 }
 
 /**
@@ -98,8 +99,9 @@ async function build(folder, isStillWanted) {
       legalComments: 'none',
       metafile: true,
       logLevel: 'silent',
-      plugins: [textFiles, compiledTemplates, preparedChecks, othersShortened, outsideImports],
+      plugins: [compiledTemplates, textFiles, preparedChecks, othersShortened, outsideImports],
     })
+    toAscii(join(half, 'program.js'))
     await writeEntries(half)
     writeFileSync(join(half, 'licences.txt'), licencesOf(Object.keys(metafile.inputs)))
     if (!isStillWanted()) return
@@ -108,6 +110,12 @@ async function build(folder, isStillWanted) {
   } finally {
     rmSync(half, { recursive: true, force: true })
   }
+}
+
+/** esbuild leaves other characters in patterns only. One of them has the whole program take twice the memory, and longer to read. @param {string} file */
+function toAscii(file) {
+  const escaped = (/** @type {string} */ unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  writeFileSync(file, readFileSync(file, 'utf8').replaceAll(/[^\0-\x7f]/g, escaped))
 }
 
 /** A module for each entry, beside the program: lib/definition/registry.ts relies on it. @param {string} folder */
@@ -135,20 +143,6 @@ const outsideImports = {
   },
 }
 
-/** The host side and the site's frame: `export default { name, text }`. @type {import('esbuild').Plugin} */
-const textFiles = {
-  name: 'text-files',
-  setup(plugin) {
-    plugin.onLoad({ filter: /\.(sh|py|html)$/ }, ({ path }) => {
-      const name = relative(top, path).split(sep).join('/')
-      const whole = readFileSync(path, 'utf8')
-      // What is only sent to a shell needs no comments. What renderers put on a host is for people, too.
-      const text = /^scripts\/.*\.sh$/.test(name) ? whole.replaceAll(/^[ \t]*#(?!!).*\n/gm, '') : whole
-      return { contents: `export default ${JSON.stringify({ name, text })}`, loader: 'js' }
-    })
-  },
-}
-
 /** In the code of others nobody reads the names of variables; those of quorate's own stay for who has to report a fault. @type {import('esbuild').Plugin} */
 const othersShortened = {
   name: 'others-shortened',
@@ -168,8 +162,7 @@ const compiledTemplates = {
     let own
     onLoad({ filter: /\.njk$/ }, async ({ path }) => {
       own ??= exportsOf(esbuild, `export { compiledModule } from './renderers/shared/templates/template.ts'`)
-      const name = relative(top, path).split(sep).join('/')
-      return { contents: (await own).compiledModule({ name, text: readFileSync(path, 'utf8') }), loader: 'js' }
+      return { contents: (await own).compiledModule(textFile(path)), loader: 'js' }
     })
   },
 }

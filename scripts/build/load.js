@@ -16,7 +16,7 @@ const compiledFile = fileURLToPath(new URL(`./${isVerb ? word : 'help'}.compiled
 const sumBytes = 32
 
 const cachedData = keptCode()
-const script = new Script(source.toString(), { filename: fileURLToPath(url), cachedData })
+const script = new Script(source.toString('latin1'), { filename: fileURLToPath(url), cachedData })
 const module = { exports: {} }
 // A script cannot import by itself.
 script.runInThisContext()(module, require, (/** @type {string} */ name) => import(name), url.href)

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { typescript } from '../tools/typescript.ts'
 
 /**
  * What a program of this folder prints, which is JSON. It runs by itself, for work is counted only of code that nobody has run before the count began:
@@ -7,7 +8,7 @@ import { fileURLToPath } from 'node:url'
  */
 export function apart(program: string): unknown {
   const file = fileURLToPath(new URL(program, import.meta.url))
-  const run = spawnSync(process.execPath, [...process.execArgv, file], {
+  const run = spawnSync(process.execPath, typescript(file), {
     encoding: 'utf8',
     maxBuffer: 2 ** 24,
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -5,6 +5,7 @@ import { FailureError } from '../../scripts/lib/failure.ts'
 import { explain, run } from '../../scripts/quorate.ts'
 import { top } from '../house/source-tree.ts'
 import { byHand, paper } from '../tools/paper.ts'
+import { typescript } from '../tools/typescript.ts'
 
 const verbs = [
   'check',
@@ -122,7 +123,7 @@ test('anything else is a bug, exit 4, and shows where it came from with --debug 
 
 /** Runs a script in a process of its own. */
 function inProcess(script: string) {
-  const words = ['--import', 'tsx', '--input-type', 'module', '--eval', script]
+  const words = typescript('--eval', script)
   return spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' })
 }
 

@@ -12,6 +12,7 @@ import { witness } from '../../scripts/cli/witness.ts'
 import { stepFiles, tellOfLeak } from '../../scripts/cli/workflow-step.ts'
 import { top } from '../house/source-tree.ts'
 import { paper } from '../tools/paper.ts'
+import { typescript } from '../tools/typescript.ts'
 
 const test = suite<{ folder: string }>('discretion')
 test.before.each(async (context) => {
@@ -92,7 +93,7 @@ test('a process watches its own streams', () => {
     "import { main } from './scripts/quorate.ts'\nprocess.argv = ['node', 'quorate', '--version']\n" +
     'const before = [process.stdout.write, process.stderr.write]\nawait main()\n' +
     'if (before.includes(process.stdout.write) || before.includes(process.stderr.write)) process.exitCode = 9'
-  const words = ['--import', 'tsx', '--input-type', 'module', '--eval', script]
+  const words = typescript('--eval', script)
   assert.is(spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' }).status, 0)
 })
 

@@ -7,6 +7,9 @@ import { renderers as own } from '../../renderers/index.ts'
 import { loadRenderers } from '../../scripts/lib/definition/registry.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
+import { freshBuild } from '../../scripts/build/build.js'
+import type { run } from '../../scripts/quorate.ts'
+import { byHand, paper } from '../tools/paper.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-registry-'))
 test.after(() => rmSync(root, { recursive: true, force: true }))
@@ -33,17 +36,25 @@ test("quorate's own repository and one without a registry are rendered with quor
   assert.is(await loadRenderers(repository(null)), own)
 })
 
+/** What a build loads for a repository. Only a build has the modules that a registry imports. */
+async function loadedByBuild(registry: string): Promise<unknown> {
+  const folder = repository(`${registry}\nglobalThis.loaded = renderers`)
+  writeFileSync(join(folder, 'package.json'), '{}')
+  const built = (await import(await freshBuild())) as { readonly run: typeof run }
+  await built.run(['check', '--lab', join(folder, 'lab')], paper().terminal, byHand)
+  return (globalThis as { loaded?: unknown }).loaded
+}
+
 test("a repository's registry is used instead, with its templates and the running quorate's interface", async () => {
-  const folder = repository(motd)
-  const loaded = JSON.parse(JSON.stringify(await loadRenderers(folder))) as unknown
+  const loaded = JSON.parse(JSON.stringify(await loadedByBuild(motd))) as unknown
   const effect = { acts: [], interrupts: [], maxSeconds: 0 }
   const file = { name: 'renderers/motd.njk', text: 'hello {{ name }}\n' }
   assert.equal(loaded, [{ service: 'motd', effect, file }])
 })
 
 test("quorate's own list in it is the very same list", async () => {
-  const folder = repository(`export { renderers } from 'quorate/renderers'`)
-  assert.is(await loadRenderers(folder), own)
+  const built = (await import(new URL('renderers.js', await freshBuild()).href)) as { readonly renderers: unknown }
+  assert.is(await loadedByBuild(`import { renderers } from 'quorate/renderers'\nexport { renderers }`), built.renderers)
 })
 
 test('a changed registry is built again, an unchanged one is kept, and nothing half-written is left', async () => {

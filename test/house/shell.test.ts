@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { hostScript } from '../../scripts/lib/deployment/host-script/host-script.ts'
-import { withoutComments } from '../text-files.js'
+import { withoutComments } from '../../scripts/build/text-files.js'
 import { filesBelow, top } from './source-tree.ts'
 
 const missing = spawnSync('shellcheck', ['--version']).error !== undefined

@@ -36,6 +36,7 @@ const real = [
   'scripts/launcher.js',
   'scripts/build/build.js',
   'scripts/build/load.js',
+  'scripts/build/text-files.js',
   'renderers/shared/templates/hole.ts',
   'renderers/shared/templates/template-guard.ts',
   'renderers/shared/templates/template-inspection.ts',

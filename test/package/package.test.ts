@@ -94,8 +94,15 @@ function quorate(...args: readonly string[]) {
   return quorateIn(repository, ...args)
 }
 
+/** By the link that npx would follow, which takes a second to find it. */
 function quorateIn(cwd: string, ...args: readonly string[]) {
-  const { status, stdout, stderr } = spawnSync('npx', ['--no-install', 'quorate', ...args], {
+  return ran(cwd, 'node_modules/.bin/quorate', args)
+}
+
+const npx = (cwd: string, ...args: readonly string[]) => ran(cwd, 'npx', ['--no-install', 'quorate', ...args])
+
+function ran(cwd: string, program: string, args: readonly string[]) {
+  const { status, stdout, stderr } = spawnSync(program, args, {
     cwd,
     encoding: 'utf8',
     env: { ...process.env, GITHUB_ACTIONS: '' },
@@ -135,7 +142,7 @@ test('npx quorate works in a clean clone after npm ci, and builds itself there',
     if (name === '.bin' || lstatSync(there).isSymbolicLink()) execFileSync('cp', ['-a', there, modules])
     else symlinkSync(there, join(modules, name))
   }
-  const { status, stdout, stderr } = quorateIn(clone, 'check')
+  const { status, stdout, stderr } = npx(clone, 'check')
   assert.is(status, 0, stdout + stderr)
   assert.match(stdout, 'lab example')
   assert.ok(existsSync(join(clone, 'node_modules/.bin/quorate')))
@@ -149,12 +156,11 @@ test('from a git URL npm installs as much as from a tarball, and it runs', () =>
   // Without a compiler, as most who install it: ssh2 makes do with what Node.js has, and to compile its own takes longer than the rest.
   const env = { ...process.env, CC: 'false', CXX: 'false' }
   execFileSync('npm', ['install', '--prefer-offline', ...quiet, url], { cwd: other, stdio: 'pipe', env })
-  // esbuild names a chunk by where its sources lie, too.
   const [fromGit, fromFile] = [other, repository].map((folder) =>
-    Object.keys(contentsOf(join(folder, 'node_modules/quorate'))).map((path) => path.replace(/-[A-Z0-9]{8}\.js$/, '')),
+    Object.keys(contentsOf(join(folder, 'node_modules/quorate'))),
   )
-  assert.equal(fromGit?.toSorted(), fromFile?.toSorted())
-  assert.is(quorateIn(other, '--version').status, 0)
+  assert.equal(fromGit, fromFile)
+  assert.is(npx(other, '--version').status, 0)
 })
 
 test('a repository with nothing but lab/ checks clean with the installed package', () => {
@@ -177,7 +183,11 @@ test('a repository that it makes for a new lab installs what made it, at the des
   const { status, stderr } = quorate('init', made, '--node', ...nodes)
   assert.is(status, 0, stderr)
   execFileSync('npm', ['install', '--prefer-offline', '--ignore-scripts', ...quiet], { cwd: made })
-  assert.equal(contentsOf(join(made, 'node_modules/quorate')), contentsOf(join(repository, 'node_modules/quorate')))
+  // What was compiled on this machine is not handed on.
+  const used = Object.entries(contentsOf(join(repository, 'node_modules/quorate')))
+  const published = used.filter(([path]) => !path.endsWith('.compiled'))
+  assert.ok(published.length < used.length)
+  assert.equal(contentsOf(join(made, 'node_modules/quorate')), Object.fromEntries(published))
   const check = quorateIn(made, 'check')
   assert.is(check.status, 0, check.stderr)
   assert.match(check.stdout, '3 nodes, 0 guests, 7 services in 14 files; no problems')

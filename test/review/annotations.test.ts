@@ -7,6 +7,7 @@ import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import { temporaryRepository } from '../bundle/temporary-repository.ts'
 import { top } from '../house/source-tree.ts'
 import { annotationsOf } from '../../scripts/lib/review/github/annotations.ts'
+import { typescript } from '../tools/typescript.ts'
 
 const problem: Problem = {
   severity: 'error',
@@ -53,7 +54,7 @@ test('text of others cannot give a workflow command of its own', () => {
   const hostile = { ...problem, message: 'x\n::set-output name=a::b', file: 'lab/a,line=1::b.yaml', rule: 'a:b' }
   const [annotation] = annotationsOf([hostile])
   const script = `import { annotator } from './scripts/lib/review/github/github.ts'\nconst annotate = await annotator()\nannotate([${JSON.stringify(annotation)}])`
-  const words = ['--import', 'tsx', '--input-type', 'module', '--eval', script]
+  const words = typescript('--eval', script)
   const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' })
   assert.is(stdout.split('\n').length, 2, stderr)
   assert.match(
@@ -98,7 +99,7 @@ for (const words of [['check'], ['render', '--out', 'out'], ['diff', '--base', '
 test("what the log is not to show is given to GitHub's runner, each value in a command of its own", () => {
   const script =
     "import { hideInLog } from './scripts/lib/review/github/github.ts'\nawait hideInLog(['hunter2', '50%\\r::x'])"
-  const words = ['--import', 'tsx', '--input-type', 'module', '--eval', script]
+  const words = typescript('--eval', script)
   const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' })
   assert.is(stdout, '::add-mask::hunter2\n::add-mask::50%25%0D::x\n', stderr)
 })

@@ -1,6 +1,7 @@
 /** docs/quorum-lost.md, from its first command to its last, on three servers that lose their quorum, one of them for good. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
@@ -65,7 +66,7 @@ const age = `#!/usr/bin/env node
 const { readFileSync } = require('node:fs')
 const [mode, option, identity, file] = process.argv.slice(2)
 if (mode !== '-d' || option !== '-i') process.exit(2)
-import(${JSON.stringify(import.meta.resolve('age-encryption'))}).then(async ({ Decrypter }) => {
+import(${JSON.stringify(createRequire(import.meta.url).resolve('age-encryption'))}).then(async ({ Decrypter }) => {
   const decrypter = new Decrypter()
   decrypter.addIdentity(readFileSync(identity, 'utf8').trim())
   process.stdout.write(await decrypter.decrypt(readFileSync(file)))

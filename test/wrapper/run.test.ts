@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { top } from '../house/source-tree.ts'
+import { typescript } from '../tools/typescript.ts'
 
 const head = `import { test } from 'uvu'\n`
 const good = `${head}test('a', () => {})\ntest.run()\n`
@@ -23,7 +24,7 @@ async function outcomeOf(
       writeFileSync(join(folder, name), text)
     }
     return await new Promise((resolve) => {
-      const words = ['--import', 'tsx', join(top, 'test/run.ts'), '--dir', folder, ...args]
+      const words = typescript(join(top, 'test/run.ts'), '--dir', folder, ...args)
       execFile(process.execPath, words, { cwd: top }, (error, stdout) => {
         resolve([error === null ? 0 : Number(error.code), stdout.trimEnd().split('\n').at(-1) ?? ''])
       })

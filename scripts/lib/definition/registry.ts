@@ -101,13 +101,11 @@ function unusable(registry: string, why: string, cause?: unknown): FailureError 
 const quorateItself: Plugin = {
   name: 'quorate-itself',
   setup(plugin) {
-    plugin.onResolve({ filter: /^quorate\/renderers?$/ }, ({ path }) => ({ path: own(basename(path)), external: true }))
+    plugin.onResolve({ filter: /^quorate\/renderers?$/ }, ({ path }) => ({
+      path: new URL(`./${basename(path)}.js`, import.meta.url).href,
+      external: true,
+    }))
   },
-}
-
-function own(name: string): string {
-  if (import.meta.url.endsWith('.js')) return new URL(`./${name}.js`, import.meta.url).href
-  return new URL(`../../../renderers/${name === 'renderers' ? 'index' : name}.ts`, import.meta.url).href
 }
 
 function textFiles(repoRoot: string): Plugin {

@@ -147,7 +147,7 @@ test('one that differs from what was seen is not armed', async ({ host }) => {
 
 test('killed anywhere on its way back, the next try ends it, and the daemon was told', async () => {
   for (let call = 1, killed = true; killed; call += 3) {
-    await closing(localHost(), async (host) => {
+    killed = await closing(localHost(), async (host) => {
       host.write(shared, old)
       host.write(path, old)
       await armed(host)
@@ -155,11 +155,12 @@ test('killed anywhere on its way back, the next try ends it, and the daemon was 
       readOnly(host)
       host.killAt(call)
       await timer(host).catch(() => {})
-      killed = host.wasKilled()
+      const isKilled = host.wasKilled()
       host.killAt(10_000)
       await timer(host)
       assert.is(host.read(path), back, `killed at call ${call}`)
       assert.ok(restarts(host) > 0, `killed at call ${call}`)
+      return isKilled
     })
   }
 })

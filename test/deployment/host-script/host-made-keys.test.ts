@@ -43,17 +43,18 @@ test('a key is made once, by whomever of two, and only its public half and a has
 test('killed anywhere while it is made, the next run has one whole key and nothing besides', async () => {
   let kills = 0
   for (let at = 1, killed = true; killed; at++) {
-    await closing(localHost(), async (host) => {
+    killed = await closing(localHost(), async (host) => {
       host.killAt(at)
       await make(host).catch(() => {})
-      killed = host.wasKilled()
-      if (killed) kills++
+      const isKilled = host.wasKilled()
+      if (isKilled) kills++
       const before = host.read(place)
       await make(host)
       const pem = host.read(place) ?? ''
       assert.ok(createPrivateKey(pem))
       assert.ok(before === null || before === pem, 'what was made stays')
       assert.equal(readdirSync(join(host.root, 'var/lib/quorate/keys')), [`${id}.pem`])
+      return isKilled
     })
   }
   assert.ok(kills > 3)

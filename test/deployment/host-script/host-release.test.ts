@@ -98,11 +98,11 @@ test('killed at any program that changes something, it is let go by the next cal
   let wasKilled = true
   while (wasKilled) {
     calls += 1
-    await closing(written(), async (host) => {
+    wasKilled = await closing(written(), async (host) => {
       host.killAt(calls)
       await call(host, 'release', 'apply').catch(() => {})
-      wasKilled = host.wasKilled()
-      if (wasKilled) {
+      const isKilled = host.wasKilled()
+      if (isKilled) {
         assert.is(host.read('/etc/web/web.conf'), 'ours\n')
         assert.is(host.read('/var/lib/quorate/keys/vpn.host.pem'), key)
         assert.is(host.read(adopted), 'somebody\n')
@@ -110,6 +110,7 @@ test('killed at any program that changes something, it is let go by the next cal
         await call(host, 'release', 'apply')
       }
       assertLetGo(host)
+      return isKilled
     })
   }
   assert.ok(calls > 5, `it was over after ${calls} calls`)

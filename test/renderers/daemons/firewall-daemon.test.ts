@@ -9,6 +9,7 @@ import type { Outcome } from './firewall-traffic.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
 import { unless } from '../../tools/unless.ts'
+import { typescript } from '../../tools/typescript.ts'
 
 /** The host's two attachments, and on their other ends everybody else in a namespace of their own. */
 const stage = `set -e
@@ -53,7 +54,7 @@ async function outcome(before: Lab, after: Lab): Promise<Outcome> {
   await withFilledFiles(before, (old) =>
     withFilledFiles(after, (young) => {
       const folders = [old, young].map((folder) => join(folder, 'gate1/etc/quorate'))
-      const program = [process.execPath, '--import', 'tsx', join(import.meta.dirname, 'firewall-traffic.ts')]
+      const program = [process.execPath, ...typescript(join(import.meta.dirname, 'firewall-traffic.ts'))]
       const { stdout, stderr, status } = inNamespace(stage, ...program, ...folders)
       assert.is(status, 0, stderr)
       said = stdout

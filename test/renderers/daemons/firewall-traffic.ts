@@ -6,6 +6,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { copyFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
+import { typescript } from '../../tools/typescript.ts'
 
 /** By what was done last: who came in. */
 export type Outcome = Readonly<Record<string, readonly string[]>>
@@ -64,7 +65,7 @@ async function stand(): Promise<void> {
   for (const port of new Set(Object.values(knocks).map(([, , each]) => each))) {
     await new Promise<void>((done) => void createServer((socket) => socket.pipe(socket)).listen(port, '::', done))
   }
-  const visitor = spawn('nsenter', [`--net=${far}`, process.execPath, ...process.execArgv, import.meta.filename])
+  const visitor = spawn('nsenter', [`--net=${far}`, process.execPath, ...typescript(import.meta.filename)])
   visitor.stderr.pipe(process.stderr)
   const answers = createInterface(visitor.stdout)[Symbol.asyncIterator]()
   await answers.next()

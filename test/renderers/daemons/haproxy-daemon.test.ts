@@ -12,6 +12,7 @@ import type { Outcome } from './haproxy-traffic.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
 import { unless } from '../../tools/unless.ts'
+import { typescript } from '../../tools/typescript.ts'
 
 /** $1: the folder of /etc/haproxy; the rest is the program. All addresses of the lab but those that move to edge1 are the loopback's. */
 const stage = `
@@ -45,7 +46,7 @@ async function outcome(event: string, after: Lab = balanced, spoil = (text: stri
       })
     }
     const program = join(import.meta.dirname, 'haproxy-traffic.ts')
-    const node = [process.execPath, '--import', 'tsx', program]
+    const node = [process.execPath, ...typescript(program)]
     const { stdout, stderr, status } = inNamespace(
       stage,
       folder,

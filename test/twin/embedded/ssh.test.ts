@@ -11,6 +11,7 @@ import type { Client as Ssh, ClientChannel, SFTPWrapper } from 'ssh2'
 import { newKeyPair } from '../../../scripts/lib/twin/embedded/server.ts'
 import { login } from './client.ts'
 import { addressOf, nodes, withLab } from './small-lab.ts'
+import { typescript } from '../../tools/typescript.ts'
 
 const run = promisify(execFile)
 
@@ -222,8 +223,7 @@ test('after the end there is no port, no process and no connection', async () =>
 test('nothing runs on when the process that held the lab is killed', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-orphan-'))
   const program = fileURLToPath(new URL('orphan.ts', import.meta.url))
-  const register = fileURLToPath(new URL('../../register.js', import.meta.url))
-  const holder = spawn(process.execPath, ['--import', 'tsx', '--import', register, program, folder])
+  const holder = spawn(process.execPath, typescript(program, folder))
   try {
     const pid = await new Promise<string>((resolve) => {
       holder.stdout.once('data', (line: Buffer) => resolve(line.toString().trim()))

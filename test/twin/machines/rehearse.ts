@@ -10,6 +10,7 @@ import type { RehearsalReport } from '../../../scripts/lib/twin/report.ts'
 import { top } from '../../house/source-tree.ts'
 import { edit, onRelease, renderEdited, type Edit } from '../edited-lab.ts'
 import type { StageOrder } from './inside/own-stage.ts'
+import { typescript } from '../../tools/typescript.ts'
 
 const find = (program: string) =>
   Promise.resolve(spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0)
@@ -96,8 +97,7 @@ export async function runInside(lab: string, program: string, more: readonly Edi
     cgroup: enclosure.cgroup,
     images,
   }
-  const started = [process.execPath, '--import', 'tsx', '--import', join(top, 'test/register.js')]
-  const words = [...started, join(import.meta.dirname, 'inside', program), JSON.stringify(order)]
+  const words = [process.execPath, ...typescript(join(import.meta.dirname, 'inside', program), JSON.stringify(order))]
   try {
     await runEnclosed(enclosure, words, '', (line) => lines.push(line), new AbortController().signal)
   } finally {

@@ -218,6 +218,7 @@ async function moveDeployed(git: SimpleGit, to: string, from: string | null): Pr
 }
 
 async function isIn(git: SimpleGit, commit: string, to: string): Promise<boolean> {
+  if (isHash(commit) && commit === to) return true
   if (!isHash(commit) || (await verified(git, commit)) === null) return false
   if ((await git.raw('rev-list', '--max-count=1', `${to}..${commit}`)).trim() === '') return true
   const [tree, since] = await Promise.all([

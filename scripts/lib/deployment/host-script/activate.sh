@@ -18,7 +18,7 @@ verb_activate() {
   trap '' HUP PIPE
   choose_in_state "$1" armed
   scratch
-  ! is_planned "^first$TAB" || noted begun || refuse state "generation $1 was not begun"
+  ! is_planned "first$TAB*" || noted begun || refuse state "generation $1 was not begun"
   remember_units || refuse state 'cannot write down which units are active'
   note activating || refuse state 'cannot write the journal'
   activating=yes
@@ -71,7 +71,7 @@ make_needed() {
 }
 
 units_changed() {
-  is_planned "^file${TAB}[0-9]*${TAB}[a-z]*${TAB}/etc/systemd/"
+  is_planned "file$TAB*$TAB/etc/systemd/*"
 }
 
 # Which of the units that will be told something are active and enabled now: what a revert has to bring back.

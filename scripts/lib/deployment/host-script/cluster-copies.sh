@@ -7,7 +7,7 @@
 restore_copies() {
   copies_by=$1
   copies_grace=5
-  ! is_planned "^file$TAB.*${TAB}pmxcfs$TAB" || copies_grace=0
+  ! is_shared_planned || copies_grace=0
   read_plan
   for line in $plan; do
     if ! file_line "$line" || [ "$f_op" != copy ]; then continue; fi

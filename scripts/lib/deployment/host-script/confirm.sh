@@ -114,15 +114,18 @@ was_ours() {
 }
 ours=
 
+is_removing() { is_planned "file$TAB*${TAB}remove$TAB/*"; }
+
 # Folders that were made for our files go when the last file in them does.
 settle_folders() {
+  is_removing || noted 'folder ' '*' || return 0
   made=$(
     [ ! -f "$S/folders" ] || cat "$S/folders"
     [ ! -f "$G/journal" ] || sed -n 's/^folder //p' "$G/journal"
   )
   [ -n "$made" ] || return 0
   printf '%s\n' "$made" | sort -ru | while IFS= read -r made_folder; do
-    if is_planned "^file${TAB}[0-9]*${TAB}remove$TAB"; then rmdir "$R$made_folder" 2>/dev/null; fi
+    if is_removing; then rmdir "$R$made_folder" 2>/dev/null; fi
     [ ! -d "$R$made_folder" ] || printf '%s\n' "$made_folder"
   done | durable "$S/folders"
 }

@@ -96,10 +96,15 @@ is_plan() {
   plan_is=$(sha256sum <"$1" 2>/dev/null) && [ "${plan_is%% *}" = "$plan_sum" ]
 }
 
-# $1 pattern of a line.
+# $1 pattern of a line, as in "case".
 is_planned() {
-  find_plan
-  grep -q "$1" "$plan_file"
+  read_plan
+  for planned_line in $plan; do
+    # shellcheck disable=SC2254
+    case $planned_line in $1) unset IFS && return ;; esac
+  done
+  unset IFS
+  return 1
 }
 
 # The same for the list of managed files: sets `table`.
@@ -130,9 +135,16 @@ end_journal_line() {
   [ ! -s "$G/journal" ] || [ -z "$(tail -c 1 "$G/journal")" ] || printf '\n' >>"$G/journal"
 }
 
+# $1 a line of the journal; with $2 "*", how one begins.
 noted() {
-  [ -f "$G/journal" ] && grep -qxF -e "$*" "$G/journal"
+  [ ! -f "$G/journal" ] || while IFS= read -r noted_line || [ -n "$noted_line" ]; do
+    case $noted_line in "$1"${2-}) return 0 ;; esac
+  done <"$G/journal"
+  return 1
 }
+
+# Whether a file of the plan lies in /etc/pve.
+is_shared_planned() { is_planned "file$TAB*${TAB}pmxcfs$TAB*"; }
 
 # Sets `content`: a file's sha256, "absent", or "other" for what is no regular file; empty, and fails, where it cannot be read.
 content_of() {

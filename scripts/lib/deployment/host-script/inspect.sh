@@ -279,7 +279,7 @@ LINE
 # "fencing disarmed, resource mode: freeze (CRM watchdog released)", "lrm n1 (disarm mode, watchdog released, Mon Nov 23 00:00:00 2026)".
 # Before 5.1.3 there is no line about fencing, and none about a watchdog.
 ha_state() {
-  ha_is=none ha_quorate=no ha_fencing=
+  ha_is=none ha_quorate=no ha_fencing='' lrm_now=
   command -v ha-manager >/dev/null 2>&1 || return 0
   # An answer of another form says nothing: its first line is about quorum in every version.
   ha_is=unknown
@@ -332,7 +332,7 @@ lrm_silence() {
   { IFS= read -r lrm_status <"$R/etc/pve/nodes/$1/lrm_status" || :; } 2>/dev/null
   lrm_time=${lrm_status##*\"timestamp\":}
   lrm_time=${lrm_time%%[!0-9]*}
-  lrm_now=$(date +%s)
+  [ -n "$lrm_now" ] || lrm_now=$(date +%s)
   ! is_number "$lrm_time" || ! is_number "$lrm_now" || lrm_silent=$((lrm_now - lrm_time))
 }
 

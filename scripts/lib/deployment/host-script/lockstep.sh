@@ -34,7 +34,7 @@ hold_unit() {
 # Units that were held are told again what they are told in this generation. Sets trouble.
 let_go() {
   trouble=
-  grep '^held by \|^let go$' "$G/journal" | tail -n 1 | grep -q '^held' || return 0
+  noted 'held by ' '*' && grep '^held by \|^let go$' "$G/journal" | tail -n 1 | grep -q '^held' || return 0
   read_plan
   for line in $plan; do
     case $line in act"$TAB"*) with_fields "${line#*"$TAB"}" undo ;; esac
@@ -43,7 +43,7 @@ let_go() {
   [ -z "$trouble" ] && note 'let go'
 }
 
-is_lockstep() { is_planned '^lockstep$'; }
+is_lockstep() { is_planned lockstep; }
 
 # $1 generation, taken back at boot. The others may not be back yet: its units start when all of their timers must have fired.
 start_later() {

@@ -62,7 +62,7 @@ wait
 # nothing could be written down: then what it said may be missing too.
 show_answers() {
   set --
-  spoke=' '
+  spoke=' ' said_length=65536
   index=0
   while [ "$index" -lt "$number" ]; do
     ended=
@@ -88,13 +88,17 @@ show_answers() {
     record ran "$index" "$ended" "$out_length" "$length"
     index=$((index + 1))
   done <"$T/lengths"
+  if [ $# -eq 1 ] && [ "$said_length" -lt 65536 ]; then
+    record said "$(base64 -w0 <"$1")"
+    return
+  fi
   [ $# -eq 0 ] || record said "$(head -q -c 65536 -- "$@" | base64 -w0)"
 }
 
 # $1 name, in the order of the list on standard input: sets `length`.
 next_length() {
   length=0
-  case $spoke in *" $1 "*) read -r length _ ;; esac
+  case $spoke in *" $1 "*) read -r length _ && said_length=$length ;; esac
   [ "$length" -le 65536 ] || length=65536
 }
 
@@ -152,6 +156,9 @@ verb_copied() {
   copied_seconds=$2
   T=$3
   rm -rf "$G/copy"
+  # Once, and not by every subshell.
+  read_plan
+  unset IFS
   while IFS= read -r line; do with_fields "$line" with_copies; done <"$T/input" >"$T/changed"
   verb_probe "$copied_seconds" <"$T/changed"
   rm -rf "$G/copy"

@@ -4,7 +4,7 @@
 verb_record() {
   check_fence
   choose "$1"
-  ! is_planned "^file${TAB}[0-9]*${TAB}\(put\|remove\)$TAB" || refuse input 'only what is already up to date can be written down without a step'
+  { ! is_planned "file$TAB*${TAB}put$TAB/*" && ! is_removing; } || refuse input 'only what is already up to date can be written down without a step'
   if ! turn staged confirmed; then
     state_of "$1"
     refuse state "generation $1 is $state"

@@ -161,7 +161,8 @@ was() {
   done <"$G/units"
   [ -z "$was_active" ] || return 0
   was_active=inactive was_enabled=disabled
-  if is_planned "^file\(${TAB}[^$TAB]*\)\{7\}${TAB}[0-9a-f]\{64\}$TAB"; then was_active=active was_enabled=enabled; fi
+  find_plan
+  if grep -q "^file\(${TAB}[^$TAB]*\)\{7\}${TAB}[0-9a-f]\{64\}$TAB" "$plan_file"; then was_active=active was_enabled=enabled; fi
 }
 
 # A journal that does not say how putting the new files in place ended was cut off, by a kill, or by a disk that has lost a part of it. Then what is in
@@ -170,7 +171,7 @@ ask_what_is_there() {
   is_cut=
   if [ ! -e "$G/units" ] || noted activated || noted stopped; then return 0; fi
   is_cut=files
-  if noted 'units may have been told' || { is_planned "^first$TAB" && ! noted begun; }; then is_cut=units; fi
+  if noted 'units may have been told' || { is_planned "first$TAB*" && ! noted begun; }; then is_cut=units; fi
   read_plan
   for line in $plan; do
     if [ "$is_cut" = units ] || ! file_line "$line"; then continue; fi
@@ -391,7 +392,7 @@ is_odd_file() {
 
 # $1 by whom. A process apart: where pmxcfs hangs, all the rest goes on, and what is not back after 10 s counts as stuck for this time.
 restore_pmxcfs() {
-  is_planned "^file$TAB.*${TAB}pmxcfs$TAB" || return 0
+  is_shared_planned || return 0
   # Nothing of pmxcfs is touched at boot.
   if [ "$1" = guard ]; then
     restore_files guard pmxcfs

@@ -89,8 +89,8 @@ const ownVariables: readonly BareFile[] = [
 mount --bind /proc/sys/kernel/random /run/twin/kernel/random
 for place in fs kernel vm; do
   cd "/proc/sys/$place"
-  find . -path ./random -prune -o -type d -exec mkdir -p "/run/twin/$place/{}" ';'
-  find . -path ./random -prune -o -type f -perm -u+r -exec sh -c 'for file; do cat "$file" >"$0/$file"; done' "/run/twin/$place" {} + 2>/dev/null
+  mkdir -p "/run/twin/$place"
+  find . -path ./random -prune -o -type f -perm -u+r -exec cp --parents --no-preserve=mode -t "/run/twin/$place" {} + 2>/dev/null
   mount --rbind "/run/twin/$place" "/proc/sys/$place"
 done
 `,

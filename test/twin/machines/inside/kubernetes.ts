@@ -12,6 +12,7 @@ import { visitorNamespace } from '../../../../scripts/lib/twin/machines/wan.ts'
 import { untilHealthy } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { renderEdited, type Edit } from '../../edited-lab.ts'
 import { operator } from './operator.ts'
+import { typescript } from '../../../tools/typescript.ts'
 
 const server = execFileSync('/bin/sh', ['-c', 'command -v kube-apiserver'], { encoding: 'utf8' }).trim()
 const { sh, deploy, twin, nodes, context, pass } = await operator()
@@ -34,7 +35,7 @@ for (const { name, address, cluster } of Object.values(settings((await renderEdi
 }
 
 const answers: (Sample & { readonly isLost: boolean })[] = []
-const client = [process.execPath, '--import', 'tsx', join(import.meta.dirname, 'kubernetes-client.ts')]
+const client = [process.execPath, ...typescript(join(import.meta.dirname, 'kubernetes-client.ts'))]
 const { stdout } = spawn('ip', ['netns', 'exec', visitorNamespace('services'), ...client], {
   env: { ...process.env, TOKEN: token },
 })

@@ -1,0 +1,11 @@
+// node test/ts.js FILE [WORD …], or node test/ts.js --eval TEXT: runs TypeScript of this repository.
+import { resolve } from 'node:path'
+import { setFlagsFromString } from 'node:v8'
+import { importBundled } from './tools/bundle.js'
+
+// Tests run much code a few times: to optimize it as early as V8 does costs about a tenth of their processor time. Later versions have no such flag.
+if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=2000000')
+
+const [file = '', text = ''] = process.argv.slice(2)
+process.argv.splice(1, 1)
+await importBundled(file === '--eval' ? text : `import ${JSON.stringify(resolve(file))}`)
