@@ -15,7 +15,7 @@ import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { recover } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
 import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { beforeSwap, call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
 import { failureOf } from '../../tools/failure-of.ts'
@@ -328,11 +328,11 @@ test('where nothing can be compared, nothing is staged and nothing comes into it
 
 test('what somebody writes after a kill goes back only where a new file had come into its place', async ({ host }) => {
   for (const { path } of several) host.write(path, 'old\n')
-  host.replace('perl', `case "$*" in */b.conf) kill -KILL 0 ;; esac\nexec /usr/bin/perl "$@"`)
+  beforeSwap(host, 'kill "KILL", 0 if $place =~ /b.conf$/')
   await activated(host, several).catch(() => {})
   assert.equal(held(host), ['new\n', 'old\n', 'old\n'])
   host.write('/etc/web/c.conf', 'mine\n')
-  host.replace('perl', 'exec /usr/bin/perl "$@"')
+  beforeSwap(host, '')
   await call(host, 'revert', 'g1')
   assert.equal(held(host), ['old\n', 'old\n', 'mine\n'])
   assert.equal(beside(host), [])

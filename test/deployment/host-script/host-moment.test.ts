@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { beforeSwap, call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 
 const test = suite<{ host: LocalHost }>('what a person saves in the moment of a step')
 
@@ -46,12 +46,6 @@ function saving(host: LocalHost, moved: string, does: string): void {
   for (const name of ['mv', 'perl']) host.replace(name, `${saves}\nexec /usr/bin/${name} "$@"`)
 }
 
-/** Has Perl do something else in the place of the call that swaps two files. */
-function swapping(host: LocalHost, instead: string): void {
-  host.write('/instead.pl', `BEGIN { *CORE::GLOBAL::syscall = sub { ${instead} } }`)
-  host.replace('perl', 'exec /usr/bin/perl -e "$(cat "$QUORATE_ROOT/instead.pl")" "$@"')
-}
-
 const inPlace = (host: LocalHost) => names.map((name) => host.read(pathOf(name)))
 /** By name: everything that is kept for good. */
 const kept = (host: LocalHost) =>
@@ -65,7 +59,7 @@ for (const [how, does, saved] of [
   ['by another file in its place', 'echo mine >b.new && /bin/mv b.new b.conf', 'mine\n'],
 ] as const) {
   test(`while others are put in place, and ${how}: a revert brings it back`, async ({ host }) => {
-    saving(host, '*/a.conf', does)
+    saving(host, '*/a.conf*', does)
     await activated(host)
     assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
     await call(host, 'revert', 'g1')
@@ -76,7 +70,7 @@ for (const [how, does, saved] of [
   test(`while others are put in place, and ${how}: a step that is confirmed keeps it for good, and names it`, async ({
     host,
   }) => {
-    saving(host, '*/a.conf', does)
+    saving(host, '*/a.conf*', does)
     await activated(host)
     const { records } = await call(host, 'confirm', 'g1')
     const [, , place = ''] =
@@ -87,11 +81,11 @@ for (const [how, does, saved] of [
 }
 
 test('by another file in its place, in the last moment before the two are swapped', async ({ host }) => {
-  const saves = String.raw`open my $new, ">", "$_[4].new"; print $new "mine\n"; close $new; rename "$_[4].new", $_[4]`
-  swapping(host, `${saves}; CORE::syscall($_[0], @_[1 .. 5])`)
+  const saves = String.raw`open my $new, ">", "$place.new"; print $new "mine\n"; close $new; rename "$place.new", $place`
+  beforeSwap(host, saves)
   await activated(host)
   assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
-  swapping(host, 'CORE::syscall($_[0], @_[1 .. 5])')
+  beforeSwap(host, '')
   await call(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['mine\n', 'mine\n', 'old gone\n'])
   assert.equal(beside(host), [])
@@ -100,10 +94,10 @@ test('by another file in its place, in the last moment before the two are swappe
 test('nothing, and the step is killed before the two are swapped: the new file is not taken for an edit', async ({
   host,
 }) => {
-  swapping(host, 'kill "KILL", 0')
+  beforeSwap(host, 'kill "KILL", 0')
   await activated(host).catch(() => {})
   assert.ok(beside(host).includes('.quorate-g1-0-was~'))
-  swapping(host, 'CORE::syscall($_[0], @_[1 .. 5])')
+  beforeSwap(host, '')
   await call(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
   assert.equal(beside(host), [])
@@ -111,10 +105,10 @@ test('nothing, and the step is killed before the two are swapped: the new file i
 
 test('nothing, and the revert is killed before the two are swapped: the next one ends it', async ({ host }) => {
   await activated(host)
-  swapping(host, 'kill "KILL", 0')
+  beforeSwap(host, 'kill "KILL", 0')
   await call(host, 'revert', 'g1').catch(() => {})
   assert.ok(beside(host).includes('.quorate-g1-0-off~'))
-  swapping(host, 'CORE::syscall($_[0], @_[1 .. 5])')
+  beforeSwap(host, '')
   await call(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
   assert.equal(beside(host), [])
@@ -122,7 +116,7 @@ test('nothing, and the revert is killed before the two are swapped: the next one
 
 test('into the file, on a file system that swaps nothing', async ({ host }) => {
   saving(host, '*/b.conf', 'echo mine >>b.conf')
-  swapping(host, '-1')
+  beforeSwap(host, 'return -1')
   await activated(host)
   assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
   saving(host, 'nothing', ':')
@@ -141,7 +135,7 @@ test('in the last moment before the file is removed', async ({ host }) => {
 
 test('in the last moment before the old file comes back, however often', async ({ host }) => {
   await activated(host)
-  saving(host, '*back~*/b.conf', 'echo mine >>b.conf')
+  saving(host, '*back~*/b.conf*', 'echo mine >>b.conf')
   await call(host, 'revert', 'g1')
   assert.equal(
     inPlace(host),
@@ -152,7 +146,7 @@ test('in the last moment before the old file comes back, however often', async (
 })
 
 test('when the step is killed before anybody has looked', async ({ host }) => {
-  saving(host, '*/a.conf', 'echo mine >>b.conf')
+  saving(host, '*/a.conf*', 'echo mine >>b.conf')
   host.replace('sha256sum', 'case "$*" in *replaced) kill -KILL 0 ;; esac\nexec /usr/bin/sha256sum "$@"')
   await activated(host).catch(() => {})
   assert.is(host.read(pathOf('b')), 'new b\n')

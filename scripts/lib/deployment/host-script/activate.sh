@@ -160,6 +160,14 @@ come_into_place() {
     laid_live=${line##*"$TAB"}
     laid_beside=${line%%"$TAB"*}
     if [ -L "$laid_live" ]; then refuse_changed "$laid_live"; fi
+    case $line in *"${TAB}absent$TAB"*) ;; *) set -- "$@" "$laid_beside" "${laid_beside%?}-was~" "$laid_live" ;; esac
+  done
+  [ $# -eq 0 ] || exchange "$@" 2>"$T/err" || refuse failed "the new files cannot be put in place: $(excerpt "$T/err")"
+  set --
+  for line in $laid; do
+    laid_live=${line##*"$TAB"}
+    laid_beside=${line%%"$TAB"*}
+    if [ -L "$laid_live" ]; then refuse_changed "$laid_live"; fi
     case $line in *"${TAB}absent$TAB"*) [ ! -e "$laid_live" ] || refuse_changed "$laid_live" ;; esac
     take_place "$laid_beside" "$laid_live" "${laid_beside%?}-was~" 2>"$T/err" ||
       refuse failed "${laid_live#"$R"} cannot be written: $(excerpt "$T/err")"

@@ -329,6 +329,14 @@ restore_together() {
     }
   done
   if [ -z "$going" ] || ! with_lines "$backs" sync 2>/dev/null || ! find_odd "$sums"; then return 0; fi
+  threes='' IFS=$NL
+  for line in $going; do
+    file_line "$line"
+    name_beside
+    if [ "$f_expect" = absent ] || is_odd_file "$f_live" || is_odd_file "$back_temporary"; then continue; fi
+    threes=$threes$back_temporary$NL$off_temporary$NL$f_live$NL
+  done
+  with_lines "$threes" exchange 2>/dev/null || return 0
   placed='' folders=$NL sums=''
   IFS=$NL
   for line in $going; do
