@@ -30,16 +30,16 @@ export async function failures(options: FailuresOptions, terminal: Terminal): Pr
   return 0
 }
 
-/** What --json prints. */
+/** What --json prints. Its format 1 calls a fix "mend". */
 function document(lab: string, all: readonly Aftermath[], definition: Definition) {
   const placed = (finding: Finding) => {
     const { file, line, message, help } = definition.located(finding)
     return { file, line, message, help }
   }
-  const failed = all.map(({ mends, restarts, ...rest }) => ({
+  const failed = all.map(({ fixes, restarts, ...rest }) => ({
     ...rest,
-    restarts: restarts.map(({ mend, ...restart }) => ({ ...restart, mend: mend === null ? null : placed(mend) })),
-    mends: mends.map(placed),
+    restarts: restarts.map(({ fix, ...restart }) => ({ ...restart, mend: fix === null ? null : placed(fix) })),
+    mends: fixes.map(placed),
   }))
   return { format: 1, lab, failures: failed }
 }

@@ -46,7 +46,7 @@ test('a network that all share takes what has no other, and is named once with a
     [['corosync', 0]],
   )
   assert.equal(
-    cluster?.mends.map(definition.located).map(({ file, line, message }) => [`${file}:${line}`, message]),
+    cluster?.fixes.map(definition.located).map(({ file, line, message }) => [`${file}:${line}`, message]),
     [['lab/networks.yaml:7', 'corosync depends only on the network "cluster"']],
   )
 })
@@ -111,10 +111,10 @@ const points: Readonly<Record<string, Point>> = {
 }
 
 for (const [title, { edits, lab: name, fails, place, message }] of Object.entries(points)) {
-  test(`a single point of failure is named with the line that would mend it: ${title}`, async () => {
+  test(`a single point of failure is named with the line that would fix it: ${title}`, async () => {
     const { lab, rendering, definition } = await variant(edits, name)
-    const { outcome, mends } = of(aftermaths(lab, rendering, renderers), fails)
-    const found = mends.map(definition.located).map((one) => [`${one.file}:${one.line}`, one.message])
+    const { outcome, fixes } = of(aftermaths(lab, rendering, renderers), fails)
+    const found = fixes.map(definition.located).map((one) => [`${one.file}:${one.line}`, one.message])
     assert.equal([outcome, found], ['outage', [[place, message]]])
   })
 }

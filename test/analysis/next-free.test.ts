@@ -36,7 +36,7 @@ test('numbers are the next behind the highest, of guests, routers and a service'
   assert.is(nextPort(ssh, 'tinc'), 658, 'nor is it that of sshd')
 })
 
-test('a lab with a mistake is told what would mend it', async () => {
+test('a lab with a mistake is told what would fix it', async () => {
   const { draft, lab, problems } = define(brokenSources('address-taken'), 'lab', renderers)
   assert.is(lab, null)
   const [free] = nextAddresses(draft, 'cluster')

@@ -50,9 +50,9 @@ function of(all: readonly Aftermath[], name: string): Aftermath {
 
 test('a guest that HA looks after goes on elsewhere, and what it does is away for minutes only', async () => {
   const { all } = await labWith({})
-  const { outcome, restarts, groups, mends } = of(all, 'pve1')
-  assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', runs: 'yes', mend: null }])
-  assert.equal([outcome, mends], ['pause', []])
+  const { outcome, restarts, groups, fixes } = of(all, 'pve1')
+  assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', runs: 'yes', fix: null }])
+  assert.equal([outcome, fixes], ['pause', []])
   const { left, later, margin } = groups.find(({ group }) => group === 'guest@web1') ?? {}
   assert.equal([left, later, margin], [0, 1, -1])
   assert.is(of(all, 'pve2').outcome, 'no-margin', 'without any on it a node fails as before')
@@ -62,7 +62,7 @@ test('a guest that HA looks after goes on elsewhere, and what it does is away fo
 test('a guest whose disks are copied goes on with what they had, and it is said how much may be lost', async () => {
   const { all, located } = await labWith({ storage: 'zfspool: rpool/data', survives: 'survives: { node: 15m }\n' })
   const { outcome, restarts } = of(all, 'pve1')
-  assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', lossMinutes: 15, runs: 'yes', mend: null }])
+  assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', lossMinutes: 15, runs: 'yes', fix: null }])
   assert.is(outcome, 'pause')
   assert.match(failuresText(all, fixesOf(all, located), 200), 'web1 to pve2 in 3 min, without the last 15 min at most')
   assert.match(failuresText(all, fixesOf(all, located), 200), /the death of pve1 costs 3 min, .* up to 15 min of data/)
@@ -114,7 +114,7 @@ const hindrances: Readonly<Record<string, Hindrance>> = {
 }
 
 for (const [title, { runs, place, message, ...facts }] of Object.entries(hindrances)) {
-  test(`it is an outage, and the line that would mend it is named, where ${title}`, async () => {
+  test(`it is an outage, and the line that would fix it is named, where ${title}`, async () => {
     const { all, located } = await labWith(facts)
     const { outcome, restarts } = of(all, 'pve1')
     assert.equal([outcome, restarts.map((restart) => restart.runs)], ['outage', [runs]])

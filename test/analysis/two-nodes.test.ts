@@ -68,7 +68,7 @@ test('beyond a limit, which is said, the pairs grow with the nodes', () => {
   assert.is(pairsOf(most), (mostInPairs * (mostInPairs - 1)) / 2)
   assert.ok(pairsOf(more) < 2 * mostInPairs, String(pairsOf(more)))
   const said = 'of more than 64 nodes, two at once are looked at only where they can bring down together'
-  const textOf = (all: readonly Aftermath[]) => failuresText(all, { mends: [], strays: [], lines: [] }, 100)
+  const textOf = (all: readonly Aftermath[]) => failuresText(all, { fixes: [], strays: [], lines: [] }, 100)
   assert.equal([textOf(more).includes(said), textOf(most).includes(said)], [true, false])
 })
 

@@ -39,7 +39,7 @@ export interface Aftermath extends FailureCase {
   /** Guests that others are to start. */
   readonly restarts: readonly Restart[]
   /** Of a single failure, for each group that falls: why, and the place in the lab where it can be fixed. */
-  readonly mends: readonly Finding[]
+  readonly fixes: readonly Finding[]
 }
 
 /** An address that goes on elsewhere. */
@@ -99,7 +99,7 @@ interface Scenery {
 }
 
 /** Nobody can say which of the two is left alone: it is told of the one whose loss costs more. */
-function withoutLine(scenery: Scenery, { ends, apart, mends }: BrokenLine): Aftermath {
+function withoutLine(scenery: Scenery, { ends, apart, fixes }: BrokenLine): Aftermath {
   const failure: FailureCase = { kind: 'line', hosts: ends, carrier: null, network: null }
   const alone = (node: string) =>
     aftermath(
@@ -108,7 +108,7 @@ function withoutLine(scenery: Scenery, { ends, apart, mends }: BrokenLine): Afte
       apart.map((network) => netId(network, node)),
     )
   const [one, other] = [alone(ends[0]), alone(ends[1])]
-  return { ...(rank(other) < rank(one) || other.resets.length > one.resets.length ? other : one), mends }
+  return { ...(rank(other) < rank(one) || other.resets.length > one.resets.length ? other : one), fixes }
 }
 
 function aftermath(scenery: Scenery, failure: FailureCase, failed = failedIn(failure)): Aftermath {
@@ -125,7 +125,7 @@ function aftermath(scenery: Scenery, failure: FailureCase, failed = failedIn(fai
     moves: hit.flatMap(({ group }) => movements(group, away)),
     resets,
     restarts: restarted,
-    mends:
+    fixes:
       failure.network === null
         ? fallen.map((group) => singlePoint(lab, failure, group))
         : onlyWay(failure.network, fallen),

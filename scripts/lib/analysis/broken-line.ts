@@ -15,7 +15,7 @@ export interface BrokenLine {
   /** The networks in which voters at its ends do not hear each other, and have no other way: one of them is without quorum then. Sorted. */
   readonly apart: readonly string[]
   /** None where there is no third node, by way of which packets could go. */
-  readonly mends: readonly Finding[]
+  readonly fixes: readonly Finding[]
 }
 
 /** Between every two nodes, up to as many nodes as are looked at in pairs. `nodes`: sorted. */
@@ -34,8 +34,8 @@ export function brokenLines(
         return apart.length === 0 ? [] : [{ group, apart }]
       })
       const apart = [...new Set(lost.flatMap((each) => each.apart))].toSorted()
-      const mends = nodes.length < 3 ? [] : lost.map((each) => mend(each.group, each.apart, carried))
-      return { ends: [one, other], apart, mends }
+      const fixes = nodes.length < 3 ? [] : lost.map((each) => fix(each.group, each.apart, carried))
+      return { ends: [one, other], apart, fixes }
     }),
   )
 }
@@ -57,7 +57,7 @@ function networksOf({ needs }: Member): readonly string[] {
   return needs.flat().flatMap((id) => (id.startsWith('net:') ? [id.slice('net:'.length, id.indexOf('@'))] : []))
 }
 
-function mend({ id }: Group, apart: readonly string[], carried: readonly Carried[]): Finding {
+function fix({ id }: Group, apart: readonly string[], carried: readonly Carried[]): Finding {
   const message = `${id} has no way round a broken line between two nodes: one of them loses the quorum`
   const carrier = carried.find(({ network }) => apart.includes(network))
   if (carrier !== undefined) return doubt('no-way-round', carrier.at, message, carrier.help)

@@ -75,13 +75,13 @@ function survives(_: Asked['survives'], { lab, deaths }: Scene): Verdict {
   if (all.length < 2) return { holds: false, found: 'the lab has no second node', help: 'add one below nodes/' }
   const outages = deaths().filter(({ kind, outcome }) => kind === 'node' && outcome === 'outage')
   const [first] = outages
-  const [mend] = first?.mends ?? []
-  if (first === undefined || mend === undefined) {
+  const [fix] = first?.fixes ?? []
+  if (first === undefined || fix === undefined) {
     return { holds: true, found: `any one of the ${all.length} nodes may fail`, help: '' }
   }
   const fallen = first.groups.filter(({ margin }) => margin < 0).map(({ group }) => group)
-  const found = `a failure of ${first.hosts.join(', ')} would stop ${fallen.join(', ')}: ${mend.message}`
-  return { holds: false, found, help: `${mend.help} (${mend.at.file}); "quorate failures" shows everything` }
+  const found = `a failure of ${first.hosts.join(', ')} would stop ${fallen.join(', ')}: ${fix.message}`
+  return { holds: false, found, help: `${fix.help} (${fix.at.file}); "quorate failures" shows everything` }
 }
 
 function replicated(asked: Asked['replicated'], { deaths }: Scene): Verdict {

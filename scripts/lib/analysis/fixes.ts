@@ -5,7 +5,7 @@ import type { Aftermath } from './aftermath.ts'
 
 export interface Fixes {
   /** Single points of failure. */
-  readonly mends: readonly Problem[]
+  readonly fixes: readonly Problem[]
   /** Why guests of a dead node are not started elsewhere, or perhaps not; of one node at a time. */
   readonly strays: readonly Problem[]
   /** Why a node loses the quorum when the line to another one breaks. */
@@ -16,14 +16,14 @@ export interface Fixes {
 export function fixesOf(all: readonly Aftermath[], located: (finding: Finding) => Problem): Fixes {
   const alone = all.filter(({ kind }) => kind !== 'two-nodes' && kind !== 'line')
   const broken = all.filter(({ kind }) => kind === 'line')
-  const strays = alone.flatMap(({ restarts }) => restarts.flatMap(({ mend }) => mend ?? []))
+  const strays = alone.flatMap(({ restarts }) => restarts.flatMap(({ fix }) => fix ?? []))
   const once = (findings: readonly Finding[]) => {
     const problems = findings.map(located)
     return [...new Map(problems.map((one) => [`${one.file}:${one.line} ${one.message}`, one])).values()]
   }
   return {
-    mends: once(alone.flatMap(({ mends }) => mends)),
+    fixes: once(alone.flatMap(({ fixes }) => fixes)),
     strays: once(strays),
-    lines: once(broken.flatMap(({ mends }) => mends)),
+    lines: once(broken.flatMap(({ fixes }) => fixes)),
   }
 }

@@ -23,7 +23,7 @@ export interface Restart {
   /** So many minutes of what it wrote before are lost at most, for its disks there are copies. Absent: nothing is. */
   readonly lossMinutes?: number
   /** Why not, and the place in the lab where it can be fixed; null where it runs. */
-  readonly mend: Finding | null
+  readonly fix: Finding | null
 }
 
 /** What is left after a failure. */
@@ -49,14 +49,14 @@ export function restarts(
     if (!dead.has(from)) continue
     const to = targetOf(refugee, survivors.nodes, [...settled.values()])
     if (to !== null) settled.set(refugee.guest, to)
-    const mend = hindrance(lab, failover, refugee, to, survivors, settled)
+    const fix = hindrance(lab, failover, refugee, to, survivors, settled)
     const { guest, lossMinutes } = refugee
     found.push({
       guest,
       from,
       to,
-      ...(lossMinutes === undefined || mend !== null ? {} : { lossMinutes }),
-      ...(mend ?? { runs: 'yes', mend: null }),
+      ...(lossMinutes === undefined || fix !== null ? {} : { lossMinutes }),
+      ...(fix ?? { runs: 'yes', fix: null }),
     })
   }
   return found
@@ -68,7 +68,7 @@ function targetOf({ ranks }: Refugee, nodes: readonly string[], settled: readonl
   return rank?.toSorted((a, b) => load(a) - load(b) || (a < b ? -1 : 1))[0] ?? null
 }
 
-type Hindrance = Pick<Restart, 'runs' | 'mend'>
+type Hindrance = Pick<Restart, 'runs' | 'fix'>
 
 const rule = 'not-started-elsewhere'
 
@@ -82,14 +82,14 @@ function hindrance(
 ): Hindrance | null {
   const no = (place: typeof at, message: string, help: string): Hindrance => ({
     runs: 'no',
-    mend: doubt(rule, place, message, help),
+    fix: doubt(rule, place, message, help),
   })
   const [host, node] = [lab.hosts[guest], to === null ? undefined : lab.hosts[to]]
   if (host === undefined) return null
   if (node === undefined) return no(at, `no other node may start ${guest}`, 'allow another node to start it')
   if (disks === null) {
     const message = `the lab does not say where the disks of ${guest} are, so it is not known whether ${node.name} can start it`
-    return { runs: 'unknown', mend: doubt(rule, disksAt, message, 'name the storage that has them:  storage: …') }
+    return { runs: 'unknown', fix: doubt(rule, disksAt, message, 'name the storage that has them:  storage: …') }
   }
   if (!disks.includes(node.name)) {
     const help = 'move them to a storage that all nodes share'
@@ -115,12 +115,12 @@ function lackOfMemory(guest: Host, node: Host, others: readonly Host[], ownMemor
     const what = silent.kind === 'node' ? `${silent.name} has` : `${silent.name} uses`
     const message = `the lab does not say how much memory ${what}, so it is not known whether ${guest.name} fits on ${node.name}`
     const help = `add  memory: ${silent.kind === 'node' ? '64GiB' : '4GiB'}`
-    return { runs: 'unknown', mend: doubt(rule, hostPlace(silent, 'memory'), message, help) }
+    return { runs: 'unknown', fix: doubt(rule, hostPlace(silent, 'memory'), message, help) }
   }
   const taken = others.reduce((sum, { memoryMiB = 0 }) => sum + memoryMiB, ownMemoryMiB)
   const [left, needed] = [Math.max(0, (node.memoryMiB ?? 0) - taken), guest.memoryMiB ?? 0]
   if (left >= needed) return null
   const message = `${guest.name} needs ${written(needed)}, and ${node.name}, which would have to start it, has ${written(left)} left`
   const help = `give ${node.name} more memory or fewer guests, or let a node with more room start ${guest.name}`
-  return { runs: 'no', mend: doubt(rule, hostPlace(node, 'memory'), message, help) }
+  return { runs: 'no', fix: doubt(rule, hostPlace(node, 'memory'), message, help) }
 }

@@ -11,7 +11,7 @@ import { plural } from '../plural.ts'
 
 export function failuresPage(all: Documentation): PageContent {
   const { pairsLeftOut } = told(all.failures)
-  const { mends: points, strays, lines } = fixesOf(all.failures, all.located)
+  const { fixes: points, strays, lines } = fixesOf(all.failures, all.located)
   const content = html`<h1>When something fails</h1>
     <p class="lead">
       ${

@@ -1,7 +1,7 @@
 /** A lab before and after as the simulator looks at it: naively, from the two renderings alone. */
 import type { Group, Id, Member } from '../../../renderers/renderer.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { type Fall, fallAmong, lossOf } from './fall.ts'
+import { type Fall, fallAmong, lossOf } from './cascade.ts'
 import { type Job, jobsOf } from './job.ts'
 import type { Case } from './lab-case.ts'
 

@@ -1,7 +1,7 @@
 /** What a step asks before it starts and before it is confirmed: after a failure no step may start whose safety rests on what failed. */
 import type { Id } from '../../../renderers/renderer.ts'
 import type { Facts } from './facts.ts'
-import { type Fall, fallAmong } from './fall.ts'
+import { type Fall, fallAmong } from './cascade.ts'
 import type { Job } from './job.ts'
 import type { Run, Turn } from './run.ts'
 import { demandsOf, isThere, restsOn, weigh } from './standing.ts'

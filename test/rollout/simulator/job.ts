@@ -2,7 +2,7 @@
 import type { Effect, Id, Member, Move } from '../../../renderers/renderer.ts'
 import type { Change } from '../../../scripts/lib/bundle/change.ts'
 import { compare } from '../../../scripts/lib/bundle/compare.ts'
-import type { Fall } from './fall.ts'
+import type { Fall } from './cascade.ts'
 import type { Makes, Pair } from './facts.ts'
 import type { Case } from './lab-case.ts'
 

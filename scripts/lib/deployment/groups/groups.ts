@@ -168,7 +168,7 @@ export async function healthOf(view: GroupView, session: Session, lost: Readonly
   return health
 }
 
-/** Why the group is not whole; null where it is. Members on lost hosts do not count against it. */
+/** Why the group is not healthy; null where it is. Members on lost hosts do not count against it. */
 export function whyUnhealthy(view: GroupView, health: GroupHealth, lost: ReadonlySet<string>): string | null {
   const down = view.members.filter((member) => !lost.has(member.host) && health.down.has(member.id))
   const reasons = [...down.map((member) => `${member.id}: ${health.down.get(member.id)}`), ...health.disagree]

@@ -215,10 +215,10 @@ is_dpkg_whole() {
 mend_packages() {
   fix_tries=30
   until is_dpkg_whole; do
-    if (umask 022 && exec dpkg --force-confdef --force-confold --configure -a) >"$packages/mended" 2>&1 && is_dpkg_whole; then break; fi
-    cat "$packages/mended"
+    if (umask 022 && exec dpkg --force-confdef --force-confold --configure -a) >"$packages/configured" 2>&1 && is_dpkg_whole; then break; fi
+    cat "$packages/configured"
     fix_tries=$((fix_tries - 1))
-    if [ "$fix_tries" -eq 0 ] || ! grep -q 'lock' "$packages/mended"; then
+    if [ "$fix_tries" -eq 0 ] || ! grep -q 'lock' "$packages/configured"; then
       dpkg --audit
       printf 'E: packages are half installed here, and "dpkg --configure -a" does not fix it\n'
       return 1

@@ -14,12 +14,12 @@ const outcomes = { outage: 'OUTAGE', pause: 'minutes', 'no-margin': 'no margin',
 const marginWords = 'no margin: everything goes on, but one more failure may stop it'
 
 /**
- * A table, the worst first; failures that come to the same share a row. Then where it can be fixed. `mends`: each on its line;
+ * A table, the worst first; failures that come to the same share a row. Then where it can be fixed. `fixes`: each on its line;
  * `strays`: why guests of a dead node are not started elsewhere, or perhaps not; `lines`: why a broken line costs a node the quorum.
  */
 export function failuresText(
   all: readonly Aftermath[],
-  { mends, strays, lines: broken }: Fixes,
+  { fixes, strays, lines: broken }: Fixes,
   columns: number,
 ): string {
   const { same, pairsLeftOut } = told(all)
@@ -40,7 +40,7 @@ export function failuresText(
     ...(pairsLeftOut === null ? [] : [`${pairsLeftOut}\n`]),
     ...(strays.length === 0 ? [] : [`guests that may not start on another node:\n${lines(strays)}\n`]),
     ...(broken.length === 0 ? [] : [`when the line between two nodes breaks:\n${lines(broken)}\n`]),
-    `${points(mends)}\n`,
+    `${points(fixes)}\n`,
   ].join('\n')
 }
 
@@ -112,11 +112,11 @@ function groupLine(remainder: Remainder): string {
   return `${remainder.group}: ${leftWords(remainder)}${isLost ? ': below minimum' : ''}`
 }
 
-function points(mends: readonly Problem[]): string {
-  if (mends.length === 0) return 'no single point of failure: any one thing may fail, and everything goes on'
-  return `${plural(mends.length, 'single point')} of failure:\n${lines(mends)}`
+function points(fixes: readonly Problem[]): string {
+  if (fixes.length === 0) return 'no single point of failure: any one thing may fail, and everything goes on'
+  return `${plural(fixes.length, 'single point')} of failure:\n${lines(fixes)}`
 }
 
-function lines(mends: readonly Problem[]): string {
-  return mends.map(({ file, line, message, help }) => `  ${file}:${line}  ${message}\n    help: ${help}`).join('\n')
+function lines(fixes: readonly Problem[]): string {
+  return fixes.map(({ file, line, message, help }) => `  ${file}:${line}  ${message}\n    help: ${help}`).join('\n')
 }
