@@ -62,6 +62,8 @@ const long: readonly string[] = [
 
 /** Files of the twin, and folders of the others: those that take longest come first, so that the lanes end together. */
 const longestFirst = [
+  ...['operated', 'broken-line'].map((name) => `twin/machines/${name}.test.ts`),
+  'deployment/faults/accidents.test.ts',
   ...['lock-out', 'wiki', 'fresh', 'rehearsal', 'kept-base'].map((name) => `twin/machines/${name}.test.ts`),
   'package',
   ...['faults', 'step', 'cluster', 'run', 'state', 'guests'].map((room) => `deployment/${room}`),
@@ -118,11 +120,10 @@ const machines = pLimit(3)
 // One waits while the others work.
 const lanes = pLimit(availableParallelism() + 1)
 
-/** A folder is one run: its files load the same code, and copy the same deployed hosts. */
 const early = others.filter((file) => !ofTheBare.includes(file))
-const shares = inOrder(early.map((file) => dirname(file))).map((folder) =>
-  early.filter((file) => dirname(file) === folder),
-)
+/** A folder is one run: its files load the same code, and copy the same deployed hosts. A long file is one by itself. */
+const runOf = (file: string) => (long.includes(file) ? file : dirname(file))
+const shares = inOrder(early.map(runOf)).map((name) => early.filter((file) => runOf(file) === name))
 
 /** On this machine only those are not run once more that take long, and of which nothing was skipped on the bare one. */
 async function runBare(): Promise<readonly Outcome[]> {
@@ -139,7 +140,7 @@ async function runBare(): Promise<readonly Outcome[]> {
 
 const outcomes = (
   await Promise.all([
-    machines.map(ofTheTwin, (file) => runFiles([file], 0)).finally(() => (lanes.concurrency += 1)),
+    machines.map(ofTheTwin, (file) => runFiles([file], 0)).finally(() => (lanes.concurrency += 2)),
     options.bare ? lanes(runBare) : [],
     lanes.map(shares, (share) => runFiles(share, 10)),
   ])

@@ -10,6 +10,7 @@ import { next } from '../../scripts/next.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { brokenSources } from '../definition/broken-lab.ts'
 import { type Edits, variant } from './variant.ts'
+import { paper } from '../tools/paper.ts'
 
 const draftOf = async (edits: Edits = {}): Promise<Draft> => (await variant(edits)).definition.draft
 
@@ -63,13 +64,7 @@ test('where none is free or nobody knows of what, it says what to do', async () 
 
 test('each free one is printed on a line, or in a document that keeps its contract', async () => {
   const printed: string[] = []
-  const terminal = {
-    out: (text: string) => void printed.push(text),
-    note: () => {},
-    colour: false,
-    columns: 80,
-    live: false,
-  }
+  const { terminal } = paper({ out: (text) => void printed.push(text) })
   const lab = join(packageRoot, 'scripts/demo/lab')
   for (const json of [false, true]) {
     await next({ lab, json, words: ['address', 'cluster'] }, terminal)

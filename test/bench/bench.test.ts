@@ -7,7 +7,7 @@ import { benchText } from '../../scripts/lib/review/text/bench-text.ts'
 import { run } from '../../scripts/quorate.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { openSshSkip } from '../deployment/openssh-skip.ts'
-import { byHand } from '../tools/paper.ts'
+import { paper, byHand } from '../tools/paper.ts'
 
 const time = timed([100, 300, 200])
 const compared = { quorate: time, floor: timed([100]), ratio: 2 }
@@ -68,16 +68,9 @@ test('without an OpenSSH server the rest is still told', () => {
 })
 
 test('a number of hosts that is none is wrong usage', async () => {
-  const terminal = {
-    out: () => {},
-    note: (text: string) => void (said += text),
-    colour: false,
-    columns: 80,
-    live: false,
-  }
-  let said = ''
+  const { printed, terminal } = paper()
   assert.is(await run(['bench', '--hosts', 'three'], terminal, byHand), 2)
-  assert.match(said, '--hosts "three" is not a whole number')
+  assert.match(printed.note, '--hosts "three" is not a whole number')
 })
 
 const name = 'real servers are deployed to, by the tool in a process of its own, beside ssh and sftp'

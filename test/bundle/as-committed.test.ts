@@ -1,18 +1,13 @@
 /** A commit that holds a lab's very texts need not be rendered again; where anything at all is different, nobody says so. */
 import { chmod, rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { isAsCommitted } from '../../scripts/lib/bundle/revisions/as-committed.ts'
 import { openGit } from '../../scripts/lib/bundle/revisions/git.ts'
 import { readSources } from '../../scripts/lib/definition/source.ts'
-import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
+import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
-const test = suite<{ repository: TemporaryRepository }>('as committed')
-test.before.each(async (context) => {
-  context.repository = await temporaryRepository()
-})
-test.after.each(async ({ repository }) => repository.remove())
+const test = suiteWithRepository('as committed')
 
 const files = {
   'lab/lab.yaml': 'name: ä\n',

@@ -1,17 +1,12 @@
 import { existsSync } from 'node:fs'
 import { chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { openGit, type Git } from '../../scripts/lib/bundle/revisions/git.ts'
-import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
+import { suiteWithRepository } from './temporary-repository.ts'
 import { refusalOf } from '../tools/failure-of.ts'
 
-const test = suite<{ repository: TemporaryRepository }>('git')
-test.before.each(async (context) => {
-  context.repository = await temporaryRepository()
-})
-test.after.each(async ({ repository }) => repository.remove())
+const test = suiteWithRepository('git')
 
 async function open(folder: string): Promise<Git> {
   const git = await openGit(folder)

@@ -1,15 +1,10 @@
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderByOwnTool } from '../../scripts/lib/bundle/revisions/own-tool.ts'
-import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
+import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
-const test = suite<{ repository: TemporaryRepository }>("a revision's own quorate")
-test.before.each(async (context) => {
-  context.repository = await temporaryRepository()
-})
-test.after.each(async ({ repository }) => repository.remove())
+const test = suiteWithRepository("a revision's own quorate")
 
 /** What an npm that does no more than this wrote to the file "seen", when packages of an older lock file were installed. */
 async function seenByNpm(

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, realpath, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
@@ -11,13 +10,9 @@ import {
   type RevisionRequest,
 } from '../../scripts/lib/bundle/revisions/revision.ts'
 import { refusalOf } from '../tools/failure-of.ts'
-import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
+import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
-const test = suite<{ repository: TemporaryRepository }>('rendering a revision')
-test.before.each(async (context) => {
-  context.repository = await temporaryRepository()
-})
-test.after.each(async ({ repository }) => repository.remove())
+const test = suiteWithRepository('rendering a revision')
 
 const ignore = { '.gitignore': 'node_modules/\n' }
 
@@ -153,7 +148,7 @@ test('a base whose definition is broken ends the comparison with its own words, 
   const fails = async (): Promise<Rendering> => Promise.reject(new Error('in process'))
   repository.git('checkout', '-q', '.')
   repository.git('clean', '-qfd')
-  assert.match(await refusalOf(atRevision(repository, { render: fails })), /in process/)
+  assert.match(await atRevision(repository, { render: fails }).then(() => 'it was rendered', String), /in process/)
   assert.equal(await leftovers(repository), [])
 })
 

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdir, mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { suite } from 'uvu'
 
 export interface TemporaryRepository {
   /** Absolute, without links. */
@@ -44,4 +45,12 @@ export async function temporaryRepository(): Promise<TemporaryRepository> {
     },
     remove: async () => rm(folder, { recursive: true, force: true }),
   }
+}
+
+/** A suite whose tests each have a repository without a commit. */
+export function suiteWithRepository(title: string) {
+  const test = suite<{ repository: TemporaryRepository }>(title)
+  test.before.each(async (context) => void (context.repository = await temporaryRepository()))
+  test.after.each(({ repository }) => repository.remove())
+  return test
 }

@@ -1,7 +1,5 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
@@ -9,12 +7,9 @@ import { writeBundles } from '../../scripts/lib/bundle/write.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { file, host, lab, part, toy } from './sample.ts'
 import { refusalOf } from '../tools/failure-of.ts'
+import { suiteWithFolder } from '../tools/folders.ts'
 
-const test = suite<{ folder: string }>('writing bundles')
-test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
-})
-test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true }))
+const test = suiteWithFolder('writing bundles')
 
 function rendering(hosts: readonly string[], path = '/etc/toy/a'): Rendering {
   const text = ['password ', { secret: 'toy', kind: 'text', half: 'whole' } as const, '\n']

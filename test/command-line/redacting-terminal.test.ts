@@ -1,9 +1,7 @@
 /** What a run prints and writes, and the secrets that it knows. */
 import { spawnSync } from 'node:child_process'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { redacting } from '../../scripts/cli/redacting-terminal.ts'
 import { leakIn, writtenTo } from '../../scripts/lib/deployment/secrets/leaks.ts'
@@ -13,12 +11,9 @@ import { stepFiles, tellOfLeak } from '../../scripts/cli/workflow-step.ts'
 import { top } from '../house/source-tree.ts'
 import { paper } from '../tools/paper.ts'
 import { typescript } from '../tools/typescript.ts'
+import { suiteWithFolder } from '../tools/folders.ts'
 
-const test = suite<{ folder: string }>('discretion')
-test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
-})
-test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true }))
+const test = suiteWithFolder('discretion')
 
 const known = [{ id: 'a.b', value: 'hunter2secret' }]
 

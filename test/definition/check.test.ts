@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import { check } from '../../scripts/check.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { paper } from '../tools/paper.ts'
 
 const test = suite<{ base: string; lab: string }>('check')
 
@@ -18,17 +19,8 @@ test.before.each((context) => {
 test.after.each(({ base }) => rmSync(base, { recursive: true }))
 
 async function run(lab: string, json: boolean) {
-  const printed = { out: '', note: '' }
-  const exit = await check(
-    { lab, json },
-    {
-      out: (text) => void (printed.out += text),
-      note: (text) => void (printed.note += text),
-      colour: false,
-      columns: 80,
-      live: false,
-    },
-  )
+  const { printed, terminal } = paper()
+  const exit = await check({ lab, json }, terminal)
   return { exit, ...printed }
 }
 

@@ -11,20 +11,14 @@ import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { referenceMarkdown } from '../../scripts/lib/review/markdown/reference-markdown.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { paper } from '../tools/paper.ts'
 
 const all = explanations(assembleSchema(renderers))
 
 async function printed(words: readonly string[], json = false, lab = join(packageRoot, 'lab')): Promise<string> {
-  let text = ''
-  const terminal = {
-    out: (more: string) => void (text += more),
-    note: () => {},
-    colour: false,
-    columns: 100,
-    live: false,
-  }
+  const { printed: said, terminal } = paper({ columns: 100 })
   assert.is(await explain({ lab, json, words }, terminal), 0)
-  return text
+  return said.out
 }
 
 test('docs/services.md is what the schema makes of it (npm run schema)', () => {

@@ -10,7 +10,7 @@ import { define } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import type { run } from '../../scripts/quorate.ts'
 import { brokenLabs, brokenSources } from './broken-lab.ts'
-import { byHand } from '../tools/paper.ts'
+import { paper, byHand } from '../tools/paper.ts'
 
 test('a build finds the same mistakes, word by word', async () => {
   const built = (await import(await freshBuild())) as { readonly run: typeof run }
@@ -24,16 +24,9 @@ test('a build finds the same mistakes, word by word', async () => {
         mkdirSync(dirname(join(lab, path)), { recursive: true })
         writeFileSync(join(lab, path), text)
       }
-      let out = ''
-      const terminal = {
-        colour: false,
-        columns: 100,
-        live: false,
-        note: () => {},
-        out: (text: string) => void (out += text),
-      }
+      const { printed, terminal } = paper()
       await built.run(['check', '--json', '--lab', lab], terminal, byHand)
-      const { problems } = JSON.parse(out) as { readonly problems: readonly Problem[] }
+      const { problems } = JSON.parse(printed.out) as { readonly problems: readonly Problem[] }
       const expected = define(sources, 'lab', renderers).problems
       // Whether the lab is what it has to be is asked later.
       const errors = (all: readonly Problem[]) =>

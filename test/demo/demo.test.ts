@@ -8,6 +8,7 @@ import { FailureError } from '../../scripts/lib/failure.ts'
 import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHosts } from '../deployment/remove-hosts.ts'
+import { paper } from '../tools/paper.ts'
 
 type Screen = Terminal & { readonly printed: { out: string; note: string } }
 
@@ -24,15 +25,8 @@ test.before(async (context) => {
 test.after(({ folder }) => removeHosts(folder))
 
 function terminal(): Screen {
-  const printed = { out: '', note: '' }
-  return {
-    printed,
-    out: (text) => void (printed.out += text),
-    note: (text) => void (printed.note += text),
-    colour: false,
-    columns: 120,
-    live: false,
-  }
+  const { printed, terminal: own } = paper({ columns: 120 })
+  return { ...own, printed }
 }
 
 test('goes as told: a change step by step, nothing left to do, and a mistake that takes itself back', ({

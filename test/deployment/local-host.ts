@@ -3,6 +3,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync, existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { suite } from 'uvu'
 import type { Remote } from '../../scripts/lib/deployment/ssh/remote.ts'
 import { openSession, type Session } from '../../scripts/lib/deployment/host/session.ts'
 import { wallClock } from '../../scripts/lib/deployment/wall-clock.ts'
@@ -142,4 +143,15 @@ export function beforeSwap(host: LocalHost, before: string): void {
   const call = `my $place = $_[4]; ${before}; CORE::syscall($_[0], @_[1 .. 5])`
   host.write('/swap.pl', `BEGIN { *CORE::GLOBAL::syscall = sub { ${call} } }`)
   host.replace('perl', 'exec /usr/bin/perl -e "$(cat "$QUORATE_ROOT/swap.pl")" "$@"')
+}
+
+/** A suite whose tests each have a host, with these files. */
+export function suiteWithHost(title: string, files: Readonly<Record<string, string>> = {}) {
+  const test = suite<{ host: LocalHost }>(title)
+  test.before.each(async (context) => {
+    context.host = await localHost()
+    for (const [path, content] of Object.entries(files)) context.host.write(path, content)
+  })
+  test.after.each(({ host }) => host.close())
+  return test
 }

@@ -1,12 +1,12 @@
 /** The copies of nodes in their folder: how often they are made, and which of them go. */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { keepingOf } from '../../scripts/lib/definition/resolve/keeping.ts'
 import type { FailureError } from '../../scripts/lib/failure.ts'
 import { dueNodes, keepFile, keptFiles } from '../../scripts/lib/inventory/node-copies/kept-files.ts'
+import { inFolder } from '../tools/folders.ts'
 
 const noon = Date.parse('2026-12-24T12:00:00Z')
 const hour = 3_600_000
@@ -18,9 +18,8 @@ test('a node is copied again when its newest copy is as old as the lab says, and
   assert.equal(dueNodes(['pve1'], [file('pve1', -2)], noon, 24), ['pve1'], 'a copy from tomorrow is none')
 })
 
-test('the oldest copies of the same node go, and what is not ours stays', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-kept-'))
-  try {
+test('the oldest copies of the same node go, and what is not ours stays', () =>
+  inFolder(async (folder) => {
     writeFileSync(join(folder, 'notes.txt'), '')
     await keepFile(folder, 'pve2', noon, Buffer.from('other'), 2)
     for (const late of [0, 1, 2]) await keepFile(folder, 'pve1', noon + late * hour, Buffer.from(String(late)), 2)
@@ -31,14 +30,10 @@ test('the oldest copies of the same node go, and what is not ours stays', async 
       'pve2.20261224T120000Z.tar.gz.age',
     ])
     assert.is((await keptFiles(folder))[0]?.at, noon + 2 * hour)
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-})
+  }))
 
-test('where no copy can be written, that is said, and nothing half stays', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-kept-'))
-  try {
+test('where no copy can be written, that is said, and nothing half stays', () =>
+  inFolder(async (folder) => {
     writeFileSync(join(folder, 'file'), '')
     const refused = await keptFiles(join(folder, 'file/kept')).catch((error: unknown) => error)
     assert.match((refused as FailureError).failure.what, 'no copy can be kept in')
@@ -46,10 +41,7 @@ test('where no copy can be written, that is said, and nothing half stays', async
     const failed = await keepFile(folder, 'pve1', noon, Buffer.from('new'), 2).catch((error: unknown) => error)
     assert.is((failed as FailureError).exit, 4)
     assert.equal(readdirSync(folder), ['file', 'pve1.20261224T120000Z.tar.gz.age'])
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-})
+  }))
 
 test('how often is what lab.yaml says, or once a day', () => {
   assert.equal(keepingOf([{ path: 'lab.yaml', text: 'name: a\nkeep: { hours: 6 }\n' }]), { hours: 6, copies: 14 })

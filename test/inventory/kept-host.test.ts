@@ -39,13 +39,7 @@ test('each node has a copy that a person of the lab opens, and is copied again w
   const rendering = await requireRendering(lab, folder, renderers, quiet)
   const bench = await startBench(rendering, 20, renderers)
   const printed: string[] = []
-  const terminal = {
-    out: (text: string) => void printed.push(text),
-    note: () => {},
-    colour: false,
-    columns: 80,
-    live: false,
-  }
+  const { terminal } = paper({ out: (text) => void printed.push(text) })
   const options: KeepOptions = { lab, to: join(folder, 'kept'), now: false, json: true }
   let ahead = 0
   const clock = { ...bench.lab.clock, now: () => bench.lab.clock.now() + ahead }

@@ -1,17 +1,16 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { standInCertificate } from '../../scripts/lib/deployment/secrets/stand-in-certificate.ts'
 import { standInSecrets } from '../../scripts/lib/deployment/secrets/secrets.ts'
 import { fill, type Secrets } from '../../scripts/lib/bundle/fill.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
+import { inFolder } from '../tools/folders.ts'
 
 /** Runs `use` on a folder that holds every host's files, <folder>/<host>/<path>, with values made now, and removes it. */
 export async function withFilledFiles(lab: Lab, use: (folder: string) => Promise<void>): Promise<void> {
-  const folder = await mkdtemp(join(tmpdir(), 'quorate-renderers-'))
-  try {
+  await inFolder(async (folder) => {
     const secrets = madeUp()
     for (const renderer of renderers) {
       for (const [host, settings] of Object.entries(renderer.settings(lab))) {
@@ -23,9 +22,7 @@ export async function withFilledFiles(lab: Lab, use: (folder: string) => Promise
       }
     }
     await use(folder)
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
+  })
 }
 
 /** Made once: a pair takes a tenth of a second and more. */

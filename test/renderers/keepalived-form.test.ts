@@ -1,12 +1,12 @@
 /** Two texts of keepalived.conf say the same only where keepalived makes the same of them: it is asked for what it has read. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sameMeaning } from '../../scripts/lib/bundle/meaning/same-meaning.ts'
 import { inNamespace, missing } from './daemons/namespace.ts'
 import { unless } from '../tools/unless.ts'
+import { inFolder } from '../tools/folders.ts'
 
 const syntax = { comments: '#!', between: ' ', order: 'lines', form: 'keepalived.conf' } as const
 const same = (one: string, other: string) => sameMeaning(syntax, one, other)
@@ -83,9 +83,8 @@ const it = unless(missing('keepalived', 'ip'), test)
 /** What changes by itself. */
 const passing = /^ *(?:State|Master router|Master priority|Last transition|Read timeout|Master down timer|fd_in) /
 
-it('keepalived says so, too', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-keepalived-'))
-  try {
+it('keepalived says so, too', () =>
+  inFolder((folder) => {
     const texts = [...alike, ...unlike].flat()
     for (const [index, text] of texts.entries()) writeFileSync(join(folder, String(index)), text)
     const { stdout, stderr } = inNamespace(asked, folder, String(texts.length))
@@ -103,9 +102,6 @@ it('keepalived says so, too', () => {
       const at = (alike.length + index) * 2
       assert.not.equal(read[at], read[at + 1], other)
     }
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
-})
+  }))
 
 test.run()

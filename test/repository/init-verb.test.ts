@@ -1,19 +1,14 @@
 /** `quorate init` as a user calls it. */
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { init, type InitOptions } from '../../scripts/init.ts'
 import type { Keyboard } from '../../scripts/cli/keyboard.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { suiteWithFolder } from '../tools/folders.ts'
 
-const test = suite<{ folder: string }>('init')
-test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
-})
-test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true }))
+const test = suiteWithFolder('init')
 
 async function ran(options: Partial<InitOptions> & { readonly words: readonly string[] }, typed: string | null) {
   const printed = { out: '', note: '' }

@@ -1,6 +1,5 @@
 /** What a new lab's repository holds, for every kind of answer. */
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -15,6 +14,7 @@ import { packageRoot } from '../../scripts/lib/roots.ts'
 import { ruleIn } from '../../scripts/lib/secrets/sops-rule.ts'
 import { openEditor } from '../definition/editor.ts'
 import { filesBelow } from '../house/source-tree.ts'
+import { inFolder } from '../tools/folders.ts'
 
 const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24,2001:db8:2::12/64', 'pve3=192.0.2.13/24,192.0.2.254']
 
@@ -26,16 +26,13 @@ async function written<Result>(
   files: Readonly<Record<string, string>>,
   look: (folder: string) => Promise<Result>,
 ): Promise<Result> {
-  const folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
-  try {
+  return await inFolder(async (folder) => {
     for (const [path, text] of Object.entries(files)) {
       await mkdir(dirname(join(folder, path)), { recursive: true })
       await writeFile(join(folder, path), text)
     }
     return await look(folder)
-  } finally {
-    await rm(folder, { recursive: true })
-  }
+  })
 }
 
 const every: readonly Partial<Given>[] = ['proxmox', 'debian'].flatMap((platform) =>

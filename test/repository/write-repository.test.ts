@@ -1,17 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { writeRepository } from '../../scripts/lib/repository/write-repository.ts'
 import { refusalOf } from '../tools/failure-of.ts'
+import { suiteWithFolder } from '../tools/folders.ts'
 
-const test = suite<{ folder: string }>('writing a repository')
-test.before.each(async (context) => {
-  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
-})
-test.after.each(async ({ folder }) => rm(folder, { recursive: true, force: true }))
+const test = suiteWithFolder('writing a repository')
 
 const files = { 'a.txt': 'a', '.hidden/deep/b.txt': 'b' }
 const names = async (folder: string) => (await readdir(folder)).toSorted()

@@ -1,11 +1,11 @@
 /**
  * Rules of the planner, each turned off or round: what is wrong then, the code, and what takes the place of its part between « and ». The code is found
- * by its shape (same-shape.ts), so that renaming and moving it changes nothing here.
+ * by its shape (same-shape.ts), so that renaming and moving it changes nothing here. Several places stand in a line each.
  */
 // prettier-ignore
 export const plantedFaults: readonly (readonly [name: string, code: string, instead: string])[] = [
   ['what is carried does not fall', 'if (lacks(member, away, reading)) «queue.push(member.id)»', 'void member'],
-  ['a member keeps up without all that it needs', '!away.has(other) && «ways.every((id) => away.has(id))»', 'false'],
+  ['a member keeps up without all that it needs', 'ways.length > 0 && «ways.every((id) => away.has(id))»', 'false'],
   ['steps of one group go together', 'if (!isNewGroup(world, group)) «claims.set(`word ${group}`, company)»', 'void group'],
   ['steps on one host go together', 'of hosts) «claims.set(`word ${host}`, company)»', 'void host'],
   ['layers of one cell go together', "'interrupts nothing' : «`layer ${cost}`»", "'any'"],
@@ -14,7 +14,7 @@ export const plantedFaults: readonly (readonly [name: string, code: string, inst
   ['the one in charge goes first', 'Number(isLast), «Number(isMaster)», rank]', '-Number(isMaster)'],
   ['masters before backups', '.map((member, index) => [member.id, «index»])', '-index'],
   ['users before what they stand on', "«other.kind !== 'removed'» && uses(", 'false'],
-  ['carriers leave before their users', "if («draft.kind === 'removed'»)", 'false'],
+  ['carriers leave before their users', "if («draft.kind === 'removed'»)\n«draft.kind === 'removed'», under(draft)", 'false'],
   ['a VPN that carries a quorum is like any other', '«manifest.layer === 4» && carriers', 'false'],
   ['nothing is refused', '«margin.during < margin.needs» && !order', 'false'],
   ['a group that stays above is refused', 'margin.during «<» margin.needs && !order', '<='],

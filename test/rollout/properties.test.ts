@@ -45,8 +45,11 @@ test('the simulator finds every fault that is planted in the planner', async () 
   const planner = await plannerSource()
   assert.not(isFound(loaded(planner), 200), 'a planner without a planted fault')
   const missed = plantedFaults.filter(([name, code, instead]) => {
-    const [faulty = '', ...more] = replacedByShape(planner, code, instead)
-    assert.ok(faulty !== '' && more.length === 0, `"${name}": the planner has not exactly one place like ${code}`)
+    const faulty = code.split('\n').reduce((source, place) => {
+      const [one = '', ...more] = replacedByShape(source, place, instead)
+      assert.ok(one !== '' && more.length === 0, `"${name}": the planner has not exactly one place like ${place}`)
+      return one
+    }, planner)
     return !isFound(loaded(faulty))
   })
   assert.equal(missed, [])

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import { plan, type PlanOptions } from '../../scripts/plan.ts'
 import { temporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 import { assertContract } from '../contracts/contract.ts'
+import { paper } from '../tools/paper.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 
@@ -18,18 +19,10 @@ test.before.each(async (context) => {
 test.after.each(async ({ repository }) => repository.remove())
 
 async function printed(repository: TemporaryRepository, options: Partial<PlanOptions> = {}) {
-  const outs: string[] = []
-  const notes: string[] = []
-  const terminal = {
-    out: (text: string) => void outs.push(text),
-    note: (text: string) => void notes.push(text),
-    colour: false,
-    columns: 120,
-    live: false,
-  }
+  const { printed: said, terminal } = paper({ columns: 120 })
   const lab = join(repository.folder, 'lab')
   const exit = await plan({ lab, format: 'text', json: false, ...options }, terminal)
-  return { exit, out: outs.join(''), note: notes.join('') }
+  return { exit, ...said }
 }
 
 async function change(repository: TemporaryRepository, path: string, from: string, to: string): Promise<void> {

@@ -1,11 +1,11 @@
 /** Whose packages a twin's machines get, on machines of different distributions. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { aptSources } from '../../scripts/lib/twin/machines/apt-sources.ts'
+import { inFolder } from '../tools/folders.ts'
 
 const debian = 'PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\nVERSION_CODENAME=bookworm\nID=debian\n'
 const ubuntu = 'ID=ubuntu\nID_LIKE=debian\nVERSION_CODENAME=noble\n'
@@ -16,16 +16,13 @@ async function on(
   release: Parameters<typeof aptSources>[0],
   run: (found: Awaited<ReturnType<typeof aptSources>>, root: string) => void,
 ): Promise<void> {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-apt-'))
-  try {
+  await inFolder(async (root) => {
     for (const [path, text] of Object.entries(files)) {
       mkdirSync(dirname(join(root, path)), { recursive: true })
       writeFileSync(join(root, path), text)
     }
     run(await aptSources(release, root), root)
-  } finally {
-    rmSync(root, { recursive: true, force: true })
-  }
+  })
 }
 
 const machine = {

@@ -1,12 +1,12 @@
 /** A lab in a folder, changed as a person changes it. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import { renderFolder } from '../../scripts/lib/bundle/lab-rendering.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { top } from '../house/source-tree.ts'
+import { inFolder } from '../tools/folders.ts'
 
 /** In a file of the lab: text and what takes its place. Without a text before, the file comes; without one after, it goes. */
 export type Edit = readonly [file: string, from: string | null, to: string | null]
@@ -31,17 +31,14 @@ export async function renderEdited(
   lab: string,
   edits: readonly Edit[],
 ): Promise<{ readonly lab: Lab; readonly rendering: Rendering }> {
-  const repository = mkdtempSync(join(tmpdir(), 'quorate-edited-lab-'))
-  try {
+  return await inFolder(async (repository) => {
     const folder = join(repository, 'lab')
     cpSync(join(top, lab), folder, { recursive: true })
     for (const one of edits) edit(folder, one)
     const { definition, rendering } = await renderFolder(folder, repository, renderers)
     if (definition.lab === null || rendering === null) throw new Error(JSON.stringify(definition.problems))
     return { lab: definition.lab, rendering }
-  } finally {
-    rmSync(repository, { recursive: true, force: true })
-  }
+  })
 }
 
 /** What the machines of rehearsals run: 13, or what QUORATE_TWIN_DEBIAN says. */

@@ -1,18 +1,13 @@
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { findBase, keepBase, keptBase, placeOf, type Belongings } from '../../scripts/lib/twin/kept-base.ts'
 import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
 import { renderEdited } from './edited-lab.ts'
+import { suiteWithFolder } from '../tools/folders.ts'
 
-const test = suite<{ folder: string }>('', { folder: '' })
-test.before.each((context) => {
-  context.folder = mkdtempSync(join(tmpdir(), 'quorate-bases-'))
-})
-test.after.each(({ folder }) => rmSync(folder, { recursive: true, force: true }))
+const test = suiteWithFolder('a kept base')
 
 const belongings: Belongings = {
   client: { privateKey: 'made up', publicKey: 'made up' },

@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { top } from '../house/source-tree.ts'
 import { typescript } from '../tools/typescript.ts'
+import { inFolder } from '../tools/folders.ts'
 
 const head = `import { test } from 'uvu'\n`
 const good = `${head}test('a', () => {})\ntest.run()\n`
@@ -15,8 +15,7 @@ async function outcomeOf(
   files: Readonly<Record<string, string>>,
   ...args: readonly string[]
 ): Promise<readonly [number, string]> {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-wrapper-'))
-  try {
+  return await inFolder(async (folder) => {
     symlinkSync(join(top, 'node_modules'), join(folder, 'node_modules'))
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
     for (const [name, text] of Object.entries(files)) {
@@ -29,9 +28,7 @@ async function outcomeOf(
         resolve([error === null ? 0 : Number(error.code), stdout.trimEnd().split('\n').at(-1) ?? ''])
       })
     })
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  })
 }
 
 test('a good suite passes, and the last line counts', async () => {

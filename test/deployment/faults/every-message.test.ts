@@ -11,15 +11,13 @@
  *
  *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- every-message
  */
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { allOf } from '../../../scripts/lib/deployment/all-of.ts'
 import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { between } from '../between.ts'
 import { disturbed, type At, type Disturbance, type Disturbed, type Fault } from './disturbance.ts'
-import { remainsOn, timersOn } from '../remains.ts'
+import { untilQuiet, remainsOn, timersOn } from '../remains.ts'
 import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
 
 const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
@@ -125,7 +123,7 @@ async function tryOut(lab: WatchedLab, each: Disturbance): Promise<Tried> {
   // How often the lease is renewed depends on how long the run took.
   if (!run.isMet && each.at.verb !== 'lease renew')
     return { ...run, found: [`the message never came (${run.outcome?.failure?.what})`] }
-  await untilQuiet(lab)
+  await untilQuiet(lab.bench.lab, hosts)
   const rest = atRest(lab, old, run.outcome)
   const isMostlyOld = hosts.filter((host) => lab.sideOf(host) === old).length > 1
   // To the nearer side, as both have to be possible.
@@ -133,16 +131,6 @@ async function tryOut(lab: WatchedLab, each: Disturbance): Promise<Tried> {
   const ordinary = await lab.bench.deploy(sides[side], { clock: lab.clock, leaseSeconds })
   const found = [...rest, ...afterwards(lab, side, ordinary), ...outages(lab.told().slice(toldBefore))]
   return { ...run, found }
-}
-
-/** Until no lease and no timer can be in anybody's way, and what arrived late was carried out. */
-async function untilQuiet({ bench: { lab } }: WatchedLab): Promise<void> {
-  await lab.clock.sleep(5000)
-  const folders = hosts.map((host) => lab.folder(host))
-  if (folders.some((folder) => existsSync(join(folder, 'var/lib/quorate/lease'))))
-    await lab.clock.sleep(leaseSeconds * 1000)
-  for (let waits = 0; waits < 100 && folders.some((folder) => timersOn(folder).length > 0); waits += 1)
-    await lab.clock.sleep(5000)
 }
 
 /** Before anybody does anything about it: nothing is half done, and what the run said of a host that it knew of is so. */

@@ -4,7 +4,6 @@ import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Act } from '../../../renderers/renderer.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
@@ -15,18 +14,12 @@ import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { recover } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
 import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { beforeSwap, call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { suiteWithHost, beforeSwap, call, sha, manifest, type LocalHost } from '../local-host.ts'
 import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
 import { failureOf } from '../../tools/failure-of.ts'
 
-const test = suite<{ host: LocalHost }>('host side in trouble')
-
-test.before.each(async (context) => {
-  context.host = await localHost()
-  context.host.write('/etc/web/web.conf', 'old\n')
-})
-test.after.each(({ host }) => host.close())
+const test = suiteWithHost('host side in trouble', { '/etc/web/web.conf': 'old\n' })
 
 const state = async (host: LocalHost) =>
   (await inspect('host', host.session)).generations.find(({ name }) => name === 'g1')?.state

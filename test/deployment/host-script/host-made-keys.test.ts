@@ -2,19 +2,14 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspect, type MadeKey } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { HostRefusal } from '../../../scripts/lib/deployment/host/session.ts'
 import { stage, type Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { suiteWithHost, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import { closing } from '../../tools/closing.ts'
 
-const test = suite<{ host: LocalHost }>('keys that a host makes')
-test.before.each(async (context) => {
-  context.host = await localHost()
-})
-test.after.each(({ host }) => host.close())
+const test = suiteWithHost('keys that a host makes')
 
 const id = 'tinc.mesh.n1'
 const place = `/var/lib/quorate/keys/${id}.pem`

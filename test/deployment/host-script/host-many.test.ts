@@ -1,15 +1,9 @@
 /** What hundreds of files on one host cost it: programs that are started, for nothing else there takes as long. */
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
-import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { suiteWithHost, call, sha, manifest, type LocalHost } from '../local-host.ts'
 
-const test = suite<{ host: LocalHost }>('many files on a host')
-
-test.before.each(async (context) => {
-  context.host = await localHost()
-})
-test.after.each(({ host }) => host.close())
+const test = suiteWithHost('many files on a host')
 
 const programs =
   'awk base64 cat chmod cmp cp df grep head install ln mv perl rm sed sha256sum stat sync tail tr wc'.split(' ')

@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process'
 import { createHmac } from 'node:crypto'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { fingerprintOf, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { publicKey } from '../public-key.ts'
+import { inFolder } from '../../tools/folders.ts'
 
 const key = publicKey('one')
 const other = publicKey('two')
@@ -67,9 +67,8 @@ for (const [name, text] of [
 
 const withKeygen = existsSync('/usr/bin/ssh-keygen') ? test : test.skip
 
-withKeygen('fingerprints and hashed names are those of ssh-keygen', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-known-hosts-'))
-  try {
+withKeygen('fingerprints and hashed names are those of ssh-keygen', () =>
+  inFolder((folder) => {
     const file = join(folder, 'key')
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file])
     const [, base64] = readFileSync(`${file}.pub`, 'utf8').split(' ')
@@ -80,9 +79,7 @@ withKeygen('fingerprints and hashed names are those of ssh-keygen', () => {
     execFileSync('ssh-keygen', ['-q', '-H', '-f', known], { stdio: 'ignore' })
     assert.match(readFileSync(known, 'utf8'), /^\|1\|/)
     assert.is(judge(readFileSync(known, 'utf8'), '192.0.2.1', 22, real), 'known')
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-})
+  }),
+)
 
 test.run()

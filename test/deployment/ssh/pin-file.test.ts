@@ -1,32 +1,16 @@
-import {
-  chmodSync,
-  lstatSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { openPinFile } from '../../../scripts/lib/deployment/trust/pin-file.ts'
 import { failureOf } from '../../tools/failure-of.ts'
+import { inFolder } from '../../tools/folders.ts'
 
-async function inFolder(does: (folder: string, file: string) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-pins-'))
-  try {
-    await does(folder, join(folder, 'known_hosts'))
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-}
+const withFile = (does: (folder: string, file: string) => Promise<void>) =>
+  inFolder((folder) => does(folder, join(folder, 'known_hosts')))
 
 test('a file that is not there is empty, and is made', async () => {
-  await inFolder(async (folder, file) => {
+  await withFile(async (folder, file) => {
     const pins = await openPinFile(file)
     assert.is(pins.text, '')
     await pins.replace('new\n')
@@ -36,7 +20,7 @@ test('a file that is not there is empty, and is made', async () => {
 })
 
 test('bytes that are no UTF-8 survive, and so do the mode and a link to the file', async () => {
-  await inFolder(async (folder, file) => {
+  await withFile(async (folder, file) => {
     const old = Buffer.from([0x23, 0xe9, 0xff, 0x0a])
     writeFileSync(join(folder, 'kept'), old)
     chmodSync(join(folder, 'kept'), 0o600)
@@ -50,7 +34,7 @@ test('bytes that are no UTF-8 survive, and so do the mode and a link to the file
 })
 
 test('what somebody else wrote meanwhile is not overwritten', async () => {
-  await inFolder(async (folder, file) => {
+  await withFile(async (folder, file) => {
     const pins = await openPinFile(file)
     writeFileSync(file, 'theirs\n')
     const { message, exit } = await failureOf(pins.replace('ours\n'))
@@ -62,7 +46,7 @@ test('what somebody else wrote meanwhile is not overwritten', async () => {
 })
 
 test('a folder that is not there is said in words', async () => {
-  await inFolder(async (folder) => {
+  await withFile(async (folder) => {
     const pins = await openPinFile(join(folder, 'no/known_hosts'))
     const { message } = await failureOf(pins.replace('x\n'))
     assert.match(message, 'the pins cannot be written: ENOENT')

@@ -17,6 +17,7 @@ import { smallRendering, web } from '../labs/small-lab.ts'
 import { keyReader } from '../../../scripts/lib/deployment/ssh/key-reader.ts'
 import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
 import { unless } from '../../tools/unless.ts'
+import { paper } from '../../tools/paper.ts'
 
 interface Context {
   readonly lab: OpenSshLab
@@ -53,19 +54,12 @@ if (openSshSkip === null) {
 
 /** Calls the verb, and gives what it printed. */
 async function called({ lab, folder }: Context, words: readonly string[], more: Partial<TrustOptions> = {}) {
-  let out = ''
-  const terminal = {
-    out: (text: string) => void (out += text),
-    note: () => {},
-    colour: false,
-    columns: 80,
-    live: false,
-  }
+  const { printed, terminal } = paper()
   const options = { lab: folder, json: false, words, replace: [], ...more }
   const exit = await trust(options, terminal, (ways, knownHosts) =>
     Promise.resolve(keyReader({ ways, knownHosts, identity: { privateKey: lab.privateKey }, dial: lab.dial })),
   )
-  return { exit, out }
+  return { exit, out: printed.out }
 }
 
 const keyIn = ({ lab }: Context, host: keyof typeof addresses) =>

@@ -1,18 +1,12 @@
 import { writeFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sha256 } from '../../../scripts/lib/bundle/canonical.ts'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { localHost, type LocalHost } from '../local-host.ts'
+import { suiteWithHost, type LocalHost } from '../local-host.ts'
 
-const test = suite<{ host: LocalHost }>('what a host says about itself')
-
-test.before.each(async (context) => {
-  context.host = await localHost()
-})
-test.after.each(({ host }) => host.close())
+const test = suiteWithHost('what a host says about itself')
 
 const look = (host: LocalHost, paths: readonly string[] = []) =>
   inspect('host', host.session, { paths, needs: [], serials: [] })

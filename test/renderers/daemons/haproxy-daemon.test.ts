@@ -1,6 +1,5 @@
 /** A real HAProxy on the rendered files, with servers that come and go and clients that ask all the time. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -13,6 +12,7 @@ import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
 import { unless } from '../../tools/unless.ts'
 import { typescript } from '../../tools/typescript.ts'
+import { inFolder } from '../../tools/folders.ts'
 
 /** $1: the folder of /etc/haproxy; the rest is the program. All addresses of the lab but those that move to edge1 are the loopback's. */
 const stage = `
@@ -33,8 +33,7 @@ const host = 'edge1'
 
 /** What became of requests to edge1, which has the files of the lab and then, where it is reloaded, those of another one. */
 async function outcome(event: string, after: Lab = balanced, spoil = (text: string) => text): Promise<Outcome> {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-haproxy-'))
-  try {
+  return await inFolder(async (folder) => {
     for (const [name, lab] of [
       ['first', front],
       ['other', after],
@@ -57,9 +56,7 @@ async function outcome(event: string, after: Lab = balanced, spoil = (text: stri
     )
     assert.is(status, 0, stderr)
     return JSON.parse(stdout) as Outcome
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  })
 }
 
 /** Who is root of a namespace only has no other users to become. */

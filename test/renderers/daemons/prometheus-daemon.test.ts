@@ -1,6 +1,5 @@
 /** The real daemons on the rendered files, on the loopback of a namespace of their own: what is found out, scraped and told. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -11,19 +10,11 @@ import { withFilledFiles } from '../filled-files.ts'
 import { labIn } from '../lab-folder.ts'
 import { inNamespace, missing } from './namespace.ts'
 import { unless } from '../../tools/unless.ts'
+import { inFolder } from '../../tools/folders.ts'
 
 const watched = await labIn('watched')
 
 const skippedWith = (...programs: readonly [string, ...string[]]) => unless(missing(...programs), test)
-
-async function inFolder(use: (folder: string) => Promise<void>): Promise<void> {
-  const folder = await mkdtemp(join(tmpdir(), 'quorate-prometheus-'))
-  try {
-    await use(folder)
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
-}
 
 /** $1 the host's folder, $2 the state of deployments, $3 what corosync-quorumtool exits with. */
 const factScript = `

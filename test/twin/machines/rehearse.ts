@@ -1,7 +1,6 @@
 /** Rehearsals as a user starts them, and what they must not leave. Each takes minutes. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import { closeEnclosure, openEnclosure, runEnclosed, whyNoTwin } from '../../../scripts/lib/twin/machines/enclosure.ts'
@@ -11,6 +10,7 @@ import { top } from '../../house/source-tree.ts'
 import { edit, onRelease, renderEdited, type Edit } from '../edited-lab.ts'
 import type { StageOrder } from './inside/own-stage.ts'
 import { typescript } from '../../tools/typescript.ts'
+import { inFolder } from '../../tools/folders.ts'
 
 const find = (program: string) =>
   Promise.resolve(spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0)
@@ -32,8 +32,7 @@ export async function inRepository(
   run: (folder: string) => Promise<void>,
   base: readonly Edit[] = [],
 ): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-rehearsal-'))
-  try {
+  await inFolder(async (folder) => {
     cpSync(join(top, lab), join(folder, 'lab'), { recursive: true })
     const git = (...words: readonly string[]) =>
       execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.org', ...words], {
@@ -46,9 +45,7 @@ export async function inRepository(
     git('commit', '-qm', 'base')
     for (const one of edits) edit(join(folder, 'lab'), one)
     await run(folder)
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  })
 }
 
 interface Ran {

@@ -138,6 +138,7 @@ end_journal_line() {
 # $1 a line of the journal; with $2 "*", how one begins.
 noted() {
   [ ! -f "$G/journal" ] || while IFS= read -r noted_line || [ -n "$noted_line" ]; do
+    # shellcheck disable=SC2254
     case $noted_line in "$1"${2-}) return 0 ;; esac
   done <"$G/journal"
   return 1
