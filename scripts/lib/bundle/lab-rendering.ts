@@ -53,7 +53,7 @@ const manyFiles = 2000
 /** V8 lets garbage grow to three times what is in use. With a small lab that is little, and the setting would slow the loading of modules down. */
 async function collectSooner(): Promise<void> {
   const { setFlagsFromString } = await import('node:v8')
-  setFlagsFromString('--heap-growing-percent=35')
+  setFlagsFromString('--heap-growing-percent=50')
 }
 
 /** As `requireLab`, where the rendering is enough. */
