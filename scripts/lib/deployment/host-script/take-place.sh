@@ -20,8 +20,8 @@ take_place() {
 
 # Words in threes: a new file, the name for what is kept, and the place. The new file gets that name, and then the two swap at once: renameat2(2) with
 # RENAME_EXCHANGE, which mv has only since Debian 13. Every Debian has perl-base, and Proxmox VE makes this call by its number, too (PVE/Tools.pm). A file
-# that cannot be swapped, as on ZFS before 2.2, is left as it was. The number goes by the
-# processor that Perl's ELF header names: amd64 or arm64. Fails where it broke off.
+# that cannot be swapped, as on ZFS before 2.2, is left as it was. The number goes by the processor that Perl's ELF header names: amd64 or arm64. Fails
+# where it broke off.
 exchange() {
   # shellcheck disable=SC2016
   perl -e 'open my $program, "<", $^X or exit;
