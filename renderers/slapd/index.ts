@@ -10,7 +10,7 @@ import { transition } from './transition.ts'
 
 export const slapd: Renderer<SlapdSettings> = {
   service: 'slapd',
-  version: 1,
+  version: 2,
   schema,
   problems,
   flows,

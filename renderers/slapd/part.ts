@@ -58,11 +58,14 @@ function filesOf(host: string, mine: SlapdSettings, onChange: Effect): readonly 
   const hole = { secret: 'slapd.certificate', kind: 'certificate-and-key', half: 'whole' } as const
   const urls = [...addresses.map((ip) => `ldaps://${socket(ip)}/`), 'ldapi:///']
   const names = base.split(',').map((part) => part.slice('dc='.length))
+  // slapd 2.5 says that it has started before it listens (measured on a busy machine: 2 of 150 times).
+  const listening = `until /usr/bin/ldapwhoami ${asRoot.join(' ')}; do sleep 0.2; done`
+  const framed = `${listening}; exec /usr/bin/ldapadd -c ${asRoot.join(' ')} -f ${framePath}`
   const waiting = {
     unit,
     after: ['networking.service'],
     interfaces: mine.interface === null ? [] : [mine.interface],
-    startPost: host === main ? `-/usr/bin/ldapadd -c ${asRoot.join(' ')} -f ${framePath}` : null,
+    startPost: host === main ? `-/usr/bin/timeout 10 /bin/sh -c '${framed}'` : null,
     stopPost: null,
     // Debian starts it by a script of System V: systemd does not know by itself which process to look after.
     service: [`PIDFile=${pidFile}`],

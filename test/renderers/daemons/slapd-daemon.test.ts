@@ -149,6 +149,16 @@ ${probes.map(({ title, run }) => `say '${title}' ${run.map((word) => `'${word}'`
   }
 })
 
+it('a new directory gets its frame also where slapd listens only a while after it has said that it runs', (folder) => {
+  const questions = `
+/etc/init.d/slapd stop >&2; rm /var/lib/ldap/*
+sed -n 's/^ExecStartPost=-//p' $unit | sh >&2 &
+sleep 1; /etc/init.d/slapd start >&2; wait
+say frame ldapsearch -LLL -Q -Y EXTERNAL -H ldapi:/// -b dc=visited,dc=example ou=people dn
+`
+  assert.match(answers(join(folder, 'people1'), questions).get('frame')?.output ?? '', 'dn: ou=people,')
+})
+
 it('a copy lets people in while the first server is lost, and takes no change that would be lost', (folder) => {
   const { value, password, url } = realmIn(folder)
   const questions = `
