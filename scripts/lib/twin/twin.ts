@@ -4,6 +4,7 @@ import { rm } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import pLimit from 'p-limit'
 import type { Bundle } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
 import { bareGuest, bareNode, type BareFile } from './machines/as-installed.ts'
@@ -155,6 +156,9 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
   }
   /** By visitor, the node that it is plugged into. */
   const plugged = new Map<Visitor, string>()
+  /** Several nodes may go or come at once; visitors are moved for one at a time, and never to one that is going. */
+  const inTurn = pLimit(1)
+  const going = new Set<string>()
   const plug = async (visitor: Visitor, node: string) => {
     await bridgeThere(node, visitor.bridge)
     await ip(visitorPortLines({ ...visitor, node }, wiring.visitors.indexOf(visitor)))
@@ -170,7 +174,7 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
       if (at !== node) continue
       for (const next of [visitor.node, ...visitor.elsewhere]) {
         // A node that is new to the lab may have no bridge yet.
-        if (next === node || !machine(next).on || !(await isBridge(next, visitor.bridge))) continue
+        if (next === node || going.has(next) || !machine(next).on || !(await isBridge(next, visitor.bridge))) continue
         await unplug(visitor)
         await plug(visitor, next)
         break
@@ -197,7 +201,8 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
     },
     moveVisitors,
     async powerOff(node) {
-      await moveVisitors(node)
+      going.add(node)
+      await inTurn(() => moveVisitors(node))
       const all = [machine(node), ...guestsOn(node).map(({ name }) => machine(name))].filter(({ on }) => on)
       await Promise.all(all.map((each) => each.powerOff()))
       for (const [visitor, at] of plugged) if (at === node) await unplug(visitor)
@@ -207,10 +212,13 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
     },
     async powerOn(node, isUp = () => {}) {
       await startNode(node)
+      going.delete(node)
       isUp(node)
       await Promise.all(guestsOn(node).map((guest) => startGuest(guest).then(() => isUp(guest.name))))
-      for (const visitor of wiring.visitors)
-        if (!plugged.has(visitor) && [visitor.node, ...visitor.elsewhere].includes(node)) await plug(visitor, node)
+      await inTurn(async () => {
+        for (const visitor of wiring.visitors)
+          if (!plugged.has(visitor) && [visitor.node, ...visitor.elsewhere].includes(node)) await plug(visitor, node)
+      })
     },
     cut: (node, how) => ip(cutLines(nodeWires(node), how)),
     line: ([one, other], from, to) => ip(lineLines(nodeWires(one), nodeWires(other), from, to)),

@@ -19,7 +19,7 @@ restore_copies() {
 # One copy of the plan. Fails where it has to be looked at again.
 restore_copy() {
   read_old
-  mend_back
+  fix_back
   content_of "$G/old/$f_index.back" && [ -n "$content" ] || return 1
   back_hash=$content
   copies_round=0
@@ -79,7 +79,7 @@ restore_copy() {
 }
 
 # What a revert lays was made when the step was staged. Where it is damaged by now it is made anew, as long as its source is whole.
-mend_back() {
+fix_back() {
   find_bytes "$old_file" "$old_hash" || return 0
   with_serial "$found" "$f_prefix" "$f_serial" | cmp -s - "$old_file.back" ||
     { with_serial "$found" "$f_prefix" "$f_serial" >"$old_file.back.tmp" && mv -fT "$old_file.back.tmp" "$old_file.back"; }
