@@ -96,6 +96,14 @@ own_key() {
   authkey=.${authkey%% *}
 }
 
+# Who joins does so before a reload or after it, never in between: it would stay in a ring that all others have left.
+lock_ring() {
+  [ -n "$LAB" ] || return 0
+  exec 6>"$LAB/.lab/ring.lock"
+  flock 6
+}
+unlock_ring() { exec 6>&-; }
+
 # load FOLDER: what corosync on that host keeps in memory, from its corosync.conf.
 load() {
   own_key "$1"
