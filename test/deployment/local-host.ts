@@ -140,8 +140,8 @@ export const call = (host: LocalHost, verb: string, ...args: string[]) =>
 
 /** From now on `before` is done, in Perl, right before two files are swapped; $place is the one that is replaced. */
 export function beforeSwap(host: LocalHost, before: string): void {
-  const call = `my $place = $_[4]; ${before}; CORE::syscall($_[0], @_[1 .. 5])`
-  host.write('/swap.pl', `BEGIN { *CORE::GLOBAL::syscall = sub { ${call} } }`)
+  const swap = `my $place = $_[4]; ${before}; CORE::syscall($_[0], @_[1 .. 5])`
+  host.write('/swap.pl', `BEGIN { *CORE::GLOBAL::syscall = sub { ${swap} } }`)
   host.replace('perl', 'exec /usr/bin/perl -e "$(cat "$QUORATE_ROOT/swap.pl")" "$@"')
 }
 
