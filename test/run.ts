@@ -123,3 +123,5 @@ for (const problem of problems) write(`${problem}\n`)
 const failed = Math.max(total - passed, problems.length > 0 ? 1 : 0)
 write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
 process.exitCode = problems.length > 0 ? 1 : 0
+// A test that failed may have left something open, for which the run would wait for ever.
+if (problems.length > 0) write('', () => process.exit())

@@ -24,8 +24,9 @@ async function outcomeOf(
     }
     return await new Promise((resolve) => {
       const words = typescript(join(top, 'test/run.ts'), '--dir', folder, ...args)
-      execFile(process.execPath, words, { cwd: top }, (error, stdout) => {
-        resolve([error === null ? 0 : Number(error.code), stdout.trimEnd().split('\n').at(-1) ?? ''])
+      execFile(process.execPath, words, { cwd: top, timeout: 300_000 }, (error, stdout) => {
+        const last = error?.killed === true ? 'it never ended' : stdout.trimEnd().split('\n').at(-1)
+        resolve([error === null ? 0 : Number(error.code), last ?? ''])
       })
     })
   })
@@ -64,6 +65,10 @@ const failing: Readonly<Record<string, readonly [files: Readonly<Record<string, 
   ],
   'a file that throws when it is loaded': [
     { 'a.test.ts': `throw new Error('x')\n`, 'b.test.ts': good },
+    '0 passed, 1 failed, 0 skipped',
+  ],
+  'a test that fails and leaves something open': [
+    { 'a.test.ts': `${head}test('a', () => { setInterval(() => {}, 1000); throw new Error('x') })\ntest.run()\n` },
     '0 passed, 1 failed, 0 skipped',
   ],
   'a test that never ends': [
