@@ -40,7 +40,7 @@ const outside: Readonly<Record<string, readonly RegExp[]>> = {
   'age-encryption': [/^scripts\/lib\/secrets\//],
   ajv: [/^scripts\/lib\/definition\//, /^scripts\/lib\/review\/contract\.ts$/],
   commander: [/^scripts\/cli\/(command-line|verbs)\.ts$/],
-  esbuild: [/^scripts\/build\//, /^scripts\/lib\/definition\/registry\.ts$/],
+  esbuild: [/^scripts\/build\/(build|text-files)\.js$/, /^scripts\/lib\/definition\/registry\.ts$/],
   nunjucks: [/^renderers\/shared\/templates\/template\.ts$/],
   'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
   ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/, /^scripts\/lib\/twin\/embedded\/[a-z-]+\.ts$/],

@@ -5,6 +5,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
 import { beforeSwap, call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { refusalOf } from '../../tools/failure-of.ts'
 
 const test = suite<{ host: LocalHost }>('what a person saves in the moment of a step')
 
@@ -122,6 +123,24 @@ test('into the file, on a file system that swaps nothing', async ({ host }) => {
   saving(host, 'nothing', ':')
   await call(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\nmine\n', 'old gone\n'])
+  assert.equal(beside(host), [])
+})
+
+test('nothing, on a host without Perl: the files come and go all the same', async ({ host }) => {
+  host.replace('perl', 'exit 127')
+  await activated(host)
+  assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
+  await call(host, 'revert', 'g1')
+  assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
+  assert.equal(beside(host), [])
+})
+
+test('nothing, and Perl alone is killed between two files: the step fails, and goes back', async ({ host }) => {
+  beforeSwap(host, 'kill "KILL", $$ if $place =~ /b.conf$/')
+  assert.match(await refusalOf(activated(host)), 'cannot be put in place')
+  beforeSwap(host, '')
+  await call(host, 'revert', 'g1')
+  assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
   assert.equal(beside(host), [])
 })
 

@@ -215,6 +215,43 @@ test('of confirm and revert at the same moment exactly one wins', async () => {
   assert.not.ok(winners.has('mixed'))
 })
 
+test('folders that were made for a file go with it, also where a step came between', async ({ host }) => {
+  const path = '/etc/web/deep/er/added.conf'
+  const gone = { path, mode: '0600', owner: 'root:root', store: 'disk', expect: sha('added\n'), op: 'remove' } as const
+  const steps = [wanted.files, [put('/etc/web/other.conf', 'x\n', 'absent')], [gone]]
+  const there: boolean[] = []
+  for (const [index, files] of steps.entries()) {
+    const generation = `g${index + 1}`
+    await stage(host.session, { ...wanted, generation, files })
+    await call(host, 'arm', generation, '600')
+    for (const verb of ['activate', 'confirm']) await call(host, verb, generation)
+    there.push(existsSync(join(host.root, 'etc/web/deep')))
+  }
+  assert.equal(there, [true, true, false])
+})
+
+test('systemd reads its units anew where a step changes one, and only there', async ({ host }) => {
+  const reloads = () => host.told().filter((line) => line === 'daemon-reload').length
+  for (const [generation, path, more] of [
+    ['g1', '/etc/web/other.conf', 0],
+    ['g2', '/etc/systemd/system/web.service', 1],
+  ] as const) {
+    await stage(host.session, { ...wanted, generation, files: [put(path, 'x\n', 'absent')] })
+    await call(host, 'arm', generation, '600')
+    const before = reloads()
+    for (const verb of ['activate', 'confirm']) await call(host, verb, generation)
+    assert.is(reloads() - before, more, path)
+  }
+})
+
+test('what would put or remove a file is not written down without a step', async ({ host }) => {
+  for (const [index, file] of wanted.files.entries()) {
+    await stage(host.session, { ...wanted, files: [file] })
+    assert.match((await failureOf(call(host, 'record', 'g1'))).message, 'without a step', String(index))
+    await call(host, 'discard', 'g1')
+  }
+})
+
 test('what was not activated cannot be confirmed', async ({ host }) => {
   await armed(host)
   assert.match((await failureOf(call(host, 'confirm', 'g1'))).message, 'was not activated')
