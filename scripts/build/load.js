@@ -27,9 +27,9 @@ export const entries = module.exports
 /** After a run that went well. Where nothing can be written the next one compiles again. */
 export function keepCompiled() {
   if (cachedData !== undefined && script.cachedDataRejected !== true) return
-  const code = script.createCachedData()
   const half = `${compiledFile}.${process.pid}`
   try {
+    const code = script.createCachedData()
     writeFileSync(half, Buffer.concat([sumOf(code), code]), { mode: 0o644 })
     renameSync(half, compiledFile)
   } catch {
