@@ -468,6 +468,29 @@ test('two voters get a third one before anything is taken from them, dear to los
   assert.equal(shape(rolled(old, young)), [['x@c'], ['vote@c'], ['x@a'], ['x@b']])
 })
 
+test('a part that leaves waits for who needed it, also where that one has to be put off', () => {
+  const user = (files: string, needs: readonly (readonly string[])[]) => ({
+    parts: [{ host: 'a', part: 'user', layer: 2, files, effect: { interrupts: ['vote@a'] } } as const],
+    group: { id: 'user', minimum: 0, members: [{ id: 'user@a', needs }] },
+  })
+  const bridge = {
+    parts: [{ host: 'a', part: 'bridge', layer: 1 } as const],
+    group: { id: 'bridge', minimum: 0, members: [{ id: 'bridge@a', provides: ['bridge:old@a'] }] },
+  }
+  const old = lab(
+    vpn('x', { a: 'text', b: 'text' }),
+    voters({ a: 1, b: 1 }, 'text'),
+    user('old', [['bridge:old@a']]),
+    bridge,
+  )
+  const young = lab(
+    vpn('x', { a: 'text', b: 'text', c: 'text' }),
+    voters({ a: 1, b: 1, c: 1 }, 'text'),
+    user('young', []),
+  )
+  assert.equal(shape(rolled(old, young)), [['x@c'], ['vote@c'], ['user@a'], ['bridge@a']])
+})
+
 test('what lets more in goes before all else, and what shuts out after it, in whichever order the rest has to go', () => {
   const wall = (text: string) =>
     ['a', 'b'].flatMap((host): PartSketch[] => [
