@@ -2,10 +2,9 @@
 import { renamedText } from './lib/analysis/renamed.ts'
 import { bothSides } from './lib/bundle/revisions/both-sides.ts'
 import { currentRevision } from './lib/bundle/revisions/current-revision.ts'
-import { diffChanges } from './lib/bundle/diff.ts'
+import { changedLines } from './lib/bundle/diff.ts'
 import { sinceDeployed } from './lib/bundle/revisions/since-deployed.ts'
 import type { Exit } from './lib/failure.ts'
-import { linesOf } from './lib/review/line-counts.ts'
 import { rolloutDocument } from './lib/review/rollout-document.ts'
 import { rolloutMermaid } from './lib/review/markdown/rollout-mermaid.ts'
 import { rolloutText } from './lib/review/text/rollout-text.ts'
@@ -40,7 +39,7 @@ export async function plan(options: PlanOptions, terminal: Terminal): Promise<Ex
     columns: terminal.columns,
     from: base.commit?.slice(0, 7) ?? null,
     to: await currentRevision(repoRootOf(options.lab)),
-    lines: linesOf(diffChanges(before, after, changes)),
+    lines: changedLines(before, after),
   }
   const document = () => rolloutDocument(result, before.hosts, after)
   terminal.out(printed(result, options, document, () => rolloutText(result, text)))

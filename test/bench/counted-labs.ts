@@ -4,12 +4,11 @@ import { renderers } from '../../renderers/index.ts'
 import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
 import { fixesOf } from '../../scripts/lib/analysis/fixes.ts'
 import { compare } from '../../scripts/lib/bundle/compare.ts'
-import { diffChanges } from '../../scripts/lib/bundle/diff.ts'
+import { changedLines, diffChanges } from '../../scripts/lib/bundle/diff.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { define, type Definition } from '../../scripts/lib/definition/definition.ts'
 import { reportProblems } from '../../scripts/lib/definition/report.ts'
 import { failuresText } from '../../scripts/lib/review/text/failures-text.ts'
-import { linesOf } from '../../scripts/lib/review/line-counts.ts'
 import { rolloutText } from '../../scripts/lib/review/text/rollout-text.ts'
 import { jumpHosts } from '../../scripts/lib/rollout/order.ts'
 import { plan } from '../../scripts/lib/rollout/plan.ts'
@@ -41,11 +40,11 @@ function workOf(additions: Additions, count: () => number): Readonly<Record<stri
   const next = define(largeLab({ ...additions, edition: 1 }), 'lab', renderers)
   const after = renderLab(next.lab!, renderers, next.secrets.fingerprints).rendering
   const changes = counted('diff', () => compare(before, after))
-  const diffs = counted('diff', () => diffChanges(before, after, changes))
+  counted('diff', () => diffChanges(before, after, changes))
   counted('plan', () => {
     const result = plan(before, after, changes, renderers, { last: jumpHosts(after) })
     assert.is(result.kind, 'rollout')
-    rolloutText(result, { columns: 120, from: null, to: null, lines: linesOf(diffs) })
+    rolloutText(result, { columns: 120, from: null, to: null, lines: changedLines(before, after) })
   })
   const failures = counted('failures', () => {
     const all = aftermaths(lab, before, renderers)

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { canonicalJson, sha256, sortedKeys } from '../../scripts/lib/bundle/canonical.ts'
+import { canonicalDigest, canonicalJson, sha256, sortedKeys } from '../../scripts/lib/bundle/canonical.ts'
 
 /** The same value, its maps built in the opposite order. */
 function reversed(value: unknown): unknown {
@@ -21,6 +21,16 @@ test('canonical JSON says the same as JSON and does not depend on the order of k
       assert.is(canonicalJson(reversed(value)), canonicalJson(value))
       assert.is(JSON.stringify(sortedKeys(reversed(value))), JSON.stringify(sortedKeys(value)))
     }),
+  )
+})
+
+test('a digest that is made piece by piece is that of the whole text', () => {
+  const members = fc.dictionary(fc.string(), fc.option(fc.array(fc.jsonValue()), { nil: undefined }))
+  fc.assert(
+    fc.property(fc.oneof(members, fc.dictionary(fc.string(), fc.jsonValue())), (value) => {
+      assert.is(canonicalDigest(value), sha256(canonicalJson(value)))
+    }),
+    { seed: 1 },
   )
 })
 

@@ -80,13 +80,14 @@ export function vpnGroups<Vpn extends AnyVpn>(
   own: (vpn: Vpn) => readonly Probe[],
 ): readonly Group[] {
   const networks = new Map<string, Group['members'][number][]>()
+  const asked = new Map<string, Ping>()
   for (const [host, { vpns }] of Object.entries(all)) {
     for (const vpn of Object.values(vpns)) {
       const { network, over, bridge = null } = vpn
       const [id, net] = outOfVpn(carrier, network, host)
       const needs = [[netId(over, host)], ...(bridge === null ? [] : [[`bridge:${bridge}@${host}`]])]
       const members = networks.get(network) ?? []
-      members.push({ id, host, votes: 1, needs, provides: [net], up: [...own(vpn), ...pings(vpn)] })
+      members.push({ id, host, votes: 1, needs, provides: [net], up: [...own(vpn), ...pings(vpn, asked)] })
       networks.set(network, members)
     }
   }
@@ -102,21 +103,27 @@ export function vpnGroups<Vpn extends AnyVpn>(
     }))
 }
 
-function pings(vpn: AnyVpn): readonly Probe[] {
+type Ping = Omit<Probe, 'title'>
+
+/** `asked`: by peer and address, what all who ask for it have in common. There is a probe for every pair of hosts. */
+function pings(vpn: AnyVpn, asked: Map<string, Ping>): readonly Probe[] {
   return vpn.peers.flatMap((peer) => {
     const ip = peer.addresses[0]?.ip
     if (ip === undefined) return []
-    return [
-      {
-        title: `${vpn.self.host} reaches ${peer.host} (${ip}) through ${vpn.network}`,
-        // Asks again until one is answered: over the internet a packet is lost now and then, and whenever keys expire.
-        run: ['ping', '-c', '1', '-i', '0.5', '-w', '2', ip],
-        exit: [0],
-        // With tinc, two hosts that met while a third one joined may be deaf for each other until keys expire, after 15 s.
-        withinSeconds: 30,
-        peers: [peer.host],
-        addressed: true,
-      },
-    ]
+    const ping = asked.get(`${peer.host} ${ip}`) ?? pingOf(peer.host, ip)
+    asked.set(`${peer.host} ${ip}`, ping)
+    return [{ title: `${vpn.self.host} reaches ${peer.host} (${ip}) through ${vpn.network}`, ...ping }]
   })
+}
+
+function pingOf(peer: string, ip: string): Ping {
+  return {
+    // Asks again until one is answered: over the internet a packet is lost now and then, and whenever keys expire.
+    run: ['ping', '-c', '1', '-i', '0.5', '-w', '2', ip],
+    exit: [0],
+    // With tinc, two hosts that met while a third one joined may be deaf for each other until keys expire, after 15 s.
+    withinSeconds: 30,
+    peers: [peer],
+    addressed: true,
+  }
 }

@@ -1,5 +1,5 @@
 /** One form for equal values: what is hashed, printed and stored does not depend on the order in which a map was built. */
-import { hash } from 'node:crypto'
+import { createHash, hash } from 'node:crypto'
 import type { Sha256 } from './rendering.ts'
 
 export { sortedKeys } from '../definition/sorted-keys.ts'
@@ -19,6 +19,27 @@ export function canonicalJson(value: unknown): string {
 /** SHA-256 of the text's UTF-8 bytes, hexadecimal. */
 export function sha256(text: string): Sha256 {
   return hash('sha256', text)
+}
+
+/** `sha256(canonicalJson(value))`, without that text ever being whole: of a large rollout it takes as much memory as the rollout does. */
+export function canonicalDigest(value: object): Sha256 {
+  const sum = createHash('sha256')
+  const add = (each: unknown): void => {
+    if (!Array.isArray(each)) return void sum.update(canonicalJson(each ?? null))
+    sum.update('[')
+    for (const [index, item] of each.entries()) {
+      if (index > 0) sum.update(',')
+      add(item)
+    }
+    sum.update(']')
+  }
+  const members = sortedEntries(value as Readonly<Record<string, unknown>>).filter(([, each]) => each !== undefined)
+  sum.update('{')
+  for (const [index, [key, each]] of members.entries()) {
+    sum.update(`${index > 0 ? ',' : ''}${JSON.stringify(key)}:`)
+    add(each)
+  }
+  return sum.update('}').digest('hex')
 }
 
 /** Plain code-unit order, for `sort`: the same on every machine, whatever its language. */

@@ -3,7 +3,7 @@ import { structuredPatch } from 'diff'
 import type { Id } from '../../../renderers/renderer.ts'
 import { byCodeUnits } from './canonical.ts'
 import type { Change } from './change.ts'
-import { placedFiles, type PlacedFile } from './placed-file.ts'
+import { placedFile, type PlacedFile } from './placed-file.ts'
 import type { Rendering } from './rendering.ts'
 import { secretsOf, shownText } from './text.ts'
 
@@ -47,6 +47,22 @@ export function diffChanges(before: Rendering, after: Rendering, changes: readon
   return all.toSorted((a, b) => byCodeUnits(a.hosts[0] ?? '', b.hosts[0] ?? '') || byCodeUnits(a.path, b.path))
 }
 
+/** How many lines a change adds or removes, whichever are more. Keeps no differences: in a large lab they take more memory than its plan. */
+export function changedLines(before: Rendering, after: Rendering): (change: Change) => number {
+  const known = new Map<string, number>()
+  const counted = ({ contentBefore, contentAfter }: Change) => {
+    const [old, young] = [shown(before, contentBefore), shown(after, contentAfter)]
+    const { added, removed } = countsOf(old, young, hunksBetween(old, young, 0))
+    return Math.max(added, removed)
+  }
+  return (change) => {
+    const key = `${change.contentBefore} ${change.contentAfter}`
+    const lines = known.get(key) ?? counted(change)
+    known.set(key, lines)
+    return lines
+  }
+}
+
 /** `tight`: the hunks without lines around. */
 type Lines = Pick<FileDiff, 'added' | 'removed' | 'hunks'> & { readonly tight: string | null }
 
@@ -71,16 +87,20 @@ function shown(rendering: Rendering, content: string | null): string | null {
 /** `byHunks`: what was found so far. Files that differ from host to host mostly change alike. */
 function linesOf(before: string | null, after: string | null, byHunks: Map<string, Lines>): Lines {
   const hunks = hunksBetween(before, after, 3)
-  if (hunks === null) return { added: count(after ?? ''), removed: count(before ?? ''), hunks, tight: null }
-  const lines = hunks.split('\n')
+  if (hunks === null) return { ...countsOf(before, after, hunks), hunks, tight: null }
   const found = byHunks.get(hunks) ?? {
-    added: starting(lines, '+'),
-    removed: starting(lines, '-'),
+    ...countsOf(before, after, hunks),
     hunks,
     tight: hunksBetween(before, after, 0),
   }
   byHunks.set(hunks, found)
   return found
+}
+
+function countsOf(before: string | null, after: string | null, hunks: string | null): Pick<Lines, 'added' | 'removed'> {
+  if (hunks === null) return { added: count(after ?? ''), removed: count(before ?? '') }
+  const lines = hunks.split('\n')
+  return { added: starting(lines, '+'), removed: starting(lines, '-') }
 }
 
 /** The difference of two texts in unified form, with so many lines around; null where one is not known, or where they are too different. */
@@ -153,5 +173,5 @@ function secretIds(rendering: Rendering, content: string | null): readonly Id[] 
 
 function find(rendering: Rendering, { host, path }: Change): PlacedFile | null {
   const bundle = Object.hasOwn(rendering.hosts, host) ? rendering.hosts[host] : undefined
-  return placedFiles(bundle).get(path) ?? null
+  return placedFile(bundle, path) ?? null
 }

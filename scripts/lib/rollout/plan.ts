@@ -1,6 +1,6 @@
 /** Changes → rollout, or the reasons why there is none. Pure. */
 import type { NewGuest, PerHost, Renderer } from '../../../renderers/renderer.ts'
-import { byCodeUnits, canonicalJson, sha256 } from '../bundle/canonical.ts'
+import { canonicalDigest, byCodeUnits } from '../bundle/canonical.ts'
 import type { Change } from '../bundle/change.ts'
 import type { Rendering } from '../bundle/rendering.ts'
 import { announced, announcedClaims } from './ordering/announced.ts'
@@ -199,5 +199,5 @@ function signed(
     ...(byHand.length > 0 ? { byHand } : {}),
     ...(makes.length > 0 ? { makes } : {}),
   } as const
-  return { ...rollout, digest: sha256(canonicalJson(rollout)) }
+  return { ...rollout, digest: canonicalDigest(rollout) }
 }

@@ -2,7 +2,7 @@
 import type { Effect, PerHost } from '../../../../renderers/renderer.ts'
 import { byCodeUnits } from '../../bundle/canonical.ts'
 import type { Change } from '../../bundle/change.ts'
-import { placedFiles } from '../../bundle/placed-file.ts'
+import { placedFile } from '../../bundle/placed-file.ts'
 import type { FileManifest, PartManifest } from '../../bundle/rendering.ts'
 import { grouped } from '../grouped.ts'
 import { partOf, type World } from '../world.ts'
@@ -66,7 +66,7 @@ export function manifestOf(world: World, host: string, part: string): PartManife
 /** The file as it will be; as it was, where it goes. Throws for a change of a file that is not there. */
 export function fileOf(world: World, change: Change): FileManifest {
   const side = change.kind === 'removed' ? world.before : world.after
-  const file = placedFiles(side.rendering.hosts[change.host]).get(change.path)?.file
+  const file = placedFile(side.rendering.hosts[change.host], change.path)?.file
   if (file === undefined) throw new Error(`a change is about ${change.path} on ${change.host}, which is not there`)
   return file
 }
