@@ -77,6 +77,7 @@ units_changed() {
 # Which of the units that will be told something are active and enabled now: what a revert has to bring back.
 remember_units() {
   [ ! -e "$G/units" ] || return 0
+  remembered=$NL
   read_plan
   for line in $plan; do
     IFS=$TAB
@@ -84,6 +85,8 @@ remember_units() {
     set -- $line
     unset IFS
     case $1:${2-}:$# in act:systemctl:4 | first:systemctl:4) ;; *) continue ;; esac
+    ! is_line "$4" "$remembered" || continue
+    remembered=$remembered$4$NL
     if systemctl is-active "$4" >/dev/null 2>&1 </dev/null; then unit_active=active; else unit_active=inactive; fi
     if systemctl is-enabled "$4" >/dev/null 2>&1 </dev/null; then unit_enabled=enabled; else unit_enabled=disabled; fi
     printf '%s %s %s\n' "$4" "$unit_active" "$unit_enabled" || return 1

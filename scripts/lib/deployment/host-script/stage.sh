@@ -5,7 +5,7 @@ verb_open() {
   check_fence
   refuse_unless_over
   case $1 in *[!a-z0-9-]* | '') refuse input 'not the name of a generation' ;; esac
-  { mkdir -p "$S/generations" && mkdir "$S/generations/$1" "$S/generations/$1/new" "$S/generations/$1/old"; } ||
+  { { [ -d "$S/generations" ] || mkdir -p "$S/generations"; } && mkdir "$S/generations/$1" "$S/generations/$1/new" "$S/generations/$1/old"; } ||
     refuse state "cannot make generation $1"
   choose "$1"
   upload=$G
