@@ -57,6 +57,7 @@ function common(name: string, address: string, { hostKey, login, chrony, authkey
       content: '[Journal]\nStorage=volatile\nRuntimeMaxUse=16M\n',
     },
     ...ownVariables,
+    ...idleGenerators,
     ...(chrony ? onlyWatching : []),
     ...cluster,
   ]
@@ -114,6 +115,11 @@ ExecStart=/bin/sh /usr/local/lib/quorate-twin/variables.sh
     content: '[Unit]\nWants=twin-variables.service\n',
   },
 ]
+
+/** They find nothing to do in a container, and systemd starts them whenever it reads its units. An empty file hides one (systemd.generator(7)). */
+const idleGenerators: readonly BareFile[] = 'debug getty gpt-auto hibernate-resume run system-update tpm2'
+  .split(' ')
+  .map((name) => ({ path: `/etc/systemd/system-generators/systemd-${name}-generator`, mode: 0o644, content: '' }))
 
 /** A machine's clock is that of the kernel it shares with everybody: chronyd asks for the time there, and sets nothing (-x). */
 const onlyWatching: readonly BareFile[] = [
