@@ -1,4 +1,4 @@
-/** The demo lab with a wiki, and back to the lab before it. */
+/** The demo lab before it has a wiki, and what brings one. */
 import { wikiFiles, wikiName, type Surroundings } from '../deployment/labs/wiki-lab.ts'
 import type { Edit } from './edited-lab.ts'
 
@@ -12,16 +12,13 @@ const { 'services/custom.yaml': item = '', ...files } = wikiFiles(around)
 const lease = 'lease: 48h\n'
 const named = `${lease}options: ['${wikiName(around)}']\n`
 
-export const withWiki: readonly Edit[] = [
+export const beforeWiki: readonly Edit[] = [
   ['services/proxmox.yaml', null, 'version: 9\n'],
   ['lab.yaml', 'platform: proxmox', 'platform: proxmox\npackages: install'],
+]
+
+export const withWiki: readonly Edit[] = [
   ['services/custom.yaml', 'forwarding:\n', `${item}forwarding:\n`],
   ['services/dnsmasq.yaml', lease, named],
   ...Object.entries(files).map(([file, text]): Edit => [file, null, text]),
-]
-
-export const withoutWiki: readonly Edit[] = [
-  ['services/custom.yaml', item, ''],
-  ['services/dnsmasq.yaml', named, lease],
-  ...Object.keys(files).map((file): Edit => [file, '', null]),
 ]

@@ -1,6 +1,6 @@
 /**
  * One pull request and one deployment: a container is made, gets what it runs, and is there by its name through HAProxy. On simulated hosts, where the deployer is
- * killed at some of the messages; on real machines see test/twin/machines/wiki.test.ts. At each message:
+ * killed at some of the messages; on real machines see test/twin/machines/kept-base-and-wiki.test.ts. At each message:
  *
  *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- deployment/guests/wiki
  */

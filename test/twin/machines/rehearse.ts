@@ -80,16 +80,22 @@ export function rehearse(folder: string, ...words: readonly string[]): Promise<R
   )
 }
 
-/** Runs a test's own program, a file in inside/, in an enclosure for the nodes of a lab with some edits; gives the last line that it printed. */
-export async function runInside(lab: string, program: string, more: readonly Edit[] = []): Promise<string> {
+/** Runs a test's own program, a file in inside/, in an enclosure for the nodes of a lab with some edits, and with those of a `change` besides; gives the last line that it printed. */
+export async function runInside(
+  lab: string,
+  program: string,
+  more: readonly Edit[] = [],
+  change: readonly Edit[] = [],
+): Promise<string> {
   const edits = [onRelease(lab), ...more]
-  const { rendering } = await renderEdited(lab, edits)
+  const { rendering } = await renderEdited(lab, [...edits, ...change])
   const images = await imagesFor([rendering], { folder: '/var/cache/quorate/images', making: () => {} })
   const enclosure = await openEnclosure(join(top, lab))
   const lines: string[] = []
   const order: StageOrder = {
     lab,
     edits,
+    change,
     folder: join(enclosure.folder, 'machines'),
     cgroup: enclosure.cgroup,
     images,

@@ -16,6 +16,8 @@ export interface StageOrder {
   readonly lab: string
   /** Made before anything is deployed. */
   readonly edits: readonly Edit[]
+  /** Those that make the other side of a rehearsal. */
+  readonly change: readonly Edit[]
   readonly folder: string
   readonly cgroup: string
   readonly images: Readonly<Record<string, Image>>
@@ -33,20 +35,18 @@ export interface OwnStage {
   sideOf(rendering: Rendering): Furnished
 }
 
-/** What happens is told on standard error. `change`: edits that make the other side of a rehearsal; `bases`: where deployed bases are kept. */
-export async function ownStage({
-  change = [],
-  ...kept
-}: { readonly change?: readonly Edit[]; readonly bases?: string } = {}): Promise<OwnStage> {
-  const { lab, edits, folder, cgroup, images } = JSON.parse(process.argv[2] ?? '') as StageOrder
+/** What happens is told on standard error. `bases`: where deployed bases are kept. */
+export async function ownStage(kept: { readonly bases?: string } = {}): Promise<OwnStage> {
+  const { lab, edits, change, folder, cgroup, images } = JSON.parse(process.argv[2] ?? '') as StageOrder
   const base = await renderEdited(lab, edits)
   const changed = async (more: readonly Edit[]) => (await renderEdited(lab, [...edits, ...more])).rendering
+  const after = change.length === 0 ? base : await renderEdited(lab, [...edits, ...change])
   const context = await openContext(
     {
       ...kept,
-      wiring: wiringOf([base.lab]),
+      wiring: wiringOf([base.lab, after.lab]),
       before: base.rendering,
-      after: change.length === 0 ? base.rendering : await changed(change),
+      after: after.rendering,
       absent: [],
       base: null,
       commit: null,

@@ -1,0 +1,43 @@
+/**
+ * A base that is kept for the next rehearsal, and on it one pull request and one deployment: see test/deployment/guests/wiki.test.ts. The container itself is
+ * played by its node's stand-ins.
+ */
+import { readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import * as assert from 'uvu/assert'
+import { inFolder } from '../../tools/folders.ts'
+import { beforeWiki, withWiki } from '../wiki-edits.ts'
+import type { Found } from './inside/wiki.ts'
+import { leftBehind, runInside, twin } from './rehearse.ts'
+
+const run = () => runInside('scripts/demo/lab', 'wiki.ts', beforeWiki, withWiki)
+
+twin(
+  'machines with a kept base are as those on which it was deployed; a wiki that a pull request adds is there by its name, through HAProxy, after one deployment; and a damaged base is not used',
+  () =>
+    inFolder(async (bases) => {
+      process.env['QUORATE_TEST_BASES'] = bases
+      const first = JSON.parse(await run()) as Found
+      const { base, wiki } = JSON.parse(await run()) as Found
+      // Until the lab has a haproxy.cfg, that of Debian's package is there.
+      const dns1 =
+        'mixed: /etc/dnsmasq.conf old, /etc/dnsmasq.names old, /etc/haproxy/haproxy.cfg neither, /etc/haproxy/wiki.pem old'
+      const held = { dns1, dns2: 'old', pve1: 'unchanged', pve2: 'unchanged', pve3: 'unchanged', wiki: 'old' }
+      assert.equal(first.base, { wasKept: false, again: [0, 0], held, votes: ['3', '3', '3'] })
+      assert.equal(base, { ...first.base, wasKept: true })
+
+      assert.equal(wiki?.exits, [null, 0, 0], JSON.stringify(wiki?.why))
+      assert.is(wiki?.left, 0, 'the same again has nothing to do')
+      assert.is(wiki?.guest.filter((detail) => detail.startsWith('is made: container 110 on pve1')).length, 1)
+      assert.equal([wiki?.name, wiki?.page], ['10.0.1.53', 'all that we know'])
+      assert.ok(wiki?.certificate, 'HAProxy shows a certificate')
+
+      const [name = ''] = readdirSync(bases)
+      writeFileSync(join(bases, name, 'pve2.tar'), 'no disk')
+      assert.is(await run(), '', 'it ends before any machine runs')
+      assert.equal(readdirSync(bases), [], 'and the next one begins with nothing')
+      assert.equal(leftBehind(), [])
+    }),
+)
+
+twin.run()
