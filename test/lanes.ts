@@ -60,18 +60,19 @@ const long: readonly string[] = [
   'twin/machines/web-edits',
 ].map((name) => `${name}.test.ts`)
 
-/** Files of the twin, and folders of the others: those that take longest come first, so that the lanes end together. */
+/** Files of the twin, and runs of the others: those that take longest come first, so that the lanes end together. */
 const longestFirst = [
   ...['operated', 'broken-line'].map((name) => `twin/machines/${name}.test.ts`),
   'deployment/faults/accidents.test.ts',
-  ...['lock-out', 'wiki', 'fresh', 'rehearsal', 'kept-base'].map((name) => `twin/machines/${name}.test.ts`),
+  ...['kept-base-and-wiki', 'lock-out', 'fresh', 'rehearsal'].map((name) => `twin/machines/${name}.test.ts`),
+  ...['faults', 'step', 'cluster', 'run'].map((room) => `deployment/${room}`),
+  'others',
   'package',
-  ...['faults', 'step', 'cluster', 'run', 'state', 'guests'].map((room) => `deployment/${room}`),
-  'renderers/daemons',
   'twin',
+  'deployment',
+  ...['state', 'guests'].map((room) => `deployment/${room}`),
   'deployment/services',
   'deployment/host-script',
-  'twin/embedded',
   'rollout',
   'bench',
 ]
@@ -121,21 +122,21 @@ const machines = pLimit(3)
 const lanes = pLimit(availableParallelism() + 1)
 
 const early = others.filter((file) => !ofTheBare.includes(file))
-/** A folder is one run: its files load the same code, and copy the same deployed hosts. A long file is one by itself. */
-const runOf = (file: string) => (long.includes(file) ? file : dirname(file))
+/** Files of one run load their code once, and copy the same deployed hosts. A long file is one by itself. */
+const runOf = (file: string) =>
+  long.includes(file)
+    ? file
+    : ([dirname(file), dirname(dirname(file))].find((folder) => longestFirst.includes(folder)) ?? 'others')
 const shares = inOrder(early.map(runOf)).map((name) => early.filter((file) => runOf(file) === name))
 
-/** On this machine only those are not run once more that take long, and of which nothing was skipped on the bare one. */
+/** On this machine only those are not run once more that take long, and of which nothing was skipped on the bare one. No lane has more to do. */
 async function runBare(): Promise<readonly Outcome[]> {
-  const { counts, ...outcome } = await outcomeOf(bare, ['--costs'], 10)
+  const { counts, ...outcome } = await outcomeOf(bare, ['--costs'], 7)
   const whole = outcome.costs
     .filter(({ skipped, processor }) => skipped === 0 && processor >= 2)
     .map(({ file }) => file)
   const again = others.filter((file) => ofTheBare.includes(file) && !whole.includes(file))
-  return [
-    { ...outcome, counts: [...counts.slice(0, 2), 0] },
-    ...(again.length === 0 ? [] : [await runFiles(again, 10)]),
-  ]
+  return [{ ...outcome, counts: [...counts.slice(0, 2), 0] }, ...(again.length === 0 ? [] : [await runFiles(again, 7)])]
 }
 
 const outcomes = (

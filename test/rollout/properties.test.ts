@@ -41,6 +41,9 @@ function rotated<T>(items: readonly T[], turn: number): readonly T[] {
 /** Those that are too rare to wait for, and the first of those that are drawn by chance. */
 const labs: Case[] = [twoWays([]), twoWays(['a2']), deadMaster()]
 
+/** Seeds in the order in which they are tried. Those that few faults wait for come early, which only saves time. */
+const turns = [...new Set([0, 1, 2, 117, 147, 158, 224, 427, 478, 909, 929, ...Array(tried).keys()])]
+
 test('the simulator finds every fault that is planted in the planner', async () => {
   const planner = await plannerSource()
   assert.not(isFound(loaded(planner), 200), 'a planner without a planted fault')
@@ -57,11 +60,7 @@ test('the simulator finds every fault that is planted in the planner', async () 
 
 /** Whether a lab shows what is wrong with a planner. */
 function isFound(planner: typeof plan, most = tried): boolean {
-  for (let index = 0; index < most; index += 1) {
-    const lab = (labs[index] ??= randomLab(index))
-    if (judged(planner, lab).faults.length > 0) return true
-  }
-  return false
+  return turns.slice(0, most).some((seed) => judged(planner, (labs[seed] ??= randomLab(seed))).faults.length > 0)
 }
 
 /** A guest with a foot on either of two nodes, which promise nothing: too rare a lab to wait for. */

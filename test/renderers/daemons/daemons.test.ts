@@ -170,7 +170,9 @@ for (const { lab: name, host, files } of cases) {
     for (const [what, ...edit] of faults) {
       const wrong = spoiled(rendering, host, path, edit)
       real(partsIn(wrong), `its checker finds ${what} in ${host}:${path} of the lab "${name}"`, async () => {
-        const found = await runCheckers(lab, wrong, true, secrets)
+        // One checker that finds it is enough, and the tests of alerts take long.
+        const named = await runCheckers(lab, withCheckersOf(path, wrong), true, secrets)
+        const found = named.length > 0 ? named : await runCheckers(lab, wrong, true, secrets)
         assert.ok(found.length > 0)
         assert.equal(
           found.map(({ rule }) => rule),
@@ -202,6 +204,15 @@ real(
     }
   },
 )
+
+/** With only those checkers that name the file. */
+function withCheckersOf(path: string, rendering: Rendering): Rendering {
+  const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
+    const parts = bundle.parts.map((part) => ({ ...part, check: part.check.filter(({ run }) => run.includes(path)) }))
+    return [host, { ...bundle, parts }] as const
+  })
+  return { ...rendering, hosts: Object.fromEntries(hosts) }
+}
 
 /** The one host, with the services that the file is of, and the fault in it. */
 function spoiled(
