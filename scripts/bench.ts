@@ -4,7 +4,7 @@ import { sortedKeys } from './lib/bundle/canonical.ts'
 import { ansibleSeconds, ansibleVersion } from './lib/bench/ansible.ts'
 import { userSpaceCarriers } from './lib/bench/carriers.ts'
 import { footprint } from './lib/bench/footprint.ts'
-import { launcher, onHosts } from './lib/bench/on-hosts.ts'
+import { onHosts } from './lib/bench/on-hosts.ts'
 import { sshdPath } from './lib/bench/openssh.ts'
 import { previews } from './lib/bench/previews.ts'
 import type { BenchReport } from './lib/bench/report.ts'
@@ -37,7 +37,7 @@ export async function bench(options: BenchOptions, terminal: Terminal): Promise<
     return 0
   }
   note('size and start-up\n')
-  const size = await footprint(launcher, runs)
+  const size = await footprint(runs)
   note('preview: check, render both sides, compare, diff, plan\n')
   const preview = await previews(runs)
   const hostsReached = sshdPath === null ? null : await onHosts(hosts, runs, delay, note)

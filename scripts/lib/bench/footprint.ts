@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../roots.ts'
 import { runProgram } from './run-program.ts'
 import { interleaved, type Timed } from './timing.ts'
+import { asInstalled } from './as-installed.ts'
 
 export interface Footprint {
   /** Bytes of the package itself as it is installed, and of everything that it depends on. Null where npm cannot tell. */
@@ -22,14 +23,13 @@ export interface Footprint {
   readonly starts: Readonly<Record<'node' | 'help' | 'check', Timed>>
 }
 
-/** `launcher`: what `quorate` runs. */
-export async function footprint(launcher: string, runs: number): Promise<Footprint> {
+export async function footprint(runs: number): Promise<Footprint> {
   const node = async (...args: readonly string[]) => {
     await runProgram(process.execPath, args)
   }
   const folder = mkdtempSync(join(tmpdir(), 'quorate-installed-'))
   try {
-    const installed = asInstalled(launcher, folder)
+    const installed = asInstalled(folder)
     const starts = await interleaved(
       {
         node: () => node('-e', '0'),
@@ -44,17 +44,6 @@ export async function footprint(launcher: string, runs: number): Promise<Footpri
   }
 }
 
-/** The launcher as an installed package has it, with the running build behind it: in a checkout it would look first whether the sources have changed. */
-function asInstalled(launcher: string, folder: string): string {
-  const build = new URL('./quorate.js', import.meta.url)
-  if (!existsSync(fileURLToPath(build))) return launcher
-  for (const name of ['dist', 'scripts']) mkdirSync(join(folder, name))
-  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }\n')
-  writeFileSync(join(folder, 'dist/quorate.js'), `export * from ${JSON.stringify(build.href)}\n`)
-  const copy = join(folder, 'scripts/launcher.js')
-  copyFileSync(launcher, copy)
-  return copy
-}
 
 async function installedSize(): Promise<NonNullable<Footprint['size']>> {
   const packed = await runProgram('npm', ['pack', '--dry-run', '--json'], { cwd: packageRoot })

@@ -10,8 +10,6 @@ import { runProgram } from './run-program.ts'
 import { openStage, type BenchStage, type Way } from './stage.ts'
 import { interleaved, timed } from './timing.ts'
 
-/** What `quorate` runs. */
-export const launcher = join(packageRoot, 'scripts', 'launcher.js')
 /** The agent is in no group, so there is one wave, and in it nothing is waited for but that the unit that was told keeps running. */
 const soakSeconds = stableSeconds
 
@@ -98,7 +96,7 @@ async function roundTrips(stage: BenchStage, hosts: number) {
 
 /** A whole run of `quorate deploy --apply` in a process of its own; how many steps it confirmed. */
 async function deployed(stage: BenchStage, way: Way): Promise<{ readonly steps: number }> {
-  const args = [launcher, 'bench-part', 'deploy', '--lab', stage.lab]
+  const args = [stage.launcher, 'bench-part', 'deploy', '--lab', stage.lab]
   const said = await runProgram(process.execPath, args, { cwd: stage.folder, stdin: JSON.stringify(stage.reach(way)) })
   const outcome = JSON.parse(said) as Outcome
   return { steps: outcome.steps.length }

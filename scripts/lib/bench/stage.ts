@@ -7,11 +7,14 @@ import { agentSources } from './lab-sources.ts'
 import { startOpenSsh } from './openssh.ts'
 import { startRelay } from './relay.ts'
 import { runProgram } from './run-program.ts'
+import { asInstalled } from './as-installed.ts'
 
 export interface BenchStage {
   /** Of the lab. */
   readonly lab: string
   readonly folder: string
+  /** What `quorate` runs. */
+  readonly launcher: string
   readonly keys: Keys
   /** By how the hosts are come in to: straight, or through relays that hold every message up. */
   doors(way: Way): readonly Door[]
@@ -61,6 +64,7 @@ export async function openStage(hosts: number, delayMs: number): Promise<BenchSt
   return {
     lab,
     folder,
+    launcher: asInstalled(folder),
     keys: { identity: servers.identity, knownHosts },
     doors: (way) =>
       Object.keys(addresses).map((host, index) => ({ host, port: portsOf(way)[index] ?? 0, root: servers.root(host) })),
