@@ -65,16 +65,16 @@ const longestFirst = [
   ...['operated', 'broken-line'].map((name) => `twin/machines/${name}.test.ts`),
   'deployment/faults/accidents.test.ts',
   ...['kept-base-and-wiki', 'lock-out', 'fresh', 'rehearsal'].map((name) => `twin/machines/${name}.test.ts`),
-  ...['faults', 'step', 'cluster', 'run'].map((room) => `deployment/${room}`),
+  'deployment/faults',
   'others',
-  'package',
+  ...['step', 'cluster', 'guests', 'run', 'state'].map((room) => `deployment/${room}`),
   'twin',
+  'package',
   'deployment',
-  ...['state', 'guests'].map((room) => `deployment/${room}`),
   'deployment/services',
   'deployment/host-script',
-  'rollout',
   'bench',
+  'rollout',
 ]
 
 interface Outcome {

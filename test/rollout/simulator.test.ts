@@ -6,7 +6,7 @@
  *
  *   QUORATE_SEED=1234 npm run -s test:unit -- rollout/simulator
  *
- * With QUORATE_EVERY_CASE=1 twenty times as many random labs are drawn. properties.test.ts finds every fault that it plants in the first thousand.
+ * With QUORATE_EVERY_CASE=1 twenty times as many random labs are drawn, and of four nodes all are tried instead of every seventh. properties.test.ts finds every fault that it plants in the first thousand.
  */
 import { env } from 'node:process'
 import { test } from 'uvu'
@@ -16,8 +16,9 @@ import { judged } from './simulator/judged.ts'
 import { type Case, told } from './simulator/lab-case.ts'
 import { randomLab } from './simulator/random-lab.ts'
 import { smallLabs } from './simulator/small-labs.ts'
+import { someOf, isEveryCase } from '../tools/cases.ts'
 
-const cases = env['QUORATE_EVERY_CASE'] === '1' ? 20_000 : 1_000
+const cases = isEveryCase ? 20_000 : 1_000
 
 function report(what: string, lab: Case, faults: readonly string[]): string {
   return [what, ...faults.slice(0, 5), told(lab)].join('\n')
@@ -43,9 +44,9 @@ test('no lab that is drawn by chance breaks a rollout, and nothing is refused fo
 })
 
 for (const nodes of [1, 2, 3, 4]) {
-  test(`every lab of ${nodes} nodes with a quorum on a VPN: nothing breaks it`, () => {
+  test(`labs of ${nodes} nodes with a quorum on a VPN: nothing breaks them`, () => {
     let count = 0
-    for (const lab of smallLabs(nodes)) {
+    for (const lab of someOf([...smallLabs(nodes)], nodes < 4 ? 1 : 7)) {
       count += 1
       const { faults } = judged(plan, lab)
       if (faults.length > 0) throw new Error(report(`lab ${count} of ${nodes} nodes`, lab, faults))

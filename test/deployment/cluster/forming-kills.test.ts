@@ -9,8 +9,8 @@ import * as assert from 'uvu/assert'
 import { between } from '../between.ts'
 import { disturbed, type At } from '../faults/disturbance.ts'
 import { allVote, startFreshCluster, votesIn } from '../labs/fresh-cluster.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
-const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
 const pace = 20
 const leaseSeconds = 45
 
@@ -37,7 +37,7 @@ test('whenever the deployer is killed while nodes become a cluster, one more run
   assert.ok(['cluster-enter', 'cluster-move', 'cluster-let', 'cluster-known'].every((verb) => verbs.has(verb)))
   const cases = all
     // The third node joins as the second did.
-    .filter(({ host, verb, nth }) => isWhole || (nth === 1 && verb !== 'cluster-moved' && host !== 'pve3'))
+    .filter(({ host, verb, nth }) => isEveryCase || (nth === 1 && verb !== 'cluster-moved' && host !== 'pve3'))
     .flatMap((at) => (['before', 'after'] as const).map((when) => ({ at, when })))
     // Before one message is after the one before it, but for the first.
     .filter(({ when }, index) => when === 'after' || index === 0)

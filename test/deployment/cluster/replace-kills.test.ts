@@ -13,8 +13,8 @@ import { between, never, type Message } from '../between.ts'
 import { allVote, votesIn } from '../labs/fresh-cluster.ts'
 import { replaced, startReplaced, type ReplacedLab } from '../labs/replaced-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
-const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
 const pace = 20
 const leaseSeconds = 60
 
@@ -60,7 +60,7 @@ test('whenever the deployer is killed while a dead node is replaced, one more ru
   const all = await messages()
   assert.ok(turns.every((verb) => all.some((at) => at.verb === verb)))
   const cases = all
-    .filter(({ verb, nth }) => isWhole || (nth === 1 && turns.includes(verb)))
+    .filter(({ verb, nth }) => isEveryCase || (nth === 1 && turns.includes(verb)))
     .flatMap((at) => (['before', 'after'] as const).map((when) => ({ at, when })))
   const faults: string[] = []
   for (const { at, when } of cases) {

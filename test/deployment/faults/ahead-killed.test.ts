@@ -5,6 +5,7 @@ import { disturbed } from './disturbance.ts'
 import { remainsOn, untilQuiet } from '../remains.ts'
 import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side } from '../labs/watched-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { someOf } from '../../tools/cases.ts'
 
 /** What is sent to the second host while the first one is watched, and what ends that. */
 const messages = [
@@ -16,7 +17,7 @@ const messages = [
 test('whenever it is killed, the next run finishes, and nothing of the files that were sent ahead is left', () =>
   closing(startWatchedLab(100), async (lab) => {
     // To the hosts a death before a message is one after the message before it.
-    for (const at of messages) {
+    for (const at of someOf(messages, 2)) {
       const what = `killed before ${at.host} ${at.verb}`
       const side = other(lab.sideOf('n3') as Side)
       const { isMet } = await disturbed(lab, { kind: 'fault', fault: 'killed', when: 'before', at }, sides[side])

@@ -6,8 +6,8 @@
  * A message that writes nothing is met before only: to the host and to the deployer it is the same whether it was carried out. And of several
  * in a row on a host the first one stands for all: the host is in the same state at each.
  *
- * Faults meet the host that changes second, with one that is new and one that is old beside it, and of these every fifth one is tried. All, on all
- * three hosts, which takes fifteen times as long:
+ * Faults meet the host that changes second, with one that is new and one that is old beside it, and of these every seventh one is tried. All, on all
+ * three hosts, which takes twenty times as long:
  *
  *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- every-message
  */
@@ -19,17 +19,19 @@ import { between } from '../between.ts'
 import { disturbed, type At, type Disturbance, type Disturbed, type Fault } from './disturbance.ts'
 import { untilQuiet, remainsOn, timersOn } from '../remains.ts'
 import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
-const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
-const struck: readonly string[] = isWhole ? hosts : ['n2']
+const struck: readonly string[] = isEveryCase ? hosts : ['n2']
 const pace = 100
-const sideBySide = 3
+const sideBySide = isEveryCase ? 3 : 2
 /** Verbs that write nothing on the host. */
 const reading = ['inspect', 'look', 'probe', 'validate']
 /** Verbs that are sent to several hosts at the same time. */
 const together = ['fence', 'lease renew', 'lease drop']
 /** Milliseconds before and after the timer. However busy this machine is, the first comes before it, and the last after it. */
-const lateness = [-20_000, -200, -50, -20, -10, 0, 10, 20, 50, 200, 20_000]
+const lateness = isEveryCase
+  ? [-20_000, -200, -50, -20, -10, 0, 10, 20, 50, 200, 20_000]
+  : [-20_000, -20, 0, 20, 20_000]
 
 test('whatever breaks at whatever message, one more run makes every host wholly new or wholly old', async () => {
   const labs: WatchedLab[] = []
@@ -40,7 +42,7 @@ test('whatever breaks at whatever message, one more run makes every host wholly 
     await allOf(Array.from({ length: sideBySide }), async () => labs.push(await startWatchedLab(pace)))
     // Before and after take turns in the list, so every second one is not simply every other.
     const all = allCases(await messagesOf(labs[0] as WatchedLab))
-    const cases = all.filter(({ kind }, index) => isWhole || kind === 'race' || index % 5 === 0).values()
+    const cases = all.filter(({ kind }, index) => isEveryCase || kind === 'race' || index % 7 === 0).values()
     await Promise.all(
       labs.map(async (lab) => {
         for (const each of cases) {

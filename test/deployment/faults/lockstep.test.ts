@@ -1,6 +1,6 @@
 /**
  * A router's password changes on simulated hosts: in turn, and whatever breaks, never for good on some of them only. Breaks meet the master and one of the
- * two backups, which are told the same at the same time, and every second one is tried; with QUORATE_EVERY_CASE=1 both, and all.
+ * two backups, which are told the same at the same time, and every third one is tried; with QUORATE_EVERY_CASE=1 both, and all.
  */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -9,10 +9,10 @@ import { disturbed, type Disturbance } from './disturbance.ts'
 import { remainsOn, untilQuiet } from '../remains.ts'
 import { hosts, passwords, startRouterLab, type RouterLab, type Side } from '../labs/router-lab.ts'
 import { unwell } from '../labs/small-lab.ts'
+import { someOf, isEveryCase } from '../../tools/cases.ts'
 
-const sideBySide = 3
-const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
-const struck = isWhole ? hosts : ['n1', 'n2']
+const sideBySide = isEveryCase ? 3 : 2
+const struck = isEveryCase ? hosts : ['n1', 'n2']
 
 const test = suite<{ labs: RouterLab[]; lab: RouterLab }>('lockstep')
 
@@ -118,7 +118,7 @@ const cases = struck.flatMap((host) =>
 test('killed or restarted at every message that counts: no two masters stay, and one more run makes all alike', async ({
   labs,
 }) => {
-  const left = cases.filter((_case, index) => isWhole || index % 2 === 0).values()
+  const left = someOf(cases, 3).values()
   const found: string[] = []
   await Promise.all(
     labs.map(async (lab) => {

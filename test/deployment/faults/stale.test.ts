@@ -11,6 +11,7 @@ import { disturbed } from './disturbance.ts'
 import { differences, remainsOn, stateOf, timersOn } from '../remains.ts'
 import { smallRendering } from '../labs/small-lab.ts'
 import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
+import { someOf } from '../../tools/cases.ts'
 
 const test = suite<{ lab: WatchedLab }>('a stale deployer')
 
@@ -39,7 +40,8 @@ const situations: readonly Situation[] = [
   { verb: 'settle', prepare: leaveUnsettled },
 ]
 
-for (const { verb, prepare, target = theOther } of situations) {
+// That a host refuses each of them is in host-script/host.test.ts.
+for (const { verb, prepare, target = theOther } of someOf(situations, 2)) {
   test(`woken before its ${verb} it writes nothing, and whoever took over goes on`, async ({ lab }) => {
     const { bench, clock } = lab
     const now = lab.sideOf('n1') as Side

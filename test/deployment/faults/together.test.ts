@@ -10,8 +10,9 @@ import { pacedClock } from '../../../scripts/lib/twin/embedded/clock.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { between, type Between } from '../between.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
-const rounds = 16
+const rounds = isEveryCase ? 16 : 8
 const sideBySide = 2
 const pace = 4
 /** Calls for the lease, of all deployers at all hosts, after which one of them is at work. */

@@ -9,6 +9,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { guestLab } from '../labs/guest-lab.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
 const wiki = 'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\ncreate: { storage: tank }\n'
 const labOf = (survives: string, guest = wiki) =>
@@ -119,7 +120,7 @@ test('after any moves and edits it has one job to each other node, with a target
   let at = 'pve3'
   for (const [to, target] of fc.sample(turns, {
     seed: 7,
-    numRuns: process.env['QUORATE_EVERY_CASE'] === '1' ? 25 : 2,
+    numRuns: isEveryCase ? 25 : 2,
   })) {
     if (to !== at) move(bench, at, to)
     at = to

@@ -14,6 +14,7 @@ import { startBench, type Bench } from '../bench.ts'
 import { disturbed, type At } from '../faults/disturbance.ts'
 import { guestLab } from '../labs/guest-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
 const guest = (create: string) => `type: lxc
 vmid: 110
@@ -47,11 +48,10 @@ test('a guest that does not come up with a change has what it had before, and ru
   }))
 
 test('killed at any message, the guest runs with what it had or with all that is new, and one more run ends it', async () => {
-  const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
-  const verbs = isWhole ? ['open', 'stage', 'arm', 'activate', 'confirm'] : ['activate']
+  const verbs = isEveryCase ? ['open', 'stage', 'arm', 'activate', 'confirm'] : ['activate']
   const faults: string[] = []
   for (const verb of verbs) {
-    for (const when of isWhole ? (['before', 'after'] as const) : (['after'] as const)) {
+    for (const when of isEveryCase ? (['before', 'after'] as const) : (['after'] as const)) {
       await withGuest(async (bench) => {
         const at: At = { host: 'pve1', verb, nth: 1 }
         const held = { bench, clock: bench.lab.clock, note: () => {} }

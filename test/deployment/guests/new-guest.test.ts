@@ -14,6 +14,7 @@ import { startBench, type Bench } from '../bench.ts'
 import { between } from '../between.ts'
 import { disturbed, type At } from '../faults/disturbance.ts'
 import { guestLab, labFile } from '../labs/guest-lab.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
 const pace = 20
 const lab = guestLab()
@@ -332,9 +333,8 @@ test('killed at any message, one more run makes the guest, once', async () => {
     })
     assert.is((await bench.deploy(lab, { connect })).exit, 0)
   })
-  const isWhole = process.env['QUORATE_EVERY_CASE'] === '1'
   const verbs = ['fence', 'make', 'made', 'stage', 'arm', 'activate', 'confirm', 'record', 'prune']
-  const writing = isWhole ? verbs : ['fence', 'make', 'activate']
+  const writing = isEveryCase ? verbs : ['fence', 'make', 'activate']
   const cases = all.filter(
     ({ host, verb, nth }) =>
       nth === 1 && writing.includes(verb) && (host === 'wiki' || ['make', 'made'].includes(verb)),

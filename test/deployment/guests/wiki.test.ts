@@ -15,6 +15,7 @@ import { disturbed, type At } from '../faults/disturbance.ts'
 import { guestLab, labFile } from '../labs/guest-lab.ts'
 import { wikiFiles, wikiName, type Surroundings } from '../labs/wiki-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
 const around: Surroundings = {
   network: 'public',
@@ -78,7 +79,7 @@ test('killed at any message, one more run brings all of it, and the same again h
   const few = [0.3, 0.6, 0.9].map((part) => writing[Math.floor(part * writing.length)] as At)
   const faults: string[] = []
   let met = 0
-  for (const at of process.env['QUORATE_EVERY_CASE'] === '1' ? writing : few) {
+  for (const at of isEveryCase ? writing : few) {
     await onHosts(async (bench) => {
       const held = { bench, clock: bench.lab.clock, note: () => {} }
       const { isMet } = await disturbed(held, { kind: 'fault', fault: 'killed', when: 'after', at }, after)

@@ -12,6 +12,7 @@ import { disturbed, type Disturbance } from '../faults/disturbance.ts'
 import { meshRendering } from '../labs/mesh-lab.ts'
 import { remainsOn, untilQuiet } from '../remains.ts'
 import { unwell } from '../labs/small-lab.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
 const key = 'tinc.mesh.n2'
@@ -96,7 +97,7 @@ const cases = (['n1', 'n2'] as const).flatMap((host) =>
     .filter((verb) => host !== 'n2' || verb !== 'prepare')
     .flatMap((verb, index): readonly Disturbance[] =>
       (['killed', 'restarted'] as const)
-        .filter((_fault, turn) => process.env['QUORATE_EVERY_CASE'] === '1' || turn === index % 2)
+        .filter((_fault, turn) => isEveryCase || turn === index % 2)
         .map((fault) => ({ kind: 'fault', fault, when: 'after', at: { host, verb, nth: 1 } })),
     ),
 )

@@ -11,6 +11,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { withDeparting } from '../../../scripts/lib/deployment/state/departing.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { everyService, services, type Files } from '../labs/every-service.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
 interface Context {
   bench: Bench
@@ -118,7 +119,7 @@ test('a node with all of them leaves: it is reached as before, and what it did f
 })
 
 const forOthers = ['k3s', 'etcd', 'haproxy', 'prometheus', 'zerotier', 'slapd', 'dnsmasq', 'keepalived', 'time']
-const together = process.env['QUORATE_EVERY_CASE'] === '1' ? [] : forOthers
+const together = isEveryCase ? [] : forOthers
 const alone = Object.keys(services).filter((service) => !together.includes(service))
 
 for (const leaving of [together, ...alone.map((service) => [service])].filter(({ length }) => length > 0)) {

@@ -5,9 +5,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { halfway, killsIn, ofOneHost } from './kills.ts'
 import { inRepository, launcher, leftBehind, startRehearsal, twin } from './rehearse.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
 // A probe writes nothing: to the host it is the same whether the power goes before it or after it.
-killsIn(ofOneHost, 'node-rebooted', process.env['QUORATE_EVERY_CASE'] === '1' ? halfway : ['armed', 'activated'])
+killsIn(ofOneHost, 'node-rebooted', isEveryCase ? halfway : ['armed', 'activated'])
 
 /** A person who enters a machine and types these lines. */
 function look(folder: string, host: string, lines: string) {
