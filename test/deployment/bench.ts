@@ -103,8 +103,6 @@ export async function startBench(
         connect,
         clock: lab.clock,
         report: (event) => void events.push(event),
-        // Half of what simulated hosts cost are probes. A test of what happens during a soak asks for more of them.
-        lookSeconds: 60,
         owner: 'test',
         run: 'by hand',
         token: `t${(runs += 1)}`,

@@ -1,17 +1,7 @@
 /** What quorate takes up on a disk, and how long it takes to start, against a Node that does nothing. */
-import {
-  copyFileSync,
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../roots.ts'
 import { runProgram } from './run-program.ts'
 import { interleaved, type Timed } from './timing.ts'
@@ -43,7 +33,6 @@ export async function footprint(runs: number): Promise<Footprint> {
     rmSync(folder, { recursive: true })
   }
 }
-
 
 async function installedSize(): Promise<NonNullable<Footprint['size']>> {
   const packed = await runProgram('npm', ['pack', '--dry-run', '--json'], { cwd: packageRoot })

@@ -1,8 +1,6 @@
 /** What takes a way to the hosts: a run with nothing to do, and one that changes files, against ssh and sftp alone. */
-import { join } from 'node:path'
 import type { Outcome } from '../deployment/outcome.ts'
 import { stableSeconds } from '../rollout/duration.ts'
-import { packageRoot } from '../roots.ts'
 import { bareNode, bareSsh, bareUpload } from './floor.ts'
 import { filesPerHost } from './lab-sources.ts'
 import { compared, type BenchReport } from './report.ts'

@@ -7,4 +7,6 @@ export interface Clock {
   after(ms: number, act: () => void): () => void
   /** How many times faster than a wall clock; 1 where it is not given. This machine's own work takes that much longer by it. */
   readonly pace?: number
+  /** Between two looks during a soak, which always ends with one. Absent: as on real hosts. */
+  readonly soakPauseMs?: number
 }

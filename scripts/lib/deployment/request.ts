@@ -66,8 +66,6 @@ export interface DeployRequest {
   readonly token: string
   /** The lease's length; a killed run blocks the next one for that long, and until its timers have fired. 60 where it is not given. */
   readonly leaseSeconds?: number
-  /** See `Tools`. */
-  readonly lookSeconds?: number
 }
 
 /** All hosts, everything whole, nothing of anybody else's touched: what a run is asked where nobody asks for more. */

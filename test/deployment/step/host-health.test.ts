@@ -112,7 +112,7 @@ async function struck(bench: Bench, change: (state: string) => string, times = 1
       })(),
     )
   }
-  const outcome = await bench.deploy(two, { report, lookSeconds: 5 })
+  const outcome = await bench.deploy(two, { report, clock: { ...bench.lab.clock, soakPauseMs: 5000 } })
   await Promise.all(blows)
   return outcome
 }

@@ -16,7 +16,7 @@ const pauseMs = 1000
 /** So long members may go on naming one that is away (measured: a node is out 7 s after its VPN was stopped). */
 const noticeMs = 10_000
 /** Between two looks during a soak: a ring that was left and joined again meanwhile has another id, however short it was. */
-const soakPauseSeconds = 5
+const soakPauseMs = 5000
 
 /**
  * Why it did not become well in time, or did not stay well; null where all is well.
@@ -24,7 +24,7 @@ const soakPauseSeconds = 5
  * where what the members agree on changes, until `asked.until`.
  */
 export async function settledOrNot(
-  { session, clock, soaks, lookSeconds = soakPauseSeconds }: Omit<Tools, 'report'>,
+  { session, clock, soaks }: Omit<Tools, 'report'>,
   asked: Asked,
 ): Promise<string | null> {
   const within = asked.groups.flatMap(({ members }) => members.flatMap(({ up }) => up))
@@ -44,7 +44,7 @@ export async function settledOrNot(
   let lastWell = first
   let { common } = state
   while (clock.now() < whole + soak) {
-    await clock.sleep(Math.min(lookSeconds * 1000, whole + soak - clock.now()))
+    await clock.sleep(Math.min(clock.soakPauseMs ?? soakPauseMs, whole + soak - clock.now()))
     state = await look(session, asked)
     // It went since the last look. Where that may be the step's own doing, noticed late, a daemon has as long as if it had been noticed at once.
     const patient = lastWell < first + noticeMs ? Math.max(latest, first + noticeMs) : lastWell

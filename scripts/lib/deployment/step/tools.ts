@@ -9,6 +9,4 @@ export interface Tools {
   readonly report: Report
   /** Called when all that a step changed is well, and has only to stay so for its soak. */
   readonly soaks?: () => void
-  /** Between two looks during a soak, which always ends with one. 5 where it is not given. */
-  readonly lookSeconds?: number
 }
