@@ -21,14 +21,22 @@ const step = (id: number, part: string, host: string) => ({
   part,
   writes: [{ host, changes: [], acts: [{ unit: `${part}.service`, do: 'restart' }] }],
 })
-const rollout = { waves: [[step(1, 'vpn', 'a')], [step(2, 'vpn', 'b')], [step(3, 'dns', 'b')], [step(4, 'vpn', 'c')]] }
+const steps = [
+  step(1, 'vpn', 'a'),
+  step(2, 'vpn', 'b'),
+  step(3, 'dns', 'b'),
+  step(4, 'vpn', 'c'),
+  step(5, 'net', 'a'),
+  step(6, 'net', 'b'),
+]
+const rollout = { waves: steps.map((each) => [each]) }
 
 function stage(full: number) {
   const wall = wallClock()
   const soaks = soaksOf(wall, full)
-  soaks.hear({ kind: 'planned', rollout, steps: 4 } as unknown as Event)
+  soaks.hear({ kind: 'planned', rollout, steps: 6 } as unknown as Event)
   const tell = (id: number, phase: Phase) =>
-    soaks.hear({ kind: 'phase', step: id, steps: 4, hosts: [], phase, detail: '', takingBack: false })
+    soaks.hear({ kind: 'phase', step: id, steps: 6, hosts: [], phase, detail: '', takingBack: false })
   /** What a soak of 12 s takes on the wall, and by the deployment's clock. */
   const soak = async (id: number): Promise<readonly [wall: number, deployment: number]> => {
     const [began, by] = [wall.now(), soaks.clock.now()]
@@ -41,19 +49,26 @@ function stage(full: number) {
   return { wall, soaks, tell, soak }
 }
 
-test('what a first host has gone through takes a sixth of the time on the others, and as long as ever by the deployment', async () => {
+test('what a first host has gone through takes an eighth of the time on the others, and as long as ever by the deployment', async () => {
   const { soaks, soak } = stage(Infinity)
   assert.equal(await soak(1), [12_000, 12_000])
-  assert.equal(await soak(2), [2000, 12_000])
+  assert.equal(await soak(2), [1500, 12_000])
   assert.equal(await soak(3), [12_000, 12_000], 'another kind of step')
-  assert.equal(await soak(4), [2000, 12_000])
+  assert.equal(await soak(4), [1500, 12_000])
   assert.equal(soaks.shortened(), [2, 4])
+})
+
+test('what the rollout ends with is waited for in full on its last host, and not on its first', async () => {
+  const { soaks, soak } = stage(Infinity)
+  assert.equal(await soak(5), [1500, 12_000])
+  assert.equal(await soak(6), [12_000, 12_000])
+  assert.equal(soaks.shortened(), [5])
 })
 
 test('from the step on in which something is to go wrong, all takes as long as on real hosts', async () => {
   const { soaks, soak } = stage(4)
   await soak(1)
-  assert.equal(await soak(2), [2000, 12_000])
+  assert.equal(await soak(2), [1500, 12_000])
   assert.equal(await soak(4), [12_000, 12_000])
   assert.equal(soaks.shortened(), [2])
 })
@@ -76,8 +91,8 @@ test('once a step has failed the clock is right again, for the hosts take it bac
   tell(1, 'probed')
   tell(2, 'gated')
   await soaks.clock.sleep(12_000)
-  assert.is(soaks.clock.now() - wall.now(), 10_000)
-  soaks.hear({ kind: 'failed', step: 2, steps: 4, hosts: ['b'], why: '' })
+  assert.is(soaks.clock.now() - wall.now(), 10_500)
+  soaks.hear({ kind: 'failed', step: 2, steps: 6, hosts: ['b'], why: '' })
   assert.is(soaks.clock.now(), wall.now())
   const began = wall.now()
   await soaks.clock.sleep(12_000)
