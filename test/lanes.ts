@@ -31,6 +31,8 @@ const { values: options } = parseArgs({
 })
 const words = options['no-skips'] ? ['--no-skips'] : []
 const env = options.long ? { ...process.env, QUORATE_EVERY_CASE: '1' } : process.env
+// Every Node.js reads these certificates before it starts, which takes longer than the start. Only npm needs them, in the tests of the package.
+const { NODE_EXTRA_CA_CERTS: _certificates, ...offline } = env
 const [part = 1, parts = 1] = options.part.split('/').map(Number)
 const bare = join(import.meta.dirname, '../.ci/bare')
 const run = join(import.meta.dirname, 'run.ts')
@@ -86,7 +88,10 @@ interface Outcome {
 
 /** What a program that ends as run.ts does came to. `niceness`: how far it stands back for others, 0 to 19. */
 async function outcomeOf(program: string, args: readonly string[], niceness: number): Promise<Outcome> {
-  const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawn(program, args, {
+    env: args.some((word) => word.startsWith('package/')) ? env : offline,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   if (child.pid !== undefined) setPriority(child.pid, niceness)
   let output = ''
   const hear = (chunk: Buffer) => void (output += chunk.toString())
