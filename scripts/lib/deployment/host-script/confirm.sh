@@ -19,6 +19,7 @@ verb_confirm() {
   check_fence
   choose "$1"
   noted activated || refuse state "generation $1 was not activated"
+  scratch
   let_go || refuse failed "$trouble"
   lock
   if ! turn prepared confirmed && ! turn armed confirmed; then

@@ -35,7 +35,6 @@ hold_unit() {
 let_go() {
   trouble=
   noted 'held by ' '*' && grep '^held by \|^let go$' "$G/journal" | tail -n 1 | grep -q '^held' || return 0
-  scratch
   read_plan
   for line in $plan; do
     case $line in act"$TAB"*) with_fields "${line#*"$TAB"}" undo ;; esac
