@@ -4,7 +4,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { File, Text } from '../../renderers/renderer.ts'
 import { compare } from '../../scripts/lib/bundle/compare.ts'
-import { diffChanges, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
+import { changedLines, diffChanges, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
 import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { shownText } from '../../scripts/lib/bundle/text.ts'
@@ -51,6 +51,13 @@ test('the hunks, applied to the one text, give the other; the counts are those o
       )
     }),
   )
+})
+
+test('a plan counts the lines that are added or those that are removed, whichever are more, for each host by itself', () => {
+  const texts: Readonly<Record<string, string>> = { n1: 'a\nx\nc\n', n2: 'x\ny\nz\nb\nc\n', n3: 'x\n', n4: 'a\nx\nc\n' }
+  const before = rendering(Object.keys(texts), () => file('/a', ['a\nb\nc\n']))
+  const after = rendering(Object.keys(texts), (name) => file('/a', [texts[name] ?? '']))
+  assert.equal(compare(before, after).map(changedLines(before, after)), [1, 3, 3, 1])
 })
 
 test('the same difference on several hosts is told once, with the hosts in order', () => {
