@@ -99,4 +99,24 @@ test('a host that loses its power after the activation comes back with the old f
   assert.is(next.exit, 0, JSON.stringify(next.failure))
 })
 
+test('and has them as soon as it has started, before any deployer comes in', async ({ bench }) => {
+  const node = bench.lab.node('n1')
+  const restarted = async () => {
+    const before = content(bench)
+    node.refuse()
+    await node.kill()
+    await node.boot()
+    const after = content(bench)
+    node.accept()
+    return [before, after]
+  }
+  let held: Promise<readonly string[]> | undefined
+  await bench.deploy(two, {
+    report: (event) => {
+      if (event.kind === 'phase' && event.phase === 'activated') held ??= restarted()
+    },
+  })
+  assert.equal(await held, ['two\n', 'one\n'])
+})
+
 test.run()
