@@ -92,7 +92,7 @@ function shorterSoaks(steps: readonly number[]): readonly string[] {
   if (steps.length === 0) return []
   const ids = [...new Set(steps)].toSorted((a, b) => a - b).join(', ')
   return [
-    `the full wait after ${steps.length === 1 ? 'step' : 'steps'} ${ids}: another host went through the same in full, so the rollout went on sooner, and the units were watched meanwhile`,
+    `the full wait after ${steps.length === 1 ? 'step' : 'steps'} ${ids}: it is left to another host with the same step, so the rollout went on sooner, and the units were watched meanwhile`,
   ]
 }
 
