@@ -109,7 +109,7 @@ export async function startBench(
         ...more,
       }),
     async close() {
-      await lab.close()
+      await lab.close('for good')
       removeHosts(folder)
     },
   }

@@ -8,6 +8,8 @@ sync() {
     }
   done
 }
+# A host has 10 GiB free, whatever this machine has.
+df() { printf 'Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/sda1 20971520 10485760 10485760 50%% /\n'; }
 # pmxcfs decides what may be changed below /etc/pve; root may do everything in a plain folder.
 sim_may() {
   case " $*" in *" $QUORATE_ROOT/etc/pve/"*) ;; *) return 0 ;; esac

@@ -58,8 +58,8 @@ export interface EmbeddedLab {
   node(host: string): EmbeddedNode
   /** Messages to all hosts since the start. */
   messages(): number
-  /** Ends all connections, programs and timers. The folders stay. */
-  close(): Promise<void>
+  /** Ends all connections, programs and timers. The folders stay; `'for good'`: nobody will switch them on again, which is quicker. */
+  close(how?: 'for good'): Promise<void>
 }
 
 /** The simulated programs. */
@@ -209,9 +209,9 @@ export async function startEmbeddedLab({
     folder: (host) => node(host).folder,
     node,
     messages: () => [...nodes.values()].reduce((sum, host) => sum + host.node.messages(), 0),
-    async close() {
+    async close(how) {
       clearInterval(looking)
-      await Promise.all([...nodes.values()].map((host) => host.close()))
+      await Promise.all([...nodes.values()].map((host) => host.close(how === undefined)))
       await processes.close()
     },
   }

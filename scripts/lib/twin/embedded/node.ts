@@ -65,7 +65,8 @@ export interface StartedNode {
   readonly node: EmbeddedNode
   /** Runs a program on the host; resolves when it has ended, and at once where the host is off. */
   run(argv: readonly string[]): Promise<void>
-  close(): Promise<void>
+  /** `isKept`: somebody may switch its folder on again. */
+  close(isKept: boolean): Promise<void>
 }
 
 /** Cleared when the power goes: what systemd and the kernel hold in memory. */
@@ -175,7 +176,8 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
       done()
       settle()
     }
-    const child = spawn(['/bin/sh', '-c', command])
+    // A shell that would only start another one is left out.
+    const child = spawn(command === 'sh -s' ? ['/bin/sh', '-s'] : ['/bin/sh', '-c', command])
     if (/\bsh -s\b/.test(command)) child.stdin.write(atHand.text)
     const asked = async () => {
       if (!message() || !(await mayRun(channel))) return false
@@ -220,7 +222,7 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
     server.listen(0, '127.0.0.1', resolve)
   })
 
-  const powerOff = async () => {
+  const powerOff = async (isKept = true) => {
     on = false
     rmSync(join(sim, 'on'), { force: true })
     timers.clear()
@@ -228,7 +230,7 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
     breakConnections()
     await processes.kill(name)
     // What others write from now on is not here.
-    if (existsSync(join(sim, 'pmxcfs'))) spawnSync(join(options.shims, 'pmxcfs'), ['keep'], { env })
+    if (isKept && existsSync(join(sim, 'pmxcfs'))) spawnSync(join(options.shims, 'pmxcfs'), ['keep'], { env })
     for (const part of volatile)
       for (const file of readdirSync(join(sim, part))) rmSync(join(sim, part, file), { recursive: true, force: true })
   }
@@ -269,7 +271,7 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
     failNextExec: (how) => {
       failure = how
     },
-    kill: powerOff,
+    kill: () => powerOff(),
     boot: async () => {
       if (!on) await powerOn()
     },
@@ -279,15 +281,15 @@ export async function startNode(options: NodeOptions): Promise<StartedNode> {
   return {
     node,
     run,
-    close: () => (closing ??= end()),
+    close: (isKept) => (closing ??= end(isKept)),
   }
 
-  async function end(): Promise<void> {
+  async function end(isKept: boolean): Promise<void> {
     clearInterval(ticking)
     for (const watcher of watchers) watcher.close()
     const closed = new Promise<void>((resolve) => void server.close(() => resolve()))
     node.thaw()
-    await powerOff()
+    await powerOff(isKept)
     await closed
     time.close()
   }

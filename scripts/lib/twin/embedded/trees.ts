@@ -27,8 +27,10 @@ export function followTrees(shared: string, hosts: () => readonly StartedNode[])
       const first = nodes.find(({ node }) => existsSync(join(node.folder, simFolder, 'on')))
       if (first === undefined) return
       const trees = namesIn(join(shared, 'pve'))
+      // Nobody reads the tree of a host that has the shared one mounted.
+      const alone = nodes.filter(({ node }) => !mountedAt(node.folder).includes('/.lab/pve/'))
       const all = [
-        ...nodes.map(({ node }) => join(node.folder, ownTree)),
+        ...alone.map(({ node }) => join(node.folder, ownTree)),
         ...trees.map((at) => join(shared, 'pve', at)),
       ]
       for (const tree of all) {
