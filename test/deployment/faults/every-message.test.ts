@@ -25,7 +25,7 @@ const struck: readonly string[] = isEveryCase ? hosts : ['n2']
 const pace = 100
 const sideBySide = isEveryCase ? 3 : 2
 /** Verbs that write nothing on the host. */
-const reading = ['inspect', 'look', 'probe', 'validate']
+const reading = ['inspect', 'fencing', 'look', 'probe', 'validate']
 /** Verbs that are sent to several hosts at the same time. */
 const together = ['fence', 'lease renew', 'lease drop']
 /** Milliseconds before and after the timer. However busy this machine is, the first comes before it, and the last after it. */

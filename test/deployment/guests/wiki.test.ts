@@ -74,7 +74,7 @@ test('killed at any message, one more run brings all of it, and the same again h
     const again = await bench.deploy(after)
     assert.equal([again.exit, again.steps], [0, []])
   })
-  const asks = ['inspect', 'look', 'probe', 'show']
+  const asks = ['inspect', 'fencing', 'look', 'probe', 'show']
   const writing = all.filter(({ verb }) => !asks.includes(verb))
   const few = [0.3, 0.6, 0.9].map((part) => writing[Math.floor(part * writing.length)] as At)
   const faults: string[] = []

@@ -11,10 +11,10 @@ verb_inspect() {
   record fence "$fence_number"
   read_lease
   [ "$lease_left" -eq 0 ] || record lease "$lease_left" "$lease_owner" "$lease_run"
-  for each in manifest deployed; do
-    case $each in manifest) find_known manifest.json ;; *) find_known deployed ;; esac
-    [ ! -f "$known_at" ] || record "$each" "$(base64 -w0 <"$known_at")"
-  done
+  find_known manifest.json
+  [ ! -f "$known_at" ] || record manifest "$(base64 -w0 <"$known_at")"
+  find_known deployed
+  [ ! -f "$known_at" ] || show_deployed <"$known_at"
   [ ! -f "$S/failed" ] || record failed "$(base64 -w0 <"$S/failed")"
   list_generations
   for each in $generations; do
@@ -30,9 +30,7 @@ verb_inspect() {
   [ ! -e "$R/etc/network/interfaces.new" ] || record interfaces-new
   # As sd_booted(3) tells it.
   [ -d "$R/run/systemd/system" ] || record no-systemd
-  ha_state
-  record ha "$ha_is"
-  if [ "$ha_is" = armed ] && can_disarm; then record disarms; fi
+  verb_fencing
   if read_ha_note; then record rearm "$ha_step" "$ha_left"; fi
   show_held
   show_cluster
@@ -41,6 +39,20 @@ verb_inspect() {
   show_troubles
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_noted
   questions
+}
+
+# A few words of JSON, to which ends of lines mean nothing: they need no base64.
+show_deployed() {
+  deployed_text=
+  while IFS= read -r line || [ -n "$line" ]; do deployed_text="$deployed_text $line"; done
+  record deployed "${deployed_text:--}"
+}
+
+# Only how HA is: that is asked before every step that could cost the quorum.
+verb_fencing() {
+  ha_state
+  record ha "$ha_is"
+  if [ "$ha_is" = armed ] && can_disarm; then record disarms; fi
 }
 
 # What the files are that the input asks for, and whether those that we wrote are as they were written: all of them, or ($1 asked) the ones asked for.

@@ -137,9 +137,12 @@ export async function lookAt(
   texts: readonly string[] = [],
 ): Promise<Look> {
   const input = [...paths.map((path) => ['path', path]), ...texts.map((path) => ['text', path])]
-  const answer = await session.ask(host, 'look', [], input, 30_000)
-  if (answer.refused !== null) throw refusal(host, 'be inspected', answer.refused)
-  return factsOf(host, answer)
+  return await asked(host, session, 'look', input)
+}
+
+/** Asks how HA is, and nothing else. */
+export function haOn(host: string, session: Session): Promise<Pick<Facts, 'host' | 'ha' | 'canDisarm'>> {
+  return asked(host, session, 'fencing', [])
 }
 
 /** Asks one host. Throws a FailureError where it does not answer. */
@@ -156,7 +159,11 @@ export async function inspect(host: string, session: Session, questions = noQues
     ...(questions.keys ?? []).map((id) => ['key', id]),
     ...(questions.guests ?? []).map((id) => ['guest', String(id)]),
   ]
-  const answer = await session.ask(host, 'inspect', [], input, 30_000)
+  return await asked(host, session, 'inspect', input)
+}
+
+async function asked(host: string, session: Session, verb: string, input: readonly Fields[]): Promise<Facts> {
+  const answer = await session.ask(host, verb, [], input, 30_000)
   if (answer.refused !== null) throw refusal(host, 'be inspected', answer.refused)
   return factsOf(host, answer)
 }
@@ -181,7 +188,7 @@ function factsOf(host: string, { records }: HostAnswer): Facts {
         ? null
         : { leftSeconds: number(host, 'lease', lease[1]), owner: text(lease[2]), run: text(lease[3]) },
     manifest: manifest === undefined ? null : manifestOf(host, manifest[1]),
-    deployed: deployed === undefined ? null : (json(host, 'deployed', deployed[1]) as Deployed | null),
+    deployed: deployed === undefined ? null : (json(host, 'deployed', deployed.slice(1).join('\t')) as Deployed | null),
     ...(failed === undefined ? {} : { failed: text(failed[1]) }),
     generations: all('generation').map(([, name, state, left]) => ({
       name: name ?? '',
@@ -246,12 +253,12 @@ function isRsa(publicHalf: string): boolean {
 }
 
 /** A file of the host side's own: only a damaged disk, or somebody's hand, makes it anything but JSON; and its copy was damaged as well. */
-function json(host: string, name: string, base64: string | undefined): object | null {
+function json(host: string, name: string, written: string): object | null {
   const next = removing(host, name)
   const what = `its /var/lib/quorate/${name} is not what was written there`
   let value: unknown
   try {
-    value = JSON.parse(text(base64))
+    value = JSON.parse(written)
   } catch (error) {
     throw garbled(host, what, error, next)
   }
@@ -265,7 +272,7 @@ function removing(host: string, name: string): string {
 
 /** What a host holds is planned with, so it has to have the form of a bundle; what is in it concerns that host alone. */
 function manifestOf(host: string, base64: string | undefined): Bundle {
-  const value: Partial<Bundle> | null = json(host, 'manifest.json', base64)
+  const value: Partial<Bundle> | null = json(host, 'manifest.json', text(base64))
   const isBundle =
     value?.format === 1 && value.host === host && Array.isArray(value.parts) && Array.isArray(value.groups)
   if (isBundle && typeof value.services === 'object') return value as Bundle

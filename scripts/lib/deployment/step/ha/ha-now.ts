@@ -1,6 +1,6 @@
 /** Where a lost quorum may make a watchdog reset a node at this moment. */
 import { FailureError } from '../../../failure.ts'
-import { inspect, type Facts } from '../../state/inspect.ts'
+import { haOn, type Facts } from '../../state/inspect.ts'
 import type { Session } from '../../host/session.ts'
 
 export interface HaFact extends Pick<Facts, 'host' | 'ha' | 'canDisarm'> {
@@ -13,7 +13,7 @@ export function haNow(session: Session, hosts: readonly string[]): Promise<reado
   return Promise.all(
     hosts.map(async (host): Promise<HaFact> => {
       try {
-        return await inspect(host, session)
+        return await haOn(host, session)
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
         return { host, ha: 'unknown', canDisarm: false, why: error.failure.what }
