@@ -9,4 +9,6 @@ export interface Clock {
   readonly pace?: number
   /** Between two looks during a soak, which always ends with one. Absent: as on real hosts. */
   readonly soakPauseMs?: number
+  /** The longest time between two questions whether daemons are well yet, or HA is. Absent: as on real hosts. */
+  readonly againMs?: number
 }

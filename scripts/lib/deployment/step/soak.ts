@@ -31,9 +31,9 @@ export async function settledOrNot(
   const patience = Math.max(0, ...within.map((probe) => probe.withinSeconds)) * 1000
   const latest = Math.min(asked.until, clock.now() + patience)
   let state = await look(session, asked)
-  for (let pause = firstPauseMs; state.why !== null; pause = Math.min(2 * pause, pauseMs)) {
+  for (let pause = firstPauseMs; state.why !== null; pause = Math.min(2 * pause, clock.againMs ?? pauseMs)) {
     if (clock.now() >= latest) return state.why
-    await clock.sleep(pause)
+    await clock.sleep(Math.min(pause, latest - clock.now()))
     state = await look(session, asked)
   }
   soaks?.()

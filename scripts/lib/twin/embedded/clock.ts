@@ -68,6 +68,7 @@ export function pacedClock(pace: number): PacedClock {
     pace,
     // Probes are half of what simulated hosts cost, and on them nothing changes by itself.
     soakPauseMs: 60_000,
+    againMs: 8000,
     now,
     sleep: (ms) => new Promise((resolve) => void wait(ms, true, resolve)),
     after(ms, act) {

@@ -51,7 +51,7 @@ export async function armAgain(
     if (seen === null && (isFenced || clock.now() > began + limitSeconds * 1000)) {
       return all.map(({ failure }) => failure.what).join('; ')
     }
-    await clock.sleep(againMs)
+    await clock.sleep(clock.againMs ?? againMs)
   }
 }
 

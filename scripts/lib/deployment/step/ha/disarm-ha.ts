@@ -133,7 +133,7 @@ function haWindow(tools: Tools, job: Job) {
     for (;;) {
       const open = (await haNow(session, managers)).filter(({ ha }) => ha !== 'disarmed')
       if (open.length === 0 || clock.now() > end) return open
-      await clock.sleep(againMs)
+      await clock.sleep(clock.againMs ?? againMs)
     }
   }
 
