@@ -16,6 +16,7 @@ import { availableParallelism, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import pLimit from 'p-limit'
+import { freshBuild } from '../scripts/build/build.js'
 import { failuresIn } from './failed-tests.ts'
 import { costLine, costsIn, dearest, type FileCost } from './file-cost.ts'
 import { typescript } from './tools/typescript.ts'
@@ -144,6 +145,8 @@ async function runBare(): Promise<readonly Outcome[]> {
   return [{ ...outcome, counts: [...counts.slice(0, 2), 0] }, ...(again.length === 0 ? [] : [await runFiles(again, 7)])]
 }
 
+// Or the first three that need it would each make one.
+await freshBuild()
 const outcomes = (
   await Promise.all([
     machines.map(ofTheTwin, (file) => runFiles([file], 0)).finally(() => (lanes.concurrency += 2)),

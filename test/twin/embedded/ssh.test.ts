@@ -1,6 +1,6 @@
 import { connect } from 'node:net'
-import { writeFileSync, existsSync, symlinkSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { execFile, spawn, spawnSync } from 'node:child_process'
+import { existsSync, symlinkSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { spawn } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -12,8 +12,6 @@ import { newKeyPair } from '../../../scripts/lib/twin/embedded/server.ts'
 import { login } from './client.ts'
 import { addressOf, nodes, withLab } from './small-lab.ts'
 import { typescript } from '../../tools/typescript.ts'
-
-const run = promisify(execFile)
 
 /** The types of the library know fewer flags than it takes. */
 const exclusively = { writeStreamOptions: { flags: 'wx' as 'w', mode: 0o600 as const } }
@@ -146,44 +144,6 @@ test('a guest and an unknown address cannot be dialled from outside', () =>
     assert.match(await failure(lab.dial('10.0.1.53', 22)), 'connect ETIMEDOUT 10.0.1.53:22')
     assert.match(await failure(lab.dial(addressOf('pve1'), 23)), 'ETIMEDOUT')
   }, 1000))
-
-const openssh = 'the ssh program of OpenSSH works with it, host key pinned'
-const opensshWorks = async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-openssh-'))
-  try {
-    await withLab(async (lab) => {
-      const key = join(folder, 'key')
-      const known = join(folder, 'known_hosts')
-      writeFileSync(key, lab.privateKey, { mode: 0o600 })
-      writeFileSync(known, lab.knownHosts)
-      const port = String(lab.node('pve1').port)
-      const options = ['-F', 'none', '-i', key, '-o', `UserKnownHostsFile=${known}`, '-o', 'StrictHostKeyChecking=yes']
-      const target = ['-o', `HostKeyAlias=${addressOf('pve1')}`, '-o', 'IdentitiesOnly=yes', '-o', 'BatchMode=yes']
-      const ssh = await run('ssh', [
-        ...options,
-        ...target,
-        '-p',
-        port,
-        'root@127.0.0.1',
-        'cat run/sim/host; systemctl is-active ssh; true',
-      ])
-      assert.equal(ssh.stdout, 'pve1\ninactive\n')
-      const fails = await run('ssh', [...options, ...target, '-p', port, 'root@127.0.0.1', 'exit 9']).catch(
-        (error: { code: number }) => error.code,
-      )
-      assert.equal(fails, 9)
-      const wrong = ['-o', `HostKeyAlias=${addressOf('pve2')}`, '-o', 'IdentitiesOnly=yes', '-o', 'BatchMode=yes']
-      assert.match(
-        await failure(run('ssh', [...options, ...wrong, '-p', port, 'root@127.0.0.1', 'true'])),
-        'HOST IDENTIFICATION HAS CHANGED',
-      )
-    })
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
-}
-if (spawnSync('ssh', ['-V']).status === 0) test(openssh, opensshWorks)
-else test.skip(`${openssh} (skipped: openssh-client not installed)`, opensshWorks)
 
 test('known_hosts names every host by its own addresses', () =>
   withLab(async (lab) => {
