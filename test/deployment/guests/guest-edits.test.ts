@@ -13,9 +13,10 @@ import { renderers } from '../../../renderers/index.ts'
 import { diceOf } from '../../rollout/simulator/dice.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { guestLab } from '../labs/guest-lab.ts'
+import { isEveryCase } from '../../tools/cases.ts'
 
 const seed = Number(process.env['QUORATE_SEED'] ?? 1)
-const edits = 25
+const edits = isEveryCase ? 25 : 12
 const nodes = ['pve1', 'pve2']
 
 /** By node and volume, the word on it. */

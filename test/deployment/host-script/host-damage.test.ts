@@ -12,6 +12,7 @@ import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts
 import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
 import { closing } from '../../tools/closing.ts'
+import { someOf } from '../../tools/cases.ts'
 
 const test = suite('a disk that has lost something')
 
@@ -90,12 +91,12 @@ function saved(host: LocalHost): () => void {
   }
 }
 
-for (const [how, damage] of Object.entries(damages)) {
+for (const [turn, [how, damage]] of Object.entries(damages).entries()) {
   test(`whatever file of a step on trial is ${how}, all goes back, and its unit is told`, () =>
     closing(deployed(), async (host) => {
       await activated(host, 2)
       const restore = saved(host)
-      for (const name of pendingFiles) {
+      for (const name of someOf(pendingFiles, 2, turn)) {
         restore()
         damage(join(host.root, state, 'generations/000002-s0001', name))
         const restarts = () => host.told().filter((line) => line === 'restart web.service').length
@@ -113,7 +114,8 @@ for (const [how, damage] of Object.entries(damages)) {
       const before = await inspect('host', host.session)
       const restore = saved(host)
       // What form the state has nobody may guess: that is said, with what to do.
-      for (const name of known.filter((each) => each !== 'format')) {
+      const guessable = known.filter((each) => each !== 'format')
+      for (const name of someOf(guessable, 2, turn)) {
         restore()
         host.write(pathOf('b'), 'by hand\n')
         damage(join(host.root, state, name))
