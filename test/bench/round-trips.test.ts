@@ -17,6 +17,7 @@ import { quickSecrets } from '../quick-secrets.ts'
 import { openSshSkip } from '../deployment/openssh-skip.ts'
 import { connector } from '../../scripts/lib/deployment/ssh/connector.ts'
 import { unless } from '../tools/unless.ts'
+import { succeeded } from '../tools/succeeded.ts'
 
 const test = suite<{ lab: OpenSshLab }>('how often a host is asked')
 const real = unless(openSshSkip, test)
@@ -65,22 +66,23 @@ async function askedOf(lab: OpenSshLab, target: Rendering, token: string): Promi
     }
   }
   let now = Number(token) * 1e6
-  const outcome = await deploy({
-    target,
-    renderers,
-    secrets: quickSecrets(),
-    commit: null,
-    apply: true,
-    ...noExceptions,
-    last: [],
-    connect: counting,
-    clock: { now: () => now, sleep: (ms) => Promise.resolve(void (now += ms)), after: () => () => {} },
-    report: () => {},
-    owner: 'test',
-    run: 'test',
-    token: `t${token}`,
-  })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(
+    deploy({
+      target,
+      renderers,
+      secrets: quickSecrets(),
+      commit: null,
+      apply: true,
+      ...noExceptions,
+      last: [],
+      connect: counting,
+      clock: { now: () => now, sleep: (ms) => Promise.resolve(void (now += ms)), after: () => () => {} },
+      report: () => {},
+      owner: 'test',
+      run: 'test',
+      token: `t${token}`,
+    }),
+  )
   return asked
 }
 

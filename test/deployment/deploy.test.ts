@@ -10,6 +10,7 @@ import { read, fileOf, startBench, startDeployed, type Bench } from './bench.ts'
 import { enableUnit } from './enabled-unit.ts'
 import { voting } from './labs/ha-lab.ts'
 import { smallRendering, web } from './labs/small-lab.ts'
+import { succeeded } from '../tools/succeeded.ts'
 
 const test = suite<{ bench: Bench }>('deploy')
 
@@ -126,8 +127,7 @@ test('a file that was there before us is not overwritten without --adopt, and ke
   assert.is(refused.exit, 4)
   assert.match(refused.failure?.what ?? '', 'n2:/etc/web/web.conf')
   assert.is(read(bench, 'n2'), 'mine\n')
-  const adopted = await bench.deploy(one, { adopt: true })
-  assert.is(adopted.exit, 0, JSON.stringify(adopted.failure))
+  await succeeded(bench.deploy(one, { adopt: true }))
   assert.is(read(bench, 'n2'), 'one\n')
 })
 
@@ -136,8 +136,7 @@ test('a file that is there already as wanted is only written down', async ({ ben
   writeFileSync(join(bench.lab.folder('n2'), 'run/sim/units/web.service'), 'ActiveState=active\n')
   enableUnit(bench, 'n2', 'web.service')
   const { mtimeMs } = statSync(fileOf(bench, 'n2'))
-  const outcome = await bench.deploy(one)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(one))
   assert.is(statSync(fileOf(bench, 'n2')).mtimeMs, mtimeMs)
   assert.equal(ends(outcome), ['applied', 'unchanged', 'applied'])
   assert.equal(ends(await bench.deploy(one)), ['unchanged', 'unchanged', 'unchanged'])
@@ -149,8 +148,7 @@ later('a file that somebody edited is not overwritten without --override', async
   assert.is(refused.exit, 4)
   assert.match(refused.failure?.next ?? '', '--override n1:/etc/web/web.conf')
   assert.is(read(bench, 'n1'), 'edited by hand\n')
-  const overridden = await bench.deploy(one, { override: ['n1:/etc/web/web.conf'] })
-  assert.is(overridden.exit, 0, JSON.stringify(overridden.failure))
+  await succeeded(bench.deploy(one, { override: ['n1:/etc/web/web.conf'] }))
   assert.is(read(bench, 'n1'), 'one\n')
 })
 
@@ -179,8 +177,7 @@ test('where HA is armed a step that interrupts votes is armed for at most 24 s, 
   assert.is((await bench.deploy(voting(one, 2))).exit, 0)
   installHa(bench, { n1: 'idle', n2: 'active', n3: 'idle' })
   bench.events.length = 0
-  const swift = await bench.deploy(voting(two, 2))
-  assert.is(swift.exit, 0, JSON.stringify(swift.failure))
+  await succeeded(bench.deploy(voting(two, 2)))
   assert.equal(deadlines(bench.events), ['24 s', '24 s', '24 s'])
   const before = hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs)
   const slow = await bench.deploy(voting(smallRendering({ body: 'three' }), 30))
@@ -193,8 +190,7 @@ test('where HA is armed a step that interrupts votes is armed for at most 24 s, 
     before,
   )
   installHa(bench, { n1: 'idle', n2: 'idle', n3: 'wait_for_agent_lock' })
-  const idle = await bench.deploy(voting(smallRendering({ body: 'three' }), 30))
-  assert.is(idle.exit, 0, JSON.stringify(idle.failure))
+  await succeeded(bench.deploy(voting(smallRendering({ body: 'three' }), 30)))
 })
 
 test('HA that is armed while the rollout goes on counts from the next step on', async ({ bench }) => {
@@ -236,8 +232,7 @@ later('an unreachable host is said once, with how long its timer takes and where
 })
 
 test('a secret is in no outcome, no event and in no file but its own', async ({ bench }) => {
-  const outcome = await bench.deploy(smallRendering({ body: 'one', more: true }))
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(smallRendering({ body: 'one', more: true })))
   const secret = read(bench, 'n1', '/etc/web/key.priv').trim()
   assert.ok(secret.length > 8)
   assert.is(statSync(fileOf(bench, 'n1', '/etc/web/key.priv')).mode & 0o777, 0o600)
@@ -253,8 +248,7 @@ test('without the key a run that only looks says the same, by what the hosts rep
   const look = (target: Rendering) => bench.deploy(target, { apply: false, secrets: null })
   assert.is((await look(secret)).steps.length, 3)
   await bench.deploy(secret)
-  const same = await look(secret)
-  assert.is(same.exit, 0, JSON.stringify(same.failure))
+  const same = await succeeded(look(secret))
   assert.is(same.steps.length, 0)
   assert.is((await look(smallRendering({ body: 'one' }, { n1: { more: true } }))).steps.length, 2)
   writeFileSync(fileOf(bench, 'n1', '/etc/web/key.priv'), 'edited\n')
@@ -268,8 +262,7 @@ later('a service that leaves the lab is stopped, and its files are kept aside', 
       Object.entries(one.hosts).map(([host, bundle]) => [host, { ...bundle, parts: [], services: {}, groups: [] }]),
     ),
   }
-  const outcome = await bench.deploy(gone, { acceptOutage: ['web'] })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(gone, { acceptOutage: ['web'] }))
   for (const host of hosts) assert.not.ok(existsSync(fileOf(bench, host)))
 })
 

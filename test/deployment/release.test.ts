@@ -17,6 +17,7 @@ import { startBench, type Bench } from './bench.ts'
 import { differences, stateOf, type Inventory } from './remains.ts'
 import { smallRendering, web } from './labs/small-lab.ts'
 import { failureOf } from '../tools/failure-of.ts'
+import { succeeded } from '../tools/succeeded.ts'
 
 const test = suite<{ bench: Bench }>('release')
 const one = smallRendering({ body: 'one' })
@@ -82,8 +83,7 @@ test('a released host keeps every file and unit, and the next deployment adopts 
     statusText(await stateOfLab(one, [], bench.connect), Date.now()),
     'n1  nothing was deployed yet · no drift',
   )
-  const again = await bench.deploy(one)
-  assert.is(again.exit, 0, JSON.stringify(again.failure))
+  const again = await succeeded(bench.deploy(one))
   assert.equal(again.steps, [])
   assert.equal(unitsOf(bench, 'n1'), before[0]?.units)
   assert.match(statusText(await stateOfLab(one, [], bench.connect), Date.now()), 'n1  aaaaaaa, ')
@@ -139,8 +139,7 @@ test('nothing happens any more to a released node that left the lab', async ({ b
   await released(bench, ['n1'])
   const { n1, ...rest } = one.hosts
   const target = withDeparting({ ...one, hosts: rest }, n1 === undefined ? {} : { n1 })
-  const outcome = await bench.deploy(target, { without: ['n1'] })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(target, { without: ['n1'] }))
   assert.equal(stateLeft(bench, 'n1'), [])
   assert.is(readFileSync(join(bench.lab.folder('n1'), 'etc/web/web.conf'), 'utf8'), 'one\n')
 })

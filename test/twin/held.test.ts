@@ -1,14 +1,15 @@
 /** What a machine of the twin holds, where it made a key by itself: nobody has the value to compare with. */
 import { generateKeyPairSync } from 'node:crypto'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { wantedFile } from '../../scripts/lib/deployment/state/wanted.ts'
 import { heldByAll, type Sided } from '../../scripts/lib/twin/machines/held.ts'
 import { secretsFor } from '../../scripts/lib/twin/sides.ts'
 import { meshRendering } from '../deployment/labs/mesh-lab.ts'
+import { suiteWithFolder } from '../tools/folders.ts'
+
+const test = suiteWithFolder('what a machine holds')
 
 const lab = meshRendering(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
 const made = meshRendering(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })
@@ -22,23 +23,20 @@ function put(root: string, side: Sided, host: string, own: string | null): void 
   }
 }
 
-test('a key that a machine made counts as the one of the side that lets it make it, and the other side has its own', async () => {
+test('a key that a machine made counts as the one of the side that lets it make it, and the other side has its own', async ({
+  folder: root,
+}) => {
   const sides = secretsFor(lab, made)
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const key = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
-  const root = mkdtempSync(join(tmpdir(), 'quorate-held-'))
   const held = () => heldByAll({ machine: (host) => ({ root: join(root, host) }) as never }, sides)
-  try {
-    for (const host of ['n1', 'n2']) put(join(root, host), sides.before, host, null)
-    assert.equal(await held(), { n1: 'old', n2: 'old' })
-    for (const host of ['n1', 'n2']) put(join(root, host), sides.after, host, host === 'n1' ? key : null)
-    assert.equal(await held(), { n1: 'new', n2: 'new' })
-  } finally {
-    rmSync(root, { recursive: true, force: true })
-  }
+  for (const host of ['n1', 'n2']) put(join(root, host), sides.before, host, null)
+  assert.equal(await held(), { n1: 'old', n2: 'old' })
+  for (const host of ['n1', 'n2']) put(join(root, host), sides.after, host, host === 'n1' ? key : null)
+  assert.equal(await held(), { n1: 'new', n2: 'new' })
 })
 
-test('a file that a machine was made with counts as the side whose file says the same', async () => {
+test('a file that a machine was made with counts as the side whose file says the same', async ({ folder: root }) => {
   const conf = '/etc/tinc/mesh/tinc.conf'
   const n1 = lab.hosts['n1']
   assert.ok(n1)
@@ -52,23 +50,18 @@ test('a file that a machine was made with counts as the side whose file says the
     ),
   }))
   const side = (lines: string) => ({ ...lab, hosts: { n1: { ...n1, parts } }, contents: text(lines) })
-  const root = mkdtempSync(join(tmpdir(), 'quorate-held-'))
-  try {
-    const sides = secretsFor(side('Port = 1\n'), side('Port = 2\n'))
-    put(join(root, 'n1'), sides.before, 'n1', null)
-    const held = async (lines: string) => {
-      writeFileSync(join(root, 'n1', conf), lines)
-      return (await heldByAll({ machine: (host) => ({ root: join(root, host) }) as never }, sides))['n1']
-    }
-    assert.is(await held('# by hand\nPort = 1\n'), 'old')
-    assert.is(await held('# by hand\nPort = 2\n'), 'new')
-    assert.is(await held('# by hand\nPort = 3\n'), `mixed: ${conf} neither`)
-  } finally {
-    rmSync(root, { recursive: true, force: true })
+  const sides = secretsFor(side('Port = 1\n'), side('Port = 2\n'))
+  put(join(root, 'n1'), sides.before, 'n1', null)
+  const held = async (lines: string) => {
+    writeFileSync(join(root, 'n1', conf), lines)
+    return (await heldByAll({ machine: (host) => ({ root: join(root, host) }) as never }, sides))['n1']
   }
+  assert.is(await held('# by hand\nPort = 1\n'), 'old')
+  assert.is(await held('# by hand\nPort = 2\n'), 'new')
+  assert.is(await held('# by hand\nPort = 3\n'), `mixed: ${conf} neither`)
 })
 
-test('a host that left is as it should be with the files that it keeps to be reached', async () => {
+test('a host that left is as it should be with the files that it keeps to be reached', async ({ folder: root }) => {
   const kept = '/etc/tinc/mesh/tinc.conf'
   const n2 = lab.hosts['n2']
   assert.ok(n2)
@@ -80,16 +73,11 @@ test('a host that left is as it should be with the files that it keeps to be rea
     { ...lab, hosts: { ...lab.hosts, n2: { ...n2, parts } } },
     { ...lab, hosts: Object.fromEntries(Object.entries(lab.hosts).filter(([host]) => host !== 'n2')) },
   )
-  const root = mkdtempSync(join(tmpdir(), 'quorate-held-'))
   const held = () => heldByAll({ machine: (host) => ({ root: join(root, host) }) as never }, { before, after })
-  try {
-    for (const host of ['n1', 'n2']) put(join(root, host), before, host, null)
-    assert.equal(await held(), { n1: 'unchanged', n2: 'old' })
-    for (const file of parts.flatMap(({ files }) => files)) if (file.path !== kept) rmSync(join(root, 'n2', file.path))
-    assert.equal(await held(), { n1: 'unchanged', n2: 'new' })
-  } finally {
-    rmSync(root, { recursive: true, force: true })
-  }
+  for (const host of ['n1', 'n2']) put(join(root, host), before, host, null)
+  assert.equal(await held(), { n1: 'unchanged', n2: 'old' })
+  for (const file of parts.flatMap(({ files }) => files)) if (file.path !== kept) rmSync(join(root, 'n2', file.path))
+  assert.equal(await held(), { n1: 'unchanged', n2: 'new' })
 })
 
 test.run()

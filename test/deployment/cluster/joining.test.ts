@@ -1,17 +1,17 @@
 /** Members that come and go: nobody asks for one before its peers know it, nor once it has left. */
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Group, Member, Probe } from '../../../renderers/renderer.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
 import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
 import { withDeparting } from '../../../scripts/lib/deployment/state/departing.ts'
 import { viewOf, type World } from '../../../scripts/lib/deployment/groups/groups.ts'
-import { packageRoot } from '../../../scripts/lib/roots.ts'
 import { startBench } from '../bench.ts'
+import { succeeded } from '../../tools/succeeded.ts'
+import { besideNodes, demoCopy } from '../labs/demo-copy.ts'
+import { renderers } from '../../../renderers/index.ts'
+import { closing } from '../../tools/closing.ts'
 
 const ping = (peer: string): Probe => ({ title: peer, run: ['ping', peer], exit: [0], withinSeconds: 30 })
 
@@ -103,56 +103,33 @@ test('on bare hosts nobody is asked before the group is complete', () => {
 })
 
 test('a fourth node joins two VPNs step by step, leaves them again, one of them leaves the lab with all its members, and all of it is confirmed', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-joining-'))
-  const lab = join(folder, 'lab')
-  const renderers = await loadRenderers(packageRoot)
-  cpSync(join(packageRoot, 'scripts/demo/lab'), lab, { recursive: true })
-  // corosync takes no new node without its own commands, and the rest only takes time.
-  for (const name of ['corosync', 'custom', 'dnsmasq', 'keepalived']) rmSync(join(lab, `services/${name}.yaml`))
-  rmSync(join(lab, 'files'), { recursive: true })
-  rmSync(join(lab, 'guests'), { recursive: true })
-  const rendered = () => requireRendering(lab, folder, renderers, { note: () => {}, colour: false, warnings: false })
+  // corosync takes no new node without its own commands.
+  const { edit, addFourthNode, rendered } = demoCopy('services/corosync.yaml', ...besideNodes)
   const three = await rendered()
-  const edit = (file: string, from: string | RegExp, to: string) => {
-    const old = readFileSync(join(lab, file), 'utf8')
-    assert.not.equal(old.replace(from, to), old, `${file} is edited`)
-    writeFileSync(join(lab, file), old.replace(from, to))
-  }
-  const third = readFileSync(join(lab, 'nodes/pve3.yaml'), 'utf8')
-  const fourth = third.replaceAll('.13', '.14').replaceAll('::13', '::14').replace('id: 3', 'id: 4')
-  writeFileSync(join(lab, 'nodes/pve4.yaml'), fourth)
+  addFourthNode()
   const four = await rendered()
-  const bench = await startBench(four, 20, renderers)
-  try {
-    const first = await bench.deploy(three)
-    assert.is(first.exit, 0, JSON.stringify(first.failure))
-    const outcome = await bench.deploy(four)
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await closing(startBench(four, 20, renderers), async (bench) => {
+    await succeeded(bench.deploy(three))
+    const outcome = await succeeded(bench.deploy(four))
     assert.equal(
       Object.values(outcome.hosts).map(({ outcome: end }) => end),
       ['applied', 'applied', 'applied', 'applied'],
     )
     assert.ok(outcome.steps.every(({ outcome: end }) => end === 'confirmed'))
-    const back = await bench.deploy(withDeparting(three, four.hosts))
-    assert.is(back.exit, 0, JSON.stringify(back.failure))
+    const back = await succeeded(bench.deploy(withDeparting(three, four.hosts)))
     assert.is(back.hosts['pve4']?.outcome, 'applied')
     assert.not.ok(existsSync(join(bench.lab.folder('pve4'), 'etc/tinc/cluster/tinc.conf')))
     const same = await bench.deploy(withDeparting(three, four.hosts))
     assert.equal([...new Set(Object.values(same.hosts).map(({ outcome: end }) => end))], ['unchanged'])
-    const again = await bench.deploy(four)
-    assert.is(again.exit, 0, JSON.stringify(again.failure))
+    await succeeded(bench.deploy(four))
     for (const node of [1, 2, 3, 4]) edit(`nodes/pve${node}.yaml`, / {2}services: .*\n/, '')
     edit('services/tinc.yaml', / {2}services:\n {4}port: 656\n/, '')
     edit('networks.yaml', /services:\n(?: {2}.*\n)+/, '')
     // Every host has another step besides, before which it does not count as updated.
     edit('networks.yaml', 'mtu: 1400', 'mtu: 1380')
-    const gone = await bench.deploy(await rendered())
-    assert.is(gone.exit, 0, JSON.stringify(gone.failure))
+    const gone = await succeeded(bench.deploy(await rendered()))
     assert.ok(gone.steps.length >= 4)
-  } finally {
-    await bench.close()
-    rmSync(folder, { recursive: true, force: true })
-  }
+  })
 })
 
 test.run()

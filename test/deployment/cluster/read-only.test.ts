@@ -5,6 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startBench } from '../bench.ts'
 import { rendering, shared } from '../labs/shared-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const nodes = ['n1', 'n2', 'n3']
 const name = 'storage.cfg'
@@ -15,8 +16,7 @@ test('a node without quorum is seen before the step begins, and another one writ
   const at = (node: string, path: string) => join(bench.lab.folder(node), path)
   const quorate = () => readFileSync(at('n1', 'etc/pve/.members'), 'utf8').includes('"quorate": 1')
   try {
-    const first = await bench.deploy(wanted('/one'))
-    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    await succeeded(bench.deploy(wanted('/one')))
     // Its cluster network does not answer in time; SSH does.
     writeFileSync(at('n1', 'run/sim/latency'), '9000\n')
     while (quorate()) await bench.lab.clock.sleep(500)
@@ -24,8 +24,7 @@ test('a node without quorum is seen before the step begins, and another one writ
     assert.is(refused.exit, 4, JSON.stringify(refused.failure))
     assert.match(refused.failure?.what ?? '', 'not safe to begin: n1 takes no change in /etc/pve: it has no quorum')
     assert.match(refused.failure?.now ?? '', 'it was not begun')
-    const done = await bench.deploy(wanted('/two'), { without: ['n1'] })
-    assert.is(done.exit, 0, JSON.stringify(done.failure))
+    await succeeded(bench.deploy(wanted('/two'), { without: ['n1'] }))
     const texts = nodes.map((node) => readFileSync(at(node, `etc/pve/${name}`), 'utf8'))
     assert.equal(
       texts.map((text) => /path (.*)/.exec(text)?.[1]),

@@ -39,9 +39,8 @@ test('whatever happens in the middle of a step, nothing is lost, and the next de
   const seeds = chosen.values()
   const met = new Map<Phase, number>()
   const violations: string[] = []
-  await allOf(Array.from({ length: Math.min(sideBySide, chosen.length) }), async () => {
-    let lab = await startLab()
-    try {
+  await allOf(Array.from({ length: Math.min(sideBySide, chosen.length) }), () =>
+    closing(startLab(), async (lab) => {
       const programs = await programsOf(lab)
       for (const seed of seeds) {
         const { accident, happened, found } = await tryOut(lab, seed, programs)
@@ -52,10 +51,8 @@ test('whatever happens in the middle of a step, nothing is lost, and the next de
         await lab.close()
         lab = await startLab()
       }
-    } finally {
-      await lab.close()
-    }
-  })
+    }),
+  )
   const counts = all.map((phase) => `${met.get(phase) ?? 0} while it was ${phases[phase]}`)
   process.stdout.write(`${chosen.length} accidents in a step: ${counts.join(', ')}; ${violations.length} violations\n`)
   assert.equal(violations, [])

@@ -20,6 +20,7 @@ import { disturbed, type At, type Disturbance, type Disturbed, type Fault } from
 import { untilQuiet, remainsOn, timersOn } from '../remains.ts'
 import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
 import { isEveryCase } from '../../tools/cases.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const struck: readonly string[] = isEveryCase ? hosts : ['n2']
 const pace = 100
@@ -75,8 +76,7 @@ async function messagesOf(lab: WatchedLab): Promise<readonly At[]> {
     messages.push({ host, verb, nth })
     return send()
   })
-  const outcome = await lab.bench.deploy(sides.two, { connect, clock: lab.clock, leaseSeconds })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(lab.bench.deploy(sides.two, { connect, clock: lab.clock, leaseSeconds }))
   return messages
 }
 

@@ -6,6 +6,7 @@ import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { Connect, Remote } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const test = suite<{ bench: Bench }>('a deployer that is killed')
 
@@ -95,8 +96,7 @@ test('a host that loses its power after the activation comes back with the old f
   })
   assert.ok(outcome.exit === 3 || outcome.exit === 4, JSON.stringify(outcome))
   assert.is(content(bench), 'one\n')
-  const next = await bench.deploy(one)
-  assert.is(next.exit, 0, JSON.stringify(next.failure))
+  await succeeded(bench.deploy(one))
 })
 
 test('and has them as soon as it has started, before any deployer comes in', async ({ bench }) => {

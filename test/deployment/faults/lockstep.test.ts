@@ -10,6 +10,7 @@ import { remainsOn, untilQuiet } from '../remains.ts'
 import { hosts, passwords, startRouterLab, type RouterLab, type Side } from '../labs/router-lab.ts'
 import { unwell } from '../labs/small-lab.ts'
 import { someOf, isEveryCase } from '../../tools/cases.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const sideBySide = isEveryCase ? 3 : 2
 const struck = isEveryCase ? hosts : ['n1', 'n2']
@@ -42,8 +43,7 @@ function violations(side: Side, lines: readonly string[]): readonly string[] {
 test('the backups stop, the master changes and keeps its address, the backups start', async ({ lab }) => {
   const before = now(lab)
   const begin = lab.told().length
-  const outcome = await lab.deploy(other(before))
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(lab.deploy(other(before)))
   const told = lab.told().slice(begin)
   assert.equal(violations(before, told), [])
   const [was, is] = [passwords[before], passwords[other(before)]]

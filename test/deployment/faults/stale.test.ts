@@ -12,6 +12,7 @@ import { differences, remainsOn, stateOf, timersOn } from '../remains.ts'
 import { smallRendering } from '../labs/small-lab.ts'
 import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
 import { someOf } from '../../tools/cases.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const test = suite<{ lab: WatchedLab }>('a stale deployer')
 
@@ -93,8 +94,7 @@ test('woken between two nodes’ leases it takes nothing over from whoever has g
   stale.wake()
   const { exit } = await woken
   successor.wake()
-  const outcome = await taken
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(taken)
   assert.is(exit, 5)
   assert.is((await bench.deploy(sides[side])).exit, 0)
 })

@@ -10,6 +10,7 @@ import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { guestLab } from '../labs/guest-lab.ts'
 import { isEveryCase } from '../../tools/cases.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const wiki = 'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\ncreate: { storage: tank }\n'
 const labOf = (survives: string, guest = wiki) =>
@@ -39,8 +40,7 @@ const jobs = (bench: Bench) =>
     .map((job) => ['local:', 'target', 'schedule'].map((key) => new RegExp(`${key} (.*)`).exec(job)?.[1]).join(' '))
 
 async function reaches(bench: Bench, target: Rendering, override: readonly string[] = []): Promise<void> {
-  const outcome = await bench.deploy(target, { override, acceptOutage: ['watchdog'] })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(target, { override, acceptOutage: ['watchdog'] }))
   const again = await bench.deploy(target)
   assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
 }

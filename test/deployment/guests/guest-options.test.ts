@@ -7,6 +7,7 @@ import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
 import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { rendering, shared, type Shared } from '../labs/shared-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const test = suite<{ bench: Bench }>('options of guests')
 
@@ -35,8 +36,7 @@ test.after(async ({ bench }) => {
 
 async function deployed(bench: Bench, wanted: Shared): Promise<readonly string[]> {
   bench.events.length = 0
-  const outcome = await bench.deploy(rendering(wanted))
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(rendering(wanted)))
   return bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))
 }
 

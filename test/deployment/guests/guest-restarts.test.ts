@@ -15,6 +15,7 @@ import { disturbed, type At } from '../faults/disturbance.ts'
 import { guestLab } from '../labs/guest-lab.ts'
 import { closing } from '../../tools/closing.ts'
 import { isEveryCase } from '../../tools/cases.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const guest = (create: string) => `type: lxc
 vmid: 110
@@ -29,8 +30,7 @@ const definition = ({ lab }: Bench) => readFileSync(join(lab.folder('pve1'), 'et
 
 async function withGuest(does: (bench: Bench) => Promise<void>, first: Rendering = old) {
   await closing(startBench(old, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
-    const made = await bench.deploy(first)
-    assert.is(made.exit, 0, JSON.stringify(made.failure))
+    await succeeded(bench.deploy(first))
     await does(bench)
   })
 }

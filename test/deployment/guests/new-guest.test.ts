@@ -15,6 +15,7 @@ import { between } from '../between.ts'
 import { disturbed, type At } from '../faults/disturbance.ts'
 import { guestLab, labFile } from '../labs/guest-lab.ts'
 import { isEveryCase } from '../../tools/cases.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const pace = 20
 const lab = guestLab()
@@ -65,8 +66,7 @@ test('a guest that does not exist is made when its first step comes, and the nex
     const looked = await bench.deploy(lab, { apply: false })
     assert.equal([looked.exit, looked.hosts['wiki']?.detail], [0, 'step 3 would be done'])
     assert.not(existsSync(join(bench.lab.folder('pve1'), definition)), 'a run that only looks makes nothing')
-    const outcome = await bench.deploy(lab)
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    const outcome = await succeeded(bench.deploy(lab))
     assert.is(outcome.hosts['wiki']?.outcome, 'applied')
     assert.match(read(definition), /^hostname: wiki$/m)
     assert.match(read(definition), /^net0: name=eth0,bridge=vmbr0,ip=192\.0\.2\.110\/24,/m)
@@ -90,8 +90,7 @@ test('a VM whose image has no agent tells its key on its console, once, and ever
   return onHosts(
     async (bench, { read, write }) => {
       write('run/sim/no-agent', '')
-      const outcome = await bench.deploy(vm)
-      assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+      await succeeded(bench.deploy(vm))
       assert.match(read('etc/pve/quorate/guests/110.keys'), /^ssh-ed25519 \S+$/m)
       const again = await bench.deploy(vm)
       assert.equal([again.exit, again.steps], [0, []])
@@ -105,8 +104,7 @@ test('a VM is made from an image, its agent tells its key, and what cloud-init i
   const vm = guestLab({ 'guests/wiki.yaml': vmFile })
   return onHosts(
     async (bench, { read }) => {
-      const outcome = await bench.deploy(vm)
-      assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+      await succeeded(bench.deploy(vm))
       const conf = read('etc/pve/nodes/pve1/qemu-server/110.conf')
       assert.match(conf, /^ipconfig0: ip=192\.0\.2\.110\/24$/m)
       assert.match(conf, /^scsi0: local-lvm:vm-110-disk-0,size=20G$/m)
@@ -114,8 +112,7 @@ test('a VM is made from an image, its agent tells its key, and what cloud-init i
       assert.equal([again.exit, again.steps], [0, []])
       const disks = disksOn(bench)
       const other = guestLab({ 'guests/wiki.yaml': vmFile.replace('192.0.2.110 ', '192.0.2.120 ') })
-      const moved = await bench.deploy(other, { formerWays: { wiki: vm.hosts['wiki']!.way } })
-      assert.is(moved.exit, 0, JSON.stringify(moved.failure))
+      await succeeded(bench.deploy(other, { formerWays: { wiki: vm.hosts['wiki']!.way } }))
       assert.match(read('etc/pve/nodes/pve1/qemu-server/110.conf'), /^ipconfig0: ip=192\.0\.2\.120\/24$/m)
       assert.equal(disksOn(bench), disks, 'what cloud-init is told replaces no VM')
     },
@@ -141,8 +138,7 @@ test('a guest without any files is made, too', () => {
   const alone = guestLab({ 'services/hosts.yaml': null })
   return onHosts(
     async (bench, { read }) => {
-      const outcome = await bench.deploy(alone)
-      assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+      await succeeded(bench.deploy(alone))
       assert.is(read(note), 'made wiki\n')
       assert.is((await bench.deploy(alone)).exit, 0)
       assert.is(bench.events.filter(({ kind }) => kind === 'guest').length, 2)
@@ -182,8 +178,7 @@ test('a guest that existed and is gone is never made anew and empty', () =>
 test('a guest that somebody else made is taken over as it is, and not made anew either once it is gone', () =>
   onHosts(async (bench, { read, write }) => {
     write(definition, read(definition).replace('hostname: wiki', 'hostname: Wiki.example.com'))
-    const taken = await bench.deploy(lab)
-    assert.is(taken.exit, 0, JSON.stringify(taken.failure))
+    await succeeded(bench.deploy(lab))
     assert.is(read(note), 'made wiki\n')
     assert.not(bench.events.some(({ kind }) => kind === 'guest'))
     rmSync(join(bench.lab.folder('pve1'), definition))
@@ -195,8 +190,7 @@ test('a guest that leaves the lab goes on as it is, and status names it until so
     assert.is((await bench.deploy(lab)).exit, 0)
     const before = read(definition)
     const without = guestLab({ 'guests/wiki.yaml': null })
-    const outcome = await bench.deploy(without)
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(without))
     assert.is(read(definition), before)
     const { hosts } = await stateOfLab(without, [], bench.connect)
     assert.match(
@@ -227,8 +221,7 @@ test('a new guest exists before HA is told of it', () => {
         order.push(verb === 'activate' && read('etc/pve/nodes/pve1/lxc/110.conf') !== '' ? 'told' : `${verb} ${host}`)
         return send()
       })
-      const outcome = await bench.deploy(ha, { connect })
-      assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+      await succeeded(bench.deploy(ha, { connect }))
       assert.match(read('etc/pve/ha/resources.cfg'), /^ct: 110$/m)
       assert.ok(order.indexOf('make pve1') !== -1 && order.indexOf('make pve1') < order.indexOf('told'), order.join())
     },
@@ -292,8 +285,7 @@ test('a guest whose services need packages is not made where nobody would instal
         /wiki is to be made, and will need bind9-dnsutils, dnsmasq; write {2}packages: install/,
       )
       const whole = guestLab({ ...more, 'lab.yaml': `${labFile}packages: install\n` })
-      const outcome = await bench.deploy(whole)
-      assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+      await succeeded(bench.deploy(whole))
     },
     ['wiki'],
     bare,
@@ -318,8 +310,7 @@ test('a guest of which everything was taken back is stopped and stays; the next 
     assert.is(read(note), 'stopped wiki\n')
     const disks = disksOn(bench)
     rmSync(full, { recursive: true })
-    const next = await bench.deploy(lab)
-    assert.is(next.exit, 0, JSON.stringify(next.failure))
+    await succeeded(bench.deploy(lab))
     assert.equal(disksOn(bench), disks)
     assert.is(read(note), 'made wiki\n')
   }))

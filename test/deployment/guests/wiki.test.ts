@@ -16,6 +16,7 @@ import { guestLab, labFile } from '../labs/guest-lab.ts'
 import { wikiFiles, wikiName, type Surroundings } from '../labs/wiki-lab.ts'
 import { closing } from '../../tools/closing.ts'
 import { isEveryCase } from '../../tools/cases.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const around: Surroundings = {
   network: 'public',
@@ -37,8 +38,7 @@ const after = guestLab({
 
 async function onHosts(does: (bench: Bench) => Promise<void>) {
   await closing(startBench(after, 40, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
-    const first = await bench.deploy(before)
-    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    await succeeded(bench.deploy(before))
     await does(bench)
   })
 }

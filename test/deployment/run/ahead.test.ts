@@ -7,6 +7,7 @@ import { between } from '../between.ts'
 import { startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const one = smallRendering({ body: 'one' })
 
@@ -54,8 +55,7 @@ test('while somebody else holds the lease nobody says that all is as wanted', ()
       if (verb === 'open' && host === 'n1' && nth === 1) company = await again(bench, 'company')
       return send()
     })
-    const first = await bench.deploy(two, { connect, token: 'first' })
-    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    await succeeded(bench.deploy(two, { connect, token: 'first' }))
     assert.is(company?.exit, 5)
   }))
 

@@ -6,6 +6,7 @@ import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import { startDeployed } from '../bench.ts'
 import { smallLab, web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const clusters = [
   ['a1', 'a2', 'a3'],
@@ -41,8 +42,7 @@ test('two quorums that have nothing to do with each other are watched at the sam
       const own = [...watched].filter((host) => host.startsWith(cluster)).length
       most.set(cluster, Math.max(most.get(cluster) ?? 0, own))
     }
-    const outcome = await bench.deploy(rendering('two'), { report })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(rendering('two'), { report }))
     assert.equal(Object.fromEntries(most), { a: 1, b: 1, all: 2 })
   }))
 

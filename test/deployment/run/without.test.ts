@@ -1,17 +1,15 @@
 /** Lost hosts: what is left has to be enough, by numbers that are made on what is there. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { editLab } from '../../../scripts/demo/sample-lab.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
-import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
 import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { packageRoot } from '../../../scripts/lib/roots.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { smallRendering, web, type Web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
+import { demoCopy } from '../labs/demo-copy.ts'
+import { renderers } from '../../../renderers/index.ts'
 
 const hosts = (count: number) => Array.from({ length: count }, (_, index) => `n${index + 1}`)
 const rendered = (count: number, body: string, by: Readonly<Record<string, Partial<Web>>> = {}) =>
@@ -26,8 +24,7 @@ const ends = ({ hosts: all }: Outcome) => Object.values(all).map(({ outcome }) =
 
 async function withLab(count: number, does: (bench: Bench) => Promise<void>): Promise<void> {
   await closing(startBench(rendered(count, 'one'), 20, [web]), async (bench) => {
-    const first = await bench.deploy(rendered(count, 'one'))
-    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    await succeeded(bench.deploy(rendered(count, 'one')))
     bench.events.length = 0
     await does(bench)
   })
@@ -46,8 +43,7 @@ test('a lost host does not stand: what would be left without it is refused, with
 test('where enough is left it goes on, gated by everybody else', async () => {
   await withLab(4, async (bench) => {
     await bench.lab.node('n4').kill()
-    const outcome = await bench.deploy(rendered(4, 'two'), { without: ['n4'] })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    const outcome = await succeeded(bench.deploy(rendered(4, 'two'), { without: ['n4'] }))
     assert.equal(ends(outcome), ['applied', 'applied', 'applied', 'unknown'])
     assert.equal(bodies(bench, 4), ['two', 'two', 'two', 'one'])
     assert.equal(
@@ -95,47 +91,32 @@ test('and it goes through where those are well, the unfinished host first', asyn
   await closing(startBench(all, 20, [web]), async (bench) => {
     assert.is((await bench.deploy(all, { keep: true })).exit, 4)
     bench.events.length = 0
-    const outcome = await bench.deploy(rendered(5, 'two'))
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(rendered(5, 'two')))
     assert.is(gates(bench)[0], 'web healthy but for web@n5')
     assert.ok(gates(bench).every((gate) => gate.startsWith('web healthy')))
   })
 })
 
 test('of the example lab with a dead node the router can change, and the VPN under the quorum cannot', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-without-'))
-  const lab = join(folder, 'lab')
-  cpSync(join(packageRoot, 'scripts/demo/lab'), lab, { recursive: true })
-  const renderers = await loadRenderers(packageRoot)
-  const rendering = () => requireRendering(lab, folder, renderers, { note: () => {}, colour: false, warnings: false })
-  const bench = await startBench(await rendering(), 20, renderers, { configured: true })
-  try {
+  const { edit, rendered: rendering } = demoCopy()
+  await closing(startBench(await rendering(), 20, renderers, { configured: true }), async (bench) => {
     for (const host of ['pve1', 'pve2', 'pve3', 'dns1', 'dns2']) {
       await bench.lab.node(host).kill()
       await bench.lab.node(host).boot()
     }
-    const first = await bench.deploy(await rendering(), { adopt: true })
-    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    await succeeded(bench.deploy(await rendering(), { adopt: true }))
     await bench.lab.node('pve3').kill()
     await bench.lab.clock.sleep(20_000)
-    await editLab(lab, [
-      { file: 'services/tinc.yaml', from: 'port: 655', to: 'port: 655\n    options: { PingInterval: 20 }' },
-    ])
+    edit('services/tinc.yaml', 'port: 655', 'port: 655\n    options: { PingInterval: 20 }')
     const refused = await bench.deploy(await rendering(), { without: ['pve3'] })
     assert.is(refused.exit, 4)
     assert.match(refused.failure?.what ?? '', 'takes corosync from 2 to 1 of 3 votes (needs 2)')
-    await editLab(lab, [
-      { file: 'services/tinc.yaml', from: 'port: 655\n    options: { PingInterval: 20 }', to: 'port: 655' },
-      { file: 'services/keepalived.yaml', from: 'pve2: 230', to: 'pve2: 220' },
-    ])
+    edit('services/tinc.yaml', '\n    options: { PingInterval: 20 }', '')
+    edit('services/keepalived.yaml', 'pve2: 230', 'pve2: 220')
     bench.events.length = 0
-    const gone = await bench.deploy(await rendering(), { without: ['pve3'] })
-    assert.is(gone.exit, 0, JSON.stringify(gone.failure))
+    await succeeded(bench.deploy(await rendering(), { without: ['pve3'] }))
     assert.match(gates(bench).join('; '), 'keepalived.services healthy but for keepalived.services@pve3')
-  } finally {
-    await bench.close()
-    rmSync(folder, { recursive: true, force: true })
-  }
+  })
 })
 
 test.run()

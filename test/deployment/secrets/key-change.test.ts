@@ -13,6 +13,7 @@ import { meshRendering } from '../labs/mesh-lab.ts'
 import { remainsOn, untilQuiet } from '../remains.ts'
 import { unwell } from '../labs/small-lab.ts'
 import { isEveryCase } from '../../tools/cases.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
 const key = 'tinc.mesh.n2'
@@ -55,8 +56,7 @@ test('the peers get the public half, the host the private one, and all of them h
   sides,
 }) => {
   const begin = bench.events.length
-  const outcome = await bench.deploy(sides.young.rendering, { secrets: sides.young.secrets })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(sides.young.rendering, { secrets: sides.young.secrets }))
   assert.equal(keysOf(bench, sides), ['young', 'young', 'young'])
   assert.ok(bench.events.slice(begin).some((event) => event.kind === 'phase' && event.phase === 'confirmed'))
   const again = await bench.deploy(sides.young.rendering, { secrets: sides.young.secrets })
@@ -71,8 +71,7 @@ test('secrets that were only encrypted again change nothing, though several keys
   sides,
 }) => {
   const again = rendered('again', 'again')
-  const outcome = await bench.deploy(again, { secrets: sides.young.secrets })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(again, { secrets: sides.young.secrets }))
   assert.equal(outcome.steps, [])
 })
 
@@ -84,8 +83,7 @@ test('what does not get well is taken back on all of them, and they hear each ot
   assert.is(outcome.exit, 3, JSON.stringify(outcome))
   assert.equal(keysOf(bench, sides), ['young', 'young', 'young'])
   for (const host of hosts) assert.is(outcome.hosts[host]?.outcome, 'reverted')
-  const again = await bench.deploy(sides.young.rendering, { secrets: sides.young.secrets })
-  assert.is(again.exit, 0, JSON.stringify(again.failure))
+  await succeeded(bench.deploy(sides.young.rendering, { secrets: sides.young.secrets }))
 })
 
 /**

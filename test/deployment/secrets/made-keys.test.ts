@@ -11,6 +11,7 @@ import { read, startBench, type Bench } from '../bench.ts'
 import { disturbed } from '../faults/disturbance.ts'
 import { meshRendering } from '../labs/mesh-lab.ts'
 import { leaseSeconds } from '../labs/watched-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const hosts = ['n1', 'n2'] as const
 const own = meshRendering(hosts, {}, { keys: 'on-host' })
@@ -57,8 +58,7 @@ function overheard(connect: Connect, heard: string[]): Connect {
 test('a plan makes no key; after a run that was killed between making and using them, the next one uses the same', async ({
   bench,
 }) => {
-  const plan = await bench.deploy(own, { apply: false })
-  assert.is(plan.exit, 0, JSON.stringify(plan.failure))
+  const plan = await succeeded(bench.deploy(own, { apply: false }))
   assert.throws(() => keyOf(bench, 'n1'), /ENOENT/)
   const killed = { kind: 'fault', fault: 'killed', when: 'after', at: { host: 'n1', verb: 'keys', nth: 1 } } as const
   const { isMet } = await disturbed({ bench, clock: bench.lab.clock, note: () => {} }, killed, own)
@@ -66,8 +66,7 @@ test('a plan makes no key; after a run that was killed between making and using 
   await bench.lab.clock.sleep(leaseSeconds * 1000)
   const made = keyOf(bench, 'n1')
   const heard: string[] = []
-  const outcome = await bench.deploy(own, { connect: overheard(bench.connect, heard) })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(own, { connect: overheard(bench.connect, heard) }))
   assert.is(outcome.rollout, plan.rollout, 'what is reviewed is what is carried out')
   assert.is(keyOf(bench, 'n1'), made)
   assertMatching(bench)
@@ -105,8 +104,7 @@ test('a host that was set up anew is refused, and gets in with another key once 
   assert.is(refused.exit, 4)
   assert.match(refused.failure?.what ?? '', /^n2 has lost its key "tinc\.mesh\.n2", which was deployed as SHA256:/)
   assert.throws(() => keyOf(bench, 'n2'), /ENOENT/)
-  const accepted = await bench.deploy(own, { acceptKey: ['tinc.mesh.n2'] })
-  assert.is(accepted.exit, 0, JSON.stringify(accepted.failure))
+  await succeeded(bench.deploy(own, { acceptKey: ['tinc.mesh.n2'] }))
   assert.is.not(keyOf(bench, 'n2'), before)
   assertMatching(bench)
 })

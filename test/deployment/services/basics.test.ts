@@ -8,6 +8,7 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { labIn } from '../../renderers/lab-folder.ts'
 import { startBench } from '../bench.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const basics = await labIn('basics')
 
@@ -18,10 +19,8 @@ for (const [name, what] of [
   test(`a lab of ${what}, and nothing is left to do`, async () => {
     const { rendering } = renderLab(await labIn(name), renderers, {})
     await closing(startBench(rendering, 20, renderers), async (bench) => {
-      const first = await bench.deploy(rendering)
-      assert.is(first.exit, 0, JSON.stringify(first.failure))
-      const again = await bench.deploy(rendering)
-      assert.is(again.exit, 0, JSON.stringify(again.failure))
+      await succeeded(bench.deploy(rendering))
+      const again = await succeeded(bench.deploy(rendering))
       assert.is(again.steps.length, 0)
     })
   })
@@ -43,8 +42,7 @@ test('/etc/hosts and /etc/resolv.conf stay as they are when they leave the lab, 
   try {
     await bench.deploy(before)
     const held = files()
-    const left = await bench.deploy(after)
-    assert.is(left.exit, 0, JSON.stringify(left.failure))
+    const left = await succeeded(bench.deploy(after))
     assert.ok(left.steps.length > 0)
     assert.equal(files(), held)
     const known = readFileSync(join(bench.lab.folder('host1'), 'var/lib/quorate/files'), 'utf8')

@@ -9,6 +9,7 @@ import { labIn } from '../../renderers/lab-folder.ts'
 import { rolled } from '../../rollout/lab.ts'
 import { startBench, startDeployed, type Bench } from '../bench.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const trinity = await labIn('trinity')
 const { k1: _1, k2: _2, k3: _3, w1: _4, ...nodes } = trinity.hosts
@@ -33,8 +34,7 @@ const names = Object.keys(nodes)
 test('members that ran alone since their package was installed become one cluster', () =>
   closing(startBench(known, 20, [etcd]), async (bench) => {
     for (const host of names) await told(bench, host, 'systemctl start etcd')
-    const first = await bench.deploy(known)
-    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    await succeeded(bench.deploy(known))
     for (const [index, host] of names.entries()) {
       const list = await told(bench, host, `etcdctl --endpoints=http://192.0.2.1${index + 1}:2379 member list`)
       assert.equal(
@@ -50,8 +50,7 @@ test('a cluster leaves the lab member by member, though what is left of it has n
       return [host, { ...bundle, parts: [], groups: [], services: {} }] as const
     })
     const without = { ...known, hosts: Object.fromEntries(hosts) }
-    const gone = await bench.deploy(without, { acceptOutage: ['etcd'] })
-    assert.is(gone.exit, 0, JSON.stringify(gone.failure))
+    await succeeded(bench.deploy(without, { acceptOutage: ['etcd'] }))
     for (const host of names) assert.match(await told(bench, host, 'systemctl is-active etcd'), 'inactive')
   }))
 

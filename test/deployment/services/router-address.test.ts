@@ -6,6 +6,7 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { startBench } from '../bench.ts'
 import { smallLab } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const hosts = ['n1', 'n2', 'n3']
 
@@ -21,8 +22,7 @@ test('a router moves to another address and gets one more: until then its hosts 
   const first = withRouter('192.0.2.1')
   await closing(startBench(first, 50, [keepalived]), async (bench) => {
     for (const rendering of [first, withRouter('192.0.2.254'), withRouter('192.0.2.254', '192.0.2.253')]) {
-      const outcome = await bench.deploy(rendering)
-      assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+      await succeeded(bench.deploy(rendering))
       assert.is((await bench.deploy(rendering)).steps.length, 0)
     }
   })

@@ -2,39 +2,39 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
 const conf = 'services/keepalived.yaml'
 
-test('a router leaves: not unseen while DHCP names its address, and by either way that the refusal names', async () => {
-  const lab = await startEditedLab(({ remove }) => remove('files', 'services/custom.yaml'))
-  try {
-    await lab.commit({ adopt: true })
-    const { hosts } = await lab.rendered()
-    assert.ok(hosts['pve1']?.parts.some(({ id }) => id === 'keepalived'))
-    const routers = `routers:
+test('a router leaves: not unseen while DHCP names its address, and by either way that the refusal names', () =>
+  closing(
+    startEditedLab(({ remove }) => remove('files', 'services/custom.yaml')),
+    async (lab) => {
+      await lab.commit({ adopt: true })
+      const { hosts } = await lab.rendered()
+      assert.ok(hosts['pve1']?.parts.some(({ id }) => id === 'keepalived'))
+      const routers = `routers:
   services: { network: services, id: 10, password: true, priorities: { pve1: 250, pve2: 230, pve3: 210 } }
 `
-    lab.remove(conf)
-    const refused = await lab.deploy()
-    assert.is(refused.exit, 4)
-    assert.match(
-      refused.failure?.what ?? '',
-      'no host has 10.0.1.1, and files of the lab still name it (/etc/dnsmasq.conf on',
-    )
-    await lab.commit({ acceptOutage: ['keepalived.services'] })
-    assert.is(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '')
+      lab.remove(conf)
+      const refused = await lab.deploy()
+      assert.is(refused.exit, 4)
+      assert.match(
+        refused.failure?.what ?? '',
+        'no host has 10.0.1.1, and files of the lab still name it (/etc/dnsmasq.conf on',
+      )
+      await lab.commit({ acceptOutage: ['keepalived.services'] })
+      assert.is(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '')
 
-    lab.write(conf, routers)
-    await lab.commit()
-    assert.match(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '10.0.1.1/24')
+      lab.write(conf, routers)
+      await lab.commit()
+      assert.match(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '10.0.1.1/24')
 
-    lab.remove(conf)
-    lab.edit('networks.yaml', '  router: 10.0.1.1\n', '')
-    await lab.commit()
-  } finally {
-    await lab.close()
-  }
-})
+      lab.remove(conf)
+      lab.edit('networks.yaml', '  router: 10.0.1.1\n', '')
+      await lab.commit()
+    },
+  ))
 
 test('a second router comes to the same hosts, its addresses change places, it is called another name, and it goes', async () => {
   const lab = await startEditedLab(({ remove, write }) => {

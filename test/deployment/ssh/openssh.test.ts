@@ -17,6 +17,7 @@ import { smallRendering, web } from '../labs/small-lab.ts'
 import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
 import { failureOf } from '../../tools/failure-of.ts'
 import { unless } from '../../tools/unless.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const test = suite<{ lab: OpenSshLab }>('deploy over OpenSSH')
 const real = unless(openSshSkip, test)
@@ -74,8 +75,7 @@ const ends = (outcome: { hosts: Readonly<Record<string, { outcome: string }>> })
   Object.values(outcome.hosts).map(({ outcome: end }) => end)
 
 real('puts files in place, then finds nothing to do', async ({ lab }: { lab: OpenSshLab }) => {
-  const first = await deploy(request(lab, rendering('one')))
-  assert.is(first.exit, 0, JSON.stringify(first.failure))
+  const first = await succeeded(deploy(request(lab, rendering('one'))))
   assert.equal(ends(first), ['applied', 'applied', 'applied'])
   const file = join(lab.root('n2'), 'etc/web/key.priv')
   assert.is(statSync(file).mode & 0o777, 0o600)

@@ -18,6 +18,7 @@ import { keyReader } from '../../../scripts/lib/deployment/ssh/key-reader.ts'
 import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
 import { unless } from '../../tools/unless.ts'
 import { paper } from '../../tools/paper.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 interface Context {
   readonly lab: OpenSshLab
@@ -127,8 +128,7 @@ real('what it pins is what a deployment accepts, and nothing else', async (conte
   const { exit, out } = await called(context, words, { json: true })
   assert.is(exit, 0)
   assertContract('trust', JSON.parse(out))
-  const outcome = await deployed()
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(deployed())
 })
 
 real('a host that was installed anew is refused until somebody says so', async (context: Context) => {

@@ -7,6 +7,7 @@ import { tinc } from '../../../renderers/tinc/index.ts'
 import { startBench } from '../bench.ts'
 import { meshRendering } from '../labs/mesh-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 test('hosts that are taken over keep their keys, and nobody restarts', async () => {
   const target = meshRendering(['n1', 'n2'], {}, { keys: 'on-host' })
@@ -14,8 +15,7 @@ test('hosts that are taken over keep their keys, and nobody restarts', async () 
     const keys = () =>
       ['n1', 'n2'].map((host) => readFileSync(join(bench.lab.folder(host), 'etc/tinc/mesh/rsa_key.priv'), 'utf8'))
     const before = keys()
-    const outcome = await bench.deploy(target, { adopt: true })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    const outcome = await succeeded(bench.deploy(target, { adopt: true }))
     assert.equal(outcome.steps, [])
     assert.equal(keys(), before)
     const again = await bench.deploy(target)

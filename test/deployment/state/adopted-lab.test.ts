@@ -11,6 +11,7 @@ import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
 import { memoryFolder } from '../../memory-folder.ts'
 import { fileOf, disturbances, startBench, type Bench } from '../bench.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const isDropIn = (path: string) => /^\/etc\/systemd\/system\/.*\.d\//.test(path)
 
@@ -89,8 +90,7 @@ test('one deployment takes a lab over that somebody wrote by hand, no unit is to
 
     const service = join(lab, 'services/dnsmasq.yaml')
     writeFileSync(service, readFileSync(service, 'utf8').replace('lease: 48h', 'lease: 24h'))
-    const changed = await bench.deploy(await render())
-    assert.is(changed.exit, 0, JSON.stringify(changed.failure))
+    await succeeded(bench.deploy(await render()))
     for (const host of ['dns1', 'dns2']) {
       assert.match(readFileSync(fileOf(bench, host, '/etc/dnsmasq.conf'), 'utf8'), ',24h\n')
       const kept = readFileSync(fileOf(bench, host, '/var/lib/quorate/adopted/list'), 'utf8').split('\n')

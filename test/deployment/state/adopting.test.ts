@@ -12,6 +12,7 @@ import { fileOf, startBench, type Bench } from '../bench.ts'
 import { enableUnit } from '../enabled-unit.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const one = smallRendering({ body: 'one' })
 const hosts = ['n1', 'n2', 'n3']
@@ -43,8 +44,7 @@ async function withBench(does: (bench: Bench) => Promise<void>): Promise<void> {
 test('a running service that is adopted is gated, counted and soaked like any other', async () => {
   await withBench(async (bench) => {
     for (const host of hosts) byHand(bench, host, 'active')
-    const outcome = await bench.deploy(one, { adopt: true })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(one, { adopt: true }))
     assert.equal(gates(bench), ['web healthy', 'web healthy', 'web healthy'])
     for (const { groups, whole } of stepsOf(bench)) {
       assert.equal(groups, [{ group: 'web', kind: 'pool', before: 3, during: 2, needs: 2, margin: 0 }])
@@ -70,8 +70,7 @@ test('a host that only has to be written down counts', async () => {
     byHand(bench, 'n1', 'active')
     byHand(bench, 'n2', 'active', 'one\n')
     byHand(bench, 'n3', 'active', 'one\n')
-    const outcome = await bench.deploy(one, { adopt: true })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(one, { adopt: true }))
     assert.equal(gates(bench), ['web healthy'])
   })
 })
@@ -89,8 +88,7 @@ test('a bare host beside adopted ones comes first, without being asked for', asy
   await withBench(async (bench) => {
     byHand(bench, 'n1', 'active')
     byHand(bench, 'n2', 'active')
-    const outcome = await bench.deploy(one, { adopt: true })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(one, { adopt: true }))
     assert.equal(
       stepsOf(bench).map(({ writes }) => writes[0]?.host),
       ['n3', 'n1', 'n2'],
@@ -101,8 +99,7 @@ test('a bare host beside adopted ones comes first, without being asked for', asy
 
 test('bare hosts have nothing to lose, and nothing is gated', async () => {
   await withBench(async (bench) => {
-    const outcome = await bench.deploy(one, { adopt: true })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(one, { adopt: true }))
     assert.equal(gates(bench), ['no group is touched', 'no group is touched', 'no group is touched'])
   })
 })

@@ -10,6 +10,7 @@ import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts
 import { assertContract } from '../../contracts/contract.ts'
 import { read, fileOf, startBench, startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const test = suite<{ bench: Bench }>('edits')
 
@@ -39,8 +40,7 @@ const kept = (bench: Bench) =>
 
 /** Deploys for the first time. */
 async function deployed(bench: Bench, rendering: Rendering): Promise<void> {
-  const outcome = await bench.deploy(rendering)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(rendering))
 }
 
 /** The same values, as a run of its own has them: none was handed out yet. */
@@ -87,8 +87,7 @@ later('an edit blocks its host and is shown, line by line; the others can go on'
     `\nn1:${conf}: from what was deployed (-) to what is there now (+)\n  @@ -1,1 +1,1 @@\n  -one\n  +edited by hand\n`,
   )
   for (const host of ['n2', 'n3']) assert.is(read(bench, host), 'one\n')
-  const others = await bench.deploy(two, { only: ['n2', 'n3'] })
-  assert.is(others.exit, 0, JSON.stringify(others.failure))
+  await succeeded(bench.deploy(two, { only: ['n2', 'n3'] }))
   assert.equal(
     hosts.map((host) => read(bench, host)),
     ['edited by hand\n', 'two\n', 'two\n'],
@@ -196,8 +195,7 @@ later(
 
 later('an edit that was brought into the lab is taken over, and nobody is asked', async ({ bench }) => {
   writeFileSync(fileOf(bench, 'n1'), 'two\n')
-  const outcome = await bench.deploy(two)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(two))
   assert.is((await bench.deploy(two, { apply: false })).failure, null, 'no drift is left')
   assert.equal(kept(bench), [])
 })
@@ -211,8 +209,7 @@ for (const [how, prepare, more] of [
   }) => {
     await prepare(bench)
     writeFileSync(fileOf(bench, 'n1'), 'mine\n')
-    const outcome = await bench.deploy(two, more)
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(two, more))
     assert.is(read(bench, 'n1'), 'two\n')
     const [place, ...others] = kept(bench)
     assert.equal(others, [])
@@ -272,8 +269,7 @@ test('--override of a file that we never wrote is refused, and --adopt named', a
 })
 
 later('a file that leaves the lab is kept in its generation', async ({ bench }) => {
-  const outcome = await bench.deploy(gone)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(gone))
   assert.not.ok(existsSync(fileOf(bench, 'n3')))
   const generations = fileOf(bench, 'n3', '/var/lib/quorate/generations')
   const old = readdirSync(generations).map((name) => join(generations, name, 'old/0'))
@@ -288,8 +284,7 @@ later(
     assert.is(refused.exit, 4)
     assert.match(refused.edits?.[0]?.hunks ?? '', '-one\n+mine\n')
     assert.is(read(bench, 'n3'), 'mine\n')
-    const outcome = await bench.deploy(gone, { override: [`n3:${conf}`] })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(gone, { override: [`n3:${conf}`] }))
     assert.not.ok(existsSync(fileOf(bench, 'n3')))
     assert.is(read(bench, 'n3', kept(bench)[0]?.at), 'mine\n')
   },

@@ -10,6 +10,7 @@ import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts
 import { assertContract } from '../../contracts/contract.ts'
 import { read, fileOf, startBench, type Bench } from '../bench.ts'
 import { smallLab, web, type Web } from '../labs/small-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 /** The web service, whose files may have comments and other blanks. */
 const worded: Renderer = {
@@ -49,8 +50,7 @@ const driftOn = async (bench: Bench) =>
   Object.values((await stateOfLab(one, [], bench.connect)).hosts).flatMap(({ drift }) => drift)
 
 async function adopt(bench: Bench): Promise<void> {
-  const outcome = await bench.deploy(one)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(one))
   assert.equal(outcome.steps, [])
 }
 
@@ -152,8 +152,7 @@ test('a unit that runs and that the next boot would leave out is named, with the
 test('who edits a host and brings that into the lab in other words has it as wanted', async ({ bench }) => {
   await adopt(bench)
   write(bench, 'n1', '# mine\nport=80\nbody=two\n')
-  const outcome = await bench.deploy(two)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(two))
   assert.is(read(bench, 'n1'), '# mine\nport=80\nbody=two\n')
   assert.is(read(bench, 'n2'), 'body = two\nport = 80\n')
   assert.equal(await driftOn(bench), [])

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import type { Bundle, Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { startBench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const path = '/etc/pve/web.conf'
 
@@ -41,8 +42,7 @@ test('it is shown, and its bytes are kept for good where it is overwritten', asy
     const refused = await bench.deploy(shared('three'))
     assert.is(refused.exit, 4, JSON.stringify(refused.failure))
     assert.is(refused.edits?.[0]?.hunks, '@@ -1,1 +1,1 @@\n-two\n+mine\n')
-    const done = await bench.deploy(shared('three'), { override: [`n1:${path}`] })
-    assert.is(done.exit, 0, JSON.stringify(done.failure))
+    await succeeded(bench.deploy(shared('three'), { override: [`n1:${path}`] }))
     assert.is(read('n2', path), 'three\n')
     assert.equal(
       kept().map((at) => read('n1', at)),

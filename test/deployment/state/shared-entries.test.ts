@@ -7,6 +7,7 @@ import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { beginAdding, put } from '../own-tools.ts'
 import { rendering, shared, type Shared } from '../labs/shared-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const local = 'dir: local\n\tpath /var/lib/vz\n\tcontent iso\n\n'
 const ours = (more = '') => `nfs: shared\n\tserver 10.0.0.1\n\texport /srv${more}\n\n`
@@ -29,8 +30,7 @@ const read = (bench: Bench, name: string) => readFileSync(placeOf(bench, name), 
 const write = (bench: Bench, name: string, text: string) => writeFileSync(placeOf(bench, name), text)
 
 async function deployed(bench: Bench, wanted: Shared | null, more: Parameters<Bench['deploy']>[1] = {}): Promise<void> {
-  const outcome = await bench.deploy(rendering(wanted), more)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(rendering(wanted), more))
 }
 
 test('what somebody adds between two rollouts survives; what we do not name any more goes, and all of ours with the service', async ({
@@ -179,8 +179,7 @@ test('nodes in no cluster have an /etc/pve each, and each gets its files', async
   try {
     writeFileSync(join(bench.lab.folder('n1'), 'etc/pve/storage.cfg'), theirs)
     const wanted = rendering({ name: 'storage.cfg', text: ours() })
-    const outcome = await bench.deploy(wanted)
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(wanted))
     assert.equal([textOn('n1'), textOn('n2')], [ours() + theirs, ours()])
     const again = await bench.deploy(wanted)
     assert.equal([again.exit, again.steps], [0, []])

@@ -13,6 +13,7 @@ import { startDeployed, type Bench } from '../bench.ts'
 import { between } from '../between.ts'
 import { simulateHa, voting, type Ha } from '../labs/ha-lab.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const test = suite<{ bench: Bench; ha: Ha }>('disarming HA')
 
@@ -59,13 +60,14 @@ test('a step that is too slow for the watchdog is carried out with HA disarmed, 
   ha,
 }) => {
   const states: string[] = []
-  const outcome = await bench.deploy(two, {
-    report: (event) => {
-      bench.events.push(event)
-      if (event.kind === 'phase' && ['armed', 'activated', 'probed'].includes(event.phase)) states.push(ha.state)
-    },
-  })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(
+    bench.deploy(two, {
+      report: (event) => {
+        bench.events.push(event)
+        if (event.kind === 'phase' && ['armed', 'activated', 'probed'].includes(event.phase)) states.push(ha.state)
+      },
+    }),
+  )
   assertContract('outcome', outcome)
   for (const host of hosts) assert.is(content(bench, host), 'two')
   assert.equal(new Set(states), new Set(['disarmed']))
@@ -84,8 +86,7 @@ test('a step that is too slow for the watchdog is carried out with HA disarmed, 
 })
 
 test('a step that is fast enough leaves HA alone', async ({ bench, ha }) => {
-  const outcome = await bench.deploy(voting(smallRendering({ body: 'two' }), 2))
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(voting(smallRendering({ body: 'two' }), 2)))
   assert.equal([ha.told(), windows(bench.events), has(outcome)], [[], [], [null, null, null]])
 })
 
@@ -115,8 +116,7 @@ for (const version of ['5.1.2', null]) {
 
 test('what somebody else has disarmed is used, and stays disarmed', async ({ bench, ha }) => {
   ha.set('disarmed')
-  const outcome = await bench.deploy(single({ body: 'two' }))
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(single({ body: 'two' })))
   assert.equal([ha.told(), ha.state, has(outcome)], [[], 'disarmed', [null]])
 })
 
@@ -182,8 +182,7 @@ test('a request whose answer is lost counts as made', async ({ bench, ha }) => {
     if (call.startsWith('disarm-ha')) throw lost()
     return answer
   })
-  const outcome = await bench.deploy(single({ body: 'two' }), { connect })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(single({ body: 'two' }), { connect }))
   assert.equal([ha.told(), has(outcome)], [['disarm-ha freeze', 'arm-ha'], ['armed-again']])
   assertClosed(bench, ha)
 })
@@ -221,8 +220,7 @@ test('steps that could go side by side have HA disarmed one after the other', as
   assert.is((await bench.deploy(apart(one), { acceptOutage })).exit, 0)
   ha.set('armed')
   bench.events.length = 0
-  const outcome = await bench.deploy(apart(two), { acceptOutage })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(bench.deploy(apart(two), { acceptOutage }))
   const planned = bench.events.flatMap((event) => (event.kind === 'planned' ? [event.rollout.waves.length] : []))
   assert.equal(planned, [1])
   assert.equal(ha.told(), Array.from({ length: 3 }, () => ['disarm-ha freeze', 'arm-ha']).flat())

@@ -10,6 +10,7 @@ import { ownView } from '../../../scripts/lib/deployment/groups/host-health.ts'
 import { fault } from '../../../scripts/lib/deployment/host/probe.ts'
 import { startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const acts = (...does: readonly ('enable' | 'start' | 'reload' | 'restart' | 'stop')[]): readonly Act[] =>
   does.map((act) => ({ unit: 'x.service', do: act }))
@@ -137,7 +138,6 @@ stable('is started again and again by systemd: the step is taken back, and says 
 })
 
 stable('stays up: the step is confirmed', async ({ bench }) => {
-  const outcome = await struck(bench, (state) => state)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(struck(bench, (state) => state))
 })
 stable.run()

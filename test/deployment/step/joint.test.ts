@@ -10,6 +10,7 @@ import { startBench, startDeployed, type Bench } from '../bench.ts'
 import { between } from '../between.ts'
 import { smallLab, smallRendering, web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const names = ['first', 'second'] as const
 
@@ -68,8 +69,7 @@ const held = ({ lab }: Bench, host: string) =>
   names.map((name) => readFileSync(join(lab.folder(host), 'etc/notes', name), 'utf8').trim())
 
 test('go together where they interrupt nothing: one way back, and each is told of', async ({ bench }) => {
-  const outcome = await bench.deploy(side('new'))
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(side('new')))
   assert.equal(
     outcome.steps.map((step) => step.outcome),
     ['confirmed', 'confirmed', 'confirmed', 'confirmed'],
@@ -111,8 +111,7 @@ fresh('is asked whether it is whole once all its members have begun, however slo
       if (host === 'n1' && verb === 'activate') await bench.lab.clock.sleep(8000)
       return send()
     })
-    const outcome = await bench.deploy(target, { connect })
-    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+    await succeeded(bench.deploy(target, { connect }))
     const armed = bench.events.flatMap((event) => (event.kind === 'planned' ? event.rollout.waves.length : []))
     assert.equal(armed, [1])
   })

@@ -10,6 +10,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { define } from '../../../scripts/lib/definition/definition.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const somebody = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
 
@@ -39,8 +40,7 @@ function keyOf({ lab }: Bench): string {
 test('it goes only when another file lets it in', () =>
   closing(startBench(withKeys({}), 20, renderers), async (bench) => {
     const own = keyOf(bench)
-    const first = await bench.deploy(withKeys({ root: [own, somebody] }))
-    assert.is(first.exit, 0, JSON.stringify(first.failure))
+    await succeeded(bench.deploy(withKeys({ root: [own, somebody] })))
     for (const without of [{ root: [somebody] }, { anna: [somebody] }, {}]) {
       for (const apply of [false, true]) {
         const refused = await bench.deploy(withKeys(without), { apply })
@@ -55,8 +55,7 @@ test('it goes only when another file lets it in', () =>
       mkdirSync(join(bench.lab.folder(host), 'root/.ssh'), { recursive: true })
       writeFileSync(join(bench.lab.folder(host), 'root/.ssh/authorized_keys'), `# mine\n${own} me\n`)
     }
-    const gone = await bench.deploy(withKeys({ root: [somebody] }))
-    assert.is(gone.exit, 0, JSON.stringify(gone.failure))
+    await succeeded(bench.deploy(withKeys({ root: [somebody] })))
   }))
 
 test('on Proxmox VE the cluster has a file of keys as well, to which a link leads', async () => {

@@ -9,6 +9,7 @@ import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { doorLab, old, young } from '../labs/door-lab.ts'
 import { typedOn } from '../typed-on.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 interface Doors {
   readonly bench: Bench
@@ -54,8 +55,7 @@ test.after.each(async ({ bench }) => {
 
 /** The hosts are as the definition says, and nothing has to be done on them. */
 async function adopt({ deploy, entered, bench }: Doors): Promise<void> {
-  const outcome = await deploy(start, start)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(deploy(start, start))
   entered.length = 0
   bench.events.length = 0
 }
@@ -70,13 +70,11 @@ const reverts = ({ bench }: Doors) => bench.events.flatMap((event) => (event.kin
 
 test('an address moves in two steps: the new one beside the old one, and then without it', async (doors) => {
   const both = doorLab({ addresses: [old, young] })
-  const first = await doors.deploy(both, start)
-  assert.is(first.exit, 0, JSON.stringify(first.failure))
+  await succeeded(doors.deploy(both, start))
   assert.equal(at(doors.entered), [`${old}:22`, `${young}:22`], 'it came in at both before the step was confirmed')
   doors.entered.length = 0
   const only = doorLab({ addresses: [young] })
-  const second = await doors.deploy(only, both)
-  assert.is(second.exit, 0, JSON.stringify(second.failure))
+  await succeeded(doors.deploy(only, both))
   assert.not.match(interfaces(doors), old)
   doors.entered.length = 0
   assert.is((await doors.deploy(only, only)).exit, 0)
@@ -115,8 +113,7 @@ test('one address instead of another is refused: at no time would both work', as
 
 test('accepted, it is come in at the old address before and at the new one after', async (doors) => {
   const target = doorLab({ addresses: [young] })
-  const outcome = await doors.deploy(target, start, { acceptOutage: ['way@n1'] })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  await succeeded(doors.deploy(target, start, { acceptOutage: ['way@n1'] }))
   assert.equal(at(doors.entered), [`${old}:22`, `${young}:22`])
   assert.not.match(interfaces(doors), old)
 })
@@ -132,12 +129,10 @@ test("accepted, and nobody comes in at the new address: the host's own timer bri
 
 test('the port of sshd moves in two steps, on one host after the other', async (doors) => {
   const both = doorLab({ port: [22, 2222], listens: [22, 2222] })
-  const first = await doors.deploy(both, start)
-  assert.is(first.exit, 0, JSON.stringify(first.failure))
+  await succeeded(doors.deploy(both, start))
   assert.equal(at(doors.entered), [`${old}:22`, `${old}:2222`])
   doors.entered.length = 0
-  const second = await doors.deploy(doorLab({ port: 2222, listens: [2222] }), both)
-  assert.is(second.exit, 0, JSON.stringify(second.failure))
+  const second = await succeeded(doors.deploy(doorLab({ port: 2222, listens: [2222] }), both))
   assert.is(second.steps.length, nodes.length)
   assert.is(doors.entered.at(-1)?.port, 2222)
 })
@@ -172,8 +167,7 @@ test('where sshd is a person’s own a new port is refused before the first step
   const [, hosts = '', line = ''] = /^on (.+?): (.+); then deploy again$/.exec(outcome.failure?.next ?? '') ?? []
   assert.equal(hosts.split(', '), nodes)
   for (const host of nodes) await typedOn(doors.bench, host, line, start.hosts[host]!.way)
-  const moved = await doors.deploy(both, unsaid)
-  assert.is(moved.exit, 0, JSON.stringify(moved.failure))
+  await succeeded(doors.deploy(both, unsaid))
 })
 
 test('a host that nothing was deployed to yet is asked as well', async (doors) => {
@@ -198,8 +192,7 @@ test('a user whom a host does not let in is refused before the first step', asyn
 test('another port in the definition alone is taken where the hosts answer there already', async (doors) => {
   const both = doorLab({ listens: [22, 2222] })
   assert.is((await doors.deploy(both, start)).exit, 0)
-  const moved = await doors.deploy(doorLab({ port: 2222, listens: [22, 2222] }), both)
-  assert.is(moved.exit, 0, JSON.stringify(moved.failure))
+  await succeeded(doors.deploy(doorLab({ port: 2222, listens: [22, 2222] }), both))
 })
 
 test('a place whose key is not pinned is not opened: nobody could tell who answers there', async (doors) => {

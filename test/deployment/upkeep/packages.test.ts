@@ -12,6 +12,7 @@ import { guestLab, labFile } from '../labs/guest-lab.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { withoutPackage } from '../without-package.ts'
 import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 const one = { ...smallRendering({ body: 'one' }), packages: 'install' } as const
 
@@ -135,8 +136,7 @@ test('a host that loses its power while dpkg is at work is finished by the next 
     const description = fileOf(bench, 'n1', 'run/sim/archive/web')
     writeFileSync(description, readFileSync(description, 'utf8').replace('waits 600\n', ''))
     await bench.lab.node('n1').boot()
-    const next = await bench.deploy(one)
-    assert.is(next.exit, 0, JSON.stringify(next.failure))
+    await succeeded(bench.deploy(one))
     assert.is(readFileSync(fileOf(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'ii\n')
     assert.is(starts(bench, 'n1'), 1)
     assert.is(readFileSync(fileOf(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
@@ -151,8 +151,7 @@ test('what a host is at when its deployer is gone goes on, and the next run wait
     }
     assert.is(await bench.deploy(one, { report }).catch((error: unknown) => error), gone)
     assert.is(readFileSync(fileOf(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
-    const next = await bench.deploy(one)
-    assert.is(next.exit, 0, JSON.stringify(next.failure))
+    await succeeded(bench.deploy(one))
     assert.is(starts(bench, 'n1'), 1)
     assert.is(journal(bench, 'n1').match(/Started quorate-packages\.service/g)?.length, 2, 'nothing is installed twice')
   }))
@@ -162,8 +161,7 @@ test('a guest that the run itself makes gets its packages, and then its service'
   const lab = guestLab({ ...files, 'lab.yaml': `${labFile}packages: install\n` })
   await closing(startBench(lab, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
     withoutPackage(bench.lab.folder('wiki'), 'dnsmasq', 'conf /etc/dnsmasq.conf')
-    const made = await bench.deploy(lab)
-    assert.is(made.exit, 0, JSON.stringify(made.failure))
+    const made = await succeeded(bench.deploy(lab))
     assert.equal(made.packages, [{ host: 'wiki', state: 'installed', packages: ['dnsmasq'] }])
     assert.is(journal(bench, 'wiki').match(/Started dnsmasq\.service/g)?.length, 1)
     assert.not.ok(existsSync(fileOf(bench, 'wiki', 'var/lib/quorate/packages/held')))
@@ -184,8 +182,7 @@ test('chrony takes the place of the time daemon that plain Debian has, and runs 
       if (event.kind === 'planned')
         isSet = existsSync(unit) && readFileSync(unit, 'utf8').startsWith('ActiveState=active')
     }
-    const done = await bench.deploy(lab, { report })
-    assert.is(done.exit, 0, JSON.stringify(done.failure))
+    await succeeded(bench.deploy(lab, { report }))
     assert.equal([isSet, existsSync(fileOf(bench, 'pve1', other))], [true, false])
   })
 })

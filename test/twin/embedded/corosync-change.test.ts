@@ -1,23 +1,19 @@
 /** A change of the corosync.conf that all Proxmox nodes share, and how each node gets the old one back when the change costs the quorum. */
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Renderer } from '../../../renderers/renderer.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
 import type { Phase } from '../../../scripts/lib/deployment/event.ts'
 import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
 import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { packageRoot } from '../../../scripts/lib/roots.ts'
 import { startBench, type Bench } from '../../deployment/bench.ts'
+import { succeeded } from '../../tools/succeeded.ts'
+import { demoCopy } from '../../deployment/labs/demo-copy.ts'
+import { renderers } from '../../../renderers/index.ts'
 
 interface Context {
-  folder: string
-  renderers: readonly Renderer[]
   /** What the nodes hold, with corosync's default token. */
   base: Rendering
   /** With a token of 1000 ms. */
@@ -31,21 +27,19 @@ const nodes = ['pve1', 'pve2', 'pve3']
 let reached: Pick<Rendering, 'hosts'> = { hosts: {} }
 
 test.before(async (context) => {
-  context.folder = mkdtempSync(join(tmpdir(), 'quorate-corosync-'))
-  context.renderers = await loadRenderers(packageRoot)
-  context.base = await rendered(context, 'base', '')
+  const lab = demoCopy()
+  context.base = await lab.rendered()
   reached = context.base
-  context.hasty = await rendered(context, 'hasty', 'token: 1000\n')
+  lab.write('services/corosync.yaml', `${lab.read('services/corosync.yaml')}token: 1000\n`)
+  context.hasty = await lab.rendered()
 })
-test.after(({ folder }) => rmSync(folder, { recursive: true, force: true }))
 
 test.before.each(async (context) => {
-  const { base, renderers } = context
+  const { base } = context
   context.bench = await startBench(base, 12, renderers, { configured: true })
   const { lab } = context.bench
   while ((await votes(context.bench)).some((count) => count < 3)) await lab.clock.sleep(500)
-  const outcome = await context.bench.deploy(base, { adopt: true })
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(context.bench.deploy(base, { adopt: true }))
   assert.equal(outcome.steps, [])
   context.bench.events.length = 0
 })
@@ -214,14 +208,6 @@ test('a copy that is not what /etc/pve holds: nothing is begun', async ({ bench,
   assert.is(numbers(bench)['shared'], 1)
   assert.equal(states(bench), [])
 })
-
-async function rendered({ folder, renderers }: Context, name: string, more: string): Promise<Rendering> {
-  const lab = join(folder, name, 'lab')
-  cpSync(join(packageRoot, 'scripts/demo/lab'), lab, { recursive: true })
-  const file = join(lab, 'services/corosync.yaml')
-  writeFileSync(file, `${readFileSync(file, 'utf8')}${more}`)
-  return requireRendering(lab, folder, renderers, { note: () => {}, colour: false, warnings: false })
-}
 
 /** The rendering with one probe more for corosync.conf. */
 function withProbe(rendering: Rendering, run: readonly string[]): Rendering {

@@ -12,6 +12,7 @@ import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
 import { editLab, type Edit } from '../../../scripts/demo/sample-lab.ts'
 import { startBench, type Bench } from '../../deployment/bench.ts'
+import { succeeded } from '../../tools/succeeded.ts'
 
 interface Context {
   folder: string
@@ -47,8 +48,7 @@ test.after(async ({ bench, folder }) => {
 })
 
 test('bare hosts are brought to the definition', async ({ bench, held }) => {
-  const outcome = await bench.deploy(held)
-  assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
+  const outcome = await succeeded(bench.deploy(held))
   assert.equal(ends(outcome), { dns1: 'applied', dns2: 'applied', pve1: 'applied', pve2: 'applied', pve3: 'applied' })
   assert.equal(await votes(bench, held), [3, 3, 3])
 })
