@@ -6,7 +6,13 @@ import type { Written } from '../lib/deployment/secrets/leaks.ts'
 import type { Exit } from '../lib/failure.ts'
 import { packageRoot } from '../lib/roots.ts'
 import type { Terminal } from './terminal.ts'
-import { type Add, addCompletion, addHostVerbs, addParts, addReviewVerbs, addSecretVerbs } from './verbs.ts'
+import type { Add } from './verbs/add.ts'
+import { addFirstSteps } from './verbs/first-steps.ts'
+import { addGitHubVerbs } from './verbs/github.ts'
+import { addHostVerbs } from './verbs/hosts.ts'
+import { addCompletion, addParts } from './verbs/own.ts'
+import { addReviewVerbs } from './verbs/review.ts'
+import { addSecretVerbs } from './verbs/secrets.ts'
 
 /** What a command line is called in. */
 export interface Surroundings {
@@ -40,6 +46,8 @@ export function commandLine(
         exit = await (await load())(options, terminal)
       })
   addReviewVerbs(add, isWorkflow)
+  addGitHubVerbs(add)
+  addFirstSteps(add)
   addSecretVerbs(add)
   addHostVerbs(add, () => onInterrupt(() => terminal.note(whileDeploying)))
   addCompletion(add, program)
