@@ -18,6 +18,7 @@ import { differences, stateOf, type Inventory } from './remains.ts'
 import { smallRendering, web } from './labs/small-lab.ts'
 import { failureOf } from '../tools/failure-of.ts'
 import { succeeded } from '../tools/succeeded.ts'
+import { closing } from '../tools/closing.ts'
 
 const test = suite<{ bench: Bench }>('release')
 const one = smallRendering({ body: 'one' })
@@ -173,9 +174,8 @@ test('a whole lab is let go and taken over again without a single act', async ()
   const renderers = await loadRenderers(packageRoot)
   const quiet = { note: () => {}, colour: false, warnings: false }
   const lab = await requireRendering(join(packageRoot, 'scripts/demo/lab'), packageRoot, renderers, quiet)
-  const bench = await startBench(lab, 20, renderers, { configured: true })
-  const names = Object.keys(lab.hosts)
-  try {
+  await closing(startBench(lab, 20, renderers, { configured: true }), async (bench) => {
+    const names = Object.keys(lab.hosts)
     const first = await bench.deploy(lab)
     assert.equal([first.exit, first.steps], [0, []], JSON.stringify(first.failure))
     const before = names.map((host) => ({ files: others(bench, host), units: unitsOf(bench, host) }))
@@ -189,9 +189,7 @@ test('a whole lab is let go and taken over again without a single act', async ()
       assert.equal(differences(before[index]?.files ?? new Map(), others(bench, host)), [], host)
       assert.equal(unitsOf(bench, host), before[index]?.units, host)
     }
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

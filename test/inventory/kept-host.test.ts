@@ -15,6 +15,7 @@ import { keep, type KeepOptions } from '../../scripts/keep.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { startBench } from '../deployment/bench.ts'
 import { paper } from '../tools/paper.ts'
+import { closing } from '../tools/closing.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-keep-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
@@ -37,14 +38,13 @@ test('each node has a copy that a person of the lab opens, and is copied again w
   const lab = await writeLab(await identityToRecipient(identity))
   const quiet = { note: () => {}, colour: false, warnings: false }
   const rendering = await requireRendering(lab, folder, renderers, quiet)
-  const bench = await startBench(rendering, 20, renderers)
-  const printed: string[] = []
-  const { terminal } = paper({ out: (text) => void printed.push(text) })
-  const options: KeepOptions = { lab, to: join(folder, 'kept'), now: false, json: true }
-  let ahead = 0
-  const clock = { ...bench.lab.clock, now: () => bench.lab.clock.now() + ahead }
-  const kept = () => keep(options, terminal, { connect: () => Promise.resolve(bench.connect), clock })
-  try {
+  await closing(startBench(rendering, 20, renderers), async (bench) => {
+    const printed: string[] = []
+    const { terminal } = paper({ out: (text) => void printed.push(text) })
+    const options: KeepOptions = { lab, to: join(folder, 'kept'), now: false, json: true }
+    let ahead = 0
+    const clock = { ...bench.lab.clock, now: () => bench.lab.clock.now() + ahead }
+    const kept = () => keep(options, terminal, { connect: () => Promise.resolve(bench.connect), clock })
     writeFileSync(join(bench.lab.folder('pve1'), 'etc/pve/storage.cfg'), 'dir: local\n\tpath /var/lib/vz\n')
     assert.is(await kept(), 0)
     assertContract('keep', JSON.parse(printed[0] ?? ''))
@@ -71,9 +71,7 @@ test('each node has a copy that a person of the lab opens, and is copied again w
     const error = await kept().catch((thrown: unknown) => thrown)
     assert.instance(error, FailureError)
     assert.is(readdirSync(options.to).length, 3, 'one that is away keeps nobody from being copied')
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test('without anybody to encrypt for no host is asked', async () => {

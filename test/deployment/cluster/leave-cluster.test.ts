@@ -60,17 +60,16 @@ for (const path of Object.keys(files)) {
     }))
 }
 
-test('the key on a dead server’s disks opens no other one any more, and the deployer’s own stays whatever it is called', async () => {
-  const host = await member()
-  const keys = '/etc/pve/priv/authorized_keys'
-  const [dead, own, other] = ['ssh-rsa AAAA root@gone', 'ssh-ed25519 BBBB root@gone', 'ssh-rsa CCCC root@host']
-  const input = [
-    ['server', 'gone'],
-    ['own', 'BBBB'],
-    ['left', '120 db whole'],
-    ['definition', 'nodes/gone/lxc/110.conf', 'replaced/gone/lxc/110.conf'],
-  ]
-  try {
+test('the key on a dead server’s disks opens no other one any more, and the deployer’s own stays whatever it is called', () =>
+  closing(member(), async (host) => {
+    const keys = '/etc/pve/priv/authorized_keys'
+    const [dead, own, other] = ['ssh-rsa AAAA root@gone', 'ssh-ed25519 BBBB root@gone', 'ssh-rsa CCCC root@host']
+    const input = [
+      ['server', 'gone'],
+      ['own', 'BBBB'],
+      ['left', '120 db whole'],
+      ['definition', 'nodes/gone/lxc/110.conf', 'replaced/gone/lxc/110.conf'],
+    ]
     host.write(keys, `${dead}\n${own}\n${other}\n`)
     host.write('/etc/pve/nodes/gone/lxc/110.conf', 'hostname: wiki\n')
     // Again, as after a run that was killed.
@@ -79,17 +78,13 @@ test('the key on a dead server’s disks opens no other one any more, and the de
     assert.is(host.read('/etc/pve/replaced/gone/authorized_keys'), `${dead}\n`)
     assert.is(host.read('/etc/pve/replaced/gone/guests'), '120 db whole\n')
     assert.is(host.read('/etc/pve/replaced/gone/lxc/110.conf'), 'hostname: wiki\n')
-  } finally {
-    host.close()
-  }
-})
+  }))
 
-test('a dead node is forgotten where pvecm says that it could not end it, and not where it is still listed', async () => {
-  const host = await member()
-  const list = (...nodes: readonly string[]) => nodes.map((node) => `  node {\n    name: ${node}\n  }\n`).join('')
-  const clock = { sleep: () => Promise.resolve() }
-  const forget = () => forgetDead({ session: host.session, clock }, 'gone', 'host')
-  try {
+test('a dead node is forgotten where pvecm says that it could not end it, and not where it is still listed', () =>
+  closing(member(), async (host) => {
+    const list = (...nodes: readonly string[]) => nodes.map((node) => `  node {\n    name: ${node}\n  }\n`).join('')
+    const clock = { sleep: () => Promise.resolve() }
+    const forget = () => forgetDead({ session: host.session, clock }, 'gone', 'host')
     mkdirSync(join(host.root, 'etc/pve'), { recursive: true })
     host.write('/etc/corosync/corosync.conf', list('host', 'gone'))
     host.replace('pvecm', 'echo "cluster not ready - no quorum?" >&2; exit 255')
@@ -102,9 +97,6 @@ test('a dead node is forgotten where pvecm says that it could not end it, and no
       `sed -i /gone/d '${conf}'; echo 'Could not kill node (error = CS_ERR_NOT_EXIST)' >&2; exit 255`,
     )
     await forget()
-  } finally {
-    host.close()
-  }
-})
+  }))
 
 test.run()

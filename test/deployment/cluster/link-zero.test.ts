@@ -2,25 +2,24 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'
+import { closing } from '../../tools/closing.ts'
+import { besideNodes } from '../labs/demo-copy.ts'
 
 const nodes = ['pve1', 'pve2', 'pve3'] as const
 
-test('the only link of corosync goes to another subnet: a second link, restarts one by one, and what was old can go', async () => {
-  const lab = await startEditedLab(({ remove }) =>
-    remove('files', 'guests', ...['custom', 'dnsmasq', 'keepalived'].map((name) => `services/${name}.yaml`)),
-  )
-  const stand = (from: string, to: string) => {
-    for (const [index, node] of nodes.entries())
-      lab.edit(
-        `nodes/${node}.yaml`,
-        `cluster: ${from.replaceAll('N', String(index + 1))}\n`,
-        `cluster: ${to.replaceAll('N', String(index + 1))}\n`,
-      )
-  }
-  const members = async (node: string) =>
-    Number(/^Nodes: +(\d+)/m.exec(await lab.told(node, 'corosync-quorumtool -s'))?.[1])
-  const rings = async () => (await lab.told('pve1', 'cat etc/pve/corosync.conf')).match(/ring\d_addr: 10\..*/g)
-  try {
+test('the only link of corosync goes to another subnet: a second link, restarts one by one, and what was old can go', () =>
+  closing(startEditedLab(besideNodes), async (lab) => {
+    const stand = (from: string, to: string) => {
+      for (const [index, node] of nodes.entries())
+        lab.edit(
+          `nodes/${node}.yaml`,
+          `cluster: ${from.replaceAll('N', String(index + 1))}\n`,
+          `cluster: ${to.replaceAll('N', String(index + 1))}\n`,
+        )
+    }
+    const members = async (node: string) =>
+      Number(/^Nodes: +(\d+)/m.exec(await lab.told(node, 'corosync-quorumtool -s'))?.[1])
+    const rings = async () => (await lab.told('pve1', 'cat etc/pve/corosync.conf')).match(/ring\d_addr: 10\..*/g)
     await lab.commit({ adopt: true })
     lab.edit('networks.yaml', '[10.0.0.0/24]', '[10.9.0.0/24]')
     stand('10.0.0.1N', '10.9.0.1N')
@@ -58,9 +57,6 @@ test('the only link of corosync goes to another subnet: a second link, restarts 
       await rings(),
       nodes.map((_, index) => `ring0_addr: 10.9.0.1${index + 1}`),
     )
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
 test.run()

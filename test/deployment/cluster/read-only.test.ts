@@ -6,16 +6,16 @@ import * as assert from 'uvu/assert'
 import { startBench } from '../bench.ts'
 import { rendering, shared } from '../labs/shared-lab.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { closing } from '../../tools/closing.ts'
 
 const nodes = ['n1', 'n2', 'n3']
 const name = 'storage.cfg'
 const wanted = (text: string) => rendering({ name, text: `dir: ours\n\tpath ${text}\n\n` }, nodes)
 
-test('a node without quorum is seen before the step begins, and another one writes where it is left out', async () => {
-  const bench = await startBench(wanted('/one'), 20, [shared], { proxmox: 'clustered' })
-  const at = (node: string, path: string) => join(bench.lab.folder(node), path)
-  const quorate = () => readFileSync(at('n1', 'etc/pve/.members'), 'utf8').includes('"quorate": 1')
-  try {
+test('a node without quorum is seen before the step begins, and another one writes where it is left out', () =>
+  closing(startBench(wanted('/one'), 20, [shared], { proxmox: 'clustered' }), async (bench) => {
+    const at = (node: string, path: string) => join(bench.lab.folder(node), path)
+    const quorate = () => readFileSync(at('n1', 'etc/pve/.members'), 'utf8').includes('"quorate": 1')
     await succeeded(bench.deploy(wanted('/one')))
     // Its cluster network does not answer in time; SSH does.
     writeFileSync(at('n1', 'run/sim/latency'), '9000\n')
@@ -30,9 +30,6 @@ test('a node without quorum is seen before the step begins, and another one writ
       texts.map((text) => /path (.*)/.exec(text)?.[1]),
       ['/one', '/two', '/two'],
     )
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

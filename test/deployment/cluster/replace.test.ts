@@ -6,12 +6,12 @@ import * as assert from 'uvu/assert'
 import type { FailureError } from '../../../scripts/lib/failure.ts'
 import { allVote, votesIn } from '../labs/fresh-cluster.ts'
 import { revived, startReplaced, wayMade } from '../labs/replaced-lab.ts'
+import { closing } from '../../tools/closing.ts'
 
-test('a new server with another address takes the place of a dead one, and its guests’ definitions are where they are of use', async () => {
-  const lab = await startReplaced(20)
-  const { bench, target } = lab
-  const pve = (path: string) => join(bench.lab.folder('pve1'), 'etc/pve', path)
-  try {
+test('a new server with another address takes the place of a dead one, and its guests’ definitions are where they are of use', () =>
+  closing(startReplaced(20), async (lab) => {
+    const { bench, target } = lab
+    const pve = (path: string) => join(bench.lab.folder('pve1'), 'etc/pve', path)
     const plan = await wayMade(lab, { apply: false, isOff: false })
     assert.is(plan.vacancy.place, 'taken')
     assert.equal(
@@ -56,9 +56,6 @@ test('a new server with another address takes the place of a dead one, and its g
       ['110', 'wiki', 'lost'],
       ['120', 'db', 'whole'],
     ])
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
 test.run()

@@ -14,6 +14,7 @@ import { diceOf } from '../../rollout/simulator/dice.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { guestLab } from '../labs/guest-lab.ts'
 import { isEveryCase } from '../../tools/cases.ts'
+import { closing } from '../../tools/closing.ts'
 
 const seed = Number(process.env['QUORATE_SEED'] ?? 1)
 const edits = isEveryCase ? 25 : 12
@@ -36,32 +37,31 @@ type Says = Readonly<Record<string, string>>
 
 test('no sequence of edits to guests makes, replaces or removes a disk that was there', async () => {
   const dice = diceOf(seed)
-  const bench = await startBench(guestLab(), 40, renderers, { proxmox: 'clustered', unmade: ['wiki'] })
-  const own: Says = { type: 'lxc', vmid: '110', node: 'pve1', work: 'wiki', addresses: '{ public: 192.0.2.110 }' }
-  let says = own
-  let create: Says | null = {}
-  let isThere = true
-  const did: string[] = []
-  const ends = new Set<number>()
-  const turn = (words: Says, key: string, values: readonly (string | null)[]): Says => {
-    const { [key]: _, ...others } = words
-    const value = dice.pick(values)
-    return value === null ? others : { ...others, [key]: value }
-  }
-  const kinds: readonly (() => void)[] = [
-    () => void (says = turn(says, 'vmid', ['110', '120'])),
-    () => void (says = turn(says, 'node', nodes)),
-    () => void (says = turn(says, 'memory', [null, '1GiB', '2GiB'])),
-    () => void (says = turn(says, 'tags', [null, '[web]', '[docs, web]'])),
-    () => void (create = turn(create ?? {}, 'disk', [null, '8GiB', '9GiB', '12GiB'])),
-    () => void (create = turn(create ?? {}, 'cores', [null, '1', '2'])),
-    () => void (create = turn(create ?? {}, 'storage', [null, 'local-lvm', 'fast'])),
-    () => void (create = turn(create ?? {}, 'features', [null, '[]', '[keyctl, nesting]'])),
-    () => void (create = turn(create ?? {}, 'mounts', [null, '{ /a: { disk: 1GiB } }', '{ /b: { disk: 2GiB } }'])),
-    () => void (create = dice.pick([null, {}])),
-    () => void (isThere = !isThere),
-  ]
-  try {
+  await closing(startBench(guestLab(), 40, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
+    const own: Says = { type: 'lxc', vmid: '110', node: 'pve1', work: 'wiki', addresses: '{ public: 192.0.2.110 }' }
+    let says = own
+    let create: Says | null = {}
+    let isThere = true
+    const did: string[] = []
+    const ends = new Set<number>()
+    const turn = (words: Says, key: string, values: readonly (string | null)[]): Says => {
+      const { [key]: _, ...others } = words
+      const value = dice.pick(values)
+      return value === null ? others : { ...others, [key]: value }
+    }
+    const kinds: readonly (() => void)[] = [
+      () => void (says = turn(says, 'vmid', ['110', '120'])),
+      () => void (says = turn(says, 'node', nodes)),
+      () => void (says = turn(says, 'memory', [null, '1GiB', '2GiB'])),
+      () => void (says = turn(says, 'tags', [null, '[web]', '[docs, web]'])),
+      () => void (create = turn(create ?? {}, 'disk', [null, '8GiB', '9GiB', '12GiB'])),
+      () => void (create = turn(create ?? {}, 'cores', [null, '1', '2'])),
+      () => void (create = turn(create ?? {}, 'storage', [null, 'local-lvm', 'fast'])),
+      () => void (create = turn(create ?? {}, 'features', [null, '[]', '[keyctl, nesting]'])),
+      () => void (create = turn(create ?? {}, 'mounts', [null, '{ /a: { disk: 1GiB } }', '{ /b: { disk: 2GiB } }'])),
+      () => void (create = dice.pick([null, {}])),
+      () => void (isThere = !isThere),
+    ]
     let former = guestLab()
     let disks = disksOn(bench)
     for (let count = 0; count < edits; count += 1) {
@@ -90,9 +90,7 @@ test('no sequence of edits to guests makes, replaces or removes a disk that was 
     const shim = join(bench.lab.folder(node), '../.lab/bin/pct')
     for (const verb of ['stop', 'destroy']) spawnSync('/bin/sh', [shim, verb, vmid], { env })
     assert.ok(lost(disks, disksOn(bench)).includes(first ?? ''), 'a disk that somebody removes would be noticed')
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

@@ -16,6 +16,7 @@ import { disturbed, type At } from '../faults/disturbance.ts'
 import { guestLab, labFile } from '../labs/guest-lab.ts'
 import { isEveryCase } from '../../tools/cases.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { closing } from '../../tools/closing.ts'
 
 const pace = 20
 const lab = guestLab()
@@ -28,9 +29,8 @@ async function onHosts(
   unmade: readonly string[] = ['wiki'],
   rendering: Rendering = lab,
 ) {
-  const bench = await startBench(rendering, pace, renderers, { proxmox: 'clustered', unmade })
-  const at = (path: string) => join(bench.lab.folder('pve1'), path)
-  try {
+  await closing(startBench(rendering, pace, renderers, { proxmox: 'clustered', unmade }), async (bench) => {
+    const at = (path: string) => join(bench.lab.folder('pve1'), path)
     await does(bench, {
       read: (path) => readFileSync(at(path), 'utf8'),
       write(path, text) {
@@ -38,9 +38,7 @@ async function onHosts(
         writeFileSync(at(path), text)
       },
     })
-  } finally {
-    await bench.close()
-  }
+  })
 }
 
 const disksOn = (bench: Bench): Readonly<Record<string, string>> => {

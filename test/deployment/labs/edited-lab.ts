@@ -17,12 +17,15 @@ export interface EditedLab extends DemoCopy {
   close(): Promise<void>
 }
 
-/** `prepare`: what is edited before the hosts get anything. They are set up with that already. */
-export async function startEditedLab(prepare: (lab: DemoCopy) => void, pace = 20): Promise<EditedLab> {
-  const files = demoCopy('requirements.yaml')
-  prepare(files)
+/** `without`: files and folders that the lab does not have; `more`: by path, files that it has besides. The hosts are set up with that already. */
+export async function startEditedLab(
+  without: readonly string[],
+  more: Readonly<Record<string, string>> = {},
+): Promise<EditedLab> {
+  const files = demoCopy('requirements.yaml', ...without)
+  for (const [path, text] of Object.entries(more)) files.write(path, text)
   const first = await files.rendered()
-  const bench = await startBench(first, pace, renderers, { configured: true })
+  const bench = await startBench(first, 20, renderers, { configured: true })
   const deploy = async (more?: Partial<DeployRequest>) => bench.deploy(await files.rendered(), more)
   return {
     bench,

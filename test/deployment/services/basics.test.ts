@@ -34,12 +34,11 @@ test('/etc/hosts and /etc/resolv.conf stay as they are when they leave the lab, 
       {},
     ).rendering
   const [before, after] = [only(['hosts', 'resolver', 'sysctl']), only(['sysctl'])]
-  const bench = await startBench(before, 20, renderers)
-  const files = () =>
-    Object.keys(basics.hosts).flatMap((host) =>
-      ['etc/hosts', 'etc/resolv.conf'].map((path) => readFileSync(join(bench.lab.folder(host), path), 'utf8')),
-    )
-  try {
+  await closing(startBench(before, 20, renderers), async (bench) => {
+    const files = () =>
+      Object.keys(basics.hosts).flatMap((host) =>
+        ['etc/hosts', 'etc/resolv.conf'].map((path) => readFileSync(join(bench.lab.folder(host), path), 'utf8')),
+      )
     await bench.deploy(before)
     const held = files()
     const left = await succeeded(bench.deploy(after))
@@ -48,9 +47,7 @@ test('/etc/hosts and /etc/resolv.conf stay as they are when they leave the lab, 
     const known = readFileSync(join(bench.lab.folder('host1'), 'var/lib/quorate/files'), 'utf8')
     assert.match(known, '/etc/sysctl.d/')
     assert.not.match(known, /^\/etc\/(?:hosts|resolv\.conf)\t/m)
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

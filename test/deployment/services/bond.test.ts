@@ -2,15 +2,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'
+import { closing } from '../../tools/closing.ts'
+import { besideNodes } from '../labs/demo-copy.ts'
 
-test('a port becomes a bond and a port again; where nobody says of what it is made, one host alone is cut off and comes back', async () => {
-  const lab = await startEditedLab(({ remove }) =>
-    remove('files', 'guests', ...['custom', 'dnsmasq', 'keepalived'].map((name) => `services/${name}.yaml`)),
-  )
-  const onAll = (from: string | RegExp, to: string) => {
-    for (const node of ['pve1', 'pve2', 'pve3']) lab.edit(`nodes/${node}.yaml`, from, to)
-  }
-  try {
+test('a port becomes a bond and a port again; where nobody says of what it is made, one host alone is cut off and comes back', () =>
+  closing(startEditedLab(besideNodes), async (lab) => {
+    const onAll = (from: string | RegExp, to: string) => {
+      for (const node of ['pve1', 'pve2', 'pve3']) lab.edit(`nodes/${node}.yaml`, from, to)
+    }
     await lab.commit({ adopt: true })
     onAll('port: eno1', 'port: bond0')
     const cut = await lab.deploy()
@@ -22,9 +21,6 @@ test('a port becomes a bond and a port again; where nobody says of what it is ma
     await lab.commit()
     onAll(/port: bond0\n.*/, 'port: eno1')
     await lab.commit()
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
 test.run()

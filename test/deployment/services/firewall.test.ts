@@ -10,6 +10,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { define } from '../../../scripts/lib/definition/definition.ts'
 import { plan } from '../../../scripts/lib/rollout/plan.ts'
 import { startBench } from '../bench.ts'
+import { closing } from '../../tools/closing.ts'
 
 const firewall = (port: number) => ({
   'services/firewall.yaml': `hosts: [all]\nflows: { web: { from: [anywhere], to: [all], tcp: [${port}] } }\n`,
@@ -54,10 +55,9 @@ test('a flow is let in before anything else changes, and another one shut out af
   )
 })
 
-test('a host gets a firewall, lets in something else, and has none any more', async () => {
-  const bench = await startBench(rendered(1, firewall(80)), 20, renderers)
-  const rules = () => readFileSync(join(bench.lab.folder('n1'), 'run/sim/nft'), 'utf8').match(/^.*"web"$/gm)
-  try {
+test('a host gets a firewall, lets in something else, and has none any more', () =>
+  closing(startBench(rendered(1, firewall(80)), 20, renderers), async (bench) => {
+    const rules = () => readFileSync(join(bench.lab.folder('n1'), 'run/sim/nft'), 'utf8').match(/^.*"web"$/gm)
     for (const port of [80, 81]) {
       const { exit, failure } = await bench.deploy(rendered(1, firewall(port)))
       assert.is(exit, 0, JSON.stringify(failure))
@@ -67,9 +67,6 @@ test('a host gets a firewall, lets in something else, and has none any more', as
     const { exit, failure } = await bench.deploy(rendered(1, {}))
     assert.is(exit, 0, JSON.stringify(failure))
     assert.is(rules(), null)
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

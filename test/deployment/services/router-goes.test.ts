@@ -5,44 +5,39 @@ import { startEditedLab } from '../labs/edited-lab.ts'
 import { closing } from '../../tools/closing.ts'
 
 const conf = 'services/keepalived.yaml'
+const besideRouters = ['files', 'guests', 'services/custom.yaml', 'services/dnsmasq.yaml']
+const forwarding = { 'services/sysctl.yaml': 'forwarding: [nodes]\n' }
 
 test('a router leaves: not unseen while DHCP names its address, and by either way that the refusal names', () =>
-  closing(
-    startEditedLab(({ remove }) => remove('files', 'services/custom.yaml')),
-    async (lab) => {
-      await lab.commit({ adopt: true })
-      const { hosts } = await lab.rendered()
-      assert.ok(hosts['pve1']?.parts.some(({ id }) => id === 'keepalived'))
-      const routers = `routers:
+  closing(startEditedLab(['files', 'services/custom.yaml']), async (lab) => {
+    await lab.commit({ adopt: true })
+    const { hosts } = await lab.rendered()
+    assert.ok(hosts['pve1']?.parts.some(({ id }) => id === 'keepalived'))
+    const routers = `routers:
   services: { network: services, id: 10, password: true, priorities: { pve1: 250, pve2: 230, pve3: 210 } }
 `
-      lab.remove(conf)
-      const refused = await lab.deploy()
-      assert.is(refused.exit, 4)
-      assert.match(
-        refused.failure?.what ?? '',
-        'no host has 10.0.1.1, and files of the lab still name it (/etc/dnsmasq.conf on',
-      )
-      await lab.commit({ acceptOutage: ['keepalived.services'] })
-      assert.is(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '')
+    lab.remove(conf)
+    const refused = await lab.deploy()
+    assert.is(refused.exit, 4)
+    assert.match(
+      refused.failure?.what ?? '',
+      'no host has 10.0.1.1, and files of the lab still name it (/etc/dnsmasq.conf on',
+    )
+    await lab.commit({ acceptOutage: ['keepalived.services'] })
+    assert.is(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '')
 
-      lab.write(conf, routers)
-      await lab.commit()
-      assert.match(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '10.0.1.1/24')
+    lab.write(conf, routers)
+    await lab.commit()
+    assert.match(await lab.told('pve1', 'ip -o -4 addr show to 10.0.1.1/32'), '10.0.1.1/24')
 
-      lab.remove(conf)
-      lab.edit('networks.yaml', '  router: 10.0.1.1\n', '')
-      await lab.commit()
-    },
-  ))
+    lab.remove(conf)
+    lab.edit('networks.yaml', '  router: 10.0.1.1\n', '')
+    await lab.commit()
+  }))
 
-test('a second router comes to the same hosts, its addresses change places, it is called another name, and it goes', async () => {
-  const lab = await startEditedLab(({ remove, write }) => {
-    remove('files', 'guests', 'services/custom.yaml', 'services/dnsmasq.yaml')
-    write('services/sysctl.yaml', 'forwarding: [nodes]\n')
-  })
-  const owner = (address: string) => lab.told('pve1', `ip -o addr show to ${address}`)
-  try {
+test('a second router comes to the same hosts, its addresses change places, it is called another name, and it goes', () =>
+  closing(startEditedLab(besideRouters, forwarding), async (lab) => {
+    const owner = (address: string) => lab.told('pve1', `ip -o addr show to ${address}`)
     await lab.commit({ adopt: true })
     lab.edit('networks.yaml', '  router: 10.0.1.1\n', '  router: 10.0.1.1\n  virtual: { wiki: [10.0.1.3, 10.0.1.4] }\n')
     lab.edit(
@@ -64,17 +59,11 @@ test('a second router comes to the same hosts, its addresses change places, it i
     await lab.commit()
     assert.is(await owner('10.0.1.3/32'), '')
     assert.match(await owner('10.0.1.1/32'), '10.0.1.1/24')
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
-test('a router’s own address becomes another one in the three commits that the refusal names', async () => {
-  const lab = await startEditedLab(({ remove }) =>
-    remove('files', 'guests', 'services/custom.yaml', 'services/dnsmasq.yaml'),
-  )
-  const stand = (from: string, to: string) => lab.edit('nodes/pve2.yaml', `services: ${from}\n`, `services: ${to}\n`)
-  try {
+test('a router’s own address becomes another one in the three commits that the refusal names', () =>
+  closing(startEditedLab(besideRouters), async (lab) => {
+    const stand = (from: string, to: string) => lab.edit('nodes/pve2.yaml', `services: ${from}\n`, `services: ${to}\n`)
     await lab.commit({ adopt: true })
     stand('10.0.1.12', '10.0.1.22')
     const refused = await lab.deploy()
@@ -87,17 +76,11 @@ test('a router’s own address becomes another one in the three commits that the
     stand('[10.0.1.22, 10.0.1.12]', '10.0.1.22')
     await lab.commit()
     assert.match(await lab.told('pve1', 'ip -o addr show to 10.0.1.1/32'), '10.0.1.1/24')
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
-test('a backup leaves, and comes back in the place of the one that has the address, in the two commits that the refusal names', async () => {
-  const lab = await startEditedLab(({ remove }) =>
-    remove('files', 'guests', 'services/custom.yaml', 'services/dnsmasq.yaml'),
-  )
-  const owner = (node: string) => lab.told(node, 'ip -o addr show to 10.0.1.1/32')
-  try {
+test('a backup leaves, and comes back in the place of the one that has the address, in the two commits that the refusal names', () =>
+  closing(startEditedLab(besideRouters), async (lab) => {
+    const owner = (node: string) => lab.told(node, 'ip -o addr show to 10.0.1.1/32')
     await lab.commit({ adopt: true })
     lab.edit(conf, /\n {6}pve3: 210/, '')
     await lab.commit()
@@ -112,9 +95,6 @@ test('a backup leaves, and comes back in the place of the one that has the addre
     await lab.commit()
     assert.is(await owner('pve1'), '')
     assert.match(await owner('pve2'), '10.0.1.1/24')
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
 test.run()

@@ -2,14 +2,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'
+import { closing } from '../../tools/closing.ts'
+import { besideNodes } from '../labs/demo-copy.ts'
 
-test('the others ask for a node at the address that it has: one changes, then two at once', async () => {
-  const lab = await startEditedLab(({ remove }) =>
-    remove('files', 'guests', ...['custom', 'dnsmasq', 'keepalived'].map((name) => `services/${name}.yaml`)),
-  )
-  const move = (node: string, from: string, to: string) =>
-    lab.edit(`nodes/${node}.yaml`, `services: ${from}\n`, `services: ${to}\n`)
-  try {
+test('the others ask for a node at the address that it has: one changes, then two at once', () =>
+  closing(startEditedLab(besideNodes), async (lab) => {
+    const move = (node: string, from: string, to: string) =>
+      lab.edit(`nodes/${node}.yaml`, `services: ${from}\n`, `services: ${to}\n`)
     await lab.commit({ adopt: true })
     move('pve2', '10.0.1.12', '10.0.1.22')
     await lab.commit()
@@ -17,9 +16,6 @@ test('the others ask for a node at the address that it has: one changes, then tw
     move('pve3', '10.0.1.13', '10.0.1.23')
     await lab.commit()
     assert.match(await lab.told('pve3', 'ip -o -4 addr show to 10.0.1.23/32'), '10.0.1.23/24')
-  } finally {
-    await lab.close()
-  }
-})
+  }))
 
 test.run()

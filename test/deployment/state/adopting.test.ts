@@ -113,9 +113,8 @@ test('a cluster that runs with two of three votes is not touched by adopting it'
     renderers,
     quiet,
   )
-  const bench = await startBench(rendering, 20, renderers, { configured: true })
-  const nodes = ['pve1', 'pve2', 'pve3']
-  try {
+  await closing(startBench(rendering, 20, renderers, { configured: true }), async (bench) => {
+    const nodes = ['pve1', 'pve2', 'pve3']
     for (const node of Object.keys(rendering.hosts)) {
       await bench.lab.node(node).kill()
       await bench.lab.node(node).boot()
@@ -130,9 +129,7 @@ test('a cluster that runs with two of three votes is not touched by adopting it'
     assert.is(outcome.exit, 4, JSON.stringify(gates(bench)))
     assert.match(outcome.failure?.what ?? '', 'takes corosync from 2 to 1 of 3 votes (needs 2)')
     for (const node of nodes) assert.match(read(bench, node, 'etc/network/interfaces'), /auto byhand$/)
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

@@ -8,6 +8,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { handMade } from '../../inventory/hand-made.ts'
 import { imported } from '../../inventory/found-lab.ts'
 import { read, fileOf, disturbances, startBench, type Bench } from '../bench.ts'
+import { closing } from '../../tools/closing.ts'
 
 const inventory = imported(handMade())
 const { lab } = inventory.definition
@@ -36,11 +37,10 @@ function runs(bench: Bench): readonly string[] {
 
 test('a lab that was set up by hand is taken over without --adopt: no file changes, and no unit restarts', async () => {
   const { rendering } = inventory
-  const bench = await startBench(rendering, 6, renderers, { configured: true })
-  const filesOn = Object.values(rendering.hosts).flatMap(({ host, parts }) =>
-    parts.flatMap((part) => part.files.map((file) => ({ host, ...file }))),
-  )
-  try {
+  await closing(startBench(rendering, 6, renderers, { configured: true }), async (bench) => {
+    const filesOn = Object.values(rendering.hosts).flatMap(({ host, parts }) =>
+      parts.flatMap((part) => part.files.map((file) => ({ host, ...file }))),
+    )
     for (const { host } of Object.values(rendering.hosts)) {
       await bench.lab.node(host).kill()
       await bench.lab.node(host).boot()
@@ -68,9 +68,7 @@ test('a lab that was set up by hand is taken over without --adopt: no file chang
         read(bench, host, '/etc/keepalived/keepalived.conf'),
         /^# Written by quorate[^]*vrrp_instance VI_10 /,
       )
-  } finally {
-    await bench.close()
-  }
+  })
 })
 
 test.run()

@@ -7,6 +7,7 @@ import type { Bundle, Rendering } from '../../../scripts/lib/bundle/rendering.ts
 import { startBench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { closing } from '../../tools/closing.ts'
 
 const path = '/etc/pve/web.conf'
 
@@ -30,11 +31,10 @@ function shared(body: string): Rendering {
   return { ...rendering, hosts: Object.fromEntries(bundles.map((bundle) => [bundle.host, bundle])) }
 }
 
-test('it is shown, and its bytes are kept for good where it is overwritten', async () => {
-  const bench = await startBench(shared('one'), 20, [web], { proxmox: 'clustered' })
-  const read = (host: string, place: string) => readFileSync(join(bench.lab.folder(host), place), 'utf8')
-  const kept = () => bench.events.flatMap((event) => (event.kind === 'kept' ? [event.at] : []))
-  try {
+test('it is shown, and its bytes are kept for good where it is overwritten', () =>
+  closing(startBench(shared('one'), 20, [web], { proxmox: 'clustered' }), async (bench) => {
+    const read = (host: string, place: string) => readFileSync(join(bench.lab.folder(host), place), 'utf8')
+    const kept = () => bench.events.flatMap((event) => (event.kind === 'kept' ? [event.at] : []))
     assert.is((await bench.deploy(shared('one'))).exit, 0)
     assert.is((await bench.deploy(shared('two'))).exit, 0)
     assert.equal(kept(), [], 'what we wrote is not kept')
@@ -48,9 +48,6 @@ test('it is shown, and its bytes are kept for good where it is overwritten', asy
       kept().map((at) => read('n1', at)),
       ['mine\n'],
     )
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()

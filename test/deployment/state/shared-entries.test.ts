@@ -8,6 +8,7 @@ import { startBench, type Bench } from '../bench.ts'
 import { beginAdding, put } from '../own-tools.ts'
 import { rendering, shared, type Shared } from '../labs/shared-lab.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { closing } from '../../tools/closing.ts'
 
 const local = 'dir: local\n\tpath /var/lib/vz\n\tcontent iso\n\n'
 const ours = (more = '') => `nfs: shared\n\tserver 10.0.0.1\n\texport /srv${more}\n\n`
@@ -173,10 +174,9 @@ test('where ours cannot be told from what was written meanwhile, nothing is lost
   assert.is(read(bench, 'unclear.cfg'), ours() + theirs)
 })
 
-test('nodes in no cluster have an /etc/pve each, and each gets its files', async () => {
-  const bench = await startBench(rendering({ name: 'storage.cfg', text: ours() }), 40, [shared])
-  const textOn = (host: string) => readFileSync(join(bench.lab.folder(host), 'etc/pve/storage.cfg'), 'utf8')
-  try {
+test('nodes in no cluster have an /etc/pve each, and each gets its files', () =>
+  closing(startBench(rendering({ name: 'storage.cfg', text: ours() }), 40, [shared]), async (bench) => {
+    const textOn = (host: string) => readFileSync(join(bench.lab.folder(host), 'etc/pve/storage.cfg'), 'utf8')
     writeFileSync(join(bench.lab.folder('n1'), 'etc/pve/storage.cfg'), theirs)
     const wanted = rendering({ name: 'storage.cfg', text: ours() })
     await succeeded(bench.deploy(wanted))
@@ -186,9 +186,6 @@ test('nodes in no cluster have an /etc/pve each, and each gets its files', async
     writeFileSync(join(bench.lab.folder('n2'), 'etc/pve/storage.cfg'), theirs)
     const missed = await bench.deploy(wanted)
     assert.match(missed.failure?.what ?? '', 'n2:/etc/pve/storage.cfg', 'what one has says nothing of the other')
-  } finally {
-    await bench.close()
-  }
-})
+  }))
 
 test.run()
