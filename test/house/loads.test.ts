@@ -86,7 +86,7 @@ test('what is imported is followed, over several lines and through others; types
     'scripts/lib/b.ts',
     'yaml',
   ])
-  assert.ok(loaded('scripts/deploy.ts').has('ssh2'), 'the packages that a verb does use are found')
+  assert.ok(loaded('scripts/deploy.ts').has('simple-git'), 'the packages that a verb does use are found')
 })
 
 test.run()

@@ -1,6 +1,7 @@
 /** What a deployment brings the hosts to, and the commit that holds it. */
 import { existsSync } from 'node:fs'
 import { join, relative, resolve, sep } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import { loadRenderers } from '../../definition/registry.ts'
@@ -36,10 +37,12 @@ export async function deployTarget(
 ): Promise<DeployTarget> {
   const lab = resolve(options.lab)
   const repoRoot = repoRootOf(lab)
-  // git is a program of its own, and does its part meanwhile.
-  const asked = checkedOut(repoRoot)
+  const opened = openGit(repoRoot)
+  const asked = checkedOut(opened)
   asked.catch(() => {})
   const renderers = await loadRenderers(repoRoot)
+  // git is a program of its own: once it is started, it does its part while the lab is read.
+  await opened.catch(() => {}).then(() => setImmediate())
   const labPath = relative(repoRoot, lab).split(sep).join('/')
   const report = { note: (text: string) => out.note(text), colour: out.colour, warnings: false }
   const renderedTo = (to: Report) => (folder: string) =>
@@ -70,8 +73,8 @@ export async function deployTarget(
   return { rendering, git, commit, uncommitted: false, renderers, again }
 }
 
-async function checkedOut(repoRoot: string): Promise<Pick<DeployTarget, 'git' | 'commit' | 'uncommitted'>> {
-  const git = await openGit(repoRoot)
+async function checkedOut(opened: Promise<Git | null>): Promise<Pick<DeployTarget, 'git' | 'commit' | 'uncommitted'>> {
+  const git = await opened
   return { git, ...((await git?.current()) ?? { commit: null, uncommitted: false }) }
 }
 

@@ -2,7 +2,8 @@
 import { connect as connectSocket, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import ssh2, { type ConnectConfig } from 'ssh2'
+import type { ConnectConfig } from 'ssh2'
+import { ssh2 } from './library.ts'
 import type { Route } from './addresses.ts'
 import type { ConnectOptions, Connect, Remote } from './remote.ts'
 import { type Enter, enterInTurn } from './enter-in-turn.ts'
@@ -166,23 +167,23 @@ export async function entered<T>(
 }
 
 async function openOnce(host: string, entry: Entry, dial: Dial, options: Opening): Promise<Connection> {
-  const ssh = new ssh2.Client()
-  const lost = new Promise<never>((_, reject) => {
-    ssh.on('error', (error: Error) => reject(error))
-    ssh.on('close', () => reject(new Error('the connection was closed')))
-  })
-  lost.catch(() => {})
-  const ready = new Promise<void>((resolve) => ssh.once('ready', resolve))
-  await logIn(host, entry, dial, options, (config) => {
+  const { client } = await logIn(host, entry, dial, options, async (config) => {
+    const ssh = new (ssh2().Client)()
+    const lost = new Promise<never>((_, reject) => {
+      ssh.on('error', (error: Error) => reject(error))
+      ssh.on('close', () => reject(new Error('the connection was closed')))
+    })
+    const ready = new Promise<void>((resolve) => ssh.once('ready', resolve))
     ssh.connect(config)
-    return Promise.race([ready, lost])
+    await Promise.race([ready, lost])
+    return { ssh, lost }
   })
   // Most connections bring no files, and the library for those is loaded when the first does.
   const uploads = async () => {
     const { openUploads } = await import('./uploads.ts')
     return await entered(entry, options, () => openUploads(host, (begin) => logIn(host, entry, dial, options, begin)))
   }
-  return { ...connection(host, entry, ssh, lost, uploads), keys: () => publicKeysOf(options.identity) }
+  return { ...connection(host, entry, client.ssh, client.lost, uploads), keys: () => publicKeysOf(options.identity) }
 }
 
 /** `begin`: has a client connect, and waits until it is logged in. Throws a FailureError that says why nobody was let in. */

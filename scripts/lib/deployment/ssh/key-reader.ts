@@ -1,5 +1,5 @@
 /** The host keys that a place shows, as ssh-keyscan(1) asks for them. */
-import ssh2 from 'ssh2'
+import { ssh2 } from './library.ts'
 import type { Route } from './addresses.ts'
 import { type Entry, entriesOf } from '../../bundle/entry.ts'
 import type { ConnectOptions } from './remote.ts'
@@ -63,7 +63,7 @@ async function keyOf(
   { connectMs: ms = 15_000 }: ConnectOptions,
 ): Promise<Buffer | null> {
   const sock = await dialled(host, entry, dial, ms)
-  const ssh = new ssh2.Client()
+  const ssh = new (ssh2().Client)()
   let shown: Buffer | null = null
   const end = new Promise<string>((resolve) => {
     ssh.on('error', (error: Error) => resolve(plain(error)))

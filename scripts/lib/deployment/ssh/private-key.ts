@@ -1,18 +1,19 @@
 /** The keys that a person logs in with. */
-import ssh2, { type KnownPublicKeys, type ParsedKey } from 'ssh2'
+import type { KnownPublicKeys, ParsedKey } from 'ssh2'
+import { ssh2 } from './library.ts'
 import type { ConnectOptions } from './remote.ts'
 import { settled } from './settled.ts'
 
 export async function publicKeysOf(identity: ConnectOptions['identity']): Promise<readonly string[]> {
   const keys = 'agent' in identity ? await keysInAgent(identity.agent) : [identity.privateKey]
   return keys.flatMap((key) => {
-    const parsed = ssh2.utils.parseKey(key)
+    const parsed = ssh2().utils.parseKey(key)
     return parsed instanceof Error ? [] : [parsed.getPublicSSH().toString('base64')]
   })
 }
 
 async function keysInAgent(socket: string): Promise<readonly (string | Buffer | ParsedKey)[]> {
-  const agent = ssh2.createAgent(socket)
+  const agent = ssh2().createAgent(socket)
   const keys = await settled<KnownPublicKeys>((done) =>
     agent.getIdentities((error, found) => done(error ?? null, found)),
   )
@@ -22,9 +23,13 @@ async function keysInAgent(socket: string): Promise<readonly (string | Buffer | 
   })
 }
 
+/** How most keys begin: "openssh-key-v1", and the cipher "none" (PROTOCOL.key of OpenSSH). */
+const unencrypted = '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAAAABG5vbmU'
+
 /** Whether it takes a passphrase to use a private key. */
 export function hasPassphrase(privateKey: string): boolean {
-  const parsed = ssh2.utils.parseKey(privateKey)
+  if (privateKey.startsWith(unencrypted)) return false
+  const parsed = ssh2().utils.parseKey(privateKey)
   return (
     privateKey.startsWith('-----BEGIN ENCRYPTED') || (parsed instanceof Error && parsed.message.startsWith('Encrypted'))
   )
