@@ -42,13 +42,15 @@ export async function deployTarget(
   asked.catch(() => {})
   const renderers = await loadRenderers(repoRoot)
   // git is a program of its own: once it is started, it does its part while the lab is read.
-  await opened.catch(() => {}).then(() => setImmediate())
+  const repository = await opened.catch(() => null)
+  await setImmediate()
   const labPath = relative(repoRoot, lab).split(sep).join('/')
   const report = { note: (text: string) => out.note(text), colour: out.colour, warnings: false }
   const renderedTo = (to: Report) => (folder: string) =>
     requireRendering(folder, resolve(folder, relative(labPath, '.')), renderers, to)
   const againFor = (name: string) => {
-    return { repoRoot, labPath, packageRoot, lab: name, render: renderedTo({ ...report, note: () => {} }) }
+    const render = renderedTo({ ...report, note: () => {} })
+    return { repoRoot, git: repository, labPath, packageRoot, lab: name, render }
   }
   if (options.at !== undefined) {
     // What is in the working tree may be the very mistake that is gone back from.

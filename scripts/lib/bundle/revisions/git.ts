@@ -88,6 +88,8 @@ export async function openGit(folder: string): Promise<Git | null> {
   const [isInside, shown = ''] = answer.split('\n')
   if (isInside !== 'true') return null
   const prefix = shown.replace(/\/$/, '')
+  // What is in a commit's history never changes, and a run asks before its lease and after it.
+  const histories = new Map<string, Promise<boolean>>()
   return {
     prefix,
     current: () => current(git),
@@ -107,7 +109,11 @@ export async function openGit(folder: string): Promise<Git | null> {
     setUnfinished: async (commit) => {
       await git.raw('update-ref', ...(commit === null ? ['-d', unfinishedRef] : [unfinishedRef, commit]))
     },
-    isIn: (commit, to) => isIn(git, commit, to),
+    isIn(commit, to) {
+      const known = histories.get(`${commit} ${to}`) ?? isIn(git, commit, to)
+      if (isHash(to)) histories.set(`${commit} ${to}`, known)
+      return known
+    },
     isSame: async (one, other) => {
       const trees = await Promise.all([one, other].map((commit) => git.raw('rev-parse', `${commit}^{tree}`)))
       return trees[0] === trees[1]

@@ -16,6 +16,8 @@ export interface RevisionRequest {
   readonly packageRoot: string
   /** What to compare with; without it, the merge base with the main branch. */
   readonly revision?: string | undefined
+  /** The repository, where it is open already. */
+  readonly git?: Git | null
   /** The lab's name, for a rendering of nothing. */
   readonly lab: string
   /** Renders a lab's folder with the renderers of the running quorate; throws where the definition has errors. */
@@ -38,7 +40,7 @@ export const toolPaths = ['renderers', 'scripts', 'package.json', 'package-lock.
  * Throws a FailureError for a revision that does not exist (exit 2) or whose definition cannot be rendered (exit 1).
  */
 export async function renderRevision(request: RevisionRequest): Promise<RevisionRendering> {
-  const git = await openGit(request.repoRoot)
+  const git = request.git ?? (await openGit(request.repoRoot))
   if (git === null) return nothing(request, null, `${request.repoRoot} is not in a git repository`)
   const { revision } = request
   const commit = revision === undefined ? await git.mergeBase() : await git.resolve(revision)
