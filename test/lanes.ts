@@ -145,11 +145,12 @@ async function runBare(): Promise<readonly Outcome[]> {
   return [{ ...outcome, counts: [...counts.slice(0, 2), 0] }, ...(again.length === 0 ? [] : [await runFiles(again, 7)])]
 }
 
-// Or the first three that need it would each make one.
-await freshBuild()
 const outcomes = (
   await Promise.all([
-    machines.map(ofTheTwin, (file) => runFiles([file], 0)).finally(() => (lanes.concurrency += 2)),
+    // Or the first three would each make a build.
+    freshBuild()
+      .then(() => machines.map(ofTheTwin, (file) => runFiles([file], 0)))
+      .finally(() => (lanes.concurrency += 3)),
     options.bare ? lanes(runBare) : [],
     lanes.map(shares, (share) => runFiles(share, 10)),
   ])

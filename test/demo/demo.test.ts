@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -5,35 +6,30 @@ import { suite, test as single } from 'uvu'
 import * as assert from 'uvu/assert'
 import { demo } from '../../scripts/demo.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHosts } from '../deployment/remove-hosts.ts'
 import { paper } from '../tools/paper.ts'
-
-type Screen = Terminal & { readonly printed: { out: string; note: string } }
+import { top } from '../house/source-tree.ts'
 
 const newFolder = () => mkdtempSync(join(tmpdir(), 'quorate-demo-'))
 
-/** What one run shows and leaves. As it is shown without --json, test/package/package.test.ts sees. */
-const test = suite<{ folder: string; screen: Screen }>('demo')
+/** What one run shows and leaves, started as the README says. As it is shown without --json, test/package/package.test.ts sees. */
+const test = suite<{ folder: string; stdout: string; stderr: string }>('demo')
 
-test.before(async (context) => {
-  context.folder = newFolder()
-  context.screen = terminal()
-  assert.is(await demo({ folder: context.folder, json: true }, context.screen), 0, context.screen.printed.note)
+test.before((context) => {
+  const folder = newFolder()
+  const words = ['--silent', 'run', 'demo', '--', '--folder', folder, '--json']
+  const { status, stdout, stderr } = spawnSync('npm', words, { cwd: top, encoding: 'utf8' })
+  Object.assign(context, { folder, stdout, stderr })
+  assert.is(status, 0, stderr)
 })
 test.after(({ folder }) => removeHosts(folder))
 
-function terminal(): Screen {
-  const { printed, terminal: own } = paper({ columns: 120 })
-  return { ...own, printed }
-}
-
 test('goes as told: a change step by step, nothing left to do, and a mistake that takes itself back', ({
   folder,
-  screen,
+  stdout,
 }) => {
-  const document = JSON.parse(screen.printed.out) as {
+  const document = JSON.parse(stdout) as {
     outcomes: Record<
       'first' | 'change' | 'again' | 'mistake',
       { exit: number; rollout: string | null; steps: unknown[]; hosts: Record<string, { outcome: string }> }
@@ -54,12 +50,12 @@ test('goes as told: a change step by step, nothing left to do, and a mistake tha
 
 test('leaves the bundles, the plan, the report and the hosts for whoever looks around, and no private key in the report', ({
   folder,
-  screen,
+  stderr,
 }) => {
   assert.equal(readdirSync(folder).toSorted(), ['.quorate-demo', 'bundles', 'hosts', 'lab', 'plan.json', 'report.txt'])
   assertContract('rollout', JSON.parse(readFileSync(join(folder, 'plan.json'), 'utf8')))
   const report = readFileSync(join(folder, 'report.txt'), 'utf8')
-  assert.is(report, screen.printed.note)
+  assert.is(report, stderr)
   assert.match(report, 'One bad change')
   for (const text of [report, readFileSync(join(folder, 'bundles/pve1/etc/tinc/cluster/rsa_key.priv'), 'utf8')]) {
     assert.not.match(text, 'PRIVATE KEY')
@@ -70,7 +66,7 @@ single('a folder that holds anything else is refused, and nothing in it is touch
   const folder = newFolder()
   writeFileSync(join(folder, 'thesis.txt'), 'years of work\n')
   try {
-    await demo({ folder, json: false }, terminal())
+    await demo({ folder, json: false }, paper().terminal)
     assert.unreachable('it was emptied')
   } catch (error) {
     assert.instance(error, FailureError)
