@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert'
 import { hostScript } from '../../scripts/lib/deployment/host-script/host-script.ts'
 import { withoutComments } from '../../scripts/build/text-files.js'
 import { filesBelow, top } from './source-tree.ts'
+import { isEveryCase } from '../tools/cases.ts'
 
 const missing = spawnSync('shellcheck', ['--version']).error !== undefined
 const simulated = filesBelow('scripts/lib/twin/embedded/bin').filter(({ text }) => /^#!.*sh\n/.test(text))
@@ -18,6 +19,7 @@ const scripts = [
   ...simulated.filter(({ path }) => !path.endsWith('.sh')),
   ...filesBelow('.ci'),
 ]
+const isPlayed = (path: string) => path.startsWith('scripts/lib/twin/embedded/bin/')
 const placeOf = ({ text }: { readonly text: string }) => hostScript.indexOf(withoutComments(text))
 const parts = ends.filter(isPart).toSorted((a, b) => placeOf(a) - placeOf(b))
 const folder = mkdtempSync(join(tmpdir(), 'quorate-shell-'))
@@ -25,9 +27,13 @@ test.after(() => rmSync(folder, { recursive: true, force: true }))
 const hostSide = join(folder, 'host-side.sh')
 writeFileSync(hostSide, parts.map(({ text }) => text).join('\n'))
 
+const withSources = ['--external-sources', '--source-path', 'SCRIPTDIR']
+/** To read the same sources for each of the simulated programs takes most of the time: which of their variables are set and used is left to the night. */
+const ofSimulated = isEveryCase ? withSources : ['--exclude', 'SC1091,SC2034,SC2154']
+
 /** What shellcheck says of scripts in one shell; empty when it is content. */
-function findings(shell: 'sh' | 'bash', paths: readonly string[]): string {
-  const words = ['--shell', shell, '--external-sources', '--source-path', 'SCRIPTDIR', ...paths]
+function findings(shell: 'sh' | 'bash', paths: readonly string[], how = withSources): string {
+  const words = ['--shell', shell, ...how, ...paths]
   const { stdout, stderr } = spawnSync('shellcheck', words, { cwd: top, encoding: 'utf8' })
   return stdout + stderr
 }
@@ -42,7 +48,9 @@ for (const shell of ['sh', 'bash'] as const) {
     const isBash = (text: string) => text.startsWith('#!/usr/bin/env bash')
     const paths = scripts.filter(({ text }) => isBash(text) === (shell === 'bash')).map(({ path }) => path)
     assert.ok(paths.length > 0)
-    assert.is(findings(shell, shell === 'sh' ? [...paths, hostSide] : paths), '')
+    const [played, real] = [paths.filter(isPlayed), paths.filter((path) => !isPlayed(path))]
+    assert.is(findings(shell, shell === 'sh' ? [...real, hostSide] : real), '')
+    if (played.length > 0) assert.is(findings(shell, played, ofSimulated), '')
   })
   test(`a script for ${shell} with a fault does not pass`, () => {
     writeFileSync(join(folder, 'planted.sh'), '#!/bin/sh\nrm -rf $1/bin\n')

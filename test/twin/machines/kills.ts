@@ -40,7 +40,7 @@ export const ofAllHosts: Change = {
 /** One fault at each of these phases of a step. */
 export function killsIn({ what, base, edits }: Change, kill: string, at: readonly string[] = phases): void {
   const faults = at.map((phase) => `${kill}@1.${phase}`)
-  twin(`${faults.length} times ${kill} in a step ${what}: after one more ordinary run every host is wholly new`, () =>
+  twin(`${kill} when a step ${what} is ${at.join(', ')}: after one more ordinary run every host is wholly new`, () =>
     inRepository(
       'test/labs/trio',
       edits,

@@ -8,7 +8,7 @@ import { inRepository, launcher, leftBehind, startRehearsal, twin } from './rehe
 import { isEveryCase } from '../../tools/cases.ts'
 
 // A probe writes nothing: to the host it is the same whether the power goes before it or after it.
-killsIn(ofOneHost, 'node-rebooted', isEveryCase ? halfway : ['armed', 'activated'])
+killsIn(ofOneHost, 'node-rebooted', isEveryCase ? halfway : ['activated'])
 
 /** A person who enters a machine and types these lines. */
 function look(folder: string, host: string, lines: string) {
