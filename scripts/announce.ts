@@ -10,7 +10,7 @@ import { announceDrift, driftSummary, type DriftDocument } from './lib/review/gi
 import { openGitHub } from './lib/review/github/github-api.ts'
 import { isLinkable, isRepository } from './lib/review/github/github-names.ts'
 import { clipped } from './lib/review/markdown/markdown.ts'
-import { loginOf } from './lib/review/github/own-comment.ts'
+import { loginOf } from './lib/review/github/post-comment.ts'
 import type { Revert } from './lib/review/github/revert-branch.ts'
 import { announceUpkeep, upkeepSummary } from './lib/review/github/upkeep-announcement.ts'
 import type { UpkeepOutcome } from './lib/deployment/upkeep/upkeep.ts'

@@ -7,7 +7,7 @@ import { commentBody } from './lib/review/markdown/comment.ts'
 import { isLinkable, isRepository } from './lib/review/github/github-names.ts'
 import { findMarked } from './lib/review/github/comment-marker.ts'
 import { openGitHub, type GitHub } from './lib/review/github/github-api.ts'
-import { loginOf, postComment, type Posted } from './lib/review/github/own-comment.ts'
+import { loginOf, postComment, type Posted } from './lib/review/github/post-comment.ts'
 import {
   type Event,
   eventOf,

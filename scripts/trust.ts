@@ -7,7 +7,7 @@ import { keyAccess, pinFileOf, pinsIn } from './lib/deployment/trust/access.ts'
 import { askForKeys, hostKeys, standingOf } from './lib/deployment/trust/host-keys.ts'
 import { openPinFile } from './lib/deployment/trust/pin-file.ts'
 import { trustRequest, type TrustWords } from './lib/deployment/trust/trust-request.ts'
-import { trusted } from './lib/deployment/trust/trusted.ts'
+import { pinHostKeys } from './lib/deployment/trust/pin-host-keys.ts'
 import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import type { Exit } from './lib/failure.ts'
 import { trustDocument, trustText } from './lib/review/text/host-keys-text.ts'
@@ -29,7 +29,7 @@ export async function trust(options: TrustOptions, terminal: Terminal, access = 
   const known = pinsIn(pins.text, file)
   const read = await access(waysTo(rendering, {}), known, { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   const shown = await askForKeys(rendering, request.hosts, read)
-  const change = trusted(request, shown, pins.text, known)
+  const change = pinHostKeys(request, shown, pins.text, known)
   if (change.text !== pins.text) await pins.replace(change.text)
   const now = pinsIn(change.text, file)
   const keys = [...shown].map(([host, each]) => hostKeys(host, each, now))

@@ -7,7 +7,7 @@ import type { Clock } from '../lib/deployment/clock.ts'
 import type { Connect } from '../lib/deployment/ssh/remote.ts'
 import { access, type AccessOptions } from '../lib/deployment/trust/access.ts'
 import { wallClock } from '../lib/deployment/wall-clock.ts'
-import { ownHosts } from '../lib/rollout/order.ts'
+import { ownHosts } from '../lib/rollout/planner-options.ts'
 
 /** What the hosts are reached by, and whose time it is. */
 export interface Reach {

@@ -10,7 +10,7 @@ import type { Outcome } from '../lib/deployment/outcome.ts'
 import { risksOf } from '../lib/bundle/risks.ts'
 import { noExceptions } from '../lib/deployment/request.ts'
 import { standInSecretsFor } from '../lib/deployment/secrets/secrets.ts'
-import { jumpHosts } from '../lib/rollout/order.ts'
+import { jumpHosts } from '../lib/rollout/planner-options.ts'
 import { startEmbeddedLab } from '../lib/twin/embedded/lab.ts'
 import { connector } from '../lib/deployment/ssh/connector.ts'
 

@@ -11,7 +11,7 @@ import { changesText } from '../lib/review/text/changes-text.ts'
 import { deploymentLines, outcomeText } from '../lib/review/text/deployment-text.ts'
 import { rolloutDocument } from '../lib/review/rollout-document.ts'
 import { rolloutText } from '../lib/review/text/rollout-text.ts'
-import { jumpHosts } from '../lib/rollout/order.ts'
+import { jumpHosts } from '../lib/rollout/planner-options.ts'
 import { plan } from '../lib/rollout/plan.ts'
 import type { Stage } from './stage.ts'
 

@@ -10,7 +10,7 @@ import { define, type Definition } from '../../scripts/lib/definition/definition
 import { reportProblems } from '../../scripts/lib/definition/report.ts'
 import { failuresText } from '../../scripts/lib/review/text/failures-text.ts'
 import { rolloutText } from '../../scripts/lib/review/text/rollout-text.ts'
-import { jumpHosts } from '../../scripts/lib/rollout/order.ts'
+import { jumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { plan } from '../../scripts/lib/rollout/plan.ts'
 import { sitePages } from '../../scripts/lib/site/pages.ts'
 import { largeLab, type Additions } from './large-lab.ts'

@@ -15,10 +15,10 @@ const byHand: Readonly<Record<string, string>> = {
 /** Does what the help says to the line that the problem names. */
 function remedied(sources: readonly Source[], problem: Problem): readonly Source[] {
   const path = problem.file.replace('lab/', '')
-  return sources.map((source) => (source.path === path ? { path, text: mended(source.text, problem) } : source))
+  return sources.map((source) => (source.path === path ? { path, text: fixed(source.text, problem) } : source))
 }
 
-function mended(text: string, { line, column, length, help, rule }: Problem): string {
+function fixed(text: string, { line, column, length, help, rule }: Problem): string {
   const lines = text.split('\n')
   const old = lines[line - 1]!
   if (rule === 'yaml-duplicate-key') return lines.toSpliced(line - 1, 1).join('\n')

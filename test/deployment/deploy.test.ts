@@ -113,7 +113,7 @@ later('what the checker refuses never reaches its place', async ({ bench }) => {
   assert.equal((await bench.deploy(one)).exit, 0, 'what was staged is gone')
 })
 
-later('a group that is not whole forbids the step', async ({ bench }) => {
+later('a group that is unhealthy forbids the step', async ({ bench }) => {
   writeFileSync(join(bench.lab.folder('n3'), 'run/sim/units/web.service'), 'ActiveState=failed\n')
   const outcome = await bench.deploy(two)
   assert.is(outcome.exit, 4)
@@ -131,7 +131,7 @@ test('a file that was there before us is not overwritten without --adopt, and ke
   assert.is(read(bench, 'n2'), 'one\n')
 })
 
-test('a file that is there already as wanted is only written down', async ({ bench }) => {
+test('a file that is up to date already is only written down', async ({ bench }) => {
   writeFileSync(fileOf(bench, 'n2'), 'one\n', { mode: 0o644 })
   writeFileSync(join(bench.lab.folder('n2'), 'run/sim/units/web.service'), 'ActiveState=active\n')
   enableUnit(bench, 'n2', 'web.service')

@@ -12,7 +12,7 @@ import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts
 import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
 import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
 import { waysTo } from '../../scripts/lib/deployment/ssh/addresses.ts'
-import { jumpHosts } from '../../scripts/lib/rollout/order.ts'
+import { jumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
 import { startBench, type Bench } from '../deployment/bench.ts'
 import { forSimulatedHosts } from '../../scripts/demo/for-simulated-hosts.ts'
 import { simulateHa, type Ha } from '../deployment/labs/ha-lab.ts'

@@ -152,7 +152,7 @@ test('its comment is found on the third page, and is by whom the token belongs t
   assert.is(github.asked.filter((what) => what === 'GET /repos/o/r/issues/5/comments').length, 3)
 })
 
-test('a lab whose definition breaks keeps its comment, and so does one that is mended', async (context) => {
+test('a lab whose definition breaks keeps its comment, and so does one that is fixed', async (context) => {
   const { github, folder } = context
   await leave(folder, 'errors')
   await called(context)

@@ -56,7 +56,7 @@ const reverted: Outcome = {
     what: 'keepalived.service is not active',
     where: 'pve2',
     now: 'step 2 was taken back by the deployer, and step 1 after it',
-    next: 'see what the unit said, mend the lab, and deploy again',
+    next: 'see what the unit said, fix the lab, and deploy again',
   },
   logs: ['pve2: journalctl -u keepalived --since "2026-01-01 10:00:00"'],
 }

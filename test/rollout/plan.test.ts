@@ -282,7 +282,7 @@ test('a node that joins is set up before its peers are told, and its group is as
   )
 })
 
-test('a rollout that an earlier one left unfinished is not gated by the group that is not whole yet', () => {
+test('a rollout that an earlier one left unfinished is not gated by the group that is not healthy yet', () => {
   const whole = (hosts: readonly string[]) =>
     hosts.flatMap((host): PartSketch[] => [
       { host, part: 'corosync', reach: 'cluster', layer: 8 },

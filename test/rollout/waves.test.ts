@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { alone, type Claims } from '../../scripts/lib/rollout/safety/claims.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
 import { strandsOf } from '../../scripts/lib/rollout/ordering/strands.ts'
-import { waves } from '../../scripts/lib/rollout/ordering/waves.ts'
+import { packIntoWaves } from '../../scripts/lib/rollout/ordering/pack-into-waves.ts'
 
 /** The definition, pair by pair; the planner keeps the latest wave per claim instead. */
 function clash(a: Claims, b: Claims): boolean {
@@ -21,7 +21,7 @@ const claims = fc
 test('each step is in the first wave after every earlier step that it clashes with', () => {
   fc.assert(
     fc.property(fc.array(claims), (steps) => {
-      const numbers = waves(steps)
+      const numbers = packIntoWaves(steps)
       for (const [index, step] of steps.entries()) {
         const clashing = numbers.slice(0, index).filter((_, other) => clash(steps[other] ?? new Map(), step))
         assert.is(numbers[index], Math.max(-1, ...clashing) + 1)
@@ -37,7 +37,7 @@ test('steps of different strands neither clash nor ask for the same group, and n
   const asked = fc.array(fc.record({ claims, group: fc.integer({ min: 0, max: 20 }) }), { minLength: 1, maxLength: 12 })
   fc.assert(
     fc.property(asked, (all) => {
-      const numbers = waves(all.map((each) => each.claims))
+      const numbers = packIntoWaves(all.map((each) => each.claims))
       const inOrder = all.map((each, index) => ({
         ...each,
         wave: numbers[index] ?? 0,
@@ -65,12 +65,12 @@ test('steps of different strands neither clash nor ask for the same group, and n
 })
 
 test('steps that claim nothing in common go together', () => {
-  assert.equal(waves([new Map([['host a', alone]]), new Map([['host b', alone]])]), [0, 0])
+  assert.equal(packIntoWaves([new Map([['host a', alone]]), new Map([['host b', alone]])]), [0, 0])
 })
 
 test('the same company goes together, different company one after the other', () => {
   const step = (company: string) => new Map([['cell', company]])
-  assert.equal(waves([step('layer 1'), step('layer 1'), step('layer 2'), step('layer 2')]), [0, 0, 1, 1])
+  assert.equal(packIntoWaves([step('layer 1'), step('layer 1'), step('layer 2'), step('layer 2')]), [0, 0, 1, 1])
 })
 
 test.run()

@@ -14,17 +14,17 @@ import { grouped } from './grouped.ts'
 import { waysIn } from './safety/management-path.ts'
 import { foundations, isOfNewGuest, newGuestsIn } from './steps/new-guests.ts'
 import { newcomerClaims } from './ordering/newcomers.ts'
-import type { Order } from './order.ts'
+import type { Order } from './planner-options.ts'
 import { otherCarriers } from './steps/other-carrier.ts'
 import { precedenceOf } from './ordering/precedence.ts'
 import { noWay, sortedRefusals } from './refusal.ts'
 import type { ByHand, Made, Plan, Refusal, Step } from './rollout.ts'
 import { type Assembled, assembled } from './steps/assembled.ts'
-import { sequence } from './ordering/sequence.ts'
+import { orderOfSteps } from './ordering/order-of-steps.ts'
 import { sharedSecret } from './steps/shared-secret.ts'
 import { strandsOf, type Strand } from './ordering/strands.ts'
 import { transitionOf, type Way } from './steps/transition.ts'
-import { waves } from './ordering/waves.ts'
+import { packIntoWaves } from './ordering/pack-into-waves.ts'
 import { withheld } from './steps/withheld.ts'
 import { bundleOf, type World, worldOf } from './world.ts'
 
@@ -56,7 +56,7 @@ export function plan(
   const { refusals, steps } = draftAll(both, now, ways, order)
   if (refusals.length > 0) return { kind: 'refused', refusals: sortedRefusals(refusals) }
   const precedence = precedenceOf(both, steps, order.last)
-  const usual = sequence(precedence)
+  const usual = orderOfSteps(precedence)
   const { claims, ...result } = inWaves(both, deferred(both, usual, precedence, order) ?? usual, order)
   if (result.refusals.length > 0) return { kind: 'refused', refusals: sortedRefusals(result.refusals) }
   return {
@@ -116,7 +116,7 @@ function inWaves(
       ]
     }),
   )
-  const numbers = waves([...claims.values()])
+  const numbers = packIntoWaves([...claims.values()])
   const byWave = [
     ...grouped(
       inOrder.map((draft, index) => ({ draft, wave: numbers[index] ?? 0 })),

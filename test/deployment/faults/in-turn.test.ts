@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { Facts, GenerationState } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { armTogether } from '../../../scripts/lib/deployment/step/revert-timer.ts'
-import { recover } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
+import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
@@ -19,7 +19,7 @@ async function told(states: Readonly<Record<string, GenerationState>>): Promise<
   const facts = Object.entries(states).map(([host, state]) => {
     return { host, generations: [{ name: 'g1', state, timerSeconds: 0 }] } as unknown as Facts
   })
-  await recover({ session: { write } as unknown as Session, clock: wallClock, report: () => {} }, facts)
+  await finishKilledRun({ session: { write } as unknown as Session, clock: wallClock, report: () => {} }, facts)
   return calls
 }
 

@@ -11,7 +11,7 @@ import { hostScript } from '../../../scripts/lib/deployment/host-script/host-scr
 import { callText } from '../../../scripts/lib/deployment/host/host-side.ts'
 import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
-import { recover } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
+import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
 import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
 import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
 import { suiteWithHost, beforeSwap, call, sha, manifest, type LocalHost } from '../local-host.ts'
@@ -376,7 +376,7 @@ test('a command that fails each time is given up, by name, once all else is back
   assert.equal((await generation())?.trouble, { what: 'ifreload -a (no such folder)', isTriedAgain: true })
 
   const facts = await inspect('host', host.session)
-  const error = await recover(tools(host), [facts]).catch((caught: unknown) => caught)
+  const error = await finishKilledRun(tools(host), [facts]).catch((caught: unknown) => caught)
   assert.instance(error, FailureError)
   const { what, now, next } = (error as FailureError).failure
   assert.is(what, 'host cannot take back what an earlier run left: ifreload -a (no such folder)')
@@ -386,7 +386,7 @@ test('a command that fails each time is given up, by name, once all else is back
   assert.is((await generation())?.trouble?.isTriedAgain, false)
 
   host.replace('ifreload', 'exit 0')
-  assert.is(await recover(tools(host), [facts]), true)
+  assert.is(await finishKilledRun(tools(host), [facts]), true)
   assert.is(await state(host), 'reverted')
   assert.is(count(host, 'restart web.service'), before + 1, 'who did as told is left alone')
 })

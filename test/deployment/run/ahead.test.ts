@@ -1,4 +1,4 @@
-/** A run that finds everything as wanted writes nothing anywhere; one that may have company takes the lease first. */
+/** A run that finds everything up to date writes nothing anywhere; one that may have company takes the lease first. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -28,7 +28,7 @@ async function again(bench: Bench, token = 'again') {
   return { verbs: [...new Set(verbs)], exit, outcomes: [...outcomes], steps, begun, isPlanned: rollout !== null }
 }
 
-test('where every host is as wanted each is asked once, and nobody takes the lease', () =>
+test('where every host is up to date each is asked once, and nobody takes the lease', () =>
   closing(startDeployed(one, 20, [web]), async (bench) => {
     const nothing = { exit: 0, outcomes: ['unchanged'], steps: [], isPlanned: true }
     assert.equal(await again(bench), { ...nothing, verbs: ['inspect'], begun: 0 })
@@ -47,7 +47,7 @@ test('where every host is as wanted each is asked once, and nobody takes the lea
     assert.ok((await again(bench, 'late')).verbs.includes('discard'))
   }))
 
-test('while somebody else holds the lease nobody says that all is as wanted', () =>
+test('while somebody else holds the lease nobody says that all is up to date', () =>
   closing(startDeployed(one, 20, [web]), async (bench) => {
     const two = smallRendering({ body: 'two' })
     let company: Awaited<ReturnType<typeof again>> | undefined

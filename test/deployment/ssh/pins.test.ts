@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { withoutPins, withPins } from '../../../scripts/lib/deployment/trust/pins.ts'
+import { withoutPins, withPins } from '../../../scripts/lib/deployment/trust/known-hosts-lines.ts'
 import { publicKey } from '../public-key.ts'
 
 const [old, young, other] = [publicKey('old'), publicKey('young'), publicKey('other')]

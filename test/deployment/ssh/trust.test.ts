@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { fingerprintOf, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { trusted } from '../../../scripts/lib/deployment/trust/trusted.ts'
+import { pinHostKeys } from '../../../scripts/lib/deployment/trust/pin-host-keys.ts'
 import { confirmedIn, confirmedInFile } from '../../../scripts/lib/deployment/trust/fingerprints.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { publicKey } from '../public-key.ts'
@@ -27,7 +27,7 @@ function trustPve1(shown: readonly Shown[], { keys = [young], text = '', replace
   const known = { known: parseKnownHosts(from ?? ''), file: 'mine' }
   const confirmed = from === undefined ? new Map([['pve1', keys.map(fingerprintOf)]]) : new Map()
   const request = { hosts: ['pve1'], confirmed, from: from === undefined ? null : known, replace }
-  return trusted(request, new Map([['pve1', shown]]), text, parseKnownHosts(text))
+  return pinHostKeys(request, new Map([['pve1', shown]]), text, parseKnownHosts(text))
 }
 
 test('a confirmed key is pinned for every place, also where nobody answers now, and no other key is', () => {

@@ -149,7 +149,7 @@ test('a unit that runs and that the next boot would leave out is named, with the
   assert.is(refused.failure?.next, 'on n2: systemctl enable --now web.service')
 })
 
-test('who edits a host and brings that into the lab in other words has it as wanted', async ({ bench }) => {
+test('who edits a host and brings that into the lab in other words has it up to date', async ({ bench }) => {
   await adopt(bench)
   write(bench, 'n1', '# mine\nport=80\nbody=two\n')
   await succeeded(bench.deploy(two))

@@ -30,7 +30,7 @@ const missing = (id: string) =>
 
 const own = [ownView('b', []), { ...well, away: new Map([['b', gone]]), down: new Map([['b', gone]]) }] as const
 
-test('a host that is away is said once, and then which groups are not whole', () => {
+test('a host that is away is said once, and then which groups are unhealthy', () => {
   const found = diagnosis([own], [missing('vpn'), missing('votes')], new Set())
   assert.is(found?.text, `${gone}; and 2 more: vpn, votes not healthy`)
   assert.is(found?.text.split('cannot be reached').length, 2)
@@ -52,7 +52,7 @@ test('a written host’s own probe comes before what follows from it', () => {
   assert.is(diagnosis([failed], [group], new Set())?.text, 'vpn is active: failed; and 1 more: vpn not healthy')
 })
 
-test('without either the first group that is not whole is told of', () => {
+test('without either the first group that is unhealthy is told of', () => {
   const group = [view('vpn'), { ...well, down: new Map([['vpn@a', 'a does not reach b']]) }] as const
   const other = [view('votes'), { ...well, disagree: ['the ring id: not the same everywhere'] }] as const
   const found = diagnosis([], [group, other], new Set())

@@ -10,7 +10,7 @@ const test = suite<{ bench: Bench }>('taking back what was not ours')
 const one = smallRendering({ body: 'one' })
 /** Accepted on n1 and n2, and refused by n3's checker. */
 const refusedLast = smallRendering({ body: 'two' }, { n3: { body: '# embedded: refuse' } })
-/** As wanted on n1 and n2, and a probe that fails on n3. */
+/** Well on n1 and n2, and a probe that fails on n3. */
 const bad = smallRendering({ body: 'two' }, { n3: { asks: 'missing.service' } })
 
 test.before.each(async (context) => {

@@ -84,7 +84,7 @@ test('the cluster takes nobody with an address that it has, with other links, or
     await refused('pve2', 'no links and no fallback ip (new_node_ip) given, cannot join cluster')
   }))
 
-test('a join that died after the first step leaves the first node without quorum; "expected" and "delnode" mend it', () =>
+test('a join that died after the first step leaves the first node without quorum; "expected" and "delnode" fix it', () =>
   withInstalled(async ({ ask, on, join }) => {
     await join('pve1')
     await ask('pve1', `pvecm addnode pve2 --link0 ${addressOf('pve2')}`)

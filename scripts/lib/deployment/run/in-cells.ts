@@ -7,7 +7,7 @@ import type { Rendering } from '../../bundle/rendering.ts'
 import { renderRevision, type RevisionRequest } from '../../bundle/revisions/revision.ts'
 import { FailureError } from '../../failure.ts'
 import { apart } from '../../rollout/ordering/apart.ts'
-import { jumpHosts } from '../../rollout/order.ts'
+import { jumpHosts } from '../../rollout/planner-options.ts'
 import { plan } from '../../rollout/plan.ts'
 
 export interface Lab {

@@ -10,7 +10,7 @@ import { eachOnce } from '../state/stores.ts'
 import type { Facts } from '../state/inspect.ts'
 import { keepLease } from './lease/keep-lease.ts'
 import { raiseFence, takeLease, type Holder } from './lease/lease.ts'
-import { pending, recover } from './after-failure/finish-killed-run.ts'
+import { pending, finishKilledRun } from './after-failure/finish-killed-run.ts'
 import { otherReleases } from './other-release.ts'
 import type { DeployRequest } from '../request.ts'
 import type { Begun, Run } from './run.ts'
@@ -67,7 +67,7 @@ export async function start(run: Run): Promise<Begun> {
     const fresh = await look(run, 'again')
     refuseBusy(fresh)
     const begun = { ...run, facts: fresh, look: () => look(run, 'again'), keepLease: keep, release, raiseFence: raise }
-    const left = await recover(run, [...fresh.values()])
+    const left = await finishKilledRun(run, [...fresh.values()])
     const moved = await finishMoves(begun, [...fresh.values()])
     return left || moved ? { ...begun, facts: await look(run) } : begun
   } catch (error) {

@@ -2,7 +2,7 @@
 import { FailureError } from '../../failure.ts'
 import { includes, outdated, shownBy, type HostKeys } from './host-keys.ts'
 import { fingerprintOf, typeOf } from '../ssh/known-hosts.ts'
-import type { Pin } from './pins.ts'
+import type { Pin } from './known-hosts-lines.ts'
 
 export interface PinChange {
   readonly add: readonly Pin[]

@@ -4,7 +4,7 @@ import { entriesOf } from '../../bundle/entry.ts'
 import type { Rendering, Way } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { placeOf, type KnownHosts } from '../ssh/known-hosts.ts'
-import type { Pin } from './pins.ts'
+import type { Pin } from './known-hosts-lines.ts'
 import type { Shown } from '../ssh/key-reader.ts'
 
 export interface HostKeys {

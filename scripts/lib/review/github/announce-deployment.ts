@@ -12,7 +12,7 @@ import {
 import type { Surroundings } from './deployment-announcement.ts'
 import { endOf, isWell, type End, type Ending } from '../text/deployment-end.ts'
 import type { GitHub } from './github-api.ts'
-import { postComment } from './own-comment.ts'
+import { postComment } from './post-comment.ts'
 import { closeIssue, keepIssue, openIssue, type Issue, type IssueTarget } from './own-issue.ts'
 import { at, mergedPullRequest } from './pull-request.ts'
 

@@ -9,7 +9,7 @@ import {
   type Standing,
 } from '../../deployment/trust/host-keys.ts'
 import { fingerprintOf, typeOf } from '../../deployment/ssh/known-hosts.ts'
-import type { Pin } from '../../deployment/trust/pins.ts'
+import type { Pin } from '../../deployment/trust/known-hosts-lines.ts'
 import type { PinChange } from '../../deployment/trust/confirmed-pins.ts'
 
 /** What --json prints. */

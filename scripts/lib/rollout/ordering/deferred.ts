@@ -2,7 +2,7 @@
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import { touchedGroups } from '../safety/claims.ts'
 import type { Draft } from '../steps/draft.ts'
-import type { Order } from '../order.ts'
+import type { Order } from '../planner-options.ts'
 import type { Precedence } from './precedence.ts'
 import { type Demand, isEstablished, progress } from '../safety/progress.ts'
 import { groupIds, type World } from '../world.ts'

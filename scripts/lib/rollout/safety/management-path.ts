@@ -3,7 +3,7 @@ import type { Id } from '../../../../renderers/renderer.ts'
 import { type Entry, entriesIn, entriesOf, entriesText } from '../../bundle/entry.ts'
 import type { Carrier } from '../../bundle/rendering.ts'
 import type { Draft } from '../steps/draft.ts'
-import type { Order } from '../order.ts'
+import type { Order } from '../planner-options.ts'
 import type { Refusal } from '../rollout.ts'
 import { bundleOf, type World } from '../world.ts'
 

@@ -28,7 +28,7 @@ export interface Changed {
   readonly tokens: readonly (number | null)[]
   /** How often corosync was started on each node meanwhile; its journal does not outlive the power. */
   readonly starts: readonly number[]
-  /** Why the groups were not whole in the end; null where they were. */
+  /** Why the groups were unhealthy in the end; null where they were. */
   readonly unwell: string | null
   /** How a run that wants what was there before ended, and how many steps it had. */
   readonly again: readonly [number | null, number]

@@ -11,7 +11,7 @@ const verbs = { open: 'discard', staged: 'discard', armed: 'revert', reverting: 
 type Verb = (typeof verbs)[keyof typeof verbs] | 'confirm'
 
 /** Whether anything was pending. Throws a FailureError where it cannot be brought to an end. */
-export async function recover(run: Tools, facts: readonly Facts[]): Promise<boolean> {
+export async function finishKilledRun(run: Tools, facts: readonly Facts[]): Promise<boolean> {
   const wasDisarmed = await armLeft(run, facts)
   const all = facts.flatMap(({ host, generations }) => generations.map((generation) => ({ host, generation })))
   const open = all.filter(({ generation: { state } }) => state !== 'done' && state !== 'reverted')

@@ -8,7 +8,7 @@ import type { Class, Precedence } from './precedence.ts'
  * where it is new (the group grows before anything is taken from it), last where it leaves; hosts to come last at the end, and
  * before them what takes a member in charge away; else in the order of its group's members (backups first), then by name.
  */
-export function sequence({ classes, waits, compare }: Precedence): readonly Draft[] {
+export function orderOfSteps({ classes, waits, compare }: Precedence): readonly Draft[] {
   const left = classes.toSorted(
     (a, b) => a.layer - b.layer || byCodeUnits(a.name, b.name) || Number(a.leaves) - Number(b.leaves),
   )

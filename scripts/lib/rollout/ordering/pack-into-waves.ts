@@ -2,7 +2,7 @@
 import { alone, type Claims } from '../safety/claims.ts'
 
 /** The wave of each step, from 0, in the order given. No step could stand earlier, so no two neighbouring waves could be one. */
-export function waves(steps: readonly Claims[]): readonly number[] {
+export function packIntoWaves(steps: readonly Claims[]): readonly number[] {
   const latest = new Map<string, Map<string, number>>()
   return steps.map((claims) => {
     const after = [...claims].flatMap(([key, company]) => clashing(latest.get(key), company))

@@ -4,7 +4,7 @@ import { confirmedPins, type PinChange } from './confirmed-pins.ts'
 import { hostKeys } from './host-keys.ts'
 import { knownElsewhere } from './known-elsewhere.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
-import { withoutPins, withPins } from './pins.ts'
+import { withoutPins, withPins } from './known-hosts-lines.ts'
 import type { TrustRequest } from './trust-request.ts'
 import type { Shown } from '../ssh/key-reader.ts'
 
@@ -17,7 +17,7 @@ export interface Trusted extends PinChange {
  * All that was asked for, or a FailureError and nothing: of three fingerprints from three consoles one that is wrong is reason enough to look at the
  * others again. `shown`: by host. `known`: what `text` says.
  */
-export function trusted(
+export function pinHostKeys(
   { confirmed, from, replace }: TrustRequest,
   shown: ReadonlyMap<string, readonly Shown[]>,
   text: string,
