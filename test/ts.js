@@ -5,6 +5,8 @@ import { importBundled } from './tools/bundle.js'
 
 // Tests run much code a few times: to optimize it as early as V8 does costs about a tenth of their processor time. Later versions have no such flag.
 if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=2000000')
+// And its inlining costs a twentieth.
+setFlagsFromString('--no-turbo-inlining')
 
 const [file = '', text = ''] = process.argv.slice(2)
 process.argv.splice(1, 1)
