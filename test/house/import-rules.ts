@@ -39,7 +39,7 @@ const outside: Readonly<Record<string, readonly RegExp[]>> = {
   '@actions/core': [/^scripts\/lib\/review\/github\/github\.ts$/],
   'age-encryption': [/^scripts\/lib\/secrets\//],
   ajv: [/^scripts\/lib\/definition\//, /^scripts\/lib\/review\/contract\.ts$/],
-  commander: [/^scripts\/cli\/(command-line|verbs)\.ts$/],
+  commander: [/^scripts\/cli\/(command-line|verbs\/[a-z-]+)\.ts$/],
   esbuild: [/^scripts\/build\/(build|text-files)\.js$/, /^scripts\/lib\/definition\/registry\.ts$/],
   nunjucks: [/^renderers\/shared\/templates\/template\.ts$/],
   'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
