@@ -83,6 +83,13 @@ async function until(what: string, isSo: () => Promise<boolean>): Promise<void> 
   throw new Error(`not in 12 s: ${what}\n${log}`)
 }
 
+/** Lets so much time pass, and on a busy machine as much more as a hundred requests take. */
+async function traffic(ms: number): Promise<void> {
+  const before = asked
+  await sleep(ms)
+  await until('a hundred more requests', () => Promise.resolve(asked > before + 100))
+}
+
 function whole(): Promise<boolean> {
   return told('/metrics?scope=backend').then((text) => /^haproxy_backend_active_servers\{proxy="wiki"\} 2$/m.test(text))
 }
@@ -103,13 +110,13 @@ const events: Readonly<Record<string, (wiki1: Server) => Promise<void>>> = {
     await until('wiki1 is seen to be away', async () => !(await whole()))
     server.close()
     server.closeAllConnections()
-    await sleep(1000)
+    await traffic(1000)
   },
   /** It ends with no word. */
   dies: async (server) => {
     server.close()
     server.closeAllConnections()
-    await sleep(1000)
+    await traffic(1000)
   },
   reloads: async () => {
     copyFileSync(other, file)
@@ -124,7 +131,7 @@ const events: Readonly<Record<string, (wiki1: Server) => Promise<void>>> = {
     copyFileSync(other, file)
     reload()
     await until('the other file runs again', async () => (await running()) === 'other')
-    await sleep(500)
+    await traffic(500)
   },
   /** Where the other file wants to listen, somebody else does. */
   'cannot reload': async () => {
@@ -172,7 +179,7 @@ if (!(await echoes(open))) throw new Error('the TCP server does not answer')
 
 const agents = [new Agent({ keepAlive: true }), new Agent({ keepAlive: false })]
 const streams = [...agents, ...agents, ...agents].map(stream)
-await sleep(500)
+await traffic(500)
 await events[event]?.(wiki1)
 const outcome: Omit<Outcome, 'asked'> = {
   runs: await running(),
