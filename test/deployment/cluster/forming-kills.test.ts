@@ -20,7 +20,8 @@ async function messages(): Promise<readonly At[]> {
   const all: At[] = []
   try {
     const connect = between(bench.connect, ({ host, verb, nth }, send) => {
-      if (verb.startsWith('cluster-')) all.push({ host, verb, nth })
+      // How often it has to ask whether a move is over differs from run to run, and asking changes nothing.
+      if (verb.startsWith('cluster-') && (verb !== 'cluster-moved' || nth === 1)) all.push({ host, verb, nth })
       return send()
     })
     const outcome = await bench.deploy(whole, { connect })
