@@ -17,13 +17,13 @@ export interface EditedLab extends DemoCopy {
   close(): Promise<void>
 }
 
-/** `without`: files and folders that the lab does not have; `more`: by path, files that it has besides. The hosts are set up with that already. */
+/** `without`: files and folders that the lab does not have; `added`: by path, files that it has besides. The hosts are set up with that already. */
 export async function startEditedLab(
   without: readonly string[],
-  more: Readonly<Record<string, string>> = {},
+  added: Readonly<Record<string, string>> = {},
 ): Promise<EditedLab> {
   const files = demoCopy('requirements.yaml', ...without)
-  for (const [path, text] of Object.entries(more)) files.write(path, text)
+  for (const [path, text] of Object.entries(added)) files.write(path, text)
   const first = await files.rendered()
   const bench = await startBench(first, 20, renderers, { configured: true })
   const deploy = async (more?: Partial<DeployRequest>) => bench.deploy(await files.rendered(), more)
