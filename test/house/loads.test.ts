@@ -34,7 +34,12 @@ function packageOf(target: string): string {
 }
 
 const definition = ['ajv', 'yaml', 'ip-address', 'nunjucks']
-const hosts = ['ssh2', 'ssh2-sftp-client', 'scripts/lib/deployment/ssh/connector.ts']
+const hosts = [
+  'ssh2',
+  'ssh2-sftp-client',
+  'scripts/lib/deployment/ssh/connector.ts',
+  'scripts/lib/deployment/ssh/library.ts',
+]
 /** Only who brings files speaks SFTP. */
 const files = ['ssh2-sftp-client']
 const twin = ['scripts/lib/twin/embedded/lab.ts', 'scripts/lib/twin/twin.ts']
@@ -87,6 +92,7 @@ test('what is imported is followed, over several lines and through others; types
     'yaml',
   ])
   assert.ok(loaded('scripts/deploy.ts').has('simple-git'), 'the packages that a verb does use are found')
+  assert.ok(loaded('scripts/deploy.ts').has('scripts/lib/deployment/ssh/library.ts'))
 })
 
 test.run()

@@ -201,6 +201,8 @@ async function logIn<T>(
   const sock = await dialled(host, entry, dial, ms)
   // Without this every answer waits for the last one's acknowledgement: 40 ms each.
   if (sock instanceof Socket) sock.setNoDelay(true)
+  // Not while logging in: a library that cannot be loaded must not pass for a host that is away.
+  ssh2()
   let shown: Buffer | null = null
   const config: ConnectConfig = {
     sock,
