@@ -88,7 +88,7 @@ async function build(folder, isStillWanted) {
       platform: 'node',
       target: 'node20',
       // These have native parts, or are loaded by few runs.
-      external: ['@actions/core', 'age-encryption', 'esbuild', 'ssh2', 'ssh2-sftp-client'],
+      external: ['@actions/core', 'age-encryption', 'ajv/dist/2020.js', 'esbuild', 'ssh2', 'ssh2-sftp-client'],
       banner: {
         js: "(function (module, require, importOutside, programUrl) {'use strict';const { exports } = module;",
       },
@@ -132,12 +132,14 @@ async function writeEntries(folder) {
   }
 }
 
-/** What is no part of the build is imported by load.js. @type {import('esbuild').Plugin} */
+/** What is no part of the build is imported, or required, by load.js. @type {import('esbuild').Plugin} */
 const outsideImports = {
   name: 'outside-imports',
   setup(plugin) {
     plugin.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
-      contents: readFileSync(path, 'utf8').replaceAll(/\bawait import\((?!'\.)/g, 'await importOutside('),
+      contents: readFileSync(path, 'utf8')
+        .replaceAll(/\bawait import\((?!'\.)/g, 'await importOutside(')
+        .replaceAll('createRequire(import.meta.url)(', 'require('),
       loader: 'ts',
     }))
   },

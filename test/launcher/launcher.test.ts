@@ -158,6 +158,31 @@ test('a program that was patched does not run the code of before, though it is a
   assert.is(await said(folder), 'renderers/motd.njk= one\n')
 })
 
+test('the code of a library is kept from the first run that loads it, and is not run once the library was patched', async () => {
+  const folder = checkout()
+  const verb = `import { existsSync } from 'node:fs'
+    const library = () => createRequire(import.meta.url)(['..', '..', 'library/index.js'].join('/'))
+    export const verb = () => process.stdout.write(existsSync('${folder}/library') ? library().word() : 'none')`
+  write(folder, 'scripts/verb.ts', verb)
+  assert.is(await said(folder), 'none')
+  const compiled = join(folder, 'dist', readdirSync(join(folder, 'dist'))[0] ?? '', 'help.compiled')
+  // Each of the two needs the other, and one that is missing is an error that can be caught.
+  write(
+    folder,
+    'library/index.js',
+    `exports.end = '!'; try { require('./native.node') } catch { exports.word = require('./word') }`,
+  )
+  write(folder, 'library/word.js', `const { end } = require('./index.js'); module.exports = () => 'früher' + end`)
+  const before = statSync(compiled).ino
+  assert.is(await said(folder), 'früher!')
+  const { ino } = statSync(compiled)
+  assert.is.not(ino, before)
+  assert.is(await said(folder), 'früher!')
+  assert.is(statSync(compiled).ino, ino)
+  write(folder, 'library/word.js', `const { end } = require('./index.js'); module.exports = () => 'später' + end`)
+  assert.is(await said(folder), 'später!')
+})
+
 test('where compiled code cannot be kept it runs all the same, and leaves nothing', async () => {
   const { folder, compiled } = await compiledOnce()
   rmSync(compiled)

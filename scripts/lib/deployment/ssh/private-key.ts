@@ -7,7 +7,7 @@ import { settled } from './settled.ts'
 export async function publicKeysOf(identity: ConnectOptions['identity']): Promise<readonly string[]> {
   const keys = 'agent' in identity ? await keysInAgent(identity.agent) : [identity.privateKey]
   return keys.flatMap((key) => {
-    const parsed = ssh2().utils.parseKey(key)
+    const parsed = ssh2().parseKey(key)
     return parsed instanceof Error ? [] : [parsed.getPublicSSH().toString('base64')]
   })
 }
@@ -29,7 +29,7 @@ const unencrypted = '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAA
 /** Whether it takes a passphrase to use a private key. */
 export function hasPassphrase(privateKey: string): boolean {
   if (privateKey.startsWith(unencrypted)) return false
-  const parsed = ssh2().utils.parseKey(privateKey)
+  const parsed = ssh2().parseKey(privateKey)
   return (
     privateKey.startsWith('-----BEGIN ENCRYPTED') || (parsed instanceof Error && parsed.message.startsWith('Encrypted'))
   )
