@@ -22,7 +22,12 @@ function local(command: string): Promise<Running> {
   return Promise.resolve(Object.assign(channel, { stderr: child.stderr }))
 }
 
-const shells = () => keptShells(local, 'name=host\nsay() { printf "%s\\n" "$1"; }', 1000)
+function once() {
+  const texts = ['name=host\nsay() { printf "%s\\n" "$1"; }\n']
+  return () => texts.pop() ?? ''
+}
+
+const shells = () => keptShells(local, once, 1000)
 
 test('one shell carries out call after call, and nothing of one is left for the next', async () => {
   const tell = shells()

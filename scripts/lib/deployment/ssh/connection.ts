@@ -4,6 +4,7 @@ import type { Client, ClientChannel } from 'ssh2'
 import type { Entry } from '../../bundle/entry.ts'
 import type { Connection } from './connector.ts'
 import { keptShells } from './kept-shells.ts'
+import { asNeeded } from '../host-script/as-needed.ts'
 import { hostScript } from '../host-script/host-script.ts'
 import { FailureError } from '../../failure.ts'
 import { notReached, plain } from './unreached.ts'
@@ -29,7 +30,7 @@ export function connection(
   let uploads: Promise<Uploads> | null = null
   const uploading = () => (uploads ??= openUploads())
   const begin = (command: string) => settled<ClientChannel>((done) => ssh.exec(command, done))
-  const tell = keptShells(begin, hostScript, mostOutput)
+  const tell = keptShells(begin, asNeeded, mostOutput)
   const closing: (() => void)[] = []
   /** The library never answers a call that the connection's end cut off, so each has a deadline and a race of its own. */
   const call = async <T>(doing: string, ms: number, start: () => Promise<T>): Promise<T> => {
@@ -45,7 +46,7 @@ export function connection(
     exec: (command, stdin, ms) =>
       limit(() =>
         call('the command was cut off', ms, async () =>
-          isHostCall(stdin) ? tell(command, stdin.slice(hostScript.length)) : run(await begin(command), stdin),
+          isHostCall(stdin) ? tell(command, stdin.slice(hostScript.length + 1)) : run(await begin(command), stdin),
         ),
       ),
     put: async (files, ms) => {

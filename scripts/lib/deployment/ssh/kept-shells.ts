@@ -10,8 +10,11 @@ export interface Running extends Duplex {
 /** Runs a text in one of the shells that `command` begins, as a shell of its own would. */
 type Tell = (command: string, text: string) => Promise<Ran>
 
-/** `first`: what each of them is told before anything else; `most`: bytes that an answer may have. */
-export function keptShells(open: (command: string) => Promise<Running>, first: string, most: number): Tell {
+/** Of one shell: what it has to read before a text, and keeps for later ones. */
+type Before = (text: string) => string
+
+/** `beforeOf`: is called for each new shell; `most`: bytes that an answer may have. */
+export function keptShells(open: (command: string) => Promise<Running>, beforeOf: () => Before, most: number): Tell {
   const waiting = new Map<string, Shell[]>()
   return async (command, text) => {
     const idle = waiting.get(command) ?? []
@@ -19,17 +22,18 @@ export function keptShells(open: (command: string) => Promise<Running>, first: s
     let known = idle.pop()
     // One that somebody ended meanwhile would never answer.
     while (known?.isOver() === true) known = idle.pop()
-    const shell = known ?? shellOn(await open(command), first, most)
-    const ran = await shell.tell(text)
+    const shell = known ?? shellOn(await open(command), beforeOf(), most)
+    const ran = await shell.tell(text, shell.before(text))
     // Its last complaints may come behind its last word; behind the answer to one more question they are all there.
-    if (ran.exit !== 0 && !shell.isOver()) await shell.tell(':\n')
+    if (ran.exit !== 0 && !shell.isOver()) await shell.tell(':\n', '')
     if (!shell.isOver()) idle.push(shell)
     return { ...ran, stderr: shell.complaints() }
   }
 }
 
 interface Shell {
-  tell(text: string): Promise<Omit<Ran, 'stderr'>>
+  readonly before: Before
+  tell(text: string, first: string): Promise<Omit<Ran, 'stderr'>>
   /** What it has complained of since it was asked for that before. */
   complaints(): string
   isOver(): boolean
@@ -38,7 +42,7 @@ interface Shell {
 /** Around the exit code, behind all that a call prints: no variable of a shell can hold it. */
 const mark = 0
 
-function shellOn(channel: Running, first: string, most: number): Shell {
+function shellOn(channel: Running, before: Before, most: number): Shell {
   let output: Buffer[] = []
   let errors: Buffer[] = []
   let size = 0
@@ -69,15 +73,15 @@ function shellOn(channel: Running, first: string, most: number): Shell {
     isOver = true
     answer?.resolve({ exit, stdout: said().toString() })
   })
-  channel.write(`${first}\n`)
   return {
-    tell: (text) =>
+    before,
+    tell: (text, first) =>
       new Promise((resolve, reject) => {
         output = []
         size = 0
         answer = { resolve, reject }
         // In a shell within the shell: whatever it sets, or ends, is gone with it.
-        channel.write(`(\n${text}) </dev/null\nprintf '\\0%s\\0' "$?"\n`)
+        channel.write(`${first}(\n${text}) </dev/null\nprintf '\\0%s\\0' "$?"\n`)
       }),
     complaints() {
       const all = Buffer.concat(errors).toString()
