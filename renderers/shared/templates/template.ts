@@ -2,6 +2,7 @@
  * The one nunjucks environment, made strict: a name nobody gave, nothing, a list or a map never reaches a file, no value can add a line,
  * and templates can neither compute nor call. A hole comes out as a segment of its own, or the template is refused.
  */
+import { runInThisContext } from 'node:vm'
 import nunjucks from 'nunjucks'
 import { holeName, holesIn, seal, segmentsOf, sentinels, type Hole } from './hole.ts'
 import type { Text } from '../../renderer.ts'
@@ -88,6 +89,14 @@ interface Held {
   readonly found: Inspected
 }
 
+/** What nunjucks exports, and its types do not know of. */
+const inner = nunjucks as unknown as {
+  readonly parser: { parse(text: string, extensions: readonly never[], options: object): Node }
+  readonly compiler: {
+    Compiler: new (name: string, throwOnUndefined: boolean) => { compile(tree: Node): void; getCode(): string }
+  }
+}
+
 const environment = strictEnvironment()
 /** By text, then by name: a key made of both would have to be read through at every use. */
 const held = new Map<string, Map<string, Held>>()
@@ -99,13 +108,15 @@ function hold(file: Template): Held {
   return made
 }
 
-function compile({ name, text, compiled }: Template): Held {
+function compile(file: Template): Held {
+  const { inspected: found, code } = file.compiled ?? evaluated(translated(file))
   // Its types do not know of what is compiled already.
-  const source = compiled === undefined ? text : ({ type: 'code', obj: compiled.code } as unknown as string)
-  return {
-    found: compiled?.inspected ?? inspected({ name, text }),
-    made: new nunjucks.Template(source, environment, name, true),
-  }
+  const source = { type: 'code', obj: code } as unknown as string
+  return { found, made: new nunjucks.Template(source, environment, file.name, true) }
+}
+
+function evaluated({ inspected, body }: Translated): Compiled {
+  return { inspected, code: runInThisContext(`(() => {${body}})()`) as object }
 }
 
 function render(file: Template, { made, found }: Held, values: object): string {
@@ -132,21 +143,27 @@ function strictEnvironment(): nunjucks.Environment {
   return made
 }
 
-/** Throws a TemplateError where the template may not be used. */
-function inspected(file: Template): Inspected {
+interface Translated {
+  readonly inspected: Inspected
+  /** Of a function that returns nunjucks' functions. */
+  readonly body: string
+}
+
+/** What is compiled is the very tree that was inspected. Throws a TemplateError where the template may not be used. */
+function translated(file: Template): Translated {
   if (sentinels.test(file.text)) throw new TemplateError(file.name, null, 'it holds a character reserved for holes')
-  const found = inspectTemplate(parse(file), filters)
-  const fault = found.faults[0]
+  const tree = parse(file)
+  const inspected = inspectTemplate(tree, filters)
+  const fault = inspected.faults[0]
   if (fault !== undefined) throw new TemplateError(file.name, fault.line, fault.problem)
-  return found
+  const compiler = new inner.compiler.Compiler(file.name, options.throwOnUndefined)
+  compiler.compile(tree)
+  return { inspected, body: compiler.getCode() }
 }
 
 function parse(file: Template): Node {
-  const { parser } = nunjucks as unknown as {
-    parser: { parse(text: string, extensions: readonly never[], options: object): Node }
-  }
   try {
-    return parser.parse(file.text, [], options)
+    return inner.parser.parse(file.text, [], options)
   } catch (error) {
     const { message, lineno } = error as Error & { lineno?: number }
     throw new TemplateError(file.name, lineno ?? null, message.replace(/\s+/g, ' ').trim())
@@ -155,15 +172,10 @@ function parse(file: Template): Node {
 
 /** The template as a build has it: a module that exports it compiled, so that no run has to do that. Throws a TemplateError. */
 export function compiledModule(file: Template): string {
-  const { free, members, faults } = inspected(file)
-  const code = nunjucks.precompileString(file.text, {
-    name: file.name,
-    env: environment,
-    // A list of them, whatever its types say.
-    wrapper: (templates) => (templates as unknown as readonly [{ readonly template: string }])[0].template,
-  })
+  const { inspected, body } = translated(file)
+  const { free, members, faults } = inspected
   const found = `{ free: ${JSON.stringify(free)}, members: new Map(${JSON.stringify([...members])}), faults: ${JSON.stringify(faults)} }`
   const { name, text } = file
-  return `const code = (() => {\n${code}\n})()
+  return `const code = (() => {\n${body}\n})()
 export default { name: ${JSON.stringify(name)}, text: ${JSON.stringify(text)}, compiled: { inspected: ${found}, code } }\n`
 }

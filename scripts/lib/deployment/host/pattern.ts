@@ -13,6 +13,7 @@ export function matched<R>(
 ): R | null {
   const expression = new RegExp(pattern, flags)
   if (isQuick(pattern, text)) return does(expression, text)
+  context ??= createContext({}) as Record<string, unknown>
   context['run'] = () => does(expression, text)
   try {
     return script.runInContext(context, { timeout: limit }) as R
@@ -22,8 +23,8 @@ export function matched<R>(
   }
 }
 
-// The only way that Node.js has to end what a thread is at; its clock costs a millisecond.
-const context = createContext({}) as Record<string, unknown>
+// The only way that Node.js has to end what a thread is at; its clock costs a millisecond, and the context two.
+let context: Record<string, unknown> | undefined
 const script = new Script('run()')
 
 /**

@@ -62,9 +62,14 @@ export function behindOf(course: Course, facts: ReadonlyMap<string, Facts>): rea
 }
 
 /** Whether the host knows of just this bundle. */
-export function isHeld({ manifest }: Facts, bundle: Bundle | undefined): boolean {
-  return canonicalJson(manifest) === canonicalJson(bundle)
+export function isHeld(facts: Facts, bundle: Bundle | undefined): boolean {
+  if (bundle === undefined) return false
+  if (found.get(facts) !== bundle && canonicalJson(facts.manifest) === canonicalJson(bundle)) found.set(facts, bundle)
+  return found.get(facts) === bundle
 }
+
+/** What a host was found to hold: a run asks several times. */
+const found = new WeakMap<Facts, Bundle>()
 
 /** Files of the bundle that are on disk up to date, but not in the host's list. */
 function unwritten(
