@@ -288,7 +288,7 @@ for (const at of ['disarm-ha', 'arm', 'confirm', 'arm-ha', 'drop-ha']) {
     assert.ok(isNoted(bench, 'n1'))
     let next = await bench.deploy(one, { report })
     while (next.exit === 5) {
-      await bench.lab.clock.sleep(2000)
+      await bench.lab.clock.sleep(10_000)
       next = await bench.deploy(one, { report })
     }
     assert.is(next.exit, 0, JSON.stringify(next.failure))

@@ -201,9 +201,16 @@ async function mergeBase(git: SimpleGit): Promise<string | null> {
 
 /** The commit's hash, or null. Git answers on standard error where there is none, and then nothing is there. */
 async function verified(git: SimpleGit, revision: string): Promise<string | null> {
+  const known = commits.get(git) ?? new Set()
+  if (known.has(revision)) return revision
   const answer = await git.raw('rev-parse', '--verify', '--end-of-options', `${revision}^{commit}`).catch(() => '')
-  return isHash(answer.trim()) ? answer.trim() : null
+  if (!isHash(answer.trim())) return null
+  commits.set(git, known.add(answer.trim()))
+  return answer.trim()
 }
+
+/** By repository: full hashes that git has named as commits. A run comes back to the deployed one several times. */
+const commits = new WeakMap<SimpleGit, Set<string>>()
 
 function isHash(text: string): boolean {
   return /^[0-9a-f]{40,64}$/.test(text)

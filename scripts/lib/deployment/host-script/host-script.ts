@@ -1,4 +1,4 @@
-/** The text that a host's shell reads: functions by their subject, and last the call of one of them. It is kept in every generation, too. */
+/** The text that a host's shell reads: functions by their subject, and last the call of one of them. It is kept in every generation, too. A shell that goes on gets it in parts: as-needed.ts. */
 import activate from './activate.sh'
 import arm from './arm.sh'
 import base from './base.sh'
