@@ -104,6 +104,8 @@ function library(file) {
     return own
   } catch (error) {
     libraries.delete(file)
+    // A later release of what a library needs may be a module.
+    if (error instanceof SyntaxError) return { exports: require(file) }
     throw error
   }
 }

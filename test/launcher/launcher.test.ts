@@ -181,6 +181,8 @@ test('the code of a library is kept from the first run that loads it, and is not
   assert.is(statSync(compiled).ino, ino)
   write(folder, 'library/word.js', `const { end } = require('./index.js'); module.exports = () => 'später' + end`)
   assert.is(await said(folder), 'später!')
+  write(folder, 'library/index.js', `export const word = () => 'a module'`)
+  assert.is(await said(folder), 'a module')
 })
 
 test('where compiled code cannot be kept it runs all the same, and leaves nothing', async () => {
