@@ -25,7 +25,7 @@ export function addFirstSteps(add: Add): void {
     loadBench,
   )
     .option('--hosts <number>', 'how many OpenSSH servers to start on loopback', '3')
-    .option('--runs <number>', 'how often each is measured; the median counts', '5')
+    .option('--runs <number>', 'how often each is measured, at least; the median counts', '5')
     .option('--delay <ms>', 'added to every message, where distant hosts are measured', '80')
     .option('--rollouts', 'only the rollouts of the example lab, with Ansible beside them', false)
 }

@@ -11,6 +11,9 @@ import { interleaved, timed } from './timing.ts'
 /** The agent is in no group, so there is one wave, and in it nothing is waited for but that the unit that was told keeps running. */
 const soakSeconds = stableSeconds
 
+/** A run with nothing to do is so short that a machine's speed changes from one to the next: of the same program five gave a ratio of 1.25, and fifty 1.57. */
+const shortRunsMore = 8
+
 /** Starts the servers, measures, and ends them. `note`: is told what comes next. */
 export async function onHosts(
   hosts: number,
@@ -48,7 +51,7 @@ async function bothWays(stage: BenchStage, way: Way, runs: number, note: (text: 
       floor: () => bareSsh(doors, stage.keys),
       quorate: () => deployed(stage, way).then(() => {}),
     },
-    runs,
+    way === 'straight' ? runs * shortRunsMore : runs,
   )
   const times = { quorate: [] as number[], floor: [] as number[] }
   // The first round fills caches, and is not counted; what is late is late with them or without.

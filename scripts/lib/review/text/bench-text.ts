@@ -32,7 +32,7 @@ export function benchText(report: BenchReport, columns: number): string {
   ])
   const cells = (all: readonly (readonly string[])[]) => all.map((row) => row.map((cell) => [cell]))
   return [
-    `Medians of ${runs}, in turn with what they are compared with; ${hosts} hosts on loopback, ${machine.cores} cores, Node ${machine.node}\n`,
+    `Medians of ${runs} or more, in turn with what they are compared with; ${hosts} hosts on loopback, ${machine.cores} cores, Node ${machine.node}\n`,
     textTable(['', 'quorate', 'without quorate', 'ratio'], cells(rows), columns),
     textTable(['Preview, ms', 'check', 'render', 'compare', 'diff', 'plan', 'total'], cells(previewRows), columns),
     rollouts.length === 0 ? '' : rolloutTable(rollouts, columns),
