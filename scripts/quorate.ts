@@ -70,9 +70,20 @@ async function unlessLeaked(
 /** An error as a person reads it, and what the run comes to. Where in the code it came from is for `debug`. */
 export function explain(error: unknown, debug: boolean): { readonly exit: Exit; readonly text: string } {
   const trace = debug && error instanceof Error ? traceOf(error) : ''
-  if (!(error instanceof FailureError)) return { exit: 4, text: bug(error) + trace }
+  if (!(error instanceof FailureError)) return { exit: 4, text: (notInstalled(error) ?? bug(error)) + trace }
   const { what, where, now, next } = error.failure
   return { exit: error.exit, text: `error: ${what}\n  where ${where}\n  now   ${now}\n  next  ${next}\n${trace}` }
+}
+
+/** Libraries are loaded when they are needed. Without one it is no FailureError, which would pass for a host that is away. */
+function notInstalled(error: unknown): string | null {
+  if (!(error instanceof Error && 'code' in error && /^(?:ERR_)?MODULE_NOT_FOUND$/.test(String(error.code))))
+    return null
+  return (
+    `error: a library that quorate needs is not installed: ${error.message.split('\n')[0]}\n` +
+    '  now   what was printed above is all that was done\n' +
+    '  next  npm ci, then run it again\n'
+  )
 }
 
 function bug(error: unknown): string {

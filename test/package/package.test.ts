@@ -1,5 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import {
   cpSync,
   existsSync,
@@ -8,15 +9,19 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
+import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { agentSources } from '../../scripts/lib/bench/lab-sources.ts'
+import { newKeyPair } from '../../scripts/lib/twin/embedded/server.ts'
 import { top } from '../house/source-tree.ts'
 
 /** What `npm pack` reads; packed from a copy, so that a build that somebody runs meanwhile is left alone. */
@@ -226,6 +231,27 @@ test('it plans a change against a commit of that repository', () => {
   assert.is(status, 0, stdout + stderr)
   assert.match(stdout, '/etc/sysctl.d/60-forwarding.conf')
   git('checkout', '--', 'lab')
+})
+
+test('without its library for SSH it says so, and takes no host for away', async () => {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  const key = newKeyPair()
+  for (const { path, text } of agentSources({ n1: '192.0.2.1' }, 'root', 0)) write(`one/lab/${path}`, text)
+  write('one/key', key.privateKey)
+  // This is "deploy" with the host's address on loopback, which no lab may name.
+  const words = ['bench-part', 'preview', '--lab', 'one/lab']
+  const reach = { ports: { '192.0.2.1': port }, knownHosts: `192.0.2.1 ${key.publicKey}\n`, identity: 'one/key' }
+  const options = { cwd: repository, encoding: 'utf8', input: JSON.stringify(reach) } as const
+  const library = join(repository, 'node_modules/ssh2')
+  renameSync(library, `${library}.aside`)
+  const { status, stderr } = spawnSync('node_modules/.bin/quorate', words, options)
+  renameSync(`${library}.aside`, library)
+  rmSync(join(repository, 'one'), { recursive: true })
+  server.close()
+  assert.match(stderr, /^error: a library that quorate needs is not installed: .*ssh2.*\n.*\n {2}next {2}npm ci/m)
+  assert.is(status, 4)
 })
 
 const motd = `import { quiet, type Renderer } from 'quorate/renderer'
