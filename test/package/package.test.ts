@@ -213,13 +213,18 @@ test('a repository that it makes for a new lab installs what made it, at the des
 })
 
 test('it shows what changes, writes the site, and demonstrates itself', () => {
-  for (const words of [['diff'], ['site', '--out', 'pages'], ['demo']]) {
+  // The demo's own lab is shown by test/demo/demo.test.ts; here the simulated hosts have to be whole.
+  const demoLab = (folder: string) => contentsOf(join(folder, 'scripts/demo/lab'))
+  assert.equal(demoLab(join(repository, 'node_modules/quorate')), demoLab(top))
+  assert.is(quorate('init', 'small', '--node', 'pve1=198.51.100.11/24').status, 0)
+  write('small/lab/services/interfaces.yaml', 'hosts: [nodes]\n')
+  for (const words of [['diff'], ['site', '--out', 'pages'], ['demo', '--lab', 'small/lab']]) {
     const { status, stdout, stderr } = quorate(...words)
     assert.is(status, 0, words.join(' ') + stdout + stderr)
     if (words[0] === 'demo') assert.is(stdout, readFileSync(join(repository, 'quorate-demo/report.txt'), 'utf8'))
   }
   assert.ok(existsSync(join(repository, 'pages/index.html')))
-  for (const name of ['pages', 'quorate-demo']) rmSync(join(repository, name), { recursive: true })
+  for (const name of ['pages', 'quorate-demo', 'small']) rmSync(join(repository, name), { recursive: true })
 })
 
 test('it plans a change against a commit of that repository', () => {

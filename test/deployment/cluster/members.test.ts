@@ -7,10 +7,10 @@ import { withDeparting } from '../../../scripts/lib/deployment/state/departing.t
 import { startBench, type Bench } from '../bench.ts'
 import { closing } from '../../tools/closing.ts'
 import { succeeded } from '../../tools/succeeded.ts'
-import { besideNodes, demoCopy } from '../labs/demo-copy.ts'
+import { besideCluster, demoCopy } from '../labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
 
-const lab = demoCopy(...besideNodes)
+const lab = demoCopy(...besideCluster)
 const three = await lab.rendered()
 lab.addFourthNode()
 const four = await lab.rendered()
@@ -57,8 +57,8 @@ test('a dead node is taken out of the cluster by a person, as printed, and then 
     assert.match(early.failure?.next ?? '', /on pve1: pvecm delnode pve4; then quorate deploy --without pve4/)
     assert.equal(membersIn(bench, 'pve1').length, 4, 'nothing goes before')
     await typed(bench, 'pve1', 'pvecm delnode pve4')
-    // Each VPN promises all but one, and one is gone for good.
-    await succeeded(bench.deploy(leaving, { ...without, acceptOutage: ['tinc.cluster', 'tinc.services'] }))
+    // The VPN promises all but one, and one is gone for good.
+    await succeeded(bench.deploy(leaving, { ...without, acceptOutage: ['tinc.cluster'] }))
     assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
     assert.not.ok(existsSync(join(bench.lab.folder('pve1'), 'etc/tinc/cluster/hosts/pve4')))
   }))

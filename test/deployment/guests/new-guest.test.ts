@@ -13,12 +13,15 @@ import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { between } from '../between.ts'
 import { disturbed, type At } from '../faults/disturbance.ts'
-import { guestLab, labFile } from '../labs/guest-lab.ts'
+import { guestLab as withNodeFiles, labFile } from '../labs/guest-lab.ts'
 import { isEveryCase } from '../../tools/cases.ts'
 import { succeeded } from '../../tools/succeeded.ts'
 import { closing } from '../../tools/closing.ts'
 
 const pace = 20
+/** Only the guest gets a file: steps on nodes would be half of each test. */
+const guestLab: typeof withNodeFiles = (changed) =>
+  withNodeFiles({ 'services/hosts.yaml': 'network: public\nhosts: [guests]\n', ...changed })
 const lab = guestLab()
 const definition = 'etc/pve/nodes/pve1/lxc/110.conf'
 const note = 'etc/pve/quorate/guests/110'
@@ -61,17 +64,18 @@ test('where /etc/pve is not mounted nobody sees guests: none is made, and nothin
 
 test('a guest that does not exist is made when its first step comes, and the next run has nothing to do', () =>
   onHosts(async (bench, { read }) => {
-    const looked = await bench.deploy(lab, { apply: false })
+    const whole = withNodeFiles()
+    const looked = await bench.deploy(whole, { apply: false })
     assert.equal([looked.exit, looked.hosts['wiki']?.detail], [0, 'step 3 would be done'])
     assert.not(existsSync(join(bench.lab.folder('pve1'), definition)), 'a run that only looks makes nothing')
-    const outcome = await succeeded(bench.deploy(lab))
+    const outcome = await succeeded(bench.deploy(whole))
     assert.is(outcome.hosts['wiki']?.outcome, 'applied')
     assert.match(read(definition), /^hostname: wiki$/m)
     assert.match(read(definition), /^net0: name=eth0,bridge=vmbr0,ip=192\.0\.2\.110\/24,/m)
     assert.is(read(note), 'made wiki\n')
     assert.ok(existsSync(join(bench.lab.folder('wiki'), 'etc/hosts')))
     const disks = disksOn(bench)
-    const again = await bench.deploy(lab)
+    const again = await bench.deploy(whole)
     assert.equal([again.exit, again.steps, disksOn(bench)], [0, [], disks])
   }))
 
@@ -187,7 +191,7 @@ test('a guest that leaves the lab goes on as it is, and status names it until so
   onHosts(async (bench, { read }) => {
     assert.is((await bench.deploy(lab)).exit, 0)
     const before = read(definition)
-    const without = guestLab({ 'guests/wiki.yaml': null })
+    const without = withNodeFiles({ 'guests/wiki.yaml': null })
     await succeeded(bench.deploy(without))
     assert.is(read(definition), before)
     const { hosts } = await stateOfLab(without, [], bench.connect)

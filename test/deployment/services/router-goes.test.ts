@@ -5,11 +5,12 @@ import { startEditedLab } from '../labs/edited-lab.ts'
 import { closing } from '../../tools/closing.ts'
 
 const conf = 'services/keepalived.yaml'
-const besideRouters = ['files', 'guests', 'services/custom.yaml', 'services/dnsmasq.yaml']
+const besideGuests = ['files', 'services/custom.yaml', 'services/corosync.yaml', 'VPN cluster']
+const besideRouters = [...besideGuests, 'guests', 'services/dnsmasq.yaml']
 const forwarding = { 'services/sysctl.yaml': 'forwarding: [nodes]\n' }
 
 test('a router leaves: not unseen while DHCP names its address, and by either way that the refusal names', () =>
-  closing(startEditedLab(['files', 'services/custom.yaml']), async (lab) => {
+  closing(startEditedLab(besideGuests), async (lab) => {
     await lab.commit({ adopt: true })
     const { hosts } = await lab.rendered()
     assert.ok(hosts['pve1']?.parts.some(({ id }) => id === 'keepalived'))
