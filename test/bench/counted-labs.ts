@@ -15,7 +15,7 @@ import { plan } from '../../scripts/lib/rollout/plan.ts'
 import { sitePages } from '../../scripts/lib/site/pages.ts'
 import { largeLab, type Additions } from './large-lab.ts'
 import { countWork } from './work.ts'
-import { isEveryCase } from '../tools/cases.ts'
+import { isEveryCase, someOf } from '../tools/cases.ts'
 
 /** How many of a thing were added, and what each verb did with none, with so many, and with twice as many. */
 export interface Works {
@@ -73,7 +73,7 @@ const dimensions: readonly (readonly [what: string, few: number, additions: (cou
 const work = countWork()
 // What is made once, whatever the lab, is made before.
 workOf({}, work.done)
-const works = dimensions.map(([what, most, additions]): readonly [string, Works] => {
+const works = someOf(dimensions, 2).map(([what, most, additions]): readonly [string, Works] => {
   const few = isEveryCase ? most : most / 2
   const [none, some, twice] = [0, few, 2 * few].map((count) => workOf(additions(count), work.done))
   const verbs = Object.keys(twice!).map((verb) => [verb, [none![verb] ?? 0, some![verb]!, twice![verb]!]] as const)

@@ -13,6 +13,7 @@ import { localHost, manifest } from '../deployment/local-host.ts'
 import { apart } from './apart.ts'
 import type { Counts } from './counted-previews.ts'
 import { changes, few, many, preview, registry } from './previews.ts'
+import { someOf } from '../tools/cases.ts'
 
 /** What twice as many may cost. 2 is linear, 4 is every pair. */
 const most = 2.3
@@ -56,7 +57,7 @@ test('check, render, compare, diff and plan have as much more to do as there are
   }
 })
 
-for (const [title, to] of changes) {
+for (const [title, to] of someOf(changes, 2)) {
   test(`and ${title} they take as much longer`, () => {
     const question = { shape: 'cells', to } as const
     let factors: Readonly<Record<string, number>> = {}

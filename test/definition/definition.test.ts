@@ -10,6 +10,7 @@ import { define } from '../../scripts/lib/definition/definition.ts'
 import { readSources, type Source } from '../../scripts/lib/definition/source.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { brokenLabs, brokenSources, exampleSources } from './broken-lab.ts'
+import { runs } from '../tools/cases.ts'
 
 test('the example lab has no problems', async () => {
   const definition = define(exampleSources(), 'lab', renderers)
@@ -222,7 +223,7 @@ test('no YAML makes it throw, and whatever it says has a place and a remedy', as
         assert.ok(Array.from(excerpt).length <= 120 && !/[\p{Cc}\p{Cf}]/u.test(excerpt + message + help), message)
       }
     }),
-    { numRuns: 300 },
+    runs(300),
   )
 })
 

@@ -11,12 +11,13 @@ import type { Problem } from '../../scripts/lib/definition/problem.ts'
 import type { run } from '../../scripts/quorate.ts'
 import { brokenLabs, brokenSources } from './broken-lab.ts'
 import { paper, byHand } from '../tools/paper.ts'
+import { someOf } from '../tools/cases.ts'
 
 test('a build finds the same mistakes, word by word', async () => {
   const built = (await import(await freshBuild())) as { readonly run: typeof run }
   const folder = mkdtempSync(join(tmpdir(), 'quorate-test-'))
   try {
-    for (const name of brokenLabs) {
+    for (const name of someOf(brokenLabs, 3)) {
       const sources = brokenSources(name)
       if (sources.some(({ fault }) => fault !== undefined)) continue
       const lab = join(folder, name, 'lab')

@@ -2,6 +2,7 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { readYaml } from '../../scripts/lib/definition/yaml/yaml-file.ts'
+import { runs } from '../tools/cases.ts'
 
 const ruleOf = (text: string) => readYaml(text).faults[0]?.rule
 
@@ -143,7 +144,7 @@ test('no text makes it throw, and every span lies in the text', () => {
       }
       JSON.stringify(value)
     }),
-    { numRuns: 2000 },
+    runs(2000),
   )
 })
 

@@ -8,6 +8,7 @@ import { assertWhole as assertMarkdown } from './markdown-rules.ts'
 import { broken } from './rehearsal-reports.ts'
 import { head, nasty, nothingKnown, problem, requirement, reviewOf, reviews } from './reviews.ts'
 import { assertGolden } from '../tools/golden.ts'
+import { runs } from '../tools/cases.ts'
 
 /** Without what changes with every letter of the configuration. */
 function undigested(text: string): string {
@@ -145,7 +146,7 @@ const anyReview: fc.Arbitrary<Review> = fc
 test('whatever a review holds, the comment is short enough, its fences, tables and clicks are closed, and it calls nobody', () => {
   fc.assert(
     fc.property(anyReview, (review) => assertWhole(commentBody(review, null))),
-    { numRuns: 40 },
+    runs(40),
   )
 })
 

@@ -6,6 +6,7 @@ import { FailureError } from '../../scripts/lib/failure.ts'
 import { openedValues } from '../../scripts/lib/secrets/open-file.ts'
 import { sopsFile } from '../../scripts/lib/secrets/sops-file.ts'
 import { sealed, sopsText, type Plain, type SopsOptions, type Tree } from './sops-writer.ts'
+import { runs } from '../tools/cases.ts'
 
 const key = randomBytes(32)
 const some: Tree = [
@@ -100,7 +101,7 @@ test('a changed character anywhere in the secrets, their names, the date or the 
       if (replacement !== '-' || text[offset] !== ' ') refused(changed)
       else for (const [id, value] of namesLeft(changed)) assert.is(value, original[id])
     }),
-    { numRuns: 3000 },
+    runs(3000),
   )
 })
 

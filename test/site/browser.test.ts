@@ -13,6 +13,7 @@ import { writeSite } from '../../scripts/lib/site/write-site.ts'
 import { sound } from '../review/rehearsal-reports.ts'
 import { mixed } from './live-states.ts'
 import { documentationOf, planFrom, sizedLab } from './sized-lab.ts'
+import { someOf } from '../tools/cases.ts'
 
 const program = ['/usr/bin/chromium', '/usr/bin/chromium-browser'].find((path) => existsSync(path))
 
@@ -91,7 +92,7 @@ check(
 )
 
 check('axe finds nothing serious on pages of any kind', async (context) => {
-  for (const file of axed) {
+  for (const file of someOf(axed, 3)) {
     await context.page.goto(urlOf(context, file))
     assert.equal(await violations(context.page), [], file)
   }
@@ -100,7 +101,7 @@ check('axe finds nothing serious on pages of any kind', async (context) => {
 check('in the dark the colours are others, and as easy to tell apart', async (context) => {
   const { page } = context
   await page.emulateMedia({ colorScheme: 'dark' })
-  for (const file of ['index.html', 'failures.html', 'services.html', 'rehearsal.html', 'rollout.html']) {
+  for (const file of someOf(['index.html', 'failures.html', 'services.html', 'rehearsal.html', 'rollout.html'], 3, 1)) {
     await page.goto(urlOf(context, file))
     assert.equal(await violations(page, ['color-contrast']), [], file)
   }

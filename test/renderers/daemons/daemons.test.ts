@@ -12,6 +12,7 @@ import { variant } from '../../analysis/variant.ts'
 import { quickSecrets } from '../../quick-secrets.ts'
 import { labFolders, labIn } from '../lab-folder.ts'
 import { missing } from './namespace.ts'
+import { someOf } from '../../tools/cases.ts'
 
 /** A mistake: what it is, the text that stands in the file, and what stands there instead. Without a text, the file is empty. */
 type Fault = readonly [what: string, from?: RegExp, to?: string]
@@ -163,11 +164,11 @@ for (const name of [...Object.values(labFolders), 'lab']) {
   })
 }
 
-for (const { lab: name, host, files } of cases) {
+for (const [turn, { lab: name, host, files }] of cases.entries()) {
   const lab = await labIn(name)
   const { rendering } = renderLab(lab, renderers, {})
   for (const [path, faults] of Object.entries(files)) {
-    for (const [what, ...edit] of faults) {
+    for (const [what, ...edit] of someOf(faults, Math.min(2, faults.length), turn)) {
       const wrong = spoiled(rendering, host, path, edit)
       real(partsIn(wrong), `its checker finds ${what} in ${host}:${path} of the lab "${name}"`, async () => {
         // One checker that finds it is enough, and the tests of alerts take long.
