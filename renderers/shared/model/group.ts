@@ -13,7 +13,7 @@ export interface Probe {
   readonly stderrNot?: string
   /** How long it may take to become well after a change; 0: it has to be well at once. */
   readonly withinSeconds: number
-  /** So long it may be unwell while the group is watched, and counts as steady all the same: a second way that looks for itself again. Absent: not at all. */
+  /** So long it may be unwell while the group is watched, and counts as steady all the same: a second way that looks for itself again. So long a step waits for it, too. Absent: not at all. */
   readonly pausesSeconds?: number
   /** Hosts whose own members of the group have to be there for it to be well. It is not asked while one of them is known to be missing. */
   readonly peers?: readonly string[]

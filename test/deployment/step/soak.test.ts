@@ -1,56 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { settledOrNot } from '../../../scripts/lib/deployment/step/soak.ts'
+import { ringMember } from './ring-member.ts'
 
-/**
- * What the one member says of its ring, look by look; the last word stays. `within`: how long it may take to be in one; `pauses`: how long it may be out of it; `each`: how long a look takes.
- * Seconds. Returns what the soak came to, and how long it took.
- */
-async function soaked(rings: readonly string[], untilSeconds: number, { within = 5, each = 0, pauses = 0 } = {}) {
-  let now = 0
-  let looks = 0
-  const session = {
-    ask: () => {
-      const said = `ring ${rings[Math.min(looks, rings.length - 1)] ?? ''}\n`
-      looks += 1
-      now += each * 1000
-      return Promise.resolve({
-        records: [
-          ['ran', '0', '0', String(said.length), '0'],
-          ['said', Buffer.from(said).toString('base64')],
-        ],
-        refused: null,
-      })
-    },
-  } as unknown as Session
-  const clock = {
-    now: () => now,
-    sleep: (ms: number) => Promise.resolve(void (now += ms)),
-    after: () => () => {},
-  }
-  const up = {
-    title: 'it is in a ring',
-    run: ['ring'],
-    exit: [0],
-    stdout: '^ring [0-9]',
-    withinSeconds: within,
-    pausesSeconds: pauses,
-  }
-  const group = {
-    id: 'corosync',
-    kind: 'quorum',
-    minimum: 1,
-    soakSeconds: 15,
-    members: [{ id: 'corosync@a', host: 'a', votes: 1, needs: [], provides: [], up: [up] }],
-    agree: [{ title: 'the ring id', run: ['ring'], pick: '^ring (\\S+)', across: 'same' }],
-  } as const
-  const asked = {
-    groups: [{ group, members: group.members }],
-    lost: new Set<string>(),
-    until: untilSeconds * 1000,
-  }
-  return { why: await settledOrNot({ session, clock }, asked), seconds: now / 1000 }
+/** What the soak came to, and how long it took. */
+async function soaked(rings: readonly string[], untilSeconds: number, how?: Parameters<typeof ringMember>[1]) {
+  const { session, clock, view } = ringMember(rings, how)
+  const why = await settledOrNot({ session, clock }, { groups: [view], lost: new Set(), until: untilSeconds * 1000 })
+  return { why, seconds: clock.now() / 1000 }
 }
 
 test('a ring that holds still is watched for its soak and no longer', async () => {

@@ -1,0 +1,54 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { healthyAnswers, UnhealthyError } from '../../../scripts/lib/deployment/step/quorum-gate.ts'
+import { ringMember } from './ring-member.ts'
+
+/** Why no step begins, or null, and after how many seconds that is known. `pauses`: of each group, how long its member may be out of its ring. */
+async function gated(rings: readonly string[], ...pauses: readonly number[]) {
+  const { session, clock } = ringMember(rings)
+  const gate = pauses.map((each) => ringMember(rings, { within: 45, pauses: each }).view)
+  const why = await healthyAnswers({ session, clock, report: () => {} }, { gate, lost: new Set() }).then(
+    () => null,
+    (error: unknown) => {
+      if (!(error instanceof UnhealthyError)) throw error
+      return error.failure.what
+    },
+  )
+  return { why, seconds: clock.now() / 1000 }
+}
+
+const refused = /^it is not safe to begin: corosync@a: it is in a ring/
+
+test('a healthy group is not waited for', async () => {
+  assert.equal(await gated(['1.a'], 20), { why: null, seconds: 0 })
+})
+
+test('what may not pause is refused at once, also beside something that may', async () => {
+  for (const pauses of [[0], [20, 0]]) {
+    const { why, seconds } = await gated(['-', '1.a'], ...pauses)
+    assert.match(why ?? '', refused)
+    assert.is(seconds, 0)
+  }
+})
+
+test('what may pause, and comes back, has to stay for a whole soak before the step begins', async () => {
+  assert.equal(await gated(['-', '-', '1.a'], 20), { why: null, seconds: 15.25 })
+})
+
+test('what stays away for longer than it may is refused then', async () => {
+  const { why, seconds } = await gated(['-'], 20)
+  assert.match(why ?? '', refused)
+  assert.is(seconds, 20)
+})
+
+test('a ring that is back and does not hold still is refused, though it is whole whenever it is asked', async () => {
+  const { why } = await gated(['-', ...Array.from({ length: 40 }, (_, index) => `1.${index}`)], 20)
+  assert.match(why ?? '', /^it is not safe to begin: did not hold still/)
+})
+
+test('what is away again at the last look is refused', async () => {
+  const { why } = await gated(['-', '1.a', '1.a', '1.a', '1.a', '-'], 20)
+  assert.match(why ?? '', refused)
+})
+
+test.run()
