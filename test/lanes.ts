@@ -70,9 +70,10 @@ const longestFirst = [
   ...['kept-base-and-wiki', 'lock-out', 'fresh', 'rehearsal'].map((name) => `twin/machines/${name}.test.ts`),
   'deployment/faults',
   'others',
-  ...['step', 'cluster', 'guests', 'run', 'state'].map((room) => `deployment/${room}`),
+  ...['step', 'cluster'].map((room) => `deployment/${room}`),
   'twin',
   'package',
+  ...['guests', 'run', 'state'].map((room) => `deployment/${room}`),
   'deployment',
   'deployment/services',
   'deployment/host-script',
@@ -142,7 +143,13 @@ async function runBare(): Promise<readonly Outcome[]> {
     .filter(({ skipped, processor }) => skipped === 0 && processor >= 2)
     .map(({ file }) => file)
   const again = others.filter((file) => ofTheBare.includes(file) && !whole.includes(file))
-  return [{ ...outcome, counts: [...counts.slice(0, 2), 0] }, ...(again.length === 0 ? [] : [await runFiles(again, 7)])]
+  // Those of the real daemons mostly wait: behind each other with the rest they would end last, on idle processors.
+  const ofDaemons = again.filter((file) => file.startsWith('renderers/'))
+  const runs = [ofDaemons, again.filter((file) => !ofDaemons.includes(file))].filter(({ length }) => length > 0)
+  return [
+    { ...outcome, counts: [...counts.slice(0, 2), 0] },
+    ...(await Promise.all(runs.map((each) => runFiles(each, 7)))),
+  ]
 }
 
 const outcomes = (

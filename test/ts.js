@@ -5,7 +5,7 @@ import { importBundled } from './tools/bundle.js'
 import { keepParsedKeys } from './tools/parsed-keys.js'
 
 // Tests run much code a few times: to optimize it as early as V8 does costs about a tenth of their processor time. Later versions have no such flag.
-if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=2000000')
+if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=500000')
 // And its inlining costs a twentieth.
 setFlagsFromString('--no-turbo-inlining')
 keepParsedKeys()
