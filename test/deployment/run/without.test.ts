@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { startBench, type Bench } from '../bench.ts'
+import { startBench, startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web, type Web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
 import { succeeded } from '../../tools/succeeded.ts'
@@ -23,11 +23,7 @@ const gates = (bench: Bench) =>
 const ends = ({ hosts: all }: Outcome) => Object.values(all).map(({ outcome }) => outcome)
 
 async function withLab(count: number, does: (bench: Bench) => Promise<void>): Promise<void> {
-  await closing(startBench(rendered(count, 'one'), 20, [web]), async (bench) => {
-    await succeeded(bench.deploy(rendered(count, 'one')))
-    bench.events.length = 0
-    await does(bench)
-  })
+  await closing(startDeployed(rendered(count, 'one'), 20, [web]), does)
 }
 
 test('a lost host does not stand: what would be left without it is refused, with the numbers', async () => {
