@@ -1,7 +1,4 @@
-/**
- * Every setting that a lab can have is set, changed and taken out again, each in a commit: check and plan take it, or name a way that they take.
- * Every third one is planned; with QUORATE_EVERY_CASE=1 all, which is for who adds one.
- */
+/** Every setting that a lab can have is set, changed and taken out again, each in a commit: check and plan take it, or name a way that they take. */
 import { isDeepStrictEqual } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -9,7 +6,6 @@ import { courseOf, settings, type Course } from './courses.ts'
 import { journey } from './journey.ts'
 import type { LabFiles } from './lab-files.ts'
 import { renderingOf, stateOf } from './state.ts'
-import { someOf } from '../tools/cases.ts'
 
 /** What no host hears of: it is for people, for quorate failures, keep and upkeep, and for rehearsals. */
 const quiet = [
@@ -27,7 +23,6 @@ const quiet = [
 const always = ['lab.name', 'lab.platform', 'lab.management', 'lab.management.network']
 
 const all = settings().map(courseOf)
-const some = someOf(all, 3)
 
 /** "set", "changed" and "taken out", as commits one after the other. */
 function commitsOf({
@@ -52,7 +47,7 @@ test('each can be taken out again, alone or with what belongs to it', () => {
 test('each is set, changed and taken out, and every refusal names a way that is then taken', () => {
   const wrong: string[] = []
   const count = { commits: 0, refused: 0, byHand: 0 }
-  for (const course of some) {
+  for (const course of all) {
     for (const [what, from, to] of commitsOf(course)) {
       const state = stateOf(to)
       if (state.kind === 'broken') {
@@ -70,7 +65,7 @@ test('each is set, changed and taken out, and every refusal names a way that is 
     }
   }
   process.stdout.write(
-    `${some.length} settings in ${count.commits} commits; ${count.refused} refusals, each with a way that was taken, ${count.byHand} of them by hand\n`,
+    `${all.length} settings in ${count.commits} commits; ${count.refused} refusals, each with a way that was taken, ${count.byHand} of them by hand\n`,
   )
   assert.is(wrong.join('\n'), '')
 })
@@ -79,7 +74,7 @@ test('each makes a difference to a host, but for those that are about no host', 
   const isHeard = ({ set, changed, without }: Course) =>
     [changed, without].some((other) => other !== null && !isDeepStrictEqual(renderingOf(other), renderingOf(set)))
   const isQuiet = ({ key }: Course) => quiet.some((pattern) => pattern.test(key))
-  const surprising = some.filter((course) => isHeard(course) === isQuiet(course)).map(({ key }) => key)
+  const surprising = all.filter((course) => isHeard(course) === isQuiet(course)).map(({ key }) => key)
   assert.equal(
     surprising,
     [],
