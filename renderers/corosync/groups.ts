@@ -141,8 +141,8 @@ function deviceVoter({ device }: Cluster, hosts: readonly (readonly [string, Cor
 }
 
 /**
- * A VPN that looks often for broken lines takes a busy server's silence of some seconds for one, and is back a few seconds later; the votes go by the other
- * link meanwhile. Longer than that, and it is one link less.
+ * A VPN that looks often for broken lines takes a busy server's silence of some seconds for one, and tinc may lose a ping whenever it makes new keys. The link
+ * is back a few seconds later; the votes go by the other one meanwhile. Longer than that, and it is one link less.
  */
 const linkSeconds = 20
 

@@ -6,7 +6,7 @@ import { ringMember } from './ring-member.ts'
 /** Why no step begins, or null, and after how many seconds that is known. `pauses`: of each group, how long its member may be out of its ring. */
 async function gated(rings: readonly string[], ...pauses: readonly number[]) {
   const { session, clock } = ringMember(rings)
-  const gate = pauses.map((each) => ringMember(rings, { within: 45, pauses: each }).view)
+  const gate = pauses.map((each) => ringMember(rings, { pauses: each }).view)
   const why = await healthyAnswers({ session, clock, report: () => {} }, { gate, lost: new Set() }).then(
     () => null,
     (error: unknown) => {
@@ -31,24 +31,14 @@ test('what may not pause is refused at once, also beside something that may', as
   }
 })
 
-test('what may pause, and comes back, has to stay for a whole soak before the step begins', async () => {
-  assert.equal(await gated(['-', '-', '1.a'], 20), { why: null, seconds: 15.25 })
+test('what may pause is waited for until it is back', async () => {
+  assert.equal(await gated(['-', '-', '1.a'], 20), { why: null, seconds: 2 })
 })
 
 test('what stays away for longer than it may is refused then', async () => {
   const { why, seconds } = await gated(['-'], 20)
   assert.match(why ?? '', refused)
   assert.is(seconds, 20)
-})
-
-test('a ring that is back and does not hold still is refused, though it is whole whenever it is asked', async () => {
-  const { why } = await gated(['-', ...Array.from({ length: 40 }, (_, index) => `1.${index}`)], 20)
-  assert.match(why ?? '', /^it is not safe to begin: did not hold still/)
-})
-
-test('what is away again at the last look is refused', async () => {
-  const { why } = await gated(['-', '1.a', '1.a', '1.a', '1.a', '-'], 20)
-  assert.match(why ?? '', refused)
 })
 
 test.run()

@@ -5,7 +5,6 @@ import { readOnlyOn } from '../cluster/read-only.ts'
 import { diagnosis, type Diagnosis } from '../groups/diagnosis.ts'
 import { belowMinimum, healthOf, whyUnhealthy, type GroupHealth, type GroupView } from '../groups/groups.ts'
 import type { Job } from './job.ts'
-import { settledOrNot } from './soak.ts'
 import type { Tools } from './tools.ts'
 
 /** A group is not healthy, and no step begins. */
@@ -29,27 +28,26 @@ export async function passGate(tools: Tools, job: Job): Promise<void> {
 
 type Answers = readonly (readonly [GroupView, GroupHealth])[]
 
-/**
- * What the groups say, all of them healthy; else throws an UnhealthyError. Where nothing is amiss but what may pause, such as one of two links, it has
- * that long to come back, and then has to stay for a whole soak.
- */
+/** Between two looks at what pauses. Milliseconds. */
+const againMs = 1000
+
+/** What the groups say at a moment when all are healthy; else throws an UnhealthyError. Only what may pause, such as one of two links, is waited for. */
 export async function healthyAnswers(
   { session, clock, report }: Tools,
   { gate, lost }: Pick<Job, 'gate' | 'lost'>,
 ): Promise<Answers> {
-  const ask = () => allOf(gate, async (view) => [view, await healthOf(view, session, lost)] as const)
-  const first = await ask()
-  const amiss = diagnosis([], first, lost)
-  if (amiss === null) return first
-  const unwell = first.filter(([view, health]) => whyUnhealthy(view, health, lost) !== null)
-  const seconds = unwell.length === 0 ? 0 : Math.min(...unwell.map(([, health]) => health.pausesSeconds ?? 0))
-  if (seconds === 0) throw new UnhealthyError(amiss)
-  report({ kind: 'waiting', detail: `up to ${seconds} s for this to pass: ${amiss.text}` })
-  const unsteady = await settledOrNot({ session, clock }, { groups: gate, lost, until: clock.now() + seconds * 1000 })
-  const last = await ask()
-  const found = diagnosis([], last, lost) ?? (unsteady === null ? null : { text: unsteady, faults: [unsteady] })
-  if (found !== null) throw new UnhealthyError(found)
-  return last
+  let since: number | null = null
+  for (;;) {
+    const answers = await allOf(gate, async (view) => [view, await healthOf(view, session, lost)] as const)
+    const amiss = diagnosis([], answers, lost)
+    if (amiss === null) return answers
+    const unwell = answers.filter(([view, health]) => whyUnhealthy(view, health, lost) !== null)
+    const seconds = unwell.length === 0 ? 0 : Math.min(...unwell.map(([, health]) => health.pausesSeconds ?? 0))
+    if (seconds === 0 || (since !== null && clock.now() >= since + seconds * 1000)) throw new UnhealthyError(amiss)
+    if (since === null) report({ kind: 'waiting', detail: `up to ${seconds} s for this to pass: ${amiss.text}` })
+    since ??= clock.now()
+    await clock.sleep(againMs)
+  }
 }
 
 async function refuseReadOnly(tools: Tools, { nodes }: Job): Promise<void> {
