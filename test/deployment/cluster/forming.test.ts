@@ -4,16 +4,16 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { startDeployed } from '../bench.ts'
+import { startBench } from '../bench.ts'
 import { allVote, nodes, votesIn } from '../labs/fresh-cluster.ts'
 import { newLab } from '../labs/new-lab.ts'
 import { closing } from '../../tools/closing.ts'
 
 test('one deployment brings three fresh servers into a cluster, and all restarted together are one again', async () => {
   const rendering = await newLab(nodes)
-  // That is the one deployment: replace.test.ts begins with the same hosts.
-  await closing(startDeployed(rendering, 20, renderers, { proxmox: 'as-installed' }), async (bench) => {
-    await bench.lab.clock.sleep(30_000)
+  await closing(startBench(rendering, 20, renderers, { proxmox: 'as-installed' }), async (bench) => {
+    const outcome = await bench.deploy(rendering)
+    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure, null, 2))
     assert.equal(await votesIn(bench, rendering), allVote)
     const again = await bench.deploy(rendering)
     assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure, null, 2))

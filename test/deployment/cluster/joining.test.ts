@@ -104,7 +104,7 @@ test('on bare hosts nobody is asked before the group is complete', () => {
 
 test('a fourth node joins two VPNs step by step, leaves them again, one of them leaves the lab with all its members, and all of it is confirmed', async () => {
   // corosync takes no new node without its own commands.
-  const { edit, remove, removeVpn, addFourthNode, rendered } = demoCopy('services/corosync.yaml', ...besideNodes)
+  const { edit, addFourthNode, rendered } = demoCopy('services/corosync.yaml', ...besideNodes)
   const three = await rendered()
   addFourthNode()
   const four = await rendered()
@@ -121,8 +121,10 @@ test('a fourth node joins two VPNs step by step, leaves them again, one of them 
     assert.not.ok(existsSync(join(bench.lab.folder('pve4'), 'etc/tinc/cluster/tinc.conf')))
     const same = await bench.deploy(withDeparting(three, four.hosts))
     assert.equal([...new Set(Object.values(same.hosts).map(({ outcome: end }) => end))], ['unchanged'])
-    remove('nodes/pve4.yaml')
-    removeVpn('services')
+    await succeeded(bench.deploy(four))
+    for (const node of [1, 2, 3, 4]) edit(`nodes/pve${node}.yaml`, / {2}services: .*\n/, '')
+    edit('services/tinc.yaml', / {2}services:\n {4}port: 656\n/, '')
+    edit('networks.yaml', /services:\n(?: {2}.*\n)+/, '')
     // Every host has another step besides, before which it does not count as updated.
     edit('networks.yaml', 'mtu: 1400', 'mtu: 1380')
     const gone = await succeeded(bench.deploy(await rendered()))

@@ -10,7 +10,7 @@ import { succeeded } from '../../tools/succeeded.ts'
 import { besideCluster, demoCopy } from '../labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
 
-const lab = demoCopy(...besideCluster)
+const lab = demoCopy('requirements.yaml', ...besideCluster)
 const three = await lab.rendered()
 lab.addFourthNode()
 const four = await lab.rendered()

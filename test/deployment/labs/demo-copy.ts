@@ -13,7 +13,7 @@ export type DemoCopy = ReturnType<typeof demoCopy>
 export const besideNodes = ['files', 'guests', ...['custom', 'dnsmasq', 'keepalived'].map((s) => `services/${s}.yaml`)]
 
 /** The same where one VPN is enough, that of corosync. */
-export const besideCluster = [...besideNodes, 'requirements.yaml', 'VPN services']
+export const besideCluster = [...besideNodes, 'VPN services']
 
 const folders: string[] = []
 process.once('exit', () => {
@@ -50,7 +50,6 @@ export function demoCopy(...without: readonly string[]) {
     write,
     remove,
     edit,
-    removeVpn,
     addFourthNode() {
       const third = read('nodes/pve3.yaml')
       write('nodes/pve4.yaml', third.replaceAll('.13', '.14').replaceAll('::13', '::14').replace('id: 3', 'id: 4'))

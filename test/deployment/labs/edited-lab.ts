@@ -22,7 +22,7 @@ export async function startEditedLab(
   without: readonly string[],
   added: Readonly<Record<string, string>> = {},
 ): Promise<EditedLab> {
-  const files = demoCopy(...new Set(['requirements.yaml', ...without]))
+  const files = demoCopy('requirements.yaml', ...without)
   for (const [path, text] of Object.entries(added)) files.write(path, text)
   const first = await files.rendered()
   const bench = await startBench(first, 20, renderers, { configured: true })
