@@ -41,4 +41,15 @@ test('what stays away for longer than it may is refused then', async () => {
   assert.is(seconds, 20)
 })
 
+test('a host that goes, or answers garbage, while it is waited for is refused at once', async () => {
+  for (const [answer, words] of [
+    ['gone', 'a is gone'],
+    ['garbage', 'is said to have exited with "x"'],
+  ] as const) {
+    const { why, seconds } = await gated(['-', answer, '1.a'], 20)
+    assert.match(why ?? '', words)
+    assert.is(seconds, 1)
+  }
+})
+
 test.run()
