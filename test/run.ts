@@ -10,9 +10,14 @@
  */
 import { basename } from 'node:path'
 import { parseArgs, stripVTControlCharacters } from 'node:util'
+import fc from 'fast-check'
 import { parse } from 'uvu/parse'
 import { costLine, dearest, processorSeconds, type FileCost } from './file-cost.ts'
 import { importBundled } from './tools/bundle.js'
+import { isEveryCase } from './tools/cases.ts'
+
+// Every change meets the same inputs, so that none fails by chance. The night draws new ones, and a failure there prints its seed.
+if (!isEveryCase) fc.configureGlobal({ seed: 1 })
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
