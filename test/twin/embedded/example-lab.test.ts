@@ -1,4 +1,4 @@
-/** The example lab, up to a mistake that takes itself back, with the deployer that real hosts get. To bare hosts it goes in test/demo/demo.test.ts. */
+/** The example lab, from bare hosts to a mistake that takes itself back, with the deployer that real hosts get. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -40,15 +40,16 @@ test.before(async (context) => {
   cpSync(join(packageRoot, 'scripts/demo/lab'), join(context.folder, 'lab'), { recursive: true })
   context.renderers = await loadRenderers(packageRoot)
   context.held = await rendered(context)
-  context.bench = await startBench(context.held, 12, context.renderers, { configured: true })
+  context.bench = await startBench(context.held, 12, context.renderers)
 })
 test.after(async ({ bench, folder }) => {
   await bench?.close()
   rmSync(folder, { recursive: true, force: true })
 })
 
-test('hosts that hold it already are taken over, and all vote', async ({ bench, held }) => {
-  await succeeded(bench.deploy(held, { adopt: true }))
+test('bare hosts are brought to the definition', async ({ bench, held }) => {
+  const outcome = await succeeded(bench.deploy(held))
+  assert.equal(ends(outcome), { dns1: 'applied', dns2: 'applied', pve1: 'applied', pve2: 'applied', pve3: 'applied' })
   assert.equal(await votes(bench, held), [3, 3, 3])
 })
 
