@@ -26,6 +26,7 @@ export interface Outcome {
 const virtual = '10.7.0.2'
 const router = '10.7.0.1'
 const file = '/run/haproxy.cfg'
+const patienceMs = 12_000
 const [first = '', other = '', event = ''] = process.argv.slice(2)
 
 const answered: Record<string, number> = {}
@@ -77,10 +78,10 @@ function told(path: string): Promise<string> {
 }
 
 async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  for (const end = Date.now() + 12_000; Date.now() < end; await sleep(50)) {
+  for (const end = Date.now() + patienceMs; Date.now() < end; await sleep(50)) {
     if (await isSo().catch(() => false)) return
   }
-  throw new Error(`not in 12 s: ${what}\n${log}`)
+  throw new Error(`not in ${patienceMs / 1000} s: ${what}\n${log}`)
 }
 
 /** Lets so much time pass, and on a busy machine as much more as a hundred requests take. */
@@ -112,10 +113,17 @@ const events: Readonly<Record<string, (wiki1: Server) => Promise<void>>> = {
     server.closeAllConnections()
     await traffic(1000)
   },
-  /** It ends with no word. */
+  /**
+   * It ends with no word, and with a request in its hands. At any other moment HAProxy may find it gone before a client does: one failed check is enough
+   * where none has passed yet.
+   */
   dies: async (server) => {
-    server.close()
-    server.closeAllConnections()
+    server.on('request', ({ url }) => {
+      if (url === '/health') return
+      server.close()
+      server.closeAllConnections()
+    })
+    await until('wiki1 has ended', () => Promise.resolve(!server.listening))
     await traffic(1000)
   },
   reloads: async () => {
@@ -171,15 +179,19 @@ routed['by TLS'] = await ask(secure, secureRequest)
 const open = connect(143, router)
 const echoes = (socket: Socket) =>
   new Promise<boolean>((done) => {
+    if (socket.destroyed) return done(false)
     socket.once('data', () => done(true)).once('close', () => done(false))
     socket.write('x')
-    setTimeout(() => done(false), 2000)
+    setTimeout(() => done(false), patienceMs)
   })
 if (!(await echoes(open))) throw new Error('the TCP server does not answer')
 
 const agents = [new Agent({ keepAlive: true }), new Agent({ keepAlive: false })]
 const streams = [...agents, ...agents, ...agents].map(stream)
 await traffic(500)
+await until('both servers have had their share', () =>
+  Promise.resolve(['wiki1', 'wiki2'].every((name) => (answered[name] ?? 0) > 20)),
+)
 await events[event]?.(wiki1)
 const outcome: Omit<Outcome, 'asked'> = {
   runs: await running(),
