@@ -91,6 +91,7 @@ function quorate(host: string, { nodes, twoNode }: Cluster): Probe {
     run: ['corosync-quorumtool', '-s'],
     exit: [0],
     stdout: String.raw`^Quorate:\s+Yes\s*$${nodes.length === 2 ? String.raw`(?=[^]*^Flags:${flag})` : ''}`,
+    quote: '^(?:Quorate|Total votes|Quorum|Flags):.*',
     withinSeconds: joinSeconds,
   }
 }
@@ -101,6 +102,7 @@ function allVotes(host: string, votes: number): Probe {
     run: ['corosync-quorumtool', '-s'],
     exit: [0],
     stdout: String.raw`^Total votes:\s+${votes}\s*$`,
+    quote: '^(?:Nodes|Total votes):.*',
     withinSeconds: joinSeconds,
   }
 }
@@ -115,6 +117,7 @@ function deviceVotes(host: string, { device, nodes }: Cluster): readonly Probe[]
       run: ['corosync-quorumtool', '-s'],
       exit: [0],
       stdout: String.raw`^\s+${id}\s+\d+\s+A,V,`,
+      quote: String.raw`^ +${id} +\d+ +\S.*`,
       withinSeconds: joinSeconds,
     },
   ]
@@ -156,6 +159,7 @@ function links(host: string, { numbers, nodes }: Cluster): readonly Probe[] {
       run: ['corosync-cfgtool', '-s'],
       exit: [0],
       stdout: String.raw`^LINK ID ${number} .*\n${rows.join('')}`,
+      quote: String.raw`nodeid:\s+\d+:\s+(?!connected$|localhost$)\S.*$(?<=^LINK ID ${number} .*(?:\n\t.*)+)`,
       withinSeconds: joinSeconds,
       pausesSeconds: linkSeconds,
     }

@@ -34,6 +34,7 @@ export function loaded({ nodes, numbers, device }: Cluster): Probe {
     exit: [0],
     // From the very beginning of what is printed.
     stdout: `(?<![^])${rows.join('')}${stranger}${voter}`,
+    quote: String.raw`(?<=^nodelist\.node\.\d+\.(?:name|ring\d_addr) \(str\) = ).*|^quorum\.device\.(?:net\.host|net\.algorithm|votes) .*`,
     withinSeconds: 0,
   }
 }

@@ -24,6 +24,7 @@ import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { settings, type ClusterMember, type EtcdSettings } from './settings.ts'
 import { transition } from './transition.ts'
+import { listens } from '../shared/network/listens.ts'
 
 export const etcd: Renderer<EtcdSettings> = {
   service: 'etcd',
@@ -91,19 +92,13 @@ function parts(host: string, mine: EtcdSettings): readonly Part[] {
       },
       // etcd has no checker of its settings; a wrong one ends it, which the probes find.
       check: [],
-      probe: [unitActive(unit, 10), listens(self)],
+      probe: [unitActive(unit, 10), listensToPeers(self)],
     },
   ]
 }
 
 /** Also before there is a quorum. Debian's own, which runs since its package was installed, listens on localhost: it is no member of ours. */
-function listens(self: ClusterMember): Probe {
+function listensToPeers(self: ClusterMember): Probe {
   const at = `${self.address}:${ports.peer}`
-  return {
-    title: `etcd listens at ${at}`,
-    run: ['ss', '-Hltn', `sport = :${ports.peer}`],
-    exit: [0],
-    stdout: String.raw`\s${at.replaceAll(/[.[\]]/g, String.raw`\$&`)}\s`,
-    withinSeconds: 10,
-  }
+  return listens(`etcd listens at ${at}`, at)
 }

@@ -45,6 +45,7 @@ export function knows(title: string, asked: readonly ClusterMember[], members: r
     exit: [0],
     // From the very beginning of what is printed.
     stdout: String.raw`(?<![^])${rows.join('')}(?![^]*^[0-9a-f]+, [a-z]+, (?!(?:${names}),))`,
+    quote: '(?<=^[0-9a-f]+, )[a-z]+, [^,]*, [^,]*',
     withinSeconds: 30,
   }
 }

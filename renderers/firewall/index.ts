@@ -107,6 +107,7 @@ function loaded(comment: string): Probe {
     run: ['nft', 'list', 'table', 'inet', 'quorate_filter'],
     exit: [0],
     stdout: `comment "${comment}"`,
+    quote: 'comment "(?:lets in|shuts out) .*"',
     withinSeconds: 0,
   }
 }

@@ -53,6 +53,7 @@ function serversAnswer({ backends }: HaproxySettings): readonly Probe[] {
       run: toldTo('/metrics?scope=backend'),
       exit: [0],
       stdout: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} [1-9]`,
+      quote: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} .*`,
       // Two checks, two seconds apart, and what they may take.
       withinSeconds: 15,
     }))

@@ -14,12 +14,14 @@ export function portsAreFree({ frontends, metrics }: HaproxySettings): Probe {
   ])
   const any = [...new Set(places)].toSorted().map((place) => place.replaceAll(/[.*[\]]/g, String.raw`\$&`))
   const held = String.raw`^LISTEN\s+\d+\s+\d+\s+(?:${any.join('|')})\s+\S+(?!\S)`
+  const byOthers = String.raw`${held}(?!\s+users:\(\("haproxy")`
   return {
     title: 'nobody but haproxy listens where haproxy.cfg does',
     run: ['ss', '-Hltnp'],
     exit: [0],
     // From the first line on: no line of anybody else.
-    stdout: String.raw`(?<![\s\S])(?![\s\S]*${held}(?!\s+users:\(\("haproxy"))`,
+    stdout: String.raw`(?<![\s\S])(?![\s\S]*${byOthers})`,
+    quote: `${byOthers}.*`,
     withinSeconds: 0,
   }
 }

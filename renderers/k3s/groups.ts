@@ -59,6 +59,7 @@ function knows(name: string, servers: readonly string[]): Probe {
     run: ['k3s', 'kubectl', 'get', 'nodes', '--no-headers'],
     exit: [0],
     stdout: String.raw`(?<![^])${rows.join('')}(?![^]*^\S+\s+NotReady\S*\s+\S*(?:etcd|control-plane))`,
+    quote: String.raw`^\S+ +\S+(?= +\S*(?:etcd|control-plane))`,
     withinSeconds: 120,
   }
 }

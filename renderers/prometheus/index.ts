@@ -22,6 +22,7 @@ import * as paths from './paths.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { endpoint, ports, settings, type PrometheusSettings } from './settings.ts'
+import { listens } from '../shared/network/listens.ts'
 
 export const prometheus: Renderer<PrometheusSettings> = {
   service: 'prometheus',
@@ -139,7 +140,7 @@ function exporterPart(host: string, mine: PrometheusSettings, from: readonly Pla
       },
       // node exporter has no checker of its arguments; a wrong one ends it, which the probe finds.
       check: [],
-      probe: [unitActive(unit, 10), listens(address), unitActive(timer, 10), fresh],
+      probe: [unitActive(unit, 10), exporterListens(address), unitActive(timer, 10), fresh],
     },
   ]
 }
@@ -169,16 +170,9 @@ function checked(title: string, run: readonly string[]): Probe {
   return { title, run, exit: [0], stderrNot: 'FAILED|error|warn|unknown', withinSeconds: 0 }
 }
 
-/** As ss prints it: an IPv6 address in brackets. */
-function listens(address: string): Probe {
+function exporterListens(address: string): Probe {
   const at = endpoint(address, ports.exporter)
-  return {
-    title: `node exporter listens at ${at}`,
-    run: ['ss', '-Hltn', `sport = :${ports.exporter}`],
-    exit: [0],
-    stdout: String.raw`\s${at.replaceAll(/[.[\]]/g, String.raw`\$&`)}\s`,
-    withinSeconds: 10,
-  }
+  return listens(`node exporter listens at ${at}`, at)
 }
 
 const fresh: Probe = {

@@ -9,6 +9,7 @@ import defaults from './default.njk'
 import { port } from './flows.ts'
 import frame from './frame.njk'
 import type { SlapdSettings } from './settings.ts'
+import { listens } from '../shared/network/listens.ts'
 
 const path = '/etc/ldap/slapd.conf'
 const framePath = '/etc/ldap/frame.ldif'
@@ -106,13 +107,7 @@ export function knowsPeople(host: string, { base, main }: SlapdSettings): Probe 
 }
 
 function listensAt(ip: string): Probe {
-  return {
-    title: `slapd listens at ${ip}`,
-    run: ['ss', '-Hltn', `sport = :${port}`],
-    exit: [0],
-    stdout: String.raw`\s${socket(ip).replaceAll(/[.[\]]/g, String.raw`\$&`)}\s`,
-    withinSeconds: 10,
-  }
+  return listens(`slapd listens at ${ip}`, socket(ip))
 }
 
 /** "10.0.1.54:636", "[fd00:1::54]:636" */

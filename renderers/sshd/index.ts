@@ -81,6 +81,7 @@ function part(host: string, mine: SshdSettings): Part {
         run: ['sshd', '-T'],
         exit: [0],
         stdout: inForce(mine),
+        quote: '^(?:permitrootlogin|passwordauthentication) .*',
         withinSeconds: 0,
       },
     ],

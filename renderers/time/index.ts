@@ -90,6 +90,7 @@ function part(host: string, { kind, servers }: TimeSettings): Part {
         run: ['chronyc', '-N', '-c', 'sources', '-a'],
         exit: [0],
         stdout: `^[^,]*,[^,]*,${server.replaceAll('.', String.raw`\.`)},`,
+        quote: '(?<=^.,.,)[^,]+',
         withinSeconds: 10,
       })),
     ],

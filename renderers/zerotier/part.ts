@@ -49,6 +49,7 @@ export function partOf(host: string, mine: ZerotierSettings): Part {
         run: ['nft', 'list', 'table', 'inet', 'quorate_visitors'],
         exit: [0],
         stdout: `comment "lets in ${fingerprint}"`,
+        quote: 'comment "lets in .*"',
         withinSeconds: 0,
       },
       isMember(id),

@@ -9,6 +9,8 @@ export interface Probe {
   readonly exit: readonly number[]
   /** A regular expression (flags "m") that standard output must match. */
   readonly stdout?: string
+  /** A regular expression (flags "m") for what of standard output tells a person what is amiss. A fault quotes that, instead of `stdout` and the last line. */
+  readonly quote?: string
   /** A regular expression (flags "mi") that standard error must not match. */
   readonly stderrNot?: string
   /** How long it may take to become well after a change; 0: it has to be well at once. */

@@ -7,6 +7,7 @@ export function addressThere(ip: string, interfaceName: string, withinSeconds: n
     run: ['ip', '-o', 'addr', 'show', 'dev', interfaceName],
     exit: [0],
     stdout: String.raw`\sinet6? ${ip.replaceAll('.', String.raw`\.`)}/`,
+    quote: String.raw`inet6? \S+`,
     withinSeconds,
   }
 }

@@ -11,7 +11,7 @@ import type { FileManifest, PartManifest, Rendering } from '../bundle/rendering.
 import { FailureError } from '../failure.ts'
 import { allOf } from './all-of.ts'
 import script from './as-host.sh'
-import { fault, type Answered } from './host/probe.ts'
+import { fault, type Answered } from './host/probe-fault.ts'
 import { standInSecretsFor } from './secrets/secrets.ts'
 import { fieldsOf } from './host/words.ts'
 

@@ -3,7 +3,8 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
 import { matched } from '../../../scripts/lib/deployment/host/pattern.ts'
-import { answersOf, fault, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
+import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
+import { fault } from '../../../scripts/lib/deployment/host/probe-fault.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { localHost } from '../local-host.ts'
 import { closing } from '../../tools/closing.ts'
@@ -91,6 +92,17 @@ test('a pattern that never ends is given up, and said to be the reason', () => {
   assert.is(said('aaa\n'), null)
   assert.match(said('b\n') ?? '', 'did not print')
   assert.match(said(`${'a'.repeat(40)}!`) ?? '', 'takes more than a second')
+})
+
+test('a probe that knows which words tell has those quoted, whatever its exit code, and what went to standard error before them', () => {
+  const probe = { title: 'all vote', run: ['x'], exit: [0], stdout: '^votes 3$', quote: '^votes.*', withinSeconds: 0 }
+  const said = (exit: number, stdout: string, stderr = '') => fault(probe, { exit, stdout, stderr })
+  assert.is(said(0, 'votes 3\nbye\n'), null)
+  assert.is(said(0, 'votes\t 2\nbye\n'), 'all vote: x says that this is not so (votes 2)')
+  assert.is(said(0, 'bye\n'), 'all vote: x says that this is not so')
+  assert.is(said(2, 'votes 1\nbye\n'), 'all vote: x exited with 2 (votes 1)')
+  assert.is(said(1, 'votes 1\n', 'no daemon\n'), 'all vote: x exited with 1 (no daemon)')
+  assert.match(said(0, 'votes 2\n'.repeat(1000)) ?? '', /^.{400,450} …\)$/)
 })
 
 test('every word of a command arrives as it is, also one that is empty or has several lines', () =>

@@ -1,7 +1,8 @@
 /** A server that is said to be gone, and answers: its corosync may be stopped or cut off, and its guests run. */
 import { refusedRun } from '../../failure.ts'
 import { lookAt } from '../state/inspect.ts'
-import { runOn, type Answered } from '../host/probe.ts'
+import { runOn } from '../host/probe.ts'
+import type { Answered } from '../host/probe-fault.ts'
 import type { Session } from '../host/session.ts'
 import type { Vacancy } from './vacancy.ts'
 

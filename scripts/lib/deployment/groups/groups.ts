@@ -5,7 +5,8 @@ import { FailureError } from '../../failure.ts'
 import { byAddress } from './by-address.ts'
 import { memberBetween } from '../state/member-between.ts'
 import { matched } from '../host/pattern.ts'
-import { fault, runOn, type Answered } from '../host/probe.ts'
+import { runOn } from '../host/probe.ts'
+import { fault, type Answered } from '../host/probe-fault.ts'
 import type { Session } from '../host/session.ts'
 
 /** Between which two states of the lab a rollout stands. */

@@ -54,6 +54,7 @@ function hasNotEnded(unit: string): Probe {
     run: show(unit),
     exit: [0],
     stdout: '^ActiveState=(?!inactive$)|(?=[^]*^ActiveState=inactive$)(?=[^]*^(ConditionResult=no|Type=oneshot)$)',
+    quote: '^(?:ActiveState|Type)=.*',
     withinSeconds: 10,
   }
 }

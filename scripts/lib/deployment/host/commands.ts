@@ -4,7 +4,7 @@ import type { Clock } from '../clock.ts'
 import { clipped } from './clip.ts'
 import { garbled } from './garbled.ts'
 import { text, type Fields } from './host-side.ts'
-import type { Answered } from './probe.ts'
+import type { Answered } from './probe-fault.ts'
 import { HostRefusal, refusal, type Session } from './session.ts'
 import { fieldsOf } from './words.ts'
 

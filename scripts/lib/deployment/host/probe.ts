@@ -1,20 +1,10 @@
-/** Runs probes on a host and judges their answers. */
+/** Runs probes on a host. */
 import type { Probe } from '../../../../renderers/renderer.ts'
-import { clipped } from './clip.ts'
 import { garbled } from './garbled.ts'
 import type { Fields } from './host-side.ts'
-import { matched } from './pattern.ts'
+import { commandSeconds, fault, type Answered } from './probe-fault.ts'
 import { refusal, type Session } from './session.ts'
 import { fieldsOf } from './words.ts'
-
-export interface Answered {
-  readonly exit: number
-  readonly stdout: string
-  readonly stderr: string
-}
-
-/** One command may take this long; what it waits for is asked again, not waited out. Seconds. */
-const commandSeconds = 10
 
 /** Questions to a host that were asked at the same time. */
 interface Batch {
@@ -92,31 +82,6 @@ function exitOf(host: string, exit: string | undefined): number {
   throw garbled(host, `a command is said to have exited with ${JSON.stringify(exit ?? '')}`)
 }
 
-/** Why a probe is not well; null where it is. */
-export function fault(probe: Probe, answered: Answered): string | null {
-  const said = lastLine(answered.stderr) ?? lastLine(answered.stdout)
-  const because = said === null ? '' : ` (${said})`
-  if (answered.exit === 124 || answered.exit === 137)
-    return `${probe.title}: no answer from ${probe.run.join(' ')} within ${commandSeconds} s`
-  if (!probe.exit.includes(answered.exit))
-    return `${probe.title}: ${probe.run.join(' ')} exited with ${answered.exit}${because}`
-  const { stdout, stderrNot } = probe
-  const isSaid = stdout === undefined || matched(stdout, 'm', answered.stdout, isIn)
-  if (isSaid === null) return tooSlow(probe, stdout)
-  if (!isSaid) return `${probe.title}: ${probe.run.join(' ')} did not print /${stdout}/${because}`
-  const isUnwanted = stderrNot !== undefined && matched(stderrNot, 'mi', answered.stderr, isIn)
-  if (isUnwanted === null) return tooSlow(probe, stderrNot)
-  return isUnwanted ? `${probe.title}: ${probe.run.join(' ')} complains${because}` : null
-}
-
-function isIn(expression: RegExp, text: string): boolean {
-  return expression.test(text)
-}
-
-function tooSlow({ title, run }: Probe, pattern: string | undefined): string {
-  return `${title}: comparing what ${run.join(' ')} printed with /${pattern}/ takes more than a second: write the pattern without repetitions in one another`
-}
-
 /** Every probe that is not well. */
 export async function faultsOn(host: string, session: Session, probes: readonly Probe[]): Promise<readonly string[]> {
   const answers = await runOn(
@@ -125,9 +90,4 @@ export async function faultsOn(host: string, session: Session, probes: readonly 
     probes.map((probe) => probe.run),
   )
   return probes.flatMap((probe, index) => fault(probe, answers[index] as Answered) ?? [])
-}
-
-function lastLine(output: string): string | null {
-  const last = output.trim().split('\n').at(-1)?.trim()
-  return last === undefined || last === '' ? null : clipped(last, 200)
 }

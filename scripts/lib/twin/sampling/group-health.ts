@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Group } from '../../../../renderers/renderer.ts'
 import { pick } from '../../deployment/groups/groups.ts'
-import { fault, type Answered } from '../../deployment/host/probe.ts'
+import { fault, type Answered } from '../../deployment/host/probe-fault.ts'
 import type { Machine } from '../machines/machine.ts'
 
 type Asked = Pick<Machine, 'name' | 'on' | 'exec'>
