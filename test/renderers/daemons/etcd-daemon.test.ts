@@ -108,7 +108,11 @@ for each in 1 2 3; do
   ( set -a; . "$hosts/s$each/etc/default/etcd"; . "$hosts/s$each/etc/default/etcd-first-start"
     ETCD_DATA_DIR=/var/lib/$each; exec etcd ) >>/var/lib/log 2>&1 &
 done
-until_well ${words(reads)}
+# Two are a majority already. s1 comes last: once it has read, it knows that the others have started.
+${members
+  .toReversed()
+  .map(({ up }) => `until_well ${words(up[0]!)}`)
+  .join('\n')}
 etcdctl --endpoints=http://10.8.0.12:2379 get --print-value-only kept
 ${words(knows)}
 `
