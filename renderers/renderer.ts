@@ -31,7 +31,7 @@ export interface Renderer<S extends Json = Json> extends SpecialServices<S> {
   /** What is wrong or doubtful beyond the schema; every finding at once. Called with a lab that its schema accepted. */
   problems(lab: Lab): readonly Finding[]
   /** What would make the service outlast more, and what it costs: no problems, and nothing has to be done. Called with a lab without mistakes. */
-  advice?(lab: Lab): readonly Finding[]
+  advice?(lab: Lab): readonly Advice[]
   /** Who has to reach whom for the service to work; all of them are in `lab.flows` when settings are asked for. Called with a lab without mistakes. */
   flows?(lab: Lab): readonly Flow[]
   /** What the service is set to on each host that runs it. Two labs with equal settings have equal files. */
@@ -60,4 +60,9 @@ export interface Finding {
   readonly help: string
   /** Point at the key instead of its value. */
   readonly onKey?: boolean
+}
+
+export interface Advice extends Finding {
+  /** Whoever follows it has the service use one more network, which a requirement of the lab may forbid. */
+  readonly takesNetwork?: true
 }

@@ -2,3 +2,4 @@
 cluster: example
 links: [cluster]
 token: 8000
+pingInterval: 200

@@ -1,4 +1,5 @@
 import type { Renderer } from '../renderer.ts'
+import { often } from './pings.ts'
 import type { CorosyncService } from './schema.ts'
 
 /** What lab/services/corosync.yaml says in a new lab. */
@@ -7,6 +8,7 @@ export const clustering: NonNullable<Renderer['clustering']> = (lab, networks, w
     cluster: clusterName(lab),
     links: networks.length === 1 ? networks : networks.map(linkWithPriority),
     ...(detours ? { token: patient } : {}),
+    pingInterval: often,
     ...(witness === null ? {} : { device: witness }),
   }
   return service

@@ -17,6 +17,10 @@ export function confFile({ cluster, platform }: CorosyncSettings): File {
     { key: 'consensus', value: cluster.consensus },
     { key: 'token_retransmits_before_loss_const', value: cluster.retransmits },
   ].filter(({ value }) => value !== null)
+  const pings = [
+    { key: 'knet_ping_interval', value: cluster.pingInterval ?? null },
+    { key: 'knet_ping_timeout', value: cluster.pingTimeout ?? null },
+  ].filter(({ value }) => value !== null)
   const nodes = cluster.nodes.map(({ addresses, written = addresses, ...node }) => ({
     ...node,
     rings: written.map((address, index) => ({ number: cluster.numbers[index] ?? index, address })),
@@ -26,7 +30,7 @@ export function confFile({ cluster, platform }: CorosyncSettings): File {
     mode: proxmox ? '0640' : '0644',
     owner: proxmox ? 'root:www-data' : 'root:root',
     store: proxmox ? 'pmxcfs' : 'disk',
-    text: template(conf, { cluster, nodes, links, timers, version: { serial: 'corosync' } }),
+    text: template(conf, { cluster, nodes, links, pings, timers, version: { serial: 'corosync' } }),
     from: [
       servicePlace('corosync'),
       ...cluster.nodes.map((node) => hostPlace({ name: node.name, kind: 'node' }, 'addresses')),

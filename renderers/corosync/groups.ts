@@ -7,7 +7,7 @@ import {
   type PerHost,
   type Probe,
 } from '../renderer.ts'
-import type { Cluster, CorosyncSettings } from './settings.ts'
+import { tokenOf, type Cluster, type CorosyncSettings } from './settings.ts'
 
 /**
  * After its VPN was restarted a node was now and then away for 30 s (measured with corosync 3.1.9): knet looks for the size of packets that get through
@@ -69,10 +69,9 @@ function waysOut({ nodes, twoNode, device }: Cluster): readonly string[] {
   ]
 }
 
-/** Three times the token, within which a lost one is noticed; corosync.conf(5): token_coefficient more for each node beyond the second. */
-function soakSeconds({ nodes, token, tokenCoefficient = 650 }: Cluster): number {
-  const ms = (token ?? 3000) + tokenCoefficient * Math.max(0, nodes.length - 2)
-  return Math.max(15, Math.ceil((3 * ms) / 1000))
+/** Three times the token, within which a lost one is noticed. */
+function soakSeconds(cluster: Cluster): number {
+  return Math.max(15, Math.ceil((3 * tokenOf(cluster, cluster.nodes.length)) / 1000))
 }
 
 /** The votes of all nodes. */

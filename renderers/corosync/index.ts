@@ -9,6 +9,7 @@ import { cluster } from './cluster.ts'
 import { clustering } from './clustering.ts'
 import { confFile } from './conf-file.ts'
 import { groups } from './groups.ts'
+import { morePings } from './pings.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { secondLink } from './second-link.ts'
@@ -27,7 +28,7 @@ export const corosync: Renderer<CorosyncSettings> = {
   transition,
   clustering,
   cluster,
-  advice: secondLink,
+  advice: (lab) => [...secondLink(lab), ...morePings(lab)],
   reader: async () => (await import('./read.ts')).reader,
 }
 

@@ -28,7 +28,10 @@ interface Both {
 
 type Judge = (both: Both) => Refusal | null
 
-/** Timers are read anew by a running corosync (corosync 3.1.7, exec/cfg.c and totemconfig.c). */
+/**
+ * Timers are read anew by a running corosync (corosync 3.1.7, exec/cfg.c and totemconfig.c). Times of pings that the lab does not set follow a new token one
+ * reload late, up to 3.1.9 (its issue 813).
+ */
 const byReload: Judge = () => null
 
 /** Every key of services/corosync.yaml; a test holds them against the schema. What a reload leaves at its old value without a word needs a full stop. */
@@ -66,6 +69,8 @@ export const keys: Readonly<Record<keyof Required<CorosyncService>, Judge>> = {
   tokenCoefficient: byReload,
   consensus: byReload,
   retransmits: byReload,
+  pingInterval: byReload,
+  pingTimeout: byReload,
 }
 
 /** The id is the node's, not a key of its own: nodes/<node>.yaml has it. */

@@ -1,6 +1,7 @@
 import { doubt, hostPlace, mistake, mistakenKey, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
 import { unknownHost, unknownNetwork } from '../shared/unknown-name.ts'
 import { deviceProblems } from './device-problems.ts'
+import { pingProblems } from './pings.ts'
 import { linksOf, nodesOf } from './settings.ts'
 import type { CorosyncService } from './schema.ts'
 
@@ -16,6 +17,7 @@ export function problems(lab: Lab): readonly Finding[] {
     ...votes(lab, service),
     ...deviceProblems(lab, service.device, cluster, counts, service.twoNode === true),
     ...timers(service),
+    ...pingProblems(lab, service),
   ]
 }
 

@@ -11,6 +11,7 @@ import {
 } from '../renderer.ts'
 import { readDevice } from './read-device.ts'
 import { hostOf, membersOf, type Member } from './read-members.ts'
+import { isAmong, readPings } from './read-pings.ts'
 import { clustersOn, paths, valueOf, type RunningCluster, type Setting } from './running.ts'
 
 export const reader: Reader = { paths: [...paths, '/etc/hosts'], facts, service }
@@ -39,7 +40,10 @@ function service(hosts: readonly RunningHost[], lab: Lab): ReadService {
   }
   const name = one('totem.cluster_name')
   const [first] = clusters
-  const remarks = clusters.flatMap(({ settings }) => settings.filter(isUnknown).map(remarkOn))
+  const pings = first === undefined ? {} : readPings(first)
+  const remarks = clusters.flatMap(({ settings }) =>
+    settings.filter((setting) => isUnknown(setting) && !isAmong(pings, setting)).map(remarkOn),
+  )
   if (first === undefined) return { service: null, remarks }
   const members = membersOf(first, hosts).map((member) => ({ ...member, host: hostOf(member, lab) }))
   const links = linksOf(members, first.links, lab)
@@ -65,6 +69,7 @@ function service(hosts: readonly RunningHost[], lab: Lab): ReadService {
     ...(one('quorum.two_node') === '1' ? { twoNode: true } : {}),
     ...(device === null ? {} : { device }),
     ...numbers,
+    ...pings,
     ...(Object.keys(votes).length === 0 ? {} : { votes }),
   }
   return { service: value, remarks, disagreements }

@@ -23,5 +23,7 @@ export type CorosyncService = {
   readonly tokenCoefficient?: number
   readonly consensus?: number
   readonly retransmits?: number
+  readonly pingInterval?: number
+  readonly pingTimeout?: number
   readonly votes?: { readonly [name: string]: number }
 }

@@ -1,4 +1,4 @@
-import { doubt, servicePlace, serviceOf, type Finding, type Lab } from '../renderer.ts'
+import { doubt, servicePlace, serviceOf, type Advice, type Lab } from '../renderer.ts'
 import { linksOf, nodesOf } from './settings.ts'
 import type { CorosyncService } from './schema.ts'
 
@@ -6,7 +6,7 @@ import type { CorosyncService } from './schema.ts'
  * Advice where all votes go through one VPN, and so through one daemon on each node. With a second link, on another network, none is lost while such a daemon
  * is away (measured: 10 s, no new membership). The port of link i is 5405 + i (corosync.conf(5)).
  */
-export function secondLink(lab: Lab): readonly Finding[] {
+export function secondLink(lab: Lab): readonly Advice[] {
   const service = serviceOf<CorosyncService>(lab, 'corosync')
   const [link, ...others] = service === null ? [] : linksOf(service)
   if (service === null || link === undefined || others.length > 0) return []
@@ -25,5 +25,5 @@ export function secondLink(lab: Lab): readonly Finding[] {
     way === undefined
       ? `add a second VPN, and a link over it; ${cost}, and one more daemon on each`
       : `add a second link:  links: [{ network: ${link.network}, priority: 20 }, { network: ${way.name}, priority: 10 }];  ${cost} in "${way.name}"`
-  return [doubt('one-link', servicePlace('corosync', 'links'), message, help)]
+  return [{ ...doubt('one-link', servicePlace('corosync', 'links'), message, help), takesNetwork: true }]
 }

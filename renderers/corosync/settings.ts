@@ -28,6 +28,10 @@ export type Cluster = {
   readonly tokenCoefficient?: number
   readonly consensus: number | null
   readonly retransmits: number | null
+  /** Milliseconds, on every link. Absent: a quarter of the token. */
+  readonly pingInterval?: number
+  /** Milliseconds, on every link. Absent: half the token. */
+  readonly pingTimeout?: number
   /** linknumber by link. */
   readonly numbers: readonly number[]
   /** knet_link_priority by link; null where it is not set. */
@@ -67,6 +71,14 @@ export function settings(lab: Lab): PerHost<CorosyncSettings> {
       return [node.name, mine]
     }),
   )
+}
+
+/** Milliseconds that a cluster of so many nodes waits for its token. corosync.conf(5): token_coefficient more for each node beyond the second. */
+export function tokenOf(
+  { token, tokenCoefficient = 650 }: { readonly token?: number | null; readonly tokenCoefficient?: number },
+  nodes: number,
+): number {
+  return (token ?? 3000) + tokenCoefficient * Math.max(0, nodes - 2)
 }
 
 /** A link as the definition has it. */
@@ -131,6 +143,8 @@ function clusterOf(lab: Lab, service: CorosyncService, nodes: readonly Host[]): 
     ...(service.tokenCoefficient === undefined ? {} : { tokenCoefficient: service.tokenCoefficient }),
     consensus: service.consensus ?? null,
     retransmits: service.retransmits ?? null,
+    ...(service.pingInterval === undefined ? {} : { pingInterval: service.pingInterval }),
+    ...(service.pingTimeout === undefined ? {} : { pingTimeout: service.pingTimeout }),
     numbers: links.map(({ number }) => number),
     priorities: links.map(({ priority }) => priority),
     nodes: entries.toSorted((a, b) => a.id - b.id),

@@ -86,7 +86,7 @@ function vpnOnEach(lab: Lab, service: TincService, name: string): readonly Vpn[]
     // Back-off grows up to MaxTimeout; at tinc's default of 900 a node stays away for a quarter of an hour after a long outage.
     // A pair of hosts that holds a wrong key for each other (see lookedFor, and the goodbye in files.ts) is deaf until keys expire, after an hour by
     // default. It still happens where a third host joins two that have not met yet, so at the first deployment on bare hosts: seen twice in some sixty.
-    // The price: a packet under way is lost at a renewal, and corosync then takes the link for down for a moment (docs/safety.md, "corosync over tinc").
+    // The price: a packet under way is lost at a renewal, which corosync bears where it pings often (docs/safety.md, "corosync over tinc").
     options: {
       ...(asked.additions === false ? {} : { MaxTimeout: '10', KeyExpire: '15' }),
       ...(detours ? forDetours : {}),

@@ -42,11 +42,22 @@ test('a lab without problems ends with 0 and says what was looked at', async ({ 
 
 test('what is recommended is there to be taken: afterwards nothing is', async ({ lab }) => {
   const links = 'links: [{ network: cluster, priority: 20 }, { network: public, priority: 10 }]'
-  writeFileSync(join(lab, 'services', 'corosync.yaml'), `cluster: example\n${links}\n`)
+  writeFileSync(join(lab, 'services', 'corosync.yaml'), `cluster: example\n${links}\npingInterval: 200\n`)
   const requirements = join(lab, 'requirements.yaml')
   writeFileSync(requirements, readFileSync(requirements, 'utf8').replace(', onlyFor: corosync', ''))
   const { exit, out } = await run(lab, false)
   assert.equal([exit, out.includes('no problems'), out.includes('recommended')], [0, true, false])
+})
+
+test('a requirement is named as the price only of advice that goes against it', async ({ lab }) => {
+  writeFileSync(join(lab, 'services', 'corosync.yaml'), 'cluster: example\nlinks: [cluster]\n')
+  const { exit, out } = await run(lab, false)
+  assert.is(exit, 0)
+  assert.equal(out.split('\n').slice(-3), [
+    '  lab/services/corosync.yaml:2  one ping that is lost in the VPN "cluster" takes corosync\'s link down for seconds',
+    '    help: add  pingInterval: 200  to this file; corosync takes it without a restart',
+    '',
+  ])
 })
 
 test('an error ends with 1', async ({ lab }) => {

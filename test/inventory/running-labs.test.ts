@@ -337,6 +337,33 @@ const cases: readonly Case[] = [
     says: { 'services/corosync.yaml': [/network: public\n +priority: 5\n +- eno2/] },
   },
   {
+    title: 'times of pings that all links have alike are the lab’s',
+    files: {
+      a1: {
+        [interfaces]: bridge('10.4.0.11'),
+        [corosync]: cluster(
+          member('a1', 1, '10.4.0.11'),
+          '  cluster_name: home\n  interface {\n    linknumber: 0\n    knet_ping_interval: 200\n    knet_ping_timeout: 5000\n  }\n',
+        ),
+      },
+    },
+    says: { 'services/corosync.yaml': ['pingInterval: 200', 'pingTimeout: 5000'] },
+  },
+  {
+    title: 'those of one link among two are not, and that is said',
+    files: {
+      a1: {
+        [interfaces]: bridge('10.4.0.11', 'eno1', 'auto eno2\niface eno2 inet static\n\taddress 10.4.9.11/24\n'),
+        [corosync]: cluster(
+          member('a1', 1, '10.4.0.11\n    ring1_addr: 10.4.9.11'),
+          '  cluster_name: home\n  interface {\n    linknumber: 1\n    knet_ping_interval: 200\n  }\n',
+        ),
+      },
+    },
+    says: { 'services/corosync.yaml': [/^(?![^]*ping)/] },
+    remarks: [/no setting for "totem\.interface\.knet_ping_interval"/],
+  },
+  {
     title: 'a cluster without a name is left out, and that is said',
     files: { a1: { [interfaces]: bridge('10.4.0.11'), [corosync]: cluster(member('a1', 1, '10.4.0.11'), '') } },
     remarks: [/no cluster_name/],

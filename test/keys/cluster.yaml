@@ -45,6 +45,8 @@ services/corosync.yaml:
   tokenCoefficient: 125
   consensus: 6000
   retransmits: 8
+  pingInterval: 200
+  pingTimeout: 2000
   votes: { pve1: 2 }
 services/proxmox.yaml:
   version: 9

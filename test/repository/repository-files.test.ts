@@ -57,13 +57,18 @@ test('three nodes, or two with a witness, make a cluster; their VPN comes first,
     { network: 'public', priority: 10 },
   ]
   const device = { host: '192.0.2.99', network: 'public' }
-  assert.equal(await clusterIn({}), { cluster: 'lab', links, token: 8000 })
-  assert.equal(await clusterIn({ vpn: 'none' }), { cluster: 'lab', links: ['public'] })
-  assert.equal(await clusterIn({ node: trio.slice(1), witness: device.host }), { cluster: 'lab', links, device })
+  assert.equal(await clusterIn({}), { cluster: 'lab', links, token: 8000, pingInterval: 200 })
+  assert.equal(await clusterIn({ vpn: 'none' }), { cluster: 'lab', links: ['public'], pingInterval: 200 })
+  assert.equal(await clusterIn({ node: trio.slice(1), witness: device.host }), {
+    cluster: 'lab',
+    links,
+    device,
+    pingInterval: 200,
+  })
   assert.is(await clusterIn({ node: trio.slice(1) }), null)
   // corosync refuses a link with addresses of both families.
   const mixed = [...trio.slice(1), 'pve4=2001:db8:4::14/64']
-  assert.equal(await clusterIn({ node: mixed }), { cluster: 'lab', links: ['cluster'], token: 8000 })
+  assert.equal(await clusterIn({ node: mixed }), { cluster: 'lab', links: ['cluster'], token: 8000, pingInterval: 200 })
   assert.is(await clusterIn({ node: mixed, vpn: 'none' }), null)
 })
 

@@ -15,6 +15,8 @@ export function adviceOn(
       ({ check, asked }) => check === 'network' && (asked as unknown as AskedNetwork).onlyFor === service,
     )
     const cost = against === undefined ? '' : `, and "onlyFor: ${service}" in requirements.yaml has to go`
-    return (advice?.(lab) ?? []).map((finding) => ({ ...finding, help: `${finding.help}${cost}` }))
+    return (advice?.(lab) ?? []).map(({ takesNetwork, ...finding }) =>
+      takesNetwork === true ? { ...finding, help: `${finding.help}${cost}` } : finding,
+    )
   })
 }

@@ -5,7 +5,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Edit } from '../edited-lab.ts'
-import { inRepository, leftBehind, rehearse, twin } from './rehearse.ts'
+import { inRepository, leftBehind, rehearse, runInside, twin } from './rehearse.ts'
 
 const lab = 'scripts/demo/lab'
 /** What check recommends, so that the votes do without the VPN while all of its hosts change. */
@@ -67,5 +67,11 @@ twin('without them a node is without quorum until the line is whole again, and t
     )
   }),
 )
+
+twin('a lost ping takes a link of corosync down, and with pingInterval none does', async () => {
+  const rarePings: Edit = ['services/corosync.yaml', 'pingInterval: 200', 'token: 8000']
+  assert.is(await runInside(lab, 'lost-pings.ts', [...detours, rarePings]), 'passed')
+  assert.equal(leftBehind(), [])
+})
 
 test.run()
