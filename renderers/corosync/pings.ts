@@ -21,7 +21,7 @@ export function morePings(lab: Lab): readonly Finding[] {
   return [doubt('rare-pings', servicePlace('corosync', 'links'), message, help)]
 }
 
-/** corosync takes any pair of times without a word. */
+/** corosync -t takes any pair of times without a word (3.1.7). */
 export function pingProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
   const { pingInterval, pingTimeout } = service
   if (pingInterval === undefined && pingTimeout === undefined) return []
@@ -29,7 +29,7 @@ export function pingProblems(lab: Lab, service: CorosyncService): readonly Findi
   const [interval, timeout] = [pingInterval ?? Math.floor(token / 4), pingTimeout ?? Math.floor(token / 2)]
   const at = servicePlace('corosync', pingTimeout === undefined ? 'pingInterval' : 'pingTimeout')
   // A ping waits for the next tick of that clock.
-  if (timeout <= interval + often) {
+  if (timeout <= Math.ceil(interval / often) * often) {
     const message = `a ping goes every ${interval} ms, and a link counts as down after ${timeout} ms without an answer: it would not stay up`
     const help = 'leave pingInterval and pingTimeout out, or set both, the timeout to three intervals or more'
     return [mistake('pings-too-rare', at, message, help)]

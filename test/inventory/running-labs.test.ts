@@ -337,17 +337,17 @@ const cases: readonly Case[] = [
     says: { 'services/corosync.yaml': [/network: public\n +priority: 5\n +- eno2/] },
   },
   {
-    title: 'times of pings that all links have alike are the lab’s',
+    title: 'times of pings that all links have alike are the lab’s, however short',
     files: {
       a1: {
         [interfaces]: bridge('10.4.0.11'),
         [corosync]: cluster(
           member('a1', 1, '10.4.0.11'),
-          '  cluster_name: home\n  interface {\n    linknumber: 0\n    knet_ping_interval: 200\n    knet_ping_timeout: 5000\n  }\n',
+          '  cluster_name: home\n  interface {\n    linknumber: 0\n    knet_ping_interval: 200\n    knet_ping_timeout: 400\n  }\n',
         ),
       },
     },
-    says: { 'services/corosync.yaml': ['pingInterval: 200', 'pingTimeout: 5000'] },
+    says: { 'services/corosync.yaml': ['pingInterval: 200', 'pingTimeout: 400'] },
   },
   {
     title: 'those of one link among two are not, and that is said',
