@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { whyReadOnly } from '../../../scripts/lib/deployment/cluster/read-only.ts'
 import { startBench } from '../bench.ts'
 import { rendering, shared } from '../labs/shared-lab.ts'
 import { succeeded } from '../../tools/succeeded.ts'
@@ -31,5 +32,15 @@ test('a node without quorum is seen before the step begins, and another one writ
       ['/one', '/two', '/two'],
     )
   }))
+
+test('a node of a cluster whose pmxcfs has not found corosync yet looks like one that is alone, and takes no change', () => {
+  const alone = '{\n"nodename": "n1",\n"version": 0\n}\n'
+  const member =
+    '{\n"nodename": "n1",\n"version": 3,\n"cluster": { "name": "c", "version": 1, "nodes": 1, "quorate": 1 },\n'
+  assert.equal(
+    [whyReadOnly(alone, false), whyReadOnly(alone, true), whyReadOnly(member, true)],
+    [null, 'pve-cluster.service has not found corosync there', null],
+  )
+})
 
 test.run()

@@ -7,6 +7,7 @@ import type { Formation } from './formation.ts'
 import { join, wordsFor, type Joining } from './join.ts'
 import { leaveCluster } from './leave.ts'
 import { beginMove, ended, settleMove } from './move.ts'
+import { readOnlyOn } from './read-only.ts'
 import { untilVoting } from './until-voting.ts'
 import { keepWayIn } from './keep-way-in.ts'
 
@@ -26,6 +27,8 @@ export async function form(
     report({ kind: 'waiting', detail: `${founder.host} makes the cluster "${cluster.name}"` })
     await create(tools, formation)
   }
+  // Its root's authorized_keys, by which the first one comes in, are in /etc/pve.
+  if (founder === null && joins.length > 0) await writable(tools, [peer.host])
   const members = founder === null ? inside.map(({ host }) => host) : [founder.host]
   const others = cluster.nodes.length - joins.length - members.length
   for (const node of joins) {
@@ -76,9 +79,24 @@ function withPriorities(words: readonly string[], { links }: Formation['peer']):
   return words.map((word, index) => named.get(words[index - 1] ?? '') ?? word)
 }
 
-async function voting({ session, clock }: Joining, members: readonly string[], others: number): Promise<void> {
-  const why = await untilVoting(session, clock, members, others, votingMs)
-  if (why === null) return
+/** /etc/pve takes changes only some seconds after corosync has its quorum. */
+async function writable(tools: Joining, members: readonly string[]): Promise<void> {
+  const faults = await readOnlyOn(tools, members)
+  if (faults.size === 0) return
+  throw new FailureError(
+    {
+      what: [...faults].map(([node, why]) => `${node} takes no change in /etc/pve: ${why}`).join('; '),
+      where: [...faults.keys()].join(', '),
+      now: 'no further node was let in',
+      next: 'see there with "pvecm status" and "systemctl status pve-cluster corosync" what is missing, and run quorate deploy again: it goes on from here',
+    },
+    4,
+  )
+}
+
+async function voting(tools: Joining, members: readonly string[], others: number): Promise<void> {
+  const why = await untilVoting(tools.session, tools.clock, members, others, votingMs)
+  if (why === null) return await writable(tools, members)
   throw new FailureError(
     {
       what: `${members.join(', ')} are in one cluster, and did not become quorate together within ${votingMs / 1000} s: ${why}`,

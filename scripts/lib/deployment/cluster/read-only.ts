@@ -5,9 +5,10 @@ import { lookAt, type Facts } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
 import { sharing } from '../state/stores.ts'
 
-/** pmxcfs follows corosync within seconds. */
+/** pmxcfs is started before corosync, and looks for it every 6 s (loop.c, pve-cluster 9.1.6). */
 const patienceMs = 15_000
 const members = '/etc/pve/.members'
+const conf = '/etc/pve/corosync.conf'
 
 /** The nodes that get what these hosts write there. */
 export function nodesOf(facts: ReadonlyMap<string, Facts>, writers: readonly string[]): readonly string[] {
@@ -23,19 +24,24 @@ export async function readOnlyOn(
 ): Promise<ReadonlyMap<string, string>> {
   const until = clock.now() + patienceMs
   for (;;) {
-    const whys = await allOf(nodes, async (node) => [node, faultIn(await textOn(session, node))] as const)
+    const whys = await allOf(nodes, async (node) => [node, await faultOn(session, node)] as const)
     const faults = new Map(whys.flatMap(([node, why]) => (why === null ? [] : [[node, why] as const])))
     if (faults.size === 0 || clock.now() >= until) return faults
     await clock.sleep(1000)
   }
 }
 
-async function textOn(session: Session, node: string): Promise<string> {
-  return (await lookAt(node, session, [], [members])).texts[members] ?? ''
+async function faultOn(session: Session, node: string): Promise<string | null> {
+  const { paths, texts } = await lookAt(node, session, [conf], [members])
+  return whyReadOnly(texts[members] ?? '', paths[conf]?.kind === 'file')
 }
 
-/** Of .members as pmxcfs 9.1.6 writes it (status.c). A node that is in no cluster says nothing of a quorum, and needs none. */
-function faultIn(text: string): string | null {
+/**
+ * By .members as pmxcfs 9.1.6 writes it (status.c). It says nothing of a quorum on a node that is in no cluster, which needs none; nor on one that is, until
+ * pmxcfs has found corosync.
+ */
+export function whyReadOnly(text: string, isInCluster: boolean): string | null {
   if (text === '') return 'pve-cluster.service does not run there'
-  return /"quorate":\s*0/.test(text) ? 'it has no quorum' : null
+  if (/"quorate":\s*0/.test(text)) return 'it has no quorum'
+  return isInCluster && !text.includes('"quorate"') ? 'pve-cluster.service has not found corosync there' : null
 }

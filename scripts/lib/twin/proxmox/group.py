@@ -6,6 +6,8 @@ import time
 OK, TRY_AGAIN = 1, 6
 BLOCKING = 3
 AGREED = 2
+# Seconds between two tries to reach corosync (loop.c, pve-cluster 9.1.6). The first one fails as a rule: pmxcfs is started before corosync.
+AGAIN = 6
 
 
 class Name(ctypes.Structure):
@@ -36,7 +38,7 @@ class Callbacks(ctypes.Structure):
 
 
 class Group:
-    """Joins a group as soon as corosync runs, and again whenever it was away."""
+    """Joins a group once it finds corosync running, and again whenever that was away."""
 
     def __init__(self, name, delivered, changed):
         """`delivered` gets a sender and its bytes, `changed` the members, sorted; a member is its nodeid and its process. No members: corosync is away."""
@@ -44,15 +46,16 @@ class Group:
         self.name = Name(len(name), name.encode())
         self.delivered, self.changed = delivered, changed
         self.handle = None
+        self.was_in = False
         self.sending = threading.Lock()
         self.callbacks = Callbacks(Deliver(self.on_message), Change(self.on_change))
         threading.Thread(target=self.stay, daemon=True).start()
 
     def stay(self):
         while True:
-            handle = ctypes.c_uint64()
+            handle, tried = ctypes.c_uint64(), time.monotonic()
             if self.cpg.cpg_initialize(ctypes.byref(handle), ctypes.byref(self.callbacks)) == OK:
-                self.handle = handle
+                self.handle, self.was_in = handle, True
                 while (result := self.cpg.cpg_join(handle, ctypes.byref(self.name))) == TRY_AGAIN:
                     time.sleep(0.1)
                 if result == OK:
@@ -60,7 +63,7 @@ class Group:
                 self.handle = None
                 self.cpg.cpg_finalize(handle)
                 self.changed([])
-            time.sleep(0.2)
+            time.sleep(max(0.2, tried + AGAIN - time.monotonic()))
 
     def on_message(self, _handle, _name, nodeid, pid, message, length):
         self.delivered((nodeid, pid), ctypes.string_at(message, length))

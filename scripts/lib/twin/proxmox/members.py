@@ -24,7 +24,7 @@ class Members:
         self.group = Group('pve_dcdb_v1', self.delivered, self.regrouped)
 
     def is_quorate(self):
-        return self.quorum.is_there()
+        return self.group.handle is not None and self.quorum.is_there()
 
     def online(self):
         return {nodeid for nodeid, _ in self.members}

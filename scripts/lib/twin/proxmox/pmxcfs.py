@@ -102,7 +102,7 @@ class Node(Operations):
             return f'{{\n"version": {self.tree.version}{ids}\n}}\n'
         head = f'{{\n"nodename": "{self.name}",\n"version": {self.tree.version}'
         conf = read(self.host_conf)
-        if self.members is None or conf is None:
+        if self.members is None or conf is None or not self.members.group.was_in:
             return head + '\n}\n'
         parsed = corosync_conf.parse(conf.decode(errors='replace'))
         nodes = []

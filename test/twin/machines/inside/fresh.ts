@@ -74,6 +74,9 @@ const sample = {
 }
 await Promise.all(nodes.map((node) => twin.powerOff(node)))
 await Promise.all(nodes.map((node) => twin.powerOn(node)))
+// pmxcfs finds corosync seconds after that runs. No deployment is there to wait for it.
+const untilFound = `timeout 90 sh -c 'until grep -q "quorate.: 1" /etc/pve/.members; do sleep 0.5; done'`
+await Promise.all(nodes.map((node) => sh(node, untilFound)))
 const restarted = await states(nodes)
 
 const leaver = nodes.at(-1) ?? ''

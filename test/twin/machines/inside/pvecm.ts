@@ -58,7 +58,8 @@ const alone = await everywhere(
 const addresses = await everywhere('ip -4 -o addr show scope global | sed -n "1s/.*inet \\([^/]*\\).*/\\1/p"')
 const [first = '', ...others] = addresses
 await must(one, `pvecm create small --nodeid 1 --votes 1 --link0 ${first}`)
-await until(one, 'pvecm status >/dev/null && test -w /etc/pve/local')
+// pmxcfs finds corosync seconds after that has its quorum.
+await until(one, `grep -q '"quorate": 1' /etc/pve/.members`)
 const hostKey = await must(one, 'cat /etc/ssh/ssh_host_ed25519_key.pub')
 const joined: string[] = []
 let halfway = ''
