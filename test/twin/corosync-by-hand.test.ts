@@ -26,6 +26,7 @@ next=$(($(sed -n 's/^ *config_version: //p' corosync.conf) + 1))
 sed ${edits.map((edit) => `-e '${edit}'`).join(' ')} -e "s/config_version: .*/config_version: $next/" corosync.conf >corosync.conf.new
 ${place}
 END
+    for n in 1 2 3; do until_writable $n; done
     on 2 "sh $TOP/edit"
     for n in 1 2 3; do until_true $n 'grep -q "config_version: [4-9]" /etc/corosync/corosync.conf && cmp /etc/pve/corosync.conf /etc/corosync/corosync.conf'; done
     ${stops.map((words) => `for n in 1 2 3; do on $n '${command(words)}'; done`).join('\n    ')}

@@ -47,7 +47,7 @@ until_true() {
   done
 }
 
-# until_writable NODE: corosync says that there is a quorum a moment before /etc/pve takes a change.
+# until_writable NODE: corosync says that there is a quorum up to 6 s before /etc/pve takes a change.
 # shellcheck disable=SC2317 # it is what the commands have
 until_writable() {
   until_true "$1" 'mkdir /etc/pve/settled && rmdir /etc/pve/settled'
