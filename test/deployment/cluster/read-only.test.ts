@@ -43,4 +43,8 @@ test('a node of a cluster whose pmxcfs has not found corosync yet looks like one
   )
 })
 
+test('nor does one whose .members breaks off', () => {
+  assert.is(whyReadOnly('{ "cluster": { "quorate":', true), 'pve-cluster.service has not found corosync there')
+})
+
 test.run()

@@ -43,5 +43,5 @@ async function faultOn(session: Session, node: string): Promise<string | null> {
 export function whyReadOnly(text: string, isInCluster: boolean): string | null {
   if (text === '') return 'pve-cluster.service does not run there'
   if (/"quorate":\s*0/.test(text)) return 'it has no quorum'
-  return isInCluster && !text.includes('"quorate"') ? 'pve-cluster.service has not found corosync there' : null
+  return isInCluster && !/"quorate":\s*1/.test(text) ? 'pve-cluster.service has not found corosync there' : null
 }
