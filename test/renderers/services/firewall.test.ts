@@ -98,4 +98,11 @@ test('a flow from nobody lets nobody in', () => {
   assert.not(rules(lab).some((line) => line.includes(title)))
 })
 
+test('the rules are loaded before networking.service, which does not wait for network-pre.target on Debian', () => {
+  const service = renderers.find((one) => one.service === 'firewall')
+  const files = service?.parts('gate1', service.settings(walled)['gate1'] ?? null).flatMap((part) => part.files)
+  const unit = files?.find(({ path }) => path.endsWith('/quorate-firewall.service'))
+  assert.match(unit?.text.join('') ?? '', /^Before=network-pre\.target networking\.service$/m)
+})
+
 test.run()
