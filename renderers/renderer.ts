@@ -2,6 +2,7 @@
 import type { Flow } from './shared/model/flow.ts'
 import type { Id, Json, Lab, PerHost, Place } from './shared/model/lab.ts'
 import type { Reader } from './shared/model/reader.ts'
+import type { Activation, Rollback } from './shared/model/rollback.ts'
 import type { SpecialServices } from './shared/model/special-services.ts'
 import type { Part } from './shared/model/part.ts'
 import type { Group } from './shared/model/group.ts'
@@ -16,6 +17,7 @@ export * from './shared/model/lab.ts'
 export { doubt, mistake, mistakenKey } from './shared/model/mistake.ts'
 export type * from './shared/model/part.ts'
 export type * from './shared/model/reader.ts'
+export * from './shared/model/rollback.ts'
 export type * from './shared/model/special-services.ts'
 export { template, type Hole, type Template } from './shared/templates/template.ts'
 export type * from './shared/model/transition.ts'
@@ -45,6 +47,8 @@ export interface Renderer<S extends Json = Json> extends SpecialServices<S> {
    * somebody else wrote, on either side, and that says something else on the other: nobody knows what, so "rolling" is done one host at a time.
    */
   transition(before: PerHost<S>, after: PerHost<S>, secrets?: ReadonlySet<Id>, found?: ReadonlySet<string>): Transition
+  /** What a step changes on a host besides files and units, and what a rollback cannot undo. Absent: inferred from the step's layer, files and commands. */
+  rollback?(activation: Activation<S>): Rollback
   /** Reads back what running hosts have; loaded when it is asked for. Absent: `quorate import` leaves the service as it is. */
   reader?(): Promise<Reader>
 }

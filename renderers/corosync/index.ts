@@ -1,5 +1,5 @@
 /** corosync.conf, one for the whole cluster, and what makes the unit wait for its links. */
-import { quiet, servicePlace, type Part, type Place, type Renderer } from '../renderer.ts'
+import { filesAndUnits, quiet, servicePlace, type Part, type Place, type Renderer } from '../renderer.ts'
 import { flows } from './flows.ts'
 import { witnessPart } from './witness-part.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
@@ -26,6 +26,7 @@ export const corosync: Renderer<CorosyncSettings> = {
   parts: (_host, mine) => [confPart(mine), unitPart(mine), ...witnessPart(mine)],
   groups,
   transition,
+  rollback: filesAndUnits,
   clustering,
   cluster,
   advice: (lab) => [...secondLink(lab), ...morePings(lab)],

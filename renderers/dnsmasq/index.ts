@@ -1,5 +1,6 @@
 /** dnsmasq: names and leases of one network. */
 import {
+  filesAndUnits,
   hostPlace,
   netId,
   networkPlace,
@@ -40,6 +41,7 @@ export const dnsmasq: Renderer<DnsmasqSettings> = {
   parts,
   groups,
   transition: () => ({ kind: 'rolling' }),
+  rollback: filesAndUnits,
   reader: async () => (await import('./read.ts')).reader,
 }
 

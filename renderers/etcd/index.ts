@@ -36,6 +36,7 @@ export const etcd: Renderer<EtcdSettings> = {
   groups,
   flows,
   transition,
+  rollback: ({ before }) => ({ irreversible: before === null ? ['the data directory of a new etcd member'] : [] }),
   reader: leftAsItIs('/etc/default/etcd'),
 }
 

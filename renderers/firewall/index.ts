@@ -33,6 +33,7 @@ export const firewall: Renderer<FirewallSettings> = {
   parts,
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
+  rollback: () => ({ state: ['nftables'] }),
 }
 
 const unit = 'quorate-firewall.service'

@@ -2,6 +2,7 @@
 import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import { createHash } from 'node:crypto'
 import {
+  filesAndUnits,
   hostPlace,
   networkPlace,
   serviceOf,
@@ -40,6 +41,7 @@ export const haproxy: Renderer<HaproxySettings> = {
   groups,
   // Instances know nothing of each other.
   transition: () => ({ kind: 'rolling' }),
+  rollback: filesAndUnits,
   pools,
   reader: leftAsItIs('/etc/haproxy/haproxy.cfg'),
 }

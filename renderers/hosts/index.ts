@@ -1,7 +1,7 @@
 /** /etc/hosts: names that need no resolver. */
 import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import { keptFromProxmox } from '../shared/lxc-on-proxmox.ts'
-import { hostPlace, networkPlace, quiet, servicePlace, type Part, type Renderer } from '../renderer.ts'
+import { filesAndUnits, hostPlace, networkPlace, quiet, servicePlace, type Part, type Renderer } from '../renderer.ts'
 import { namesIn } from './names.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
@@ -16,6 +16,7 @@ export const hosts: Renderer<HostsSettings> = {
   parts: (host, mine) => [part(host, mine)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
+  rollback: filesAndUnits,
   reader: leftAsItIs('/etc/hosts'),
 }
 

@@ -2,17 +2,19 @@
 import { addressThere } from '../shared/network/address-there.ts'
 import {
   hostPlace,
+  hostsOf,
   netId,
   networkPlace,
   quiet,
   serviceOf,
-  hostsOf,
+  type Activation,
   type Group,
   type Lab,
   type Part,
   type PerHost,
   type Place,
   type Renderer,
+  type Rollback,
   type Transition,
 } from '../renderer.ts'
 import { leasedMark } from '../shared/formats/interfaces-form.ts'
@@ -47,8 +49,18 @@ export const interfaces: Renderer<InterfacesSettings> = {
   parts,
   groups,
   transition,
+  rollback,
   routing: () => ({ service: { hosts: ['nodes'] } }),
   reader: async () => (await import('./read.ts')).reader,
+}
+
+/** ifupdown2 sets kernel variables for options such as ip-forward, and runs the commands of pre-up, up and post-up. */
+function rollback({ files }: Activation): Rollback {
+  const hasHooks = files.some((file) => /^\s*(?:pre-|post-)?up\s/m.test(file.text()))
+  if (!hasHooks) return { state: ['network', 'sysctl'] }
+  const hooks =
+    'what the "up" commands in /etc/network/interfaces change besides kernel variables, nftables and the network'
+  return { state: ['network', 'nftables', 'sysctl'], irreversible: [hooks] }
 }
 
 function settings(lab: Lab): PerHost<InterfacesSettings> {

@@ -1,5 +1,14 @@
 /** k3s: Kubernetes on servers with a quorum, and agents. Its program is not Debian's: a person installs it. */
-import { hostPlace, servicePlace, type Effect, type File, type Part, type Renderer } from '../renderer.ts'
+import {
+  hostPlace,
+  servicePlace,
+  type Activation,
+  type Effect,
+  type File,
+  type Part,
+  type Renderer,
+  type Rollback,
+} from '../renderer.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
 import { configOf, tokenFile, tokenSecret } from './config.ts'
@@ -19,8 +28,15 @@ export const k3s: Renderer<K3sSettings> = {
   parts,
   groups,
   transition,
+  rollback,
   program,
   reader: async () => (await import('./read.ts')).reader,
+}
+
+/** Stopping k3s leaves its pods running, and they need the kernel variables that it has set. */
+function rollback({ before }: Activation<K3sSettings>): Rollback {
+  const left = 'the containers, interfaces, iptables rules and kernel variables of a new k3s node'
+  return { irreversible: before === null ? [left] : [] }
 }
 
 function parts(host: string, mine: K3sSettings): readonly Part[] {

@@ -1,6 +1,15 @@
 /** keepalived: virtual routers, and other addresses that move, by VRRP over unicast. */
 import { addressThere } from '../shared/network/address-there.ts'
-import { hostPlace, movingPlace, servicePlace, type Part, type PerHost, type Renderer, type Text } from '../renderer.ts'
+import {
+  filesAndUnits,
+  hostPlace,
+  movingPlace,
+  servicePlace,
+  type Part,
+  type PerHost,
+  type Renderer,
+  type Text,
+} from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
 import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
@@ -26,6 +35,7 @@ export const keepalived: Renderer<KeepalivedSettings> = {
   parts,
   groups,
   transition,
+  rollback: filesAndUnits,
   routing: (network, _outside, nodes, detours = false) => ({
     service: {
       routers: { [network]: { network, id: 10, ...(detours ? { missed: 7 } : {}), priorities: prioritiesOf(nodes) } },

@@ -5,12 +5,14 @@ import {
   quiet,
   servicePlace,
   type Act,
+  type Activation,
   type Effect,
   type File,
   type Part,
   type Place,
   type Probe,
   type Renderer,
+  type Rollback,
 } from '../renderer.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
 import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
@@ -35,7 +37,16 @@ export const prometheus: Renderer<PrometheusSettings> = {
   groups,
   // Those that watch and those that are watched find each other at the next scrape, whoever changed first.
   transition: () => ({ kind: 'rolling' }),
+  rollback,
   reader: leftAsItIs('/etc/prometheus/*.yml'),
+}
+
+/** Prometheus deletes expired blocks as soon as it starts. */
+function rollback({ before, after, acts }: Activation<PrometheusSettings>): Rollback {
+  const [old, next] = [before?.server?.retention, after?.server?.retention]
+  const restarts = acts.some((act) => 'unit' in act && act.unit === 'prometheus.service' && act.do === 'restart')
+  const deletes = restarts && old !== undefined && next !== undefined && old !== next
+  return { irreversible: deletes ? [`the deletion of metrics that are older than ${next}`] : [] }
 }
 
 const told: Effect = { acts: [daemonReload], interrupts: [], maxSeconds: 0 }

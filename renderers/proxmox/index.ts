@@ -14,6 +14,7 @@ import { backupAdvice, backupProblems } from './ha/backup-problems.ts'
 import { failover } from './ha/failover.ts'
 import { guestFile, haFiles, sharedFiles } from './files.ts'
 import { homeOf, partOf } from './guests/guest-part.ts'
+import { guestRollback } from './guests/guest-rollback.ts'
 import { guestTransition } from './guests/guest-transition.ts'
 import { making } from './guests/making.ts'
 import { makingProblems } from './guests/making-problems.ts'
@@ -49,6 +50,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   ],
   groups,
   transition: guestTransition,
+  rollback: guestRollback,
   failover,
   checks: { users },
   reader: async () => (await import('./read/read.ts')).reader,

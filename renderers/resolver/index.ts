@@ -1,7 +1,16 @@
 /** /etc/resolv.conf. */
 import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import { keptFromProxmox } from '../shared/lxc-on-proxmox.ts'
-import { hostPlace, quiet, servicePlace, type File, type Part, type Place, type Renderer } from '../renderer.ts'
+import {
+  filesAndUnits,
+  hostPlace,
+  quiet,
+  servicePlace,
+  type File,
+  type Part,
+  type Place,
+  type Renderer,
+} from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { problems } from './problems.ts'
 import file from './resolv.conf.njk'
@@ -17,6 +26,7 @@ export const resolver: Renderer<ResolverSettings> = {
   parts: (host, mine) => [part(host, mine)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
+  rollback: filesAndUnits,
   reader: leftAsItIs('/etc/resolv.conf'),
 }
 

@@ -1,6 +1,6 @@
 /** slapd: a directory of people, whom other services ask who there is. The servers are the lab's, the people are not. */
 import { leftAsItIs } from '../shared/left-as-it-is.ts'
-import { netId, type Group, type PerHost, type Renderer } from '../renderer.ts'
+import { filesAndUnits, netId, type Group, type PerHost, type Renderer } from '../renderer.ts'
 import { flows, port } from './flows.ts'
 import { knowsPeople, memberId, partOf, serves } from './part.ts'
 import { problems } from './problems.ts'
@@ -18,6 +18,7 @@ export const slapd: Renderer<SlapdSettings> = {
   parts: (host, mine) => [partOf(host, mine)],
   groups,
   transition,
+  rollback: filesAndUnits,
   reader: leftAsItIs('/etc/ldap/slapd.conf'),
 }
 

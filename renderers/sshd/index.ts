@@ -1,6 +1,7 @@
 /** sshd: who comes in to a host, and where. */
 import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import {
+  filesAndUnits,
   hostPlace,
   quiet,
   servicePlace,
@@ -28,6 +29,7 @@ export const sshd: Renderer<SshdSettings> = {
   parts: (host, mine) => [part(host, mine)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
+  rollback: filesAndUnits,
   reader: leftAsItIs('/etc/ssh/sshd_config'),
 }
 

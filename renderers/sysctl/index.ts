@@ -1,6 +1,15 @@
 /** sysctl: kernel variables, by a file that is read last at boot. */
-import { hostPlace, servicePlace, type Effect, type Part, type Renderer } from '../renderer.ts'
+import {
+  hostPlace,
+  servicePlace,
+  type Activation,
+  type Effect,
+  type Part,
+  type Renderer,
+  type Rollback,
+} from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
+import { oneWayVariables } from '../shared/units/one-way-variables.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { settings, type SysctlSettings } from './settings.ts'
@@ -15,7 +24,13 @@ export const sysctl: Renderer<SysctlSettings> = {
   parts: (host, mine) => [part(host, mine)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
+  rollback,
   routing: () => ({ service: { forwarding: ['nodes'] } }),
+}
+
+/** disable_ipv6 also removes addresses and routes. */
+function rollback({ files }: Activation): Rollback {
+  return { state: ['network', 'sysctl'], irreversible: oneWayVariables(files) }
 }
 
 /** The last value counts (sysctl.d(5)), and Debian's own last file is 99-sysctl.conf. */

@@ -4,6 +4,7 @@
  */
 import { leftAsItIs } from '../shared/left-as-it-is.ts'
 import {
+  filesAndUnits,
   hostPlace,
   hostsOf,
   serviceOf,
@@ -36,6 +37,7 @@ export const time: Renderer<TimeSettings> = {
   parts: (host, mine) => [part(host, mine)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
+  rollback: filesAndUnits,
   reader: leftAsItIs('/etc/chrony/chrony.conf', '/etc/chrony/sources.d/*'),
 }
 

@@ -23,6 +23,7 @@ export const tinc: Renderer<TincSettings> = {
   parts: (host, { vpns }) => Object.values(vpns).map((vpn) => part(host, vpn)),
   groups,
   transition,
+  rollback: () => ({ state: ['network'] }),
   carried,
   carrying: (network, over, more = [], detours = false) => ({
     over,

@@ -18,6 +18,7 @@ export const wireguard: Renderer<WireguardSettings> = {
   parts: (_host, { vpns }) => Object.values(vpns).flatMap(partsOf),
   groups: (all) => vpnGroups('wireguard', all, (vpn) => addressesThere(vpn)),
   transition,
+  rollback: () => ({ state: ['network', 'wireguard'] }),
   carried,
   carrying: (network, over, _more, detours = false) => ({
     over,

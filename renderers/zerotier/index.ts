@@ -1,6 +1,14 @@
 /** ZeroTier: people from outside reach some services of the lab. Its program is not Debian's: a person installs it. */
 import { leftAsItIs } from '../shared/left-as-it-is.ts'
-import { netId, type Group, type PerHost, type Renderer, type Transition } from '../renderer.ts'
+import {
+  netId,
+  type Activation,
+  type Group,
+  type PerHost,
+  type Renderer,
+  type Rollback,
+  type Transition,
+} from '../renderer.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
 import { flows } from './flows.ts'
 import { isMember, memberId, membershipOf, partOf, restarted, unit } from './part.ts'
@@ -18,7 +26,13 @@ export const zerotier: Renderer<ZerotierSettings> = {
   parts: (host, mine) => [partOf(host, mine)],
   groups,
   transition,
+  rollback,
   reader: leftAsItIs('/var/lib/zerotier-one/local.conf'),
+}
+
+/** The daemon stays in every network whose membership file exists, also without the table that filters its visitors. */
+function rollback({ after }: Activation<ZerotierSettings>): Rollback {
+  return { state: ['nftables'], created: after === null ? [] : [{ path: membershipOf(after.id), unit }] }
 }
 
 /** One of them is enough for visitors. */

@@ -12,7 +12,7 @@ const simulated = /^(run|proc)(\/|$)/
 
 /** Where the host side may write, and what a deployment of the small lab puts in place. */
 const ours =
-  /^(etc\/web(\/(web\.conf|key\.priv|sites(\/new(\/extra\.conf)?)?))?|etc\/systemd\/system(\/quorate-guard\.service|\/[a-z-]+\.target\.wants(\/.*)?)?|var\/lib\/quorate(\/(generations(\/.*)?|files|folders|copy(\/.*)?|manifest\.json|deployed|fence|lease|lock|host\.sh))?)$/
+  /^(etc\/web(\/(web\.conf|key\.priv|sites(\/new(\/extra\.conf)?)?))?|etc\/systemd\/system(\/quorate-guard(-early)?\.service|\/[a-z-]+\.target\.wants(\/.*)?)?|var\/lib\/quorate(\/(generations(\/.*)?|files|folders|copy(\/.*)?|manifest\.json|deployed|fence|lease|lock|host\.sh))?)$/
 
 /** Everything on the host that is not of the simulation, with the time of its last change. The lock is opened by whoever asks. */
 export function stateOf(folder: string): Inventory {

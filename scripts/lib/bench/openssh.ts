@@ -147,7 +147,10 @@ show) printf '%s\\n' Type=notify ActiveState=active ConditionResult=yes Invocati
 esac
 echo "$*" >>'${join(base, `${host}.told`)}'`,
     'systemd-run': 'exit 0',
+    // A rollback must never restore the network of the machine that runs these servers.
+    ip: 'exit 0',
     nft: 'exit 0',
+    wg: 'exit 0',
   }
   for (const [name, does] of Object.entries(programs)) {
     writeFileSync(join(bin, name), `#!/bin/sh\n${does}\n`)

@@ -42,11 +42,14 @@ export function leftAlone(
     .toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }
 
-/** By which a step is taken back after a reboot: host.sh, install_guard. It comes and goes with what is deployed. */
-const guardUnit = '/etc/systemd/system/quorate-guard.service'
+/** The boot guard (boot-guard.sh), which every deployment installs. */
+const guardUnits = ['/etc/systemd/system/quorate-guard.service', '/etc/systemd/system/quorate-guard-early.service']
 
 /** With the copies that are laid by themselves, and quorate's own. */
 function writtenOn(host: string, rendering: Rendering): ReadonlySet<string> {
   const files = (rendering.hosts[host]?.parts ?? []).flatMap((part) => part.files)
-  return new Set([guardUnit, ...files.flatMap(({ path, copy }) => (copy === undefined ? [path] : [path, copy.path]))])
+  return new Set([
+    ...guardUnits,
+    ...files.flatMap(({ path, copy }) => (copy === undefined ? [path] : [path, copy.path])),
+  ])
 }

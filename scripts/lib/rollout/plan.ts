@@ -21,6 +21,7 @@ import { noWay, sortedRefusals } from './refusal.ts'
 import type { ByHand, Made, Plan, Refusal, Step } from './rollout.ts'
 import { type Assembled, assembled } from './steps/assembled.ts'
 import { orderOfSteps } from './ordering/order-of-steps.ts'
+import { withRollbacks } from './steps/rollback.ts'
 import { sharedSecret } from './steps/shared-secret.ts'
 import { strandsOf, type Strand } from './ordering/strands.ts'
 import { transitionOf, type Way } from './steps/transition.ts'
@@ -59,11 +60,8 @@ export function plan(
   const usual = orderOfSteps(precedence)
   const { claims, ...result } = inWaves(both, deferred(both, usual, precedence, order) ?? usual, order)
   if (result.refusals.length > 0) return { kind: 'refused', refusals: sortedRefusals(result.refusals) }
-  return {
-    kind: 'rollout',
-    rollout: signed(after.lab, result.waves, byHand, guests),
-    strands: strandsOf(result.waves, claims),
-  }
+  const waves = withRollbacks(result.waves, { before, after }, renderers)
+  return { kind: 'rollout', rollout: signed(after.lab, waves, byHand, guests), strands: strandsOf(waves, claims) }
 }
 
 /** How every service that changes gets from the old settings to the new ones, sorted by service. */

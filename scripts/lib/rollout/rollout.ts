@@ -1,5 +1,5 @@
 /** A rollout: the ordered waves of steps that take the hosts from one set of bundles to another. Plain data, sorted, with a digest. */
-import type { Act, Id, Layer, PerHost } from '../../../renderers/renderer.ts'
+import type { Act, Id, Layer, PerHost, Rollback } from '../../../renderers/renderer.ts'
 import type { Change } from '../bundle/change.ts'
 import type { WayIn } from './safety/management-path.ts'
 
@@ -106,6 +106,8 @@ export interface Write {
   readonly changes: readonly Change[]
   /** In order, each once: what the units are told after the files are in place. */
   readonly acts: readonly Act[]
+  /** What a rollback restores besides files and units, and what it cannot undo. Absent if there is neither. */
+  readonly rollback?: Rollback
 }
 
 /** While a quorum turns from one definition into another both have to hold: then these are the numbers of the tighter one. */

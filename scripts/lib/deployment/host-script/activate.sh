@@ -5,7 +5,7 @@ verb_begin() {
   trap '' HUP PIPE
   choose_in_state "$1" armed
   scratch
-  remember_units || refuse state 'cannot write down which units are active'
+  save_running_state
   activating=yes
   tell_units first
   note begun || refuse state 'cannot write the journal'
@@ -19,7 +19,7 @@ verb_activate() {
   choose_in_state "$1" armed
   scratch
   ! is_planned "first$TAB*" || noted begun || refuse state "generation $1 was not begun"
-  remember_units || refuse state 'cannot write down which units are active'
+  save_running_state
   note activating || refuse state 'cannot write the journal'
   activating=yes
   read_plan
@@ -55,9 +55,17 @@ verb_activate() {
   unlock
   ! units_changed || systemctl daemon-reload </dev/null >"$T/err" 2>&1 || refuse failed "systemctl daemon-reload: $(excerpt "$T/err")"
   make_needed
+  undo_confirmed_state undo-first
   tell_units act
+  undo_confirmed_state undo
+  save_changed_state
   note activated || refuse state 'cannot write the journal'
   record activated
+}
+
+save_running_state() {
+  remember_units || refuse state 'cannot write down which units are active'
+  save_state || refuse state "cannot save the running state for a rollback: $(excerpt "$T/err")"
 }
 
 # Folders that units need and no package brings. A revert leaves them: it tells the same units.
@@ -72,25 +80,6 @@ make_needed() {
 
 units_changed() {
   is_planned "file$TAB*$TAB/etc/systemd/*"
-}
-
-# Which of the units that will be told something are active and enabled now: what a revert has to bring back.
-remember_units() {
-  [ ! -e "$G/units" ] || return 0
-  remembered=$NL
-  read_plan
-  for line in $plan; do
-    IFS=$TAB
-    # shellcheck disable=SC2086
-    set -- $line
-    unset IFS
-    case $1:${2-}:$# in act:systemctl:4 | first:systemctl:4) ;; *) continue ;; esac
-    ! is_line "$4" "$remembered" || continue
-    remembered=$remembered$4$NL
-    if systemctl is-active "$4" >/dev/null 2>&1 </dev/null; then unit_active=active; else unit_active=inactive; fi
-    if systemctl is-enabled "$4" >/dev/null 2>&1 </dev/null; then unit_enabled=enabled; else unit_enabled=disabled; fi
-    printf '%s %s %s\n' "$4" "$unit_active" "$unit_enabled" || return 1
-  done >"$G/units.tmp" && in_its_place "$G/units"
 }
 
 # $1 act or first: the lines of the plan that are meant.
@@ -120,10 +109,16 @@ tell_units() {
     said=
     [ ! -s "$T/err" ] || said=$(head -c 4096 "$T/err" | base64 -w0)
     record told "$number" "$told" "$said"
-    [ "$told" -eq 0 ] || refuse failed "$* exited with $told: $(excerpt "$T/err")"
+    [ "$told" -eq 0 ] || fail_action "$* exited with $told: $(excerpt "$T/err")"
     note "$told_kind $number done" || refuse state 'cannot write the journal'
     number=$((number + 1))
   done
+}
+
+# $1 what failed. The action may have changed the running state before it failed.
+fail_action() {
+  save_changed_state
+  refuse failed "$1"
 }
 
 # Files on disk come into place together: each is laid beside its place, the disk is waited for once, and where nobody is seen to have changed anything

@@ -1,4 +1,4 @@
-# The timer and the guard of the boot that take a step back when nobody confirms it.
+# The timer that rolls a step back unless it is confirmed.
 
 # $1 generation, $2 seconds until it takes itself back. The timer runs before the marker is set: a timer without marker does nothing.
 verb_arm() {
@@ -35,43 +35,4 @@ transient() {
 
 stop_timer() {
   systemctl stop "quorate-revert-$1.timer" >/dev/null 2>&1 </dev/null
-}
-
-guard_unit='[Unit]
-Description=Takes back the step of a rollout that was not confirmed before this host went down
-DefaultDependencies=no
-Conflicts=shutdown.target
-After=local-fs.target
-Before=network-pre.target sysinit.target
-Wants=network-pre.target
-ConditionPathExists=/var/lib/quorate/host.sh
-
-[Service]
-Type=oneshot
-ExecStart=/bin/sh /var/lib/quorate/host.sh guard
-
-[Install]
-WantedBy=sysinit.target'
-
-# $1 this script.
-install_guard() {
-  guard_path=$R/etc/systemd/system/quorate-guard.service
-  scratch
-  printf '%s\n' "$guard_unit" >"$T/guard"
-  if ! is_guarded "$1"; then
-    # Whoever arms a step, disarms HA or makes a cluster comes here, and two of them may at the same time.
-    lock
-    is_guarded "$1" || write_guard "$1"
-    guard_written=$?
-    unlock
-    [ "$guard_written" -eq 0 ] && systemctl daemon-reload </dev/null >/dev/null 2>&1 || return 1
-  fi
-  systemctl is-enabled quorate-guard.service >/dev/null 2>&1 </dev/null || systemctl enable quorate-guard.service >/dev/null 2>&1 </dev/null
-}
-
-is_guarded() { cmp -s "$1" "$S/host.sh" && cmp -s "$T/guard" "$guard_path"; }
-
-write_guard() {
-  durable "$S/host.sh" <"$1" && mkdir -p "${guard_path%/*}" && cp "$T/guard" "$guard_path.tmp" && chmod 0644 "$guard_path.tmp" && sync "$guard_path.tmp" &&
-    mv -fT "$guard_path.tmp" "$guard_path" && sync "${guard_path%/*}"
 }

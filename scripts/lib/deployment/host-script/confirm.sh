@@ -158,16 +158,19 @@ new_table() {
 # Input after the fence: keep GENERATION …: every other one that is over is removed.
 verb_prune() {
   check_fence
-  kept=' '
+  kept=' ' has_pending=''
   while IFS=$TAB read -r _ keep_name; do kept="$kept$keep_name "; done
   list_generations
   for each in $generations; do
-    case $kept in *" $each "*) continue ;; esac
     state_of "$each"
-    case $state in
-    done | reverted) rm -rf "$S/generations/$each" ;;
+    case $state:$kept in
+    done:*" $each "* | reverted:*" $each "*) ;;
+    done:* | reverted:*) rm -rf "$S/generations/$each" ;;
+    *) has_pending=yes ;;
     esac
   done
   rm -f "$S/failed"
+  # A later run never rolls the confirmed steps of this one back.
+  [ ! -d "$R/run/quorate-state" ] || [ -n "$has_pending" ] || rm -rf "$R/run/quorate-state"
   record pruned
 }

@@ -2,6 +2,7 @@
 import activate from './activate.sh'
 import arm from './arm.sh'
 import base from './base.sh'
+import bootGuard from './boot-guard.sh'
 import cluster from './cluster.sh'
 import clusterCopies from './cluster-copies.sh'
 import confirm from './confirm.sh'
@@ -23,8 +24,12 @@ import revert from './revert.sh'
 import serials from './serials.sh'
 import sharedLock from './shared-lock.sh'
 import stage from './stage.sh'
+import stateDifferences from './state-differences.sh'
+import stateRestore from './state-restore.sh'
+import stateSnapshot from './state-snapshot.sh'
 import takePlace from './take-place.sh'
 import task from './task.sh'
+import unitState from './unit-state.sh'
 
 const tools = [
   base,
@@ -43,6 +48,7 @@ const tools = [
   packages,
   task,
 ]
-const phases = [stage, probe, arm, activate, confirm, lockstep, revert, clusterCopies, record, release]
+const runningState = [unitState, stateSnapshot, stateDifferences, stateRestore]
+const phases = [stage, probe, arm, bootGuard, activate, confirm, lockstep, revert, clusterCopies, record, release]
 
-export const hostScript = [...tools, ...phases, main].map(({ text }) => text).join('\n')
+export const hostScript = [...tools, ...runningState, ...phases, main].map(({ text }) => text).join('\n')

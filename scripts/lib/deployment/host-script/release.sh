@@ -32,7 +32,6 @@ list_state() {
   done
   set -f
 }
-guard_file=/etc/systemd/system/quorate-guard.service
 
 # What stays, and where it once was.
 show_kept() {
@@ -75,6 +74,7 @@ refuse_unless_over() {
 }
 
 remove_guard() {
+  rm -f "$R$early_guard_file" 2>"$T/err" || return 1
   [ -e "$R$guard_file" ] || return 0
   systemctl disable quorate-guard.service >/dev/null 2>"$T/err" </dev/null 9>&- && rm -f "$R$guard_file" 2>"$T/err" &&
     sync "$R${guard_file%/*}" && systemctl daemon-reload >/dev/null 2>"$T/err" </dev/null 9>&-
@@ -89,7 +89,7 @@ remove_state() {
     [ "$each" = lock ] || rm -rf "${S:?}/$each" 2>"$T/err" || return 1
   done
   set +f
-  for each in "$R"/run/quorate.??????; do
+  for each in "$R"/run/quorate.?????? "$R/run/quorate-state"; do
     [ "$each" = "$T" ] || rm -rf "$each"
   done
   set -f

@@ -23,22 +23,6 @@ verb_timer() {
   }
 }
 
-# At boot, before the network: units are not told anything, they will start with the old files.
-verb_guard() {
-  patient=yes
-  ha_guard
-  list_generations
-  for each in $generations; do
-    state_of "$each"
-    case $state in
-    armed | prepared | reverting)
-      choose "$each"
-      revert "$each" guard
-      ;;
-    esac
-  done
-}
-
 # $1 generation, $2 by whom. Can be broken off anywhere and begun again. What a deployer begins and does not end the timer ends: it runs until all is back.
 revert() {
   scratch
@@ -65,13 +49,9 @@ revert() {
     ;;
   *) refuse overtaken "generation $1 is $state" ;;
   esac
-  end_journal_line
-  note "reverting by $2"
-  unlock
-  ask_what_is_there
-  stuck=
-  trouble=
-  unstopped=$NL
+  begin_rollback "$2"
+  begin_state_rollback
+  [ "$2" != guard ] || find_files_read main
   later=
   if [ "$2" = guard ] && is_lockstep && grep -q ' begin$' "$G/journal"; then later=yes; fi
   [ -n "$later" ] || acts_before "$2"
@@ -82,23 +62,40 @@ revert() {
   restore_copies "$2"
   restore_pmxcfs "$2"
   ! units_changed || systemctl daemon-reload </dev/null >/dev/null 2>&1
+  reboot_if_read "$1"
   [ -n "$later" ] || acts_after "$2"
+  [ "$2" = guard ] || [ -n "$stuck$trouble" ] || compare_units
+  restore_state
   [ -n "$stuck" ] || own_what_is_back || stuck=' /var/lib/quorate/files'
   if [ -n "$later" ]; then
     start_later "$1"
     return 0
   fi
-  if [ -n "$stuck$trouble" ]; then
+  if [ -n "$stuck$trouble$differences" ]; then
+    if [ -n "$stuck" ]; then stuck_are=files; elif [ -n "$trouble" ]; then stuck_are=units; else stuck_are=state; fi
+    [ -z "$differences" ] || trouble="$trouble${trouble:+;} $differences"
     note "stuck$stuck$trouble"
     try_again "$1" "$2"
-    if [ -n "$stuck" ]; then stuck_are=files; else stuck_are=units; fi
     record stuck "$(printf '%s' "$stuck$trouble" | base64 -w0)" "$stuck_are" "$again_pause"
+    return 0
+  fi
+  if [ -n "$has_deferred" ]; then
+    rerun_after_boot "$1"
     return 0
   fi
   turn reverting reverted || refuse state "generation $1 cannot be closed"
   [ "$2" != deployer ] || stop_timer "$1"
   show_left
   record reverted "$2"
+}
+
+# $1 by whom, with the lock, which it releases.
+begin_rollback() {
+  end_journal_line
+  note "reverting by $1"
+  unlock
+  ask_what_is_there
+  stuck='' trouble='' has_deferred='' unstopped=$NL
 }
 
 # $1 generation, prepared. Its timer may have fired already, and has only stopped the units then.
@@ -153,12 +150,13 @@ show_trouble() {
 # Whether a deployer has come in after a try that did not succeed.
 was_reached() { sed -n '/^stuck/,$p' "$G/journal" | grep -qx 'reverting by deployer'; }
 
-# $1 unit: sets was_active and was_enabled. Where that is not written down, or lost, units whose files were there before were at work.
+# $1 unit: sets was_active and was_enabled, and was_saved if they were recorded. Where that is not written down, or lost, units whose files were there before were at work.
 was() {
   was_active=
   [ ! -f "$G/units" ] || while IFS=' ' read -r was_unit was_a was_e; do
     if [ "$was_unit" = "$1" ]; then was_active=$was_a was_enabled=$was_e; fi
   done <"$G/units"
+  was_saved=$was_active
   [ -z "$was_active" ] || return 0
   was_active=inactive was_enabled=disabled
   find_plan
@@ -222,6 +220,10 @@ was_told() {
 # is back already may be what the others wait for. Whoever then began with files missing, or did not stop when it had to, is told once more.
 undo_once() {
   was_told "$act_name" || return 0
+  if [ "$1:$2" = tell_again:guard ] && [ "$3" != systemctl ] && is_planned rerun; then
+    has_deferred=yes
+    return 0
+  fi
   undo_phase=$1 undo_by=$2
   case $1:$stuck in
   stop_what_was_not_there:*) undo_mark="$act_name stopped" ;;
@@ -255,6 +257,9 @@ stop_what_was_not_there() {
   start | restart | reload) [ "$was_active" = active ] || [ "$1" = guard ] || undo systemctl stop "$4" ;;
   enable) [ "$was_enabled" = enabled ] || undo systemctl disable "$4" ;;
   esac
+  case $1:$3:$was_active:$was_enabled in
+  guard:enable:inactive:disabled | guard:*start:inactive:disabled) cancel_start "$4" ;;
+  esac
 }
 
 # Exactly those that were told are told again, now that the old files are back.
@@ -263,10 +268,14 @@ tell_again() {
   shift
   if [ "$1" = systemctl ] && [ $# -eq 3 ]; then
     was "$3"
-    case $2 in
-    disable) [ "$was_enabled" != enabled ] || undo systemctl enable "$3" ;;
-    start | stop | restart | reload)
-      [ "$was_active" = active ] && [ "$tell_by" != guard ] || return 0
+    case $tell_by:$2 in
+    # systemd queued this boot's jobs while the unit was disabled or its file was missing.
+    guard:disable) [ "$was_enabled" != enabled ] || { undo systemctl enable "$3" && undo systemctl --no-block start "$3"; } ;;
+    guard:stop) [ "$was_active:$was_saved" != active:active ] || undo systemctl --no-block start "$3" ;;
+    guard:*) ;;
+    *:disable) [ "$was_enabled" != enabled ] || undo systemctl enable "$3" ;;
+    *:start | *:stop | *:restart | *:reload)
+      [ "$was_active" = active ] || return 0
       # A unit that died often lately is not started again unless this is forgotten.
       systemctl reset-failed "$3" >/dev/null 2>&1 </dev/null
       case $2 in

@@ -48,7 +48,8 @@ file_line() {
 
 # $1 generation. Input: file …, act ARGUMENT …, copied ARGUMENT … (what is told where a copy had to be put back without pmxcfs),
 # first ARGUMENT … (what is told before anybody's files change), lockstep (it changes in turn with other hosts), strange PATH (somebody edited it
-# since we wrote it), made PATH (a folder that has to be there before anything is told), among PATH (others write it too), sum NAME HASH. All of it is kept as the generation's plan.
+# since we wrote it), made PATH (a folder that has to be there before anything is told), among PATH (others write it too), state KIND … (running state
+# that it may change), rerun (its commands run again after a rollback at boot), undoes GENERATION (a confirmed one that it rolls back; after the acts, oldest first), sum NAME HASH. All of it is kept as the generation's plan.
 verb_stage() {
   check_fence
   choose "$1"
@@ -72,8 +73,9 @@ verb_stage() {
       ;;
     fence) ;;
     sum) has_to_hold "$G/$2" "$3" ;;
-    act | copied | first | lockstep | made | strange | among) printf '%s\n' "$line" >>"$G/plan" || refuse state 'the plan cannot be written down' ;;
-    *) refuse input 'stage knows file, act, copied, first, lockstep, made, strange, among and sum' ;;
+    undoes) stage_undo "$2" >>"$G/plan" || refuse state 'the plan cannot be written down' ;;
+    act | copied | first | lockstep | made | strange | among | state | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'the plan cannot be written down' ;;
+    *) refuse input 'stage knows file, act, copied, first, lockstep, made, strange, among, state, rerun, undoes and sum' ;;
     esac
   done
   refuse_unless_whole
@@ -86,6 +88,15 @@ verb_stage() {
   } || refuse state 'the staged files cannot be made to last'
   { : >"$G/staged" && sync "$G/staged" "$G"; } || refuse state 'cannot mark the generation as staged'
   record staged
+}
+
+# $1 a confirmed generation that this one rolls back. Prints further lines of the plan: the running state that it changed, and actions for its units.
+stage_undo() {
+  case $1 in *[!a-z0-9-]*) return 1 ;; esac
+  record undoes "$1" && print_unit_undo "$1" || return 1
+  grep -s "^state$TAB" "$S/generations/$1/plan" | while IFS= read -r state_line; do
+    is_line "$state_line" "$NL$input$NL" || printf '%s\n' "$state_line" || exit 1
+  done
 }
 
 # $1 file, $2 the content that it should have.

@@ -1,5 +1,6 @@
 /** With which exit code a run ends, and what it says: 3 where all is as before, 4 where a person has to look first. */
 import { jointsOf, type Joint } from '../../rollout/steps/joint.ts'
+import { irreversibleIn } from '../../rollout/steps/rollback.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import type { Ending } from '../outcome.ts'
 import type { Course } from '../step/course.ts'
@@ -29,7 +30,10 @@ function endingOf({ ids, parts, writes }: Joint, end: Exclude<StepEnd, { readonl
     return { failure, exit: end.exit }
   }
   const known = Object.values(end.hosts).every(({ state }) => state === 'reverted')
-  const now = Object.entries(end.hosts).map(([host, { detail }]) => `${host}: ${detail}`)
+  const now = [
+    ...Object.entries(end.hosts).map(([host, { detail }]) => `${host}: ${detail}`),
+    ...irreversibleIn([{ writes }]).map((what) => `the rollback does not undo ${what}`),
+  ]
   const open = Object.keys(end.hosts).filter((host) => end.hosts[host]?.state !== 'reverted')
   const next = known
     ? `${end.disturbed === true ? 'see who else is at work there' : 'fix what is wrong, in the lab or on the host'}, and deploy again`

@@ -64,7 +64,10 @@ async function revertHost(tools: Tools, stage: Laid, until: number): Promise<Rev
       return state === 'reverted' ? byItself : unknown(host, state)
     }
   }
-  return unknown(host, state)
+  // The host answers again, but its timer has not finished: it says what is left.
+  const last = state === 'reverting' ? await ask(tools, stage) : null
+  if (last === null) return unknown(host, state)
+  return last.state === 'stuck' ? stillStuck(host, last.why) : last
 }
 
 /** The host goes on by itself. What stood in its way, another ifreload or a lost quorum, may be over soon. */
@@ -83,7 +86,10 @@ async function ownTries(tools: Tools, stage: Laid, stuck: Stuck): Promise<Revert
   const last = (await ask(tools, stage)) ?? (isBack ? byItself : null)
   if (last?.state === 'reverted' && isBack) return { ...last, detail: `${last.detail}, not at the first try` }
   if (last !== null && last.state !== 'stuck') return last
-  const { why } = last ?? { why: stuck }
+  return stillStuck(host, last?.why ?? stuck)
+}
+
+function stillStuck(host: string, why: Stuck): Reverted {
   return {
     state: 'unknown',
     detail: `cannot be taken back yet: ${why.what}; ${standsText(why)}; ${triesText(host, why)}. ${remedyFor(host, why)}`,

@@ -9,6 +9,7 @@ import { refusalText } from './refusal-text.ts'
 import { shortRows } from '../short-rows.ts'
 import { durationText, stepNumbers, stepWords } from '../step-numbers.ts'
 import { textTable } from './text-table.ts'
+import { irreversibleLines } from './irreversible-text.ts'
 import { waysLines } from './ways-text.ts'
 import { plural } from '../../plural.ts'
 
@@ -159,7 +160,7 @@ function safety(steps: readonly Step[]): string {
   const why = [...new Set(steps.flatMap((step) => step.because))]
   const more = why.length > reasonsShown ? [`… and ${why.length - reasonsShown} more reasons: --json has all`] : []
   const reasons = why.slice(0, reasonsShown).map((reason) => `${reason}.`)
-  return [...lines, ...reasons, ...more, ...waysLines(steps)].join('\n')
+  return [...lines, ...reasons, ...more, ...waysLines(steps), ...irreversibleLines(steps)].join('\n')
 }
 
 /** Where one more failure would be one too many. */

@@ -5,6 +5,7 @@
 import type { Id } from '../../../../renderers/renderer.ts'
 import { byCodeUnits } from '../../bundle/canonical.ts'
 import { mergedActs } from './acts.ts'
+import { mergeRollbacks } from './rollback.ts'
 import { grouped } from '../grouped.ts'
 import type { GroupMargin, Rollout, Step } from '../rollout.ts'
 
@@ -41,6 +42,7 @@ function joined(steps: readonly Step[]): Joint {
         host: writes[0]?.host ?? '',
         changes: writes.flatMap(({ changes }) => changes),
         acts: mergedActs(writes.map(({ acts }) => acts)),
+        ...mergeRollbacks(writes.flatMap(({ rollback }) => rollback ?? [])),
       },
     ],
     affects: all(({ affects }) => affects),

@@ -3,6 +3,7 @@ import { compare } from '../../../bundle/compare.ts'
 import type { Bundle, Rendering } from '../../../bundle/rendering.ts'
 import { plan } from '../../../rollout/plan.ts'
 import { jointsOf } from '../../../rollout/steps/joint.ts'
+import { irreversibleIn } from '../../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../../rollout/rollout.ts'
 import { closed, stands, type Failed } from '../exit-code.ts'
 import { carryOutAll } from '../waves.ts'
@@ -52,8 +53,11 @@ export async function takeBack(run: Begun, course: Course, failed: Failed): Prom
     if (!stuck.includes(step)) progress.back.set(step.id, 'reverted')
     else if (isTouched(step, back, ends)) progress.back.set(step.id, 'unknown')
   }
-  if (again === null && stuck.length === 0)
-    return closed(ending, `${steps} ${isOne ? 'was' : 'were'} taken back: all hosts are as before`)
+  if (again === null && stuck.length === 0) {
+    const irreversible = irreversibleIn(confirmed)
+    const except = irreversible.length === 0 ? '' : `, except for ${irreversible.join('; ')}`
+    return closed(ending, `${steps} ${isOne ? 'was' : 'were'} taken back: all hosts are as before${except}`)
+  }
   if (again === null)
     return stands(ending, `of ${steps}, ${stuck.map(({ id }) => id).join(', ')} could not be taken back completely`)
   const { what, now, next } = again.ending.failure

@@ -1,7 +1,7 @@
 /** Puts what a host will hold beside what it holds: uploaded, verified on the host, made to last. Nothing is in place yet. */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path/posix'
-import type { Act, Probe } from '../../../../../renderers/renderer.ts'
+import type { Act, Probe, Rollback } from '../../../../../renderers/renderer.ts'
 import { FailureError } from '../../../failure.ts'
 import { hostScript } from '../../host-script/host-script.ts'
 import type { Fields } from '../../host/host-side.ts'
@@ -16,6 +16,10 @@ export interface Stage {
   readonly generation: string
   readonly files: readonly StagedFile[]
   readonly acts: readonly Act[]
+  /** The running state that the host saves before the step. */
+  readonly rollback?: Rollback
+  /** Confirmed generations that this one rolls back, oldest first. The host also restores the running state that they changed. */
+  readonly undoes?: readonly string[]
   /** Folders that are made before anything is told, and stay. */
   readonly made?: readonly string[]
   /** What is told where a copy had to be put back. */
@@ -101,7 +105,16 @@ export async function stage(session: Session, wanted: Stage): Promise<void> {
   const made = (wanted.made ?? []).map((path) => ['made', path])
   const unmanaged = (wanted.unmanaged ?? []).map((path) => ['strange', path])
   const among = wanted.files.flatMap(({ path, amongOthers }) => (amongOthers === true ? [['among', path]] : []))
-  const lines = [...wanted.files.map(fileLine), ...turn, ...made, ...told, ...unmanaged, ...among, ...sums]
+  const lines = [
+    ...wanted.files.map(fileLine),
+    ...turn,
+    ...made,
+    ...told,
+    ...stateLines(wanted),
+    ...unmanaged,
+    ...among,
+    ...sums,
+  ]
   await session.write(host, 'stage', [generation], lines, stageMs)
 }
 
@@ -125,6 +138,16 @@ export async function validate(
 /** An act as the argument vector that the host runs. */
 function actLine(kind: 'act' | 'copied' | 'first', act: Act): Fields {
   return 'run' in act ? [kind, ...fieldsOf(act.run)] : [kind, 'systemctl', act.do, act.unit]
+}
+
+function stateLines({ rollback = {}, undoes = [] }: Stage): readonly Fields[] {
+  const { state = [], created = [], rerun } = rollback
+  return [
+    ...state.map((kind) => ['state', kind]),
+    ...created.map(({ path, unit }) => ['state', 'file', path, unit]),
+    ...(rerun === true ? [['rerun']] : []),
+    ...undoes.map((generation) => ['undoes', generation]),
+  ]
 }
 
 function fileLine(file: StagedFile, index: number): Fields {

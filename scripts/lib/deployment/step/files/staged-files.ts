@@ -57,6 +57,8 @@ export async function stageOf(
     files: [...files, ...kept.map(keptFile)],
     acts: course.oldBytes === null ? withFirstStart(acts, course.facts.get(host)?.heldBack ?? []) : acts,
     made: step.parts.flatMap((part) => (partIn(target, part) ?? partIn(before ?? undefined, part))?.needs.made ?? []),
+    ...(write.rollback === undefined ? {} : { rollback: write.rollback }),
+    undoes: undoneGenerations(course, step, write),
     copied: [],
     ...(step.lockstep === undefined ? {} : { inTurn: { first: step.lockstep.stop[host] ?? [] } }),
     unmanaged: [
@@ -68,6 +70,13 @@ export async function stageOf(
     ],
     record: { manifest: `${canonicalJson(manifest)}\n`, deployed: `${canonicalJson(deployed)}\n` },
   }
+}
+
+/** Cluster membership is left out: its daemon may only be started or stopped by a step that the planner has checked. */
+function undoneGenerations({ oldBytes }: Course, { layer }: Joint, { host, changes }: Write): readonly string[] {
+  if (oldBytes === null || layer === 8) return []
+  const generations = changes.flatMap(({ path }) => oldBytes.get(`${host}:${path}`)?.split('/')[0] ?? [])
+  return [...new Set(generations)].toSorted()
 }
 
 function stagedFile(course: Course, change: Change, fresh: Look): StagedFile {

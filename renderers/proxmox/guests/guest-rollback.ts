@@ -1,0 +1,52 @@
+/** What a rollback does about a change to a guest's settings. */
+import type { Activation, Rollback } from '../../renderer.ts'
+import type { ProxmoxSettings } from '../settings.ts'
+
+const guestPath = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/
+
+type GuestConfig = ReadonlyMap<string, string>
+
+export function guestRollback({ files, before, after }: Activation<ProxmoxSettings>): Rollback {
+  const vmids = files.flatMap(({ path }) => guestPath.exec(path)?.[1] ?? [])
+  const irreversible = vmids.flatMap((vmid) => {
+    const [old, next] = [configOf(before, vmid), configOf(after, vmid)]
+    return old === null || next === null ? [] : irreversibleChanges(`guest ${vmid}`, old, next)
+  })
+  return vmids.length === 0 ? {} : { state: ['guests'], irreversible }
+}
+
+/** Proxmox VE shrinks no disk, quorate deletes none, and the replicas of a removed job are deleted. */
+function irreversibleChanges(guest: string, old: GuestConfig, next: GuestConfig): readonly string[] {
+  const disks = [...next].flatMap(([key, value]) => {
+    if (key !== 'disk' && !key.startsWith('mount/')) return []
+    const disk = key === 'disk' ? 'disk' : `disk at ${key.slice('mount'.length)}`
+    const was = old.get(key)
+    if (was === undefined) return key === 'disk' ? [] : [`the new ${disk} of ${guest}`]
+    return sizeOf(was) === sizeOf(value) ? [] : [`the larger ${disk} of ${guest}`]
+  })
+  const kept = replicaNodes(next)
+  const dropped = replicaNodes(old).filter((node) => !kept.includes(node))
+  return [...disks, ...(dropped.length === 0 ? [] : [`the deletion of replicas of ${guest}`])]
+}
+
+/** Each guest is a step of its own, and a lab may have thousands. */
+const linesByVmid = new WeakMap<ProxmoxSettings, ReadonlyMap<string | undefined, readonly string[]>>()
+
+function configOf(settings: ProxmoxSettings | null, vmid: string): GuestConfig | null {
+  if (settings === null) return null
+  const index =
+    linesByVmid.get(settings) ?? new Map(settings.guests.map(({ path, lines }) => [guestPath.exec(path)?.[1], lines]))
+  linesByVmid.set(settings, index)
+  const pairs = index.get(vmid)?.map((line) => line.split(/: (.*)/, 2) as [string, string])
+  return pairs === undefined ? null : new Map(pairs)
+}
+
+/** "8G,backup=1" → "8G". */
+function sizeOf(disk: string): string {
+  return disk.replace(/,.*/, '')
+}
+
+/** The line is "copies: pve1,pve2 rate=…". */
+function replicaNodes(config: GuestConfig): readonly string[] {
+  return config.get('copies')?.split(' ')[0]?.split(',') ?? []
+}

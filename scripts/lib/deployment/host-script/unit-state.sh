@@ -1,0 +1,95 @@
+# Whether the units of a step are active and enabled: saved before activation, and compared after a rollback.
+
+# Which of the step's units are active and enabled now.
+remember_units() {
+  [ ! -e "$G/units" ] || return 0
+  remembered=$NL
+  read_plan
+  for line in $plan; do
+    IFS=$TAB
+    # shellcheck disable=SC2086
+    set -- $line
+    unset IFS
+    case $1:${2-}:$# in act:systemctl:4 | first:systemctl:4) ;; *) continue ;; esac
+    ! is_line "$4" "$remembered" || continue
+    remembered=$remembered$4$NL
+    if unit_is active "$4"; then unit_active=active; else unit_active=inactive; fi
+    if unit_is enabled "$4"; then unit_enabled=enabled; else unit_enabled=disabled; fi
+    printf '%s %s %s\n' "$4" "$unit_active" "$unit_enabled" || return 1
+  done >"$G/units.tmp" && in_its_place "$G/units"
+}
+
+# $1 active or enabled, $2 unit.
+unit_is() { systemctl "is-$1" "$2" >/dev/null 2>&1 </dev/null; }
+
+# After the actions of a rollback: systemctl may exit 0 although the unit has died since. Adds what differs to `trouble`.
+compare_units() {
+  compared=$NL
+  each_act compare_unit
+}
+
+# $1 … an action of the plan.
+compare_unit() {
+  [ "$1" = systemctl ] && [ $# -eq 3 ] && was_told "$act_name" || return 0
+  was "$3"
+  [ -n "$was_saved" ] || return 0
+  case $2:$was_enabled:$was_active in
+  enable:enabled:* | disable:enabled:*) restore_unit "$3" enabled yes enable ;;
+  enable:* | disable:*) restore_unit "$3" enabled no disable ;;
+  start:*:active | stop:*:active | restart:*:active | reload:*:active) restore_unit "$3" active yes start ;;
+  start:* | restart:* | reload:*) restore_unit "$3" active no stop ;;
+  esac
+}
+
+# $1 unit, $2 active or enabled, $3 yes or no: whether it was so before the step, $4 the systemctl command that restores that.
+restore_unit() {
+  ! is_line "$1 $2" "$compared" || return 0
+  compared=$compared$1\ $2$NL
+  ! is_unit_restored "$@" || return 0
+  again systemctl "$4" "$1"
+  ! is_unit_restored "$@" || return 0
+  if [ "$3" = yes ]; then unit_fault="it was $2 before the step, and is not now"; else unit_fault="it is $2, and was not before the step"; fi
+  trouble="$trouble systemctl $4 $1 ($unit_fault)"
+}
+
+is_unit_restored() {
+  if unit_is "$2" "$1"; then [ "$3" = yes ]; else [ "$3" = no ]; fi
+}
+
+# $1 a confirmed generation that the staged one rolls back. Prints the actions that are missing to leave its units as it found them. `undone_units` lists the units that
+# an older generation has decided on.
+print_unit_undo() {
+  undone=$S/generations/$1
+  [ -f "$undone/units" ] || return 0
+  while IFS=' ' read -r undone_unit undone_active undone_enabled; do
+    ! is_line "$undone_unit" "$undone_units" || continue
+    undone_units=$undone_units$undone_unit$NL
+    case $undone_enabled in
+    enabled) will_run enable || ! { has_run disable || will_run disable; } || print_act enable ;;
+    *) will_run enable disable || ! has_run enable || print_act disable ;;
+    esac || return 1
+    case $undone_active in
+    active) will_run start restart || ! { has_run stop || { will_run stop && unit_is active "$undone_unit"; }; } || print_act start ;;
+    *) will_run start restart reload stop || ! has_run start restart || ! unit_is active "$undone_unit" || print_act stop ;;
+    esac || return 1
+  done <"$undone/units"
+}
+undone_units=$NL
+
+# $1 … systemctl commands: whether the staged generation runs one of them on undone_unit.
+will_run() {
+  for unit_command; do
+    ! is_line "act${TAB}systemctl$TAB$unit_command$TAB$undone_unit" "$NL$input$NL" || return 0
+  done
+  return 1
+}
+
+# The same for the generation that is rolled back.
+has_run() {
+  for unit_command; do
+    ! grep -qsxF "act${TAB}systemctl$TAB$unit_command$TAB$undone_unit" "$undone/plan" || return 0
+  done
+  return 1
+}
+
+print_act() { record act systemctl "$1" "$undone_unit"; }

@@ -1,0 +1,61 @@
+/** A local host whose ip, nft, iptables, sysctl and wg are the real programs, in a network namespace of its own. systemd stays a test double. */
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { missing } from '../renderers/daemons/namespace.ts'
+import { localHost, type LocalHost } from './local-host.ts'
+
+export interface KernelHost extends LocalHost {
+  /** Runs shell lines in the namespace, as another program on the host would, and returns their output. */
+  run(lines: string): string
+}
+
+export const kernelHostSkip = missing('ip', 'nft', 'iptables-nft-save', 'sysctl', 'wg', 'wireguard-go', 'nsenter')
+
+const path = 'PATH=/usr/sbin:/usr/bin:/sbin:/bin'
+const programs = [
+  'ip',
+  'nft',
+  'wg',
+  ...['ip', 'ip6'].flatMap((ip) => [`${ip}tables-nft-save`, `${ip}tables-nft-restore`]),
+]
+
+/** It has the NIC eno1 with a default route, and the WireGuard interface wg0. */
+const setup = `set -e
+mount -t tmpfs none /run
+ip link set lo up
+ip link add eno1 type veth peer name cable
+ip link set cable up
+ip link set eno1 up
+ip address add 192.0.2.11/24 dev eno1
+ip address add 2001:db8::11/64 dev eno1 nodad
+ip route add default via 192.0.2.1 dev eno1 proto kernel onlink
+ip -6 route add default via 2001:db8::1 dev eno1
+wireguard-go wg0 >/dev/null 2>&1
+echo ready
+exec cat`
+
+export async function kernelHost(): Promise<KernelHost> {
+  // Everything in the namespaces ends with their first process, which ends with its input.
+  const holder = spawn('unshare', ['-rnmp', '--fork', '--kill-child', 'env', path, 'sh', '-c', setup], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  })
+  const [first] = await Promise.race([once(holder.stdout, 'data'), once(holder, 'close')])
+  if (String(first) !== 'ready\n') throw new Error('the namespace could not be set up')
+  const enter = ['nsenter', '-t', String(holder.pid), '-U', '-n', '-m', '--preserve-credentials', 'env', path]
+  const host = await localHost()
+  for (const program of programs) host.replace(program, `exec ${enter.join(' ')} ${program} "$@"`)
+  // All other variables belong to the machine that runs the test.
+  host.replace('sysctl', `[ "$1" != -a ] || set -- -a --pattern '^net[.]'\nexec ${enter.join(' ')} sysctl "$@"`)
+  return {
+    ...host,
+    run: (lines) =>
+      execFileSync('/usr/bin/env', [...enter, 'sh', '-ec', lines], {
+        encoding: 'utf8',
+        stdio: ['ignore', 'pipe', 'pipe'],
+      }),
+    close() {
+      holder.stdin.end()
+      host.close()
+    },
+  }
+}
