@@ -18,12 +18,10 @@ export function reload(vpn: Vpn): Effect {
   return { acts: [daemonReload, ...acts], interrupts: away(vpn), maxSeconds: 10 }
 }
 
-/** Only what it knows of a peer changes. */
+/** Only what it knows of a peer changes. The drop-in may change in the same step, after an update of quorate. */
 export function meet(vpn: Vpn): Effect {
-  return { acts: [{ unit: unitOf(vpn), do: 'reload' }], interrupts: [], maxSeconds: 0 }
+  return { acts: [daemonReload, { unit: unitOf(vpn), do: 'reload' }], interrupts: [], maxSeconds: 0 }
 }
 
-/** For a shell. "wg-quick down" needs the file, which is gone by then. */
-export function takeDown(vpn: Vpn): string {
-  return `wg show interfaces | xargs -n 1 | grep -xE "${vpn.interface}(-[0-9]+)?" | xargs -r -n 1 ip link del dev`
-}
+/** The unit's drop-in matters only at the next start, reload or stop. */
+export const rereadUnit: Effect = { acts: [daemonReload], interrupts: [], maxSeconds: 0 }

@@ -6,6 +6,7 @@ import { addressThere } from '../shared/network/address-there.ts'
 import {
   hostPlace,
   networkPlace,
+  quiet,
   servicePlace,
   template,
   type Effect,
@@ -19,7 +20,8 @@ import { unitActive } from '../shared/units/unit-active.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
 import babeldConf from './babeld.conf.njk'
 import babeldService from './babeld.service.njk'
-import { away, reload, takeDown, unitOf } from './effects.ts'
+import { away, reload, rereadUnit, unitOf } from './effects.ts'
+import { detourName, detourNamesAreFree, takeDown } from './own-interfaces.ts'
 import { endpointFor, highestId, type Peer, type Vpn } from './settings.ts'
 import sync from './sync.sh'
 import dropIn from './unit.njk'
@@ -50,14 +52,17 @@ function tunnel(vpn: Vpn): Part {
       script: null,
       peers: [far],
     }
-    return file(`${folder}/${name}-${peer.id}.conf`, template(conf, values))
+    return file(`${folder}/${detourName(name, peer)}.conf`, template(conf, values))
   })
   return {
     id: `wireguard.${vpn.network}`,
     layer: 4,
     reach: 'host',
     files: [
-      file(`/etc/systemd/system/${unit}.d/quorate.conf`, template(dropIn, { script, down: takeDown(vpn) })),
+      fileOf(vpn, rereadUnit)(
+        `/etc/systemd/system/${unit}.d/quorate.conf`,
+        template(dropIn, { script, down: takeDown(vpn) }),
+      ),
       file(
         `/etc/wireguard/${name}.conf`,
         template(conf, {
@@ -70,7 +75,7 @@ function tunnel(vpn: Vpn): Part {
       ),
       ...lines,
       file(`${folder}/key`, [keyOf(vpn, self, 'private'), '\n']),
-      file(script, [sync.text]),
+      fileOf(vpn, quiet)(script, [sync.text]),
     ],
     onRemove: {
       ...effect,
@@ -82,7 +87,7 @@ function tunnel(vpn: Vpn): Part {
       installed: { 'wireguard-go': '/usr/bin/wireguard-go' },
       directories: [],
     },
-    check: [noFabric(vpn), noStanza(vpn)],
+    check: [noFabric(vpn), noStanza(vpn), ...(vpn.detours ? [detourNamesAreFree(vpn)] : [])],
     probe: addressesThere(vpn),
   }
 }
@@ -92,7 +97,7 @@ function routing(vpn: Vpn): Part {
   // Meanwhile packets go straight to their peer, also where that line is broken.
   const effect: Effect = { acts: [daemonReload, { unit, do: 'restart' }], interrupts: away(vpn), maxSeconds: 60 }
   const file = fileOf(vpn, effect)
-  const interfaces = Array.from({ length: highestId }, (_, index) => `${vpn.interface}-${index + 1}`)
+  const interfaces = Array.from({ length: highestId }, (_, index) => detourName(vpn.interface, { id: index + 1 }))
   const { subnets } = vpn
   return {
     id: `wireguard.${vpn.network}.detours`,
@@ -151,7 +156,7 @@ function noStanza({ interface: name }: Vpn): Probe {
   const run = [
     'grep',
     '-qrsE',
-    `^[[:space:]]*iface[[:space:]]+${name}([[:space:]]|$)`,
+    `^[[:space:]]*iface[[:space:]]+${escapeDots(name)}([[:space:]]|$)`,
     '/etc/network/interfaces',
     '/etc/network/interfaces.d',
   ]
@@ -161,8 +166,13 @@ function noStanza({ interface: name }: Vpn): Probe {
 function noFabric({ interface: name, port }: Vpn): Probe {
   return {
     title: `no SDN fabric of Proxmox VE has the interface ${name} or the port ${port}`,
-    run: ['grep', '-sE', `(name=${name}|listen.port=${port})(,|$)`, '/etc/pve/sdn/fabrics.cfg'],
+    run: ['grep', '-sE', `(name=${escapeDots(name)}|listen.port=${port})(,|$)`, '/etc/pve/sdn/fabrics.cfg'],
     exit: [1, 2],
     withinSeconds: 0,
   }
+}
+
+/** The dot is the only character of an interface name that is special in a regular expression. */
+function escapeDots(name: string): string {
+  return name.replaceAll('.', String.raw`\.`)
 }

@@ -9,6 +9,7 @@ import {
   type Lab,
 } from '../renderer.ts'
 import { carrierProblems, uncarried, wayProblems } from '../shared/network/vpn-problems.ts'
+import { nameProblems } from './name-problems.ts'
 import type { WireguardService } from './schema.ts'
 import { endpointFor, highestId, settings } from './settings.ts'
 
@@ -24,7 +25,12 @@ export function problems(lab: Lab): readonly Finding[] {
   if (found.some(({ severity }) => severity === 'error')) return found
   return [
     ...found,
-    ...names.flatMap((name) => [...bridged(lab, name), ...ports(service, name), ...detours(lab, service, name)]),
+    ...names.flatMap((name) => [
+      ...bridged(lab, name),
+      ...ports(service, name),
+      ...detours(lab, service, name),
+      ...nameProblems(lab, service, name),
+    ]),
     ...strangers(lab),
   ]
 }

@@ -991,6 +991,7 @@ const planted: readonly Planted[] = [
   ['backups-nowhere', 'proxmox', office, pve('backups'), { storage: 'fast' }, /no storage "fast" that holds backups/],
   ['backups-on-the-node', 'proxmox', office, pve('backups'), { storage: 'local' }, /takes them along when it dies/],
   ['routed-only', 'wireguard', tunnel, ['networks', 'fast', 'bridge'], 'vmbr2', /can have no bridge/],
+  ['name-of-a-detour', 'wireguard', tunnel, ['networks', 'public', 'bridge'], 'fast-2', /detour over n2/],
   ['no-detours', 'wireguard', tunnel, ['hosts', 'n2', 'id'], 33, /32 at most/],
   ['survives-without-backup', 'proxmox', office, ['hosts', 'files1', 'guest', 'lossMinutes'], 15, /has no backup/],
   [

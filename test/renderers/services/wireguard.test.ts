@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { RunningHost } from '../../../renderers/renderer.ts'
+import { wireguard } from '../../../renderers/wireguard/index.ts'
 import { reader } from '../../../renderers/wireguard/read.ts'
 import { compare } from '../../../scripts/lib/bundle/compare.ts'
 import { fill } from '../../../scripts/lib/bundle/fill.ts'
@@ -11,6 +12,7 @@ import { answered } from '../../../scripts/lib/repository/answered.ts'
 import { repositoryFiles } from '../../../scripts/lib/repository/repository-files.ts'
 import { plan } from '../../../scripts/lib/rollout/plan.ts'
 import { renderEdited, type Edit } from '../../twin/edited-lab.ts'
+import { changed } from '../changed.ts'
 import { otherAddress, otherPort, secondLink, withoutThird, withWireguard } from './wireguard-lab.ts'
 
 const labWith = (...edits: readonly Edit[]) =>
@@ -69,6 +71,33 @@ test('no change of a peer, an address, a port or a link restarts a tunnel, or ne
     assert.is(result.kind, 'rollout', JSON.stringify(result))
     assert.not.match(JSON.stringify(result), '"do":"restart"')
   }
+})
+
+test('a name that is reserved for detours is an error if the lab cannot have worked with it, and otherwise a warning', async () => {
+  const { lab } = await labWith()
+  const severities = (name: string, carrier: string, fast: object) => {
+    const renamed = changed(lab, ['networks', 'cluster'], { ...lab.networks['cluster'], interface: name, carrier })
+    const networks = { fast: { port: 51820, ...fast }, ...(carrier === 'wireguard' ? { cluster: { port: 655 } } : {}) }
+    const found = wireguard.problems?.(changed(renamed, ['services', 'wireguard', 'networks'], networks)) ?? []
+    return found.map(({ rule, severity }) => `${severity} ${rule}`)
+  }
+  const [error, warning] = [['error name-of-a-detour'], ['warning name-of-a-detour']]
+  assert.equal(severities('fast-2', 'wireguard', {}), error)
+  assert.equal(severities('fast-2', 'wireguard', { keys: 'secrets' }), warning)
+  assert.equal(severities('fast-2', 'tinc', { detours: true }), error)
+  assert.equal(severities('fast-9', 'tinc', { detours: true }), warning)
+  assert.equal(severities('fast-2', 'tinc', {}), [])
+  assert.equal(severities('fast-33', 'tinc', { detours: true }), [])
+  assert.equal(severities('fast-2b', 'wireguard', { detours: true }), [])
+})
+
+test('another script or drop-in, as after an update of quorate, interrupts no tunnel', async () => {
+  const { hosts } = (await labWith()).rendering
+  const files = hosts['pve1']?.parts.find(({ id }) => id === 'wireguard.fast')?.files ?? []
+  assert.equal(
+    files.filter(({ onChange }) => onChange.interrupts.length === 0).map(({ path }) => path),
+    ['/etc/systemd/system/wg-quick@fast.service.d/quorate.conf', '/etc/wireguard/fast.d/sync.sh'],
+  )
 })
 
 test('the votes do not move from one carrier to the other in place', async () => {

@@ -18,11 +18,22 @@ for_wg() {
     { print }'
 }
 
+exists() { ip link show dev "$1" >/dev/null 2>&1; }
+mark() { ip link set dev "$1" alias quorate-detour; }
+is_marked() { ip link show dev "$1" | grep -qx ' *alias quorate-detour'; }
+
+# Older releases set no mark. Their detours have this tunnel's key, and let babel's multicast address through.
+is_unmarked_detour() {
+  public=$(wg show "$1" public-key)
+  [ "$public" = "$(wg show "$main" public-key)" ] || [ "$public" = "$(wg pubkey <"$folder/key")" ] || return 1
+  wg show "$1" allowed-ips | grep -qF ff02::1:6/128
+}
+
 # $1 file.
 bring() {
   conf=$1
   name=$(basename "$conf" .conf)
-  ip link show dev "$name" >/dev/null 2>&1 || wg-quick up "$conf"
+  exists "$name" || wg-quick up "$conf"
   text=$(for_wg)
   printf '%s\n' "$text" | wg syncconf "$name" /dev/stdin
   for mtu in $(values MTU); do ip link set dev "$name" mtu "$mtu"; done
@@ -38,11 +49,22 @@ bring() {
 }
 
 key=$(cat "$folder/key")
-for name in $(wg show interfaces | tr ' ' '\n' | grep -xE "$main-[0-9]+"); do
-  [ -e "$folder/$name.conf" ] || ip link del dev "$name"
+for name in $(wg show interfaces); do
+  case $name in "$main"-[0-9] | "$main"-[0-9][0-9]) ;; *) continue ;; esac
+  is_marked "$name" || is_unmarked_detour "$name" || continue
+  if [ -e "$folder/$name.conf" ]; then mark "$name"; else ip link del dev "$name"; fi
 done
 for line in "$folder/$main"-*.conf; do
   [ -e "$line" ] || continue
+  name=$(basename "$line" .conf)
+  if ! exists "$name"; then
+    wg-quick up "$line"
+    mark "$name"
+  elif ! is_marked "$name"; then
+    # Not an error, because wg-quick would take the whole tunnel down.
+    echo "$main has no detour over $name, because quorate did not create that interface. Rename it, then run: systemctl reload wg-quick@$main" >&2
+    continue
+  fi
   bring "$line"
   echo 1 >"/proc/sys/net/ipv4/conf/$name/forwarding"
   # Peers learn where this node is from its next packet.
