@@ -33,7 +33,7 @@ copy_aside() {
   disk=${1%@*}
   booted=$(value quorate:boot "$1") || return 1
   aside=${disk%/*}/quorate-rescued-$booted-${disk##*/}
-  ! listed | grep -qF "$aside@" || return 0
+  ! listed | cut -d@ -f1 | grep -qxF "$aside" || return 0
   size=$(value referenced "$1") && free=$(value available "${disk%/*}") || return 1
   # A full pool would stop all other guests.
   if [ "$free" -lt $((2 * size)) ]; then

@@ -5,7 +5,8 @@ import * as assert from 'uvu/assert'
 import { watchParts } from '../../../renderers/proxmox/watch.ts'
 import { watchdog } from '../../../renderers/proxmox/ha/watchdog.ts'
 import { withCluster, type Cluster } from '../../deployment/labs/stand-in-cluster.ts'
-import { inNamespaceOfRoot, missing } from '../daemons/namespace.ts'
+import { unless } from '../../tools/unless.ts'
+import { inNamespace, inNamespaceOfRoot, missing } from '../daemons/namespace.ts'
 
 const conf = 'etc/pve/nodes/pve1/lxc/110.conf'
 
@@ -109,5 +110,22 @@ const why = missing('zfs-fuse') ?? (process.getuid?.() === 0 ? null : 'not root'
     assert.is(stdout, 'refused\nwaits for the cluster\nreceived\nonly here\nwent on\nonly here\n1\n', stderr)
   },
 )
+
+unless(missing('sh'), test)('a rescued disk in a pool with a longer name does not count for another pool', () => {
+  const script = `
+mount -t tmpfs tmpfs /mnt && mkdir -p /mnt/bin /mnt/etc/pve/local || exit 199
+cat >/mnt/bin/zfs <<'END'
+#!/bin/sh
+case $* in
+'list -H'*) printf 'tank/vm-110-disk-0@held\\t1\\nbigtank/quorate-rescued-1-vm-110-disk-0@held\\t1\\n' ;;
+*available*) echo 9 ;;
+get*) echo 1 ;;
+recv*) echo "$*" ;;
+esac
+END
+chmod +x /mnt/bin/zfs; QUORATE_ROOT=/mnt PATH=/mnt/bin:$PATH sh "$1" settle 0`
+  const { stdout, stderr } = inNamespace(script, join(import.meta.dirname, '../../../renderers/proxmox/rescue.sh'))
+  assert.is(stdout, 'recv -u tank/quorate-rescued-1-vm-110-disk-0\n', stderr)
+})
 
 test.run()
