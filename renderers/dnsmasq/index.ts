@@ -22,6 +22,7 @@ import { addressThere } from '../shared/network/address-there.ts'
 import { template } from '../shared/templates/template.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
+import { bindingChecks, bindingOf, restartDropIn } from './binding.ts'
 import conf from './dnsmasq.conf.njk'
 import { flows } from './flows.ts'
 import names from './names.njk'
@@ -61,7 +62,7 @@ function parts(host: string, mine: DnsmasqSettings): readonly Part[] {
       id: 'dnsmasq',
       layer: 2,
       reach: 'host',
-      files: filesOf(host, mine, from),
+      files: [...filesOf(host, mine, from), ...restartDropIn(unit, mine, from)],
       onRemove: {
         acts: unitGone(unit),
         interrupts: [memberId(host)],
@@ -77,6 +78,7 @@ function parts(host: string, mine: DnsmasqSettings): readonly Part[] {
           stderrNot: 'error|bad |unknown|illegal|cannot',
           withinSeconds: 0,
         },
+        ...bindingChecks(mine),
       ],
       probe: [
         unitActive(unit, 10),
@@ -95,7 +97,13 @@ function filesOf(host: string, mine: DnsmasqSettings, from: readonly Place[]): r
   }
   return [
     {
-      ...file(path, conf, { ...mine, ...offered(mine), namesPath, reservationsPath }, from, restart(host)),
+      ...file(
+        path,
+        conf,
+        { ...mine, ...offered(mine), ...bound(mine), namesPath, reservationsPath },
+        from,
+        restart(host),
+      ),
       syntax: { ...lines, between: '=', order: 'keys' },
     },
     { ...file(namesPath, names, { hosts: mine.hosts, domain: mine.domain }, from, reload), syntax: lines },
@@ -107,8 +115,15 @@ function filesOf(host: string, mine: DnsmasqSettings, from: readonly Place[]): r
  * An authoritative server answers what a client asks of another one with a refusal ("wrong server-ID"), and the client loses its address: dnsmasq(8)
  * has it for the only server of a network. A client that is not told the MTU sends packets of 1500 bytes, which a bridge with less drops without a word.
  */
-function offered({ amongOthers, mtu, options = [] }: DnsmasqSettings) {
-  return { isAuthoritative: amongOthers !== true, mtu: mtu ?? null, options }
+function offered({ amongOthers, mtu }: DnsmasqSettings) {
+  return { isAuthoritative: amongOthers !== true, mtu: mtu ?? null }
+}
+
+function bound(mine: DnsmasqSettings) {
+  const { lateInterface, ranges, options = [] } = mine
+  const binding = bindingOf(mine)
+  const followsInterface = binding === 'bind-dynamic' && lateInterface === 'vpn' && ranges.length > 0
+  return { binding, followsInterface, options: options.filter((line) => line !== binding) }
 }
 
 function groups(all: PerHost<DnsmasqSettings>): readonly Group[] {

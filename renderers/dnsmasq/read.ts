@@ -87,9 +87,10 @@ function service(
       unknown.every((others) => others.some((other) => other.at.path === conf && lineOf(other) === line)),
     )
     .filter((line) => isOption(line) && !saidByLab(line, true))
+  const lines = [...(servers.some(needsBindInterfaces) ? ['bind-interfaces'] : []), ...new Set(own)]
   const value: Json = {
     network,
-    ...(own.length === 0 ? {} : { options: [...new Set(own)] }),
+    ...(lines.length === 0 ? {} : { options: lines }),
     ...(asked.length === 0 ? {} : { upstream: asked }),
     ...(lease === undefined || lease === '12h' ? {} : { lease }),
     servers: Object.fromEntries(servers.map((server) => [server.host.name, serverOf(server, network, lab)])),
@@ -103,6 +104,12 @@ function service(
       }),
   )
   return { service: value, remarks, disagreements }
+}
+
+/** The lab keeps bind-interfaces if a file in dnsmasq.d sets it, which rules out bind-dynamic, or if quorate wrote the configuration with it. */
+function needsBindInterfaces({ options }: Server): boolean {
+  const isRendered = options.some((option) => lineOf(option) === 'addn-hosts=/etc/dnsmasq.names')
+  return options.some(({ key, at }) => key === 'bind-interfaces' && (isRendered || at.path !== conf))
 }
 
 /** What the lab writes of it are the lines that are there. */
@@ -201,6 +208,7 @@ function isKnown(option: Option, all: readonly Option[], lab: Lab): boolean {
   const { key, value } = option
   const usual: Readonly<Record<string, RegExp>> = {
     'addn-hosts': /^\/etc\/dnsmasq\.names$/,
+    'bind-dynamic': /^$/,
     'bind-interfaces': /^$/,
     'bogus-priv': /^$/,
     'dhcp-authoritative': /^$/,

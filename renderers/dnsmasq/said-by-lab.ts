@@ -3,5 +3,5 @@
  * another port, for clients ask at port 53.
  */
 export function saidByLab(line: string, additions: boolean): boolean {
-  return additions ? /^(?:port|interface|bind-interfaces|domain)(?:=|$)/.test(line) : /^port=(?!53$)/.test(line)
+  return additions ? /^(?:port|interface|domain)(?:=|$)/.test(line) : /^port=(?!53$)/.test(line)
 }

@@ -1,5 +1,5 @@
 import { nodeInterface } from '../shared/network/node-interface.ts'
-import { isAsFound, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { isAsFound, serviceOf, type Host, type Lab, type Network, type PerHost } from '../renderer.ts'
 import { addressNumber, netmaskOf, subnetOf } from '../shared/network/subnet.ts'
 import type { DnsmasqService } from './schema.ts'
 
@@ -7,6 +7,8 @@ export type DnsmasqSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
   readonly interface: string
+  /** What the interface is, if it may appear after dnsmasq has started. Absent for a NIC, and on guests. */
+  readonly lateInterface?: 'bridge' | 'vpn'
   /** The host's own addresses in the network. */
   readonly addresses: readonly string[]
   readonly domain: string | null
@@ -56,6 +58,7 @@ function serverOf(lab: Lab, service: DnsmasqService, host: Host): DnsmasqSetting
     kind: host.kind,
     network: service.network,
     interface: asked.interface ?? nodeInterface(lab, host, service.network) ?? 'eth0',
+    ...lateInterfaceOf(host, network),
     addresses: ipsOf(host, service.network),
     domain: lab.domain,
     upstream: service.upstream ?? [],
@@ -81,6 +84,12 @@ function serverOf(lab: Lab, service: DnsmasqService, host: Host): DnsmasqSetting
     ...(isAsFound(lab, host.name, path) || service.additions === false ? { byHand: true } : {}),
     ...(service.additions === false ? { own: true } : {}),
   }
+}
+
+function lateInterfaceOf(host: Host, network: Network | undefined): Pick<DnsmasqSettings, 'lateInterface'> {
+  if (host.kind !== 'node' || network === undefined) return {}
+  if (network.bridge !== null) return { lateInterface: 'bridge' }
+  return network.carrier === 'physical' ? {} : { lateInterface: 'vpn' }
 }
 
 /** "10.0.1.100-10.0.1.199" in two. */
