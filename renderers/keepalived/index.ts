@@ -12,7 +12,6 @@ import {
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
-import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
 import { flows } from './flows.ts'
 import { told } from './given-up.ts'
@@ -24,6 +23,7 @@ import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { path, settings, type Instance, type KeepalivedSettings } from './settings.ts'
 import { transition } from './transition.ts'
+import { unitFiles } from './unit-files.ts'
 
 export const keepalived: Renderer<KeepalivedSettings> = {
   service: 'keepalived',
@@ -63,7 +63,6 @@ function parts(host: string, mine: KeepalivedSettings): readonly Part[] {
       hostPlace(node, 'addresses', network),
     ]),
   ]
-  const interfaces = [...new Set(instances.map((one) => one.interface))].toSorted()
   return [
     {
       id: 'keepalived',
@@ -87,11 +86,7 @@ function parts(host: string, mine: KeepalivedSettings): readonly Part[] {
           },
           onChange: { acts: told, interrupts: [], maxSeconds: 1 },
         },
-        unitDropIn({ unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null }, from, {
-          acts: [daemonReload],
-          interrupts: [],
-          maxSeconds: 0,
-        }),
+        ...unitFiles(mine, from),
       ],
       onRemove: {
         acts: unitGone(unit),

@@ -17,10 +17,10 @@ import { cardsOf } from './read-cards.ts'
 import { isOwn, linesBefore, ownOf } from './read-own.ts'
 import { routersOn } from './read-routers.ts'
 import { argumentOf, statementsOf, type RunningInstance } from './running.ts'
-import { passwordId, path } from './settings.ts'
+import { passwordId, path, waitScriptPath } from './settings.ts'
 import { isAddress, prefixOf, subnetOf } from '../shared/network/subnet.ts'
 
-export const reader: Reader = { paths: [path], facts, service }
+export const reader: Reader = { paths: [path, waitScriptPath], facts, service }
 
 function facts(hosts: readonly RunningHost[]): readonly Fact[] {
   const moving = routersOn(hosts).flatMap(({ at, router, addresses, interface: name }) =>

@@ -1,10 +1,12 @@
 import { nodeInterface } from '../shared/network/node-interface.ts'
-import { movingAddresses, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { isAsFound, movingAddresses, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
 import { prefixOf, subnetOf } from '../shared/network/subnet.ts'
 import { excludedIn, spokenIn } from './own-lines.ts'
 import type { KeepalivedService } from './schema.ts'
 
 export const path = '/etc/keepalived/keepalived.conf'
+export const waitScriptPath = '/etc/keepalived/quorate-wait-for-peers.sh'
+const dropInPath = '/etc/systemd/system/keepalived.service.d/quorate.conf'
 
 export type KeepalivedSettings = {
   readonly kind: 'node' | 'guest'
@@ -14,6 +16,8 @@ export type KeepalivedSettings = {
   readonly own?: true
   /** Lines of one's own before the instances. Absent where there are none. */
   readonly lines?: readonly string[]
+  /** The drop-in is in as-found/ and the script is not, so nothing would call the script. */
+  readonly withoutWaitScript?: true
 }
 
 /** One vrrp_instance: a router in one family, as one host plays it. */
@@ -39,6 +43,8 @@ export type Instance = {
   /** Of VRRP: 3 for IPv6 and for parts of a second, and it has no passwords (RFC 5798, section 9). */
   readonly version: 2 | 3
   readonly preempt: boolean
+  /** The VPN's interface in the bridge, for which a router without preemption waits at boot. Absent for all others. */
+  readonly carrier?: string
   /** The host's own address in the network, that it speaks from. */
   readonly source: string
   /** All that it has there in the family. Absent where that is the one. */
@@ -77,6 +83,9 @@ export function settings(lab: Lab): PerHost<KeepalivedSettings> {
     const own = {
       ...(service.additions === false ? { own: true as const } : {}),
       ...(lines === undefined ? {} : { lines }),
+      ...(isAsFound(lab, host.name, dropInPath) && !isAsFound(lab, host.name, waitScriptPath)
+        ? { withoutWaitScript: true as const }
+        : {}),
     }
     return [host.name, { kind: host.kind, instances, ...own }] as const
   })
@@ -99,6 +108,8 @@ function instance(lab: Lab, name: string, router: Router, family: 4 | 6, host: H
   const interfaceName = host.kind === 'guest' ? (router.interface ?? 'eth0') : nodeInterface(lab, host, router.network)
   if (virtual.length === 0 || source === undefined || interfaceName === null) return []
   const answering = unitsBehind(lab, host, virtual, router)
+  const carrier =
+    host.kind === 'node' && router.preempt === false ? (network?.interface ?? interfaceName) : interfaceName
   const others = Object.keys(router.priorities).filter((other) => other !== host.name)
   return [
     {
@@ -115,6 +126,7 @@ function instance(lab: Lab, name: string, router: Router, family: 4 | 6, host: H
       ...(router.missed === undefined ? {} : { missed: router.missed }),
       version: family === 6 || !isWhole(router) ? 3 : 2,
       preempt: router.preempt ?? true,
+      ...(carrier === interfaceName ? {} : { carrier }),
       source,
       ...(own.length > 1 ? { own } : {}),
       peers: others.toSorted().flatMap((other) => addressIn(lab.hosts[other], router.network, family) ?? []),
