@@ -1,4 +1,4 @@
-import { servicePlace, type Part } from '../renderer.ts'
+import { servicePlace, type File, type Part } from '../renderer.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
 import { unitDropIn } from '../shared/units/unit-drop-in.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
@@ -35,7 +35,9 @@ export function witnessPart({ platform, cluster }: CorosyncSettings): readonly P
       layer: 8,
       reach: 'host',
       // Its vote goes with the cluster, which goes on where the lab knows it no more.
-      files: [platform === 'proxmox' ? { ...waiting, stays: 'unless-taken-out' } : waiting],
+      files: [waiting, startWithCorosync(waiting)].map((file) =>
+        platform === 'proxmox' ? { ...file, stays: 'unless-taken-out' } : file,
+      ),
       onRemove: {
         acts: unitGone(unit),
         interrupts: [`qdevice@${device.host ?? device.address}`],
@@ -50,4 +52,14 @@ export function witnessPart({ platform, cluster }: CorosyncSettings): readonly P
       probe: [unitActive(unit, 30)],
     },
   ]
+}
+
+/**
+ * If corosync fails at boot because its address is late, systemd cancels the start of corosync-qdevice and restarts only corosync. Not "Wants=": with
+ * that, systemd 257 restarts a failing corosync without any pause (measured).
+ */
+function startWithCorosync(dropIn: File): File {
+  const start = `! systemctl --quiet is-enabled ${unit} || systemctl --no-block start ${unit}`
+  const text = `# Written by quorate: edit the lab, not this file.\n[Service]\nExecStartPost=-/bin/sh -c '${start}'\n`
+  return { ...dropIn, path: '/etc/systemd/system/corosync.service.d/quorate-qdevice.conf', text: [text] }
 }

@@ -98,14 +98,15 @@ function inForce({ rootLogin, passwords }: SshdSettings): string {
 
 /**
  * Debian's unit gives up for good where none of the addresses is there yet, for sshd ends with 255 then; and where only some are, sshd goes on
- * without the others (9.2, measured). So it is started again until it runs, and reads its files again once all addresses are there: those of a VPN
+ * without the others (9.2, measured). So it is started again until it runs, and is reloaded whenever one more address is usable: those of a VPN
  * come when its daemon runs, which is ordered after nothing that sshd could wait for without leaving the public address shut meanwhile.
  */
 function patience(listen: readonly string[], from: readonly Place[]): File {
-  const untilThere = 'for at; do until ip -o addr show to "$at" | grep -qv tentative; do sleep 2; done; done'
+  const count = 'for at; do ip -o addr show to "$at" | grep -v tentative | head -n 1; done | wc -l'
+  const reloadIfMore = `now=$(${count}); [ $now -le $had ] || systemctl reload ${unit}; had=$now`
   const late = [
     '-/usr/bin/systemd-run --quiet --no-block --collect --unit=ssh-late-addresses --property=After=ssh.service',
-    `/bin/sh -c '${untilThere}; exec systemctl reload ${unit}' sh ${listen.join(' ')}`,
+    `/bin/sh -c 'had=0; while ${reloadIfMore}; [ $now -lt $# ]; do sleep 2; done' sh ${listen.join(' ')}`,
   ].join(' ')
   const want = { unit, after: ['networking.service'], interfaces: [], startPost: late, stopPost: null } as const
   const daemonReload: Effect = { acts: [{ run: ['systemctl', 'daemon-reload'] }], interrupts: [], maxSeconds: 0 }

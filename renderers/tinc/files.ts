@@ -22,6 +22,12 @@ function untilThere(vpn: Vpn): string {
   return `until test -s /run/tinc.%i.pid && test -e /sys/class/net/${vpn.interface}; do kill -0 $MAINPID || exit 1; sleep 0.1; done`
 }
 
+/** tinc-up runs once, and goes on if the bridge is missing. This joins a bridge that appears later, and does nothing to a tap that is in it. */
+function joinLateBridge({ interface: tap, bridge }: Vpn): string {
+  if (bridge === null) return ''
+  return `{ until test -e /sys/class/net/${bridge}; do sleep 1; done; ip link set dev ${tap} master ${bridge}; } & `
+}
+
 /**
  * Where a line has just broken, the peer behind it hears no goodbye, and tells all others for up to 5 s that the host is still there: they would keep the keys of
  * its old session. So a daemon whose goodbye is unanswered stays away until that peer has given it up.
@@ -84,7 +90,7 @@ export function filesOf(host: string, vpn: Vpn, from: readonly Place[]): readonl
     // A peer that sees the daemon again before it saw it go keeps the old session's key, and all that it sends is dropped until that expires, an
     // hour later (1.0.36, graph.c; measured with a peer that stood still for 0.3 s: 3 of 8 restarts, and none of 8 with this pause).
     stopPost: vpn.detours === true ? `/bin/sh -c '${untilMissed(vpn)}; sleep 0.5'` : '/bin/sleep 0.5',
-    startPost: `/bin/sh -c '${untilThere(vpn)}; ${goodbyeAtBoot}'`,
+    startPost: `/bin/sh -c '${untilThere(vpn)}; ${joinLateBridge(vpn)}${goodbyeAtBoot}'`,
   }
   return [
     // "Broadcast = direct" there: otherwise what goes to all (ARP, a router that tells that it has the address now) takes a detour through one of the
