@@ -50,6 +50,17 @@ for (const name of ['example', 'duo', 'pair'] as const) {
   })
 }
 
+test('a dnsmasq.conf that an older quorate wrote with bind-interfaces is read back byte for byte', () => {
+  const before = filesOf(example)
+  for (const host of ['dns1', 'dns2']) {
+    const { text } = before[host]!['/etc/dnsmasq.conf']!
+    assert.match(text, 'bind-dynamic')
+    before[host]!['/etc/dnsmasq.conf'] = plain(text.replace('bind-dynamic', 'bind-interfaces'))
+  }
+  const { definition, files } = imported(before)
+  assert.equal([definition.problems, files.filter(({ same }) => same !== 'bytes')], [[], []])
+})
+
 test('nothing that was edited by hand is lost or averaged: all of it is shown, but for what may be a secret', () => {
   assertGolden('inventory/edited-by-hand.txt', shown(imported(editedByHand())))
 })
