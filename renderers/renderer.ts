@@ -21,6 +21,7 @@ export * from './shared/model/rollback.ts'
 export type * from './shared/model/special-services.ts'
 export { template, type Hole, type Template } from './shared/templates/template.ts'
 export type * from './shared/model/transition.ts'
+export { inferredRollback } from './shared/units/inferred-rollback.ts'
 
 /** One service: everything about it is in its folder under renderers/, and one line in the registry. */
 export interface Renderer<S extends Json = Json> extends SpecialServices<S> {

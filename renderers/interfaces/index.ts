@@ -56,7 +56,7 @@ export const interfaces: Renderer<InterfacesSettings> = {
 
 /** ifupdown2 sets kernel variables for options such as ip-forward, and runs the commands of pre-up, up and post-up. */
 function rollback({ files }: Activation): Rollback {
-  const hasHooks = files.some((file) => /^\s*(?:pre-|post-)?up\s/m.test(file.text()))
+  const hasHooks = files.some((each) => /^\s*(?:pre-|post-)?up\s/m.test(each.text()))
   if (!hasHooks) return { state: ['network', 'sysctl'] }
   const hooks =
     'what the "up" commands in /etc/network/interfaces change besides kernel variables, nftables and the network'

@@ -5,14 +5,12 @@ import {
   quiet,
   servicePlace,
   type Act,
-  type Activation,
   type Effect,
   type File,
   type Part,
   type Place,
   type Probe,
   type Renderer,
-  type Rollback,
 } from '../renderer.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
 import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
@@ -22,6 +20,7 @@ import { flows } from './flows.ts'
 import { answers, groups, memberId } from './groups.ts'
 import * as paths from './paths.ts'
 import { problems } from './problems.ts'
+import { rollback } from './rollback.ts'
 import schema from './schema.json' with { type: 'json' }
 import { endpoint, ports, settings, type PrometheusSettings } from './settings.ts'
 import { listens } from '../shared/network/listens.ts'
@@ -39,14 +38,6 @@ export const prometheus: Renderer<PrometheusSettings> = {
   transition: () => ({ kind: 'rolling' }),
   rollback,
   reader: leftAsItIs('/etc/prometheus/*.yml'),
-}
-
-/** Prometheus deletes expired blocks as soon as it starts. */
-function rollback({ before, after, acts }: Activation<PrometheusSettings>): Rollback {
-  const [old, next] = [before?.server?.retention, after?.server?.retention]
-  const restarts = acts.some((act) => 'unit' in act && act.unit === 'prometheus.service' && act.do === 'restart')
-  const deletes = restarts && old !== undefined && next !== undefined && old !== next
-  return { irreversible: deletes ? [`the deletion of metrics that are older than ${next}`] : [] }
 }
 
 const told: Effect = { acts: [daemonReload], interrupts: [], maxSeconds: 0 }

@@ -15,7 +15,7 @@ export function guestRollback({ files, before, after }: Activation<ProxmoxSettin
   return vmids.length === 0 ? {} : { state: ['guests'], irreversible }
 }
 
-/** Proxmox VE shrinks no disk, quorate deletes none, and the replicas of a removed job are deleted. */
+/** Proxmox VE shrinks no disk, quorate deletes none, the replicas of a removed job are deleted, and a NIC that is added again gets a new MAC address. */
 function irreversibleChanges(guest: string, old: GuestConfig, next: GuestConfig): readonly string[] {
   const disks = [...next].flatMap(([key, value]) => {
     if (key !== 'disk' && !key.startsWith('mount/')) return []
@@ -26,7 +26,15 @@ function irreversibleChanges(guest: string, old: GuestConfig, next: GuestConfig)
   })
   const kept = replicaNodes(next)
   const dropped = replicaNodes(old).filter((node) => !kept.includes(node))
-  return [...disks, ...(dropped.length === 0 ? [] : [`the deletion of replicas of ${guest}`])]
+  return [
+    ...disks,
+    ...(dropped.length === 0 ? [] : [`the deletion of replicas of ${guest}`]),
+    ...(countNics(next) < countNics(old) ? [`the loss of the MAC address of a NIC of ${guest}`] : []),
+  ]
+}
+
+function countNics(config: GuestConfig): number {
+  return [...config.keys()].filter((key) => key.startsWith('card/')).length
 }
 
 /** Each guest is a step of its own, and a lab may have thousands. */

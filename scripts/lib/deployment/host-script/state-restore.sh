@@ -149,7 +149,7 @@ find_repair() {
     # shellcheck disable=SC2016 # for the inner shell
     set_repair sh -c 'if systemctl is-active "$1"; then systemctl stop "$1" && rm -f "$2" && systemctl start "$1"; else rm -f "$2"; fi' sh "$item_device" "$R$item_name"
     ;;
-  setting) item_text="guest $item_device still has $item_name: $item_now" item_advice='set it back in Proxmox VE' ;;
+  setting) item_text="$item_name of guest $item_device is $item_now instead of $item_wanted" item_advice='set it back in Proxmox VE' ;;
   pending) item_text="guest $item_device has a pending change of $item_name" item_advice="run: $item_options reboot $item_device" ;;
   esac
 }

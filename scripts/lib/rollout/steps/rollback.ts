@@ -1,6 +1,11 @@
 /** Adds to each write of a rollout what a rollback has to restore on its host, and what it cannot. */
-import type { ChangedFile, Json, Renderer, Rollback } from '../../../../renderers/renderer.ts'
-import { inferredRollback } from '../../../../renderers/shared/units/inferred-rollback.ts'
+import {
+  inferredRollback,
+  type ChangedFile,
+  type Json,
+  type Renderer,
+  type Rollback,
+} from '../../../../renderers/renderer.ts'
 import type { Change } from '../../bundle/change.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
 import type { Step, Write } from '../rollout.ts'
