@@ -1,0 +1,106 @@
+/** The two units of the boot guard, run by the real sh on a folder. The twin and the VM test boot them with systemd. */
+import { execFileSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import * as assert from 'uvu/assert'
+import type { Act } from '../../../renderers/renderer.ts'
+import { stuckIn } from '../../../scripts/lib/deployment/state/stuck.ts'
+import { stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { call, manifest, sha, suiteWithHost, type LocalHost } from '../local-host.ts'
+
+const test = suiteWithHost('boot guard')
+
+async function arm(host: LocalHost, paths: readonly string[], { text = 'new\n', acts = [] as readonly Act[] } = {}) {
+  for (const path of paths) host.write(path, 'old\n')
+  const file = {
+    mode: '0644',
+    owner: 'root:root',
+    store: 'disk',
+    expect: sha('old\n'),
+    op: 'put',
+    serial: null,
+  } as const
+  const files = paths.map((path) => ({
+    ...file,
+    path,
+    hash: sha(text),
+    renderHash: sha(text),
+    source: Buffer.from(text),
+  }))
+  await stage(host.session, {
+    host: 'host',
+    generation: 'g1',
+    files,
+    acts,
+    copied: [],
+    record: { manifest, deployed: '{}\n' },
+  })
+  await call(host, 'arm', 'g1', '600')
+}
+
+async function activate(...args: Parameters<typeof arm>) {
+  await arm(...args)
+  await call(args[0], 'activate', 'g1')
+}
+
+/** Runs the ExecStart of an installed unit. */
+function start(host: LocalHost, unit: 'quorate-guard' | 'quorate-guard-early'): void {
+  const [, script = '', verb = ''] =
+    /^ExecStart=\/bin\/sh (\S+) (\S+)$/m.exec(host.read(`/etc/systemd/system/${unit}.service`) ?? '') ?? []
+  const env = { QUORATE_ROOT: host.root, PATH: `${join(host.root, '../bin')}:/usr/bin:/bin` }
+  execFileSync('/bin/sh', [join(host.root, script), verb], { env })
+}
+
+const reboots = (host: LocalHost) => host.told().filter((line) => line.endsWith('reboot')).length
+const isReverted = (host: LocalHost) => existsSync(join(host.root, 'var/lib/quorate/generations/g1/reverted'))
+
+test('the guard of an older release is replaced before the timer of the next step starts', async ({ host }) => {
+  host.write('/etc/systemd/system/quorate-guard.service', '[Unit]\nBefore=network-pre.target sysinit.target\n')
+  host.write('/var/lib/quorate/host.sh', '#!/bin/sh\n')
+  const units = ['quorate-guard', 'quorate-guard-early'].map(
+    (unit) => `"$QUORATE_ROOT/etc/systemd/system/${unit}.service"`,
+  )
+  host.replace('systemd-run', `cat ${units.join(' ')} >"$QUORATE_ROOT/seen"`)
+  await arm(host, ['/etc/web/web.conf'])
+  assert.match(host.read('/seen') ?? '', /^Before=.* networking\.service$[^]*^Before=.* systemd-udevd\.service/m)
+  assert.ok(host.told().includes('daemon-reload'))
+})
+
+test('the early unit restores /etc only, because other file systems may not be mounted yet', async ({ host }) => {
+  const paths = ['/etc/udev/rules.d/70-nic.rules', '/srv/web/web.conf']
+  await activate(host, paths)
+  start(host, 'quorate-guard-early')
+  assert.equal([...paths.map((path) => host.read(path)), isReverted(host)], ['old\n', 'new\n', false])
+  start(host, 'quorate-guard')
+  assert.equal([...paths.map((path) => host.read(path)), isReverted(host)], ['old\n', 'old\n', true])
+  assert.is(reboots(host), 0)
+})
+
+for (const [path, text, unit, expected] of [
+  ['/etc/fstab', 'new\n', 'quorate-guard-early', 1],
+  ['/etc/modules-load.d/lab.conf', 'new\n', 'quorate-guard', 1],
+  ['/etc/sysctl.d/lab.conf', 'net.ipv4.conf.eno1.arp_ignore = 8\n', 'quorate-guard', 1],
+  ['/etc/sysctl.d/lab.conf', 'net.ipv4.conf.all.arp_ignore = 8\n', 'quorate-guard', 0],
+  ['/etc/network/interfaces', 'new\n', 'quorate-guard', 0],
+] as const) {
+  test(`${unit} reboots ${expected === 1 ? 'once' : 'never'} for "${text.trim()}" in ${path}`, async ({ host }) => {
+    await activate(host, [path], { text })
+    start(host, unit)
+    assert.equal([host.read(path), reboots(host), isReverted(host)], ['old\n', expected, expected === 0])
+    start(host, 'quorate-guard-early')
+    start(host, 'quorate-guard')
+    assert.equal([reboots(host), isReverted(host)], [expected, true])
+  })
+}
+
+test('a unit that dies after it was restarted with the old files is reported, although systemctl exits 0', async ({
+  host,
+}) => {
+  await activate(host, ['/etc/web/web.conf'], { acts: [{ unit: 'web.service', do: 'restart' }] })
+  host.replace('systemctl', '[ "$1 $2" != "is-active web.service" ]')
+  const { records } = await call(host, 'revert', 'g1')
+  assert.is(stuckIn(records)?.what, 'systemctl start web.service (it was active before the step, and is not now)')
+  assert.not.ok(isReverted(host))
+})
+
+test.run()
