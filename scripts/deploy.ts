@@ -7,7 +7,7 @@ import { deployTarget } from './lib/bundle/revisions/deploy-target.ts'
 import { formerHosts } from './lib/bundle/revisions/former-hosts.ts'
 import { deployedRef, type Git } from './lib/bundle/revisions/git.ts'
 import type { Rendering } from './lib/bundle/rendering.ts'
-import { renderRevision } from './lib/bundle/revisions/revision.ts'
+import { renderIfPossible, renderRevision } from './lib/bundle/revisions/revision.ts'
 import { sinceDeployed } from './lib/bundle/revisions/since-deployed.ts'
 import type { AccessOptions } from './lib/deployment/trust/access.ts'
 import { arrival, type Arrival } from './lib/deployment/run/arrival.ts'
@@ -120,6 +120,7 @@ export async function deploy(options: DeployOptions, terminal: Terminal, reach: 
             deployed === null ? {} : (await renderRevision({ ...again, revision: deployed })).rendering.hosts,
         }
       : {}),
+    ...(git === null ? {} : { renderCommit: (revision) => renderIfPossible({ ...again, revision }) }),
     // Whoever names a commit may go back on purpose.
     ...(git === null || commit === null || options.at !== undefined
       ? {}

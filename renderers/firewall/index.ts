@@ -6,6 +6,7 @@ import {
   servicePlace,
   type Effect,
   type File,
+  type PacketFilter,
   type Part,
   type Place,
   type Probe,
@@ -16,10 +17,12 @@ import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
 import { unitActive } from '../shared/units/unit-active.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
+import { acceptRules } from './accept-rules.ts'
 import open from './firewall.njk'
+import { flowSnippet } from './flow-snippet.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { filtering, settings, type FirewallSettings } from './settings.ts'
+import { filtering, listedFlows, settings, type FirewallSettings } from './settings.ts'
 import shut from './shut.njk'
 import unitFile from './unit.njk'
 
@@ -29,6 +32,9 @@ export const firewall: Renderer<FirewallSettings> = {
   schema,
   problems,
   filtering,
+  listedFlows,
+  packetFilter,
+  flowSnippet,
   settings,
   parts,
   groups: () => [],
@@ -37,6 +43,7 @@ export const firewall: Renderer<FirewallSettings> = {
 }
 
 const unit = 'quorate-firewall.service'
+const closingPart = 'firewall.shut'
 const openPath = '/etc/quorate/firewall.nft'
 const shutPath = '/etc/quorate/firewall.shut.nft'
 /** nft takes a pattern that matches nothing, and refuses a file that is not there (measured with 1.0.6). */
@@ -72,7 +79,7 @@ function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part
     },
     {
       ...common,
-      id: 'firewall.shut',
+      id: closingPart,
       layer: 9,
       files: [file(shutPath, template(shut, { accepts, fingerprint, openPath }), from)],
       // The other part takes the table away, and goes first.
@@ -81,6 +88,10 @@ function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part
       probe: [loaded(`shuts out ${fingerprint}`)],
     },
   ]
+}
+
+function packetFilter({ accepts }: FirewallSettings): PacketFilter {
+  return { closingPart, isEnforced: loaded('shuts out [0-9a-f]+'), rules: acceptRules(accepts) }
 }
 
 /** Whoever speaks with the host goes on: what is established is let in first, before and after. */

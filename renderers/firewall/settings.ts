@@ -40,6 +40,12 @@ export function filtering(lab: Lab) {
   return { hosts: hostsOf(lab, service.hosts).map(({ name }) => name), flows }
 }
 
+/** The flows under "flows:". */
+export function listedFlows(lab: Lab): readonly Flow[] {
+  const service = serviceOf<FirewallService>(lab, 'firewall')
+  return service === null ? [] : own(lab, service)
+}
+
 function settingsOf(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSettings {
   const more = new Map(flows.flatMap(({ network, alsoBy }) => (alsoBy === undefined ? [] : [[network, [alsoBy]]])))
   const statements = flows.flatMap((flow) => {

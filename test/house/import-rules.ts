@@ -29,6 +29,7 @@ const deploymentRooms = [
   'cluster',
   'guests',
   'step',
+  'traffic',
   'run',
   'restore',
   'upkeep',

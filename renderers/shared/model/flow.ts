@@ -1,4 +1,5 @@
 /** Who has to reach whom: what services say of themselves, and what filters packets goes by. */
+import type { Probe } from './group.ts'
 import type { Host, Lab } from './lab.ts'
 
 /** What comes in to hosts. Answers to it are no flow of their own. */
@@ -29,6 +30,51 @@ export type Ports = number | readonly [first: number, last: number]
 
 /** Protocols that have no ports, by their numbers (IANA, "Assigned Internet Protocol Numbers"). */
 export const portless = { ah: 51, esp: 50, gre: 47, ospf: 89, vrrp: 112 } as const
+
+/** What one host's packet filter accepts by TCP and UDP. New connections that match no rule are dropped. */
+export interface PacketFilter {
+  /** The id of the part whose step starts to drop them. */
+  readonly closingPart: string
+  /** Healthy while the host drops anything. An administrator may have stopped the filter. */
+  readonly isEnforced: Probe
+  readonly rules: readonly AcceptRule[]
+}
+
+export interface AcceptRule {
+  /** The title of the flow that the rule is for. */
+  readonly title: string
+  /** The incoming interface; a trailing "*" matches any suffix. Null: any interface. */
+  readonly interface: string | null
+  /** Addresses and subnets; null: anywhere. */
+  readonly from: readonly string[] | null
+  readonly protocol: 'tcp' | 'udp'
+  readonly ports: readonly Ports[]
+}
+
+/** A flow that a deployment asks the user to add to the lab. */
+export interface SuggestedFlow {
+  readonly name: string
+  /** Host names and addresses. */
+  readonly from: readonly string[]
+  readonly to: readonly string[]
+  readonly protocol: 'tcp' | 'udp'
+  readonly ports: readonly Ports[]
+}
+
+/** Lines for a person to paste into a file. */
+export interface Snippet {
+  /** Relative to the lab's folder, or "host:/path". */
+  readonly file: string
+  /** Where in the file: 'under "flows:"'. */
+  readonly position: string
+  readonly lines: readonly string[]
+}
+
+export interface FlowSnippet {
+  readonly snippet: Snippet
+  /** The same YAML on one line, for messages. */
+  readonly oneLine: string
+}
 
 /** Hosts that all speak with each other in a network. */
 export function between(

@@ -1,5 +1,5 @@
 /** What only some services are asked: those that carry networks, make a cluster of the nodes, route or filter, start guests again, or check requirements. */
-import type { Flow } from './flow.ts'
+import type { Flow, FlowSnippet, PacketFilter, SuggestedFlow } from './flow.ts'
 import type { Json, Lab, Id, PerHost, Place, Platform } from './lab.ts'
 import type { Finding } from '../../renderer.ts'
 
@@ -31,6 +31,12 @@ export interface SpecialServices<S extends Json> {
   hosting?(platform: Platform): Json | null
   /** Of a service that turns connections away: on which hosts, and what it lets in besides what the other services need. */
   filtering?(lab: Lab): { readonly hosts: readonly string[]; readonly flows: readonly Flow[] } | null
+  /** Of the same service: the flows that the user has listed in its file. */
+  listedFlows?(lab: Lab): readonly Flow[]
+  /** Of the same service: what a host accepts. Also called with the settings that an older release stored on the host. */
+  packetFilter?(settings: S): PacketFilter
+  /** Of the same service: the YAML that adds these flows to its file. `listed`: the names of the flows that the file has already. */
+  flowSnippet?(flows: readonly SuggestedFlow[], listed: readonly string[]): FlowSnippet
   /** Warnings about what a lab without this service says in vain, because no other one would carry it out. */
   missed?(lab: Lab): readonly Finding[]
   /**

@@ -28,7 +28,7 @@ export function addHostVerbs(add: Add, onDeploy: () => void): void {
     .option('--override <host:path...>', 'overwrite these files, even though somebody has edited them', [])
     .option(
       '--accept-outage <group...>',
-      'let these groups fall below their minimum; with way@HOST, let the SSH access to HOST change in a single step',
+      'let these groups fall below their minimum; with way@HOST, let the SSH access to HOST change in a single step; with ports@HOST, close ports of HOST that are in use; with pve-firewall@HOST, add flows that the Proxmox VE firewall drops there',
       [],
     )
     .option(

@@ -18,6 +18,7 @@ import { byCodeUnits, sortedKeys } from './canonical.ts'
 import { clashes, fileFindings } from './file-rules.ts'
 import { guestGroups } from './guest-groups.ts'
 import { holdings } from './holdings.ts'
+import { labTraffic } from './lab-traffic.ts'
 import type { Bundle, PartManifest, Rendering } from './rendering.ts'
 import type { ServicePart } from './service-part.ts'
 import { takenOver, type HostService, type RenderedLab } from './taken-over.ts'
@@ -62,6 +63,10 @@ export function renderLab(
   })
   const { contents, secrets, findings: clashing } = held.all()
   findings.push(...clashing, ...found.findings())
+  const traffic = labTraffic(
+    sorted,
+    rendered.map(({ renderer }) => renderer),
+  )
   return {
     rendering: {
       format: 1,
@@ -71,6 +76,7 @@ export function renderLab(
       contents,
       secrets,
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
+      ...(traffic === null ? {} : { traffic }),
     },
     findings: findings.toSorted((a, b) => byCodeUnits(sortKey(a), sortKey(b))),
   }

@@ -12,6 +12,7 @@ import type {
   SecretKind,
   Text,
 } from '../../../renderers/renderer.ts'
+import type { LabTraffic } from './lab-traffic.ts'
 
 export type Sha256 = string
 
@@ -26,6 +27,8 @@ export interface Rendering {
   readonly secrets: Readonly<Record<Id, DeclaredSecret>>
   /** Guests that a deployment makes where they do not exist yet. Absent where there is none. */
   readonly guests?: PerHost<NewGuest>
+  /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
+  readonly traffic?: LabTraffic
 }
 
 export interface DeclaredSecret {

@@ -7,6 +7,7 @@ import { aheadOfLease } from './run/before-lease.ts'
 import { refuseNewcomer } from './cluster/newcomer.ts'
 import { carryOutAll } from './run/waves.ts'
 import { withMadeKeys } from './step/files/made-keys.ts'
+import { refuseClosingStep } from './run/refusals/refuse-blocked-traffic.ts'
 import { refuseNewer } from './run/refusals/refuse-newer.ts'
 import type { Outcome } from './outcome.ts'
 import { outcomeOf } from './run/outcome.ts'
@@ -35,6 +36,11 @@ import type { Course } from './step/course.ts'
 export async function deploy(asked: DeployRequest): Promise<Outcome> {
   const spent = timeSpent(asked.clock, asked.report)
   const run = openRun({ ...asked, report: spent.report })
+  const outcome = await deployRun(run, spent)
+  return { ...outcome, ...run.progress.notices }
+}
+
+async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise<Outcome> {
   const { session, apply, report, progress } = run
   let release = () => Promise.resolve()
   try {
@@ -58,7 +64,12 @@ export async function deploy(asked: DeployRequest): Promise<Outcome> {
     if (run.backupFirst === true) await backUpFirst(begun, course)
     const guests = newGuests(begun, course)
     await noteGuests(session, unseenGuests(facts, run.target))
-    const failed = await carryOutAll(begun, course, guests)
+    const failed = await carryOutAll(begun, course, {
+      async before(step, now) {
+        await refuseClosingStep(run, course, step)
+        return guests.before(step, now)
+      },
+    })
     if (failed === null) {
       await guests.rest()
       await recordAll(run, course)

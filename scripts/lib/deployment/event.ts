@@ -60,6 +60,8 @@ export type Event =
       readonly ha: 'disarmed' | 'armed-again'
       readonly detail: string
     }
+  /** Something that needs attention, but does not stop the run. */
+  | { readonly kind: 'warning'; readonly detail: string }
   | { readonly kind: 'waiting'; readonly detail: string }
   | { readonly kind: 'done'; readonly detail: string }
 

@@ -1,4 +1,5 @@
 /** How a deployment ended, per host and per step: never guessed. */
+import type { Snippet } from '../../../renderers/renderer.ts'
 import type { Commit } from '../bundle/revisions/git.ts'
 import type { Exit, Failure } from '../failure.ts'
 import type { Adopted } from './state/adopted.ts'
@@ -36,6 +37,10 @@ export interface Outcome {
   readonly packages?: readonly PackagesOutcome[]
   /** What stands in the way on the hosts, and is not ours to overwrite. Absent where nothing does. */
   readonly edits?: readonly Edit[]
+  /** Connections and flows that a firewall drops, and that did not stop the run. Absent if there are none. */
+  readonly warnings?: readonly string[]
+  /** Lines to paste that fix the failure or a warning. Absent if there are none. */
+  readonly snippets?: readonly Snippet[]
   /** Why no host was contacted: the deployment before is not over. Absent otherwise. */
   readonly held?: Held
 }

@@ -58,6 +58,8 @@ export interface DeployRequest {
    * go back on purpose.
    */
   isInHistory?(commit: string): Promise<boolean>
+  /** The lab at a commit that hosts are at (its full hash), rendered by this release; null if that fails. Absent outside a repository. */
+  renderCommit?(commit: string): Promise<Rendering | null>
   /** Called before the first host is written to; never where nothing has to be written anywhere. */
   begins?(): Promise<void>
   /** Who deploys, for whoever comes second; where to look; and a random word that nobody else has. */

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join, posix } from 'node:path'
+import { FailureError } from '../../failure.ts'
 import { openGit, type Git } from './git.ts'
 import { renderByOwnTool } from './own-tool.ts'
 import { emptyRendering } from '../render.ts'
@@ -16,6 +17,8 @@ export interface RevisionRequest {
   readonly packageRoot: string
   /** What to compare with; without it, the merge base with the main branch. */
   readonly revision?: string | undefined
+  /** Render with the running quorate, even if the revision had another one. */
+  readonly byRunningTool?: boolean
   /** The repository, where it is open already. */
   readonly git?: Git | null
   /** The lab's name, for a rendering of nothing. */
@@ -45,7 +48,7 @@ export async function renderRevision(request: RevisionRequest): Promise<Revision
   const { revision } = request
   const commit = revision === undefined ? await git.mergeBase() : await git.resolve(revision)
   if (commit === null) return nothing(request, null, 'nothing is committed yet')
-  const unchanged = (await git.changedPaths(commit, toolPaths)).length === 0
+  const unchanged = request.byRunningTool === true || (await git.changedPaths(commit, toolPaths)).length === 0
   const worktree = await freshFolder(request.repoRoot, git, commit)
   // Where the running quorate renders, the lab alone will do.
   await git.addWorktree(worktree, commit, unchanged ? posix.join(git.prefix, request.labPath) : undefined)
@@ -53,6 +56,17 @@ export async function renderRevision(request: RevisionRequest): Promise<Revision
     return await renderWorktree(request, join(worktree, git.prefix), commit, unchanged)
   } finally {
     await git.removeWorktree(worktree)
+  }
+}
+
+/** The revision as the running quorate renders it; null if the clone lacks the revision, or its lab has errors. */
+export async function renderIfPossible(request: RevisionRequest): Promise<Rendering | null> {
+  try {
+    const { rendering, note } = await renderRevision({ ...request, byRunningTool: true })
+    return note === null ? rendering : null
+  } catch (error) {
+    if (error instanceof FailureError) return null
+    throw error
   }
 }
 

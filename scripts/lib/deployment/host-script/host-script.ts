@@ -29,6 +29,7 @@ import stateRestore from './state-restore.sh'
 import stateSnapshot from './state-snapshot.sh'
 import takePlace from './take-place.sh'
 import task from './task.sh'
+import traffic from './traffic.sh'
 import unitState from './unit-state.sh'
 
 const tools = [
@@ -47,6 +48,7 @@ const tools = [
   keys,
   packages,
   task,
+  traffic,
 ]
 const runningState = [unitState, stateSnapshot, stateDifferences, stateRestore]
 const phases = [stage, probe, arm, bootGuard, activate, confirm, lockstep, revert, clusterCopies, record, release]

@@ -34,11 +34,19 @@ verb_inspect() {
   if read_ha_note; then record rearm "$ha_step" "$ha_left"; fi
   show_held
   show_cluster
+  show_firewall_switch
   show_files all
   show_all_waiting
   show_troubles
   [ ! -d "$R/etc/pve/quorate/guests" ] || show_noted
   questions
+}
+
+# Whether Proxmox VE's own firewall may be enabled. Its rules are requested only then. A file that cannot be read may enable it.
+show_firewall_switch() {
+  [ -e "$R/etc/pve/firewall/cluster.fw" ] || return 0
+  grep -qiE '^[[:space:]]*enable:[[:space:]]*0*1' "$R/etc/pve/firewall/cluster.fw" 2>/dev/null
+  [ $? -eq 1 ] || record pve-firewall
 }
 
 # A few words of JSON, to which ends of lines mean nothing: they need no base64.

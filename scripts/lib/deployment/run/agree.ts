@@ -18,6 +18,7 @@ import { refuseDisabled } from '../state/disabled.ts'
 import { heldRendering } from '../state/held.ts'
 import { markedAnew } from '../state/marked-anew.ts'
 import type { Facts } from '../state/inspect.ts'
+import { refuseBlockedTraffic } from './refusals/refuse-blocked-traffic.ts'
 import { refuseRisks } from './refusals/refuse-risks.ts'
 import { refuseWithoutKey } from './refusals/refuse-without-key.ts'
 import { assumed, withDone, withKept } from '../state/assumed-state.ts'
@@ -68,9 +69,8 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   await refuseDisabled(session, target, rollout, progress.adopted)
   await refuseWithoutKey(session, target, rollout)
   await refuseRisks(run, written, target)
-  progress.rollout = rollout
   const later = (rollout.byHand ?? []).map(({ service }) => service)
-  return {
+  const course: Course = {
     rollout,
     strands,
     formation,
@@ -90,6 +90,9 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
     commit: later.length > 0 ? null : run.commit,
     at: new Date(run.clock.now()).toISOString(),
   }
+  await refuseBlockedTraffic(run, course)
+  progress.rollout = rollout
+  return course
 }
 
 /** What a person did by hand, as they were told, is no drift: the file is about to be written anew. */

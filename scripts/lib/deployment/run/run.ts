@@ -2,6 +2,7 @@
 import type { Rollout } from '../../rollout/rollout.ts'
 
 import { openSession } from '../host/session.ts'
+import type { Outcome } from '../outcome.ts'
 import type { Installed } from '../packages/install.ts'
 import type { DeployRequest } from '../request.ts'
 import { waysTo } from '../ssh/addresses.ts'
@@ -36,6 +37,8 @@ export interface Progress {
   adopted?: readonly Adopted[]
   /** What stands in the way on the hosts, and is not ours to overwrite. */
   edits?: readonly Edit[]
+  /** What the firewall checks have found. */
+  notices?: Pick<Outcome, 'warnings' | 'snippets'>
   /** Packages that this run has installed. */
   readonly installed: Installed[]
   /** By step: how it ended. */

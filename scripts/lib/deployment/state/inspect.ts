@@ -40,6 +40,8 @@ export interface Facts {
   readonly rearm?: { readonly step: string; readonly leftSeconds: number }
   /** Null for a host without Proxmox VE. */
   readonly pve: PveFacts | null
+  /** Proxmox VE's own firewall may be enabled. Absent if it is off. */
+  readonly hasPveFirewall?: true
   readonly managed: readonly Managed[]
   /** Of the guests that run on the node, what their next start brings, in a sentence each. */
   readonly waiting?: readonly string[]
@@ -207,6 +209,7 @@ function factsOf(host: string, { records }: HostAnswer): Facts {
       ? {}
       : { rearm: { step: rearm[1] ?? '', leftSeconds: number(host, 'time to arm HA', rearm[2]) } }),
     pve: pveFactsOf(host, one('pve')),
+    ...(one('pve-firewall') === undefined ? {} : { hasPveFirewall: true }),
     troubles: troublesIn(records),
     isBusy: all('task-running').length > 0,
     waiting: waitingIn(records),

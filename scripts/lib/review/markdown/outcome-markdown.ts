@@ -4,17 +4,30 @@ import { blocksWithin, fenceWithin, fitting, noteRoom, rest } from './fitting.ts
 import { shortCode, table } from './markdown.ts'
 import { editText } from '../text/edit-text.ts'
 import { packagesSentence } from '../text/packages-text.ts'
+import { snippetsText } from '../text/snippets-text.ts'
 import { commitList } from '../text/since-deployed-text.ts'
 import { plural } from '../../plural.ts'
 
 /** What each section may take at most: together they stay below what GitHub takes as a comment. */
-const rooms = { failure: 6000, carries: 3000, hosts: 20_000, steps: 12_000, logs: 4000, edits: 8000, packages: 3000 }
+const rooms = {
+  failure: 6000,
+  carries: 3000,
+  warnings: 2000,
+  snippets: 2000,
+  hosts: 16_000,
+  steps: 12_000,
+  logs: 4000,
+  edits: 8000,
+  packages: 3000,
+}
 
 /** The sections, each a block: what happened and what to do, the hosts, the steps, where to read on. `place`: where the rest is. */
 export function outcomeBlocks(outcome: Outcome, place: string): readonly string[] {
-  const { held, logs = [], edits = [], packages = [], steps } = outcome
+  const { held, logs = [], edits = [], packages = [], warnings = [], snippets = [], steps } = outcome
   const blocks = [
     failureBlock(outcome, place),
+    warnings.length === 0 ? '' : `Warnings:\n\n${fenceWithin('', warnings.join('\n'), rooms.warnings, place)}`,
+    snippets.length === 0 ? '' : fenceWithin('', snippetsText(snippets).trim(), rooms.snippets, place),
     held === undefined ? '' : carriesBlock(held.carries, place),
     hostsBlock(outcome, place),
     stepsBlock(steps, place),

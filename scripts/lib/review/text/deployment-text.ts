@@ -1,6 +1,7 @@
 /** A deployment as a person follows it: a line per happening while it runs, and how it ended. */
 import { adoptedText, leftText } from './adopted-text.ts'
 import { packagesText } from './packages-text.ts'
+import { snippetsText } from './snippets-text.ts'
 import { editText } from './edit-text.ts'
 import { harmless } from '../../definition/shown.ts'
 import type { Event, Phase } from '../../deployment/event.ts'
@@ -73,6 +74,8 @@ export function deploymentLines({ now, groups }: DeploymentTextOptions): Deploym
           return line(event.host, `the replaced ${event.path} is kept there in ${event.at}`)
         case 'ha':
           return line('ha', `${place(event)} ${event.detail}`)
+        case 'warning':
+          return line('warning', event.detail)
         case 'waiting':
           return line('', event.detail)
         case 'done':
@@ -95,7 +98,7 @@ export function outcomeText(outcome: Outcome, apply: boolean): string {
     ([host, { outcome: end, detail }]) => `  ${host.padEnd(width)}  ${end.padEnd(9)}  ${harmless(detail)}\n`,
   )
   const adopted = adoptedText(outcome.adopted ?? [])
-  const left = `${leftText(outcome.left ?? [])}${packagesText(outcome.packages ?? [])}`
+  const left = `${leftText(outcome.left ?? [])}${packagesText(outcome.packages ?? [])}${snippetsText(outcome.snippets ?? [])}`
   if (outcome.failure === null)
     return `${apply ? summary(outcome) : dryRun(outcome)}\n${rows.join('')}${adopted}${left}`
   const { what, where, now, next } = outcome.failure

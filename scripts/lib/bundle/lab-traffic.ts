@@ -1,0 +1,60 @@
+/** A lab's addresses and flows, which a deployment compares with the hosts' connections and firewalls. */
+import type { Flow, Host, Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
+
+export interface LabTraffic {
+  /** The subnets of each network. */
+  readonly networks: Readonly<Record<string, readonly string[]>>
+  readonly addresses: readonly LabAddress[]
+  readonly guests: PerHost<{ readonly node: string; readonly vmid: number }>
+  readonly flows: readonly ServiceFlow[]
+}
+
+export interface LabAddress {
+  readonly ip: string
+  readonly network: string
+  /** Null for a virtual address, which moves between hosts. */
+  readonly host: string | null
+  /** A node's interface, or the bridge that a guest is attached to. Null if the lab names none. */
+  readonly interface: string | null
+}
+
+export interface ServiceFlow extends Pick<Flow, 'title' | 'from' | 'network' | 'to' | 'traffic'> {
+  readonly service: string
+}
+
+/** `running`: the renderers of the lab's services. Null if the lab has neither a packet filter nor a flow. */
+export function labTraffic(lab: Lab, running: readonly Renderer[]): LabTraffic | null {
+  const hosts = Object.values(lab.hosts)
+  const hasFilter = running.some(({ packetFilter }) => packetFilter !== undefined)
+  const flows = running.flatMap((renderer) => serviceFlows(lab, renderer))
+  if (!hasFilter && flows.length === 0) return null
+  const guests = hosts.flatMap(({ name, guest }) =>
+    guest === null ? [] : [[name, { node: guest.node, vmid: guest.vmid }] as const],
+  )
+  return {
+    networks: Object.fromEntries(Object.entries(lab.networks).map(([name, { subnets }]) => [name, subnets])),
+    addresses: [...hosts.flatMap((host) => hostAddresses(lab, host)), ...virtualAddresses(lab)],
+    guests: Object.fromEntries(guests),
+    flows,
+  }
+}
+
+function hostAddresses(lab: Lab, host: Host): readonly LabAddress[] {
+  return Object.entries(host.addresses).flatMap(([network, { addresses, port }]) => {
+    const { bridge = null, interface: own = null } = lab.networks[network] ?? {}
+    const name = host.kind === 'node' ? (bridge ?? own ?? port) : bridge
+    return addresses.map(({ ip }) => ({ ip, network, host: host.name, interface: name }))
+  })
+}
+
+function virtualAddresses(lab: Lab): readonly LabAddress[] {
+  return Object.entries(lab.networks).flatMap(([network, { router, virtual = {}, bridge }]) =>
+    [...router, ...Object.values(virtual).flat()].map((ip) => ({ ip, network, host: null, interface: bridge })),
+  )
+}
+
+function serviceFlows(lab: Lab, renderer: Renderer): readonly ServiceFlow[] {
+  const { service } = renderer
+  const flows = [...(renderer.flows?.(lab) ?? []), ...(renderer.listedFlows?.(lab) ?? [])]
+  return flows.map(({ title, from, network, to, traffic }) => ({ service, title, from, network, to, traffic }))
+}

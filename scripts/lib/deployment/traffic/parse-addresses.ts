@@ -1,0 +1,23 @@
+/** The output of `ip -o addr show`. */
+import type { Fields } from '../host/host-side.ts'
+import { requiredOutput, UnreadableError } from './command-output.ts'
+
+export interface InterfaceAddress {
+  readonly interface: string
+  readonly ip: string
+  /** The directly connected subnet, as an address with its prefix. */
+  readonly subnet: string
+}
+
+/** The addresses in a host's answer. Throws an UnreadableError if there are none. */
+export function parseAddresses(records: readonly Fields[]): readonly InterfaceAddress[] {
+  const output = requiredOutput(records, 'addresses', '"ip -o addr show"')
+  const lines = output.matchAll(/^\d+: (\S+)\s+inet6? ([\da-f.:]+)(\/\d+)?(?: peer ([\da-f.:/]+))?/gm)
+  const addresses = Array.from(lines, ([, name = '', ip = '', prefix = '', peer]) => ({
+    interface: name,
+    ip,
+    subnet: peer ?? `${ip}${prefix}`,
+  }))
+  if (addresses.length === 0) throw new UnreadableError('"ip -o addr show" lists no address')
+  return addresses
+}
