@@ -47,7 +47,9 @@ export function listedFlows(lab: Lab): readonly Flow[] {
 }
 
 function settingsOf(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSettings {
-  const more = new Map(flows.flatMap(({ network, alsoBy }) => (alsoBy === undefined ? [] : [[network, [alsoBy]]])))
+  const more = new Map(
+    flows.flatMap(({ network, alsoBy }) => (alsoBy === undefined ? [] : [[network, [alsoBy].flat()]])),
+  )
   const statements = flows.flatMap((flow) => {
     const first = flow.network === null ? null : nodeInterface(lab, host, flow.network)
     return [first, ...(more.get(flow.network) ?? [])].flatMap((name) => statementsOf(flow, name))

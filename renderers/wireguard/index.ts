@@ -2,6 +2,7 @@
 import { nodesIn, serviceOf, servicePlace, type Carried, type Flow, type Lab, type Renderer } from '../renderer.ts'
 import { vpnFlow, vpnGroups } from '../shared/network/vpn.ts'
 import { addressesThere, partsOf } from './parts.ts'
+import { detourName } from './own-interfaces.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { WireguardService } from './schema.ts'
@@ -34,7 +35,8 @@ function flows(lab: Lab): readonly Flow[] {
       { protocol: 'udp', ports: [detours ? [port, port + highestId] : port] },
     ])
     if (!detours) return [outer]
-    const alsoBy = `${lab.networks[network]?.interface}-*`
+    const main = lab.networks[network]?.interface ?? network
+    const alsoBy = outer.to.map((node) => detourName(main, { id: lab.hosts[node]?.id ?? 0 }))
     return [
       outer,
       {

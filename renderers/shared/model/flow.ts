@@ -10,8 +10,8 @@ export type Flow = {
   readonly from: readonly string[] | null
   /** The network by which it comes in; null: any. */
   readonly network: string | null
-  /** More interfaces by which all of that network comes in to these hosts: "fast-*". Absent where it has only its own. */
-  readonly alsoBy?: string
+  /** More interfaces by which all of that network comes in to these hosts: "fast-2"; a trailing "*" matches any suffix. Absent where it has only its own. */
+  readonly alsoBy?: string | readonly string[]
   /** Names of the hosts that it comes to. */
   readonly to: readonly string[]
   readonly traffic: readonly Traffic[]

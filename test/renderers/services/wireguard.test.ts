@@ -61,7 +61,8 @@ test('the firewall lets the votes in by the interfaces for detours, too', async 
     null,
     'hosts: [nodes]\n',
   ])
-  assert.match(text, /iifname "fast-\*" ip saddr .*corosync/)
+  assert.match(text, /iifname "fast-2" ip saddr .*corosync/)
+  assert.not.match(text, '*"', 'a pattern would also match a neighbour such as fast-guests')
   assert.match(text, '51820-51852')
 })
 
