@@ -12,6 +12,7 @@ import {
 import { unitActive } from '../shared/units/unit-active.ts'
 import { unitGone } from '../shared/units/unit-gone.ts'
 import { configOf, tokenFile, tokenSecret } from './config.ts'
+import { flows } from './flows.ts'
 import { groups, memberId } from './groups.ts'
 import { problems } from './problems.ts'
 import { program } from './program.ts'
@@ -24,6 +25,7 @@ export const k3s: Renderer<K3sSettings> = {
   version: 1,
   schema,
   problems,
+  flows,
   settings,
   parts,
   groups,

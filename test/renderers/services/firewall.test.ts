@@ -57,6 +57,9 @@ test('every service says who has to reach whom for it', async () => {
     [
       'etcd: 4 in apps to s1,s2,s3: tcp 2379,2380',
       'etcd clients: 1 in apps to s1,s2,s3: tcp 2379',
+      'k3s: 5 in apps to k1,k2,k3,w1: tcp 6443,10250, udp 8472',
+      'k3s pods: 1 in null to k1,k2,k3,w1: tcp 6443,10250',
+      'k3s etcd: 4 in apps to k1,k2,k3: tcp 2379,2380',
       'keepalived api: 4 in apps to k1,k2,k3: vrrp',
     ],
   ])

@@ -134,4 +134,13 @@ test('from nothing the first server comes first, then the others beside each oth
   )
 })
 
+test('the hosts reach each other and pods reach them, and only servers with their own etcd open its ports', () => {
+  const flowsOf = (lab: Lab) =>
+    k3s.flows!(lab).map(({ title, to, traffic }) => [title, to.join(), JSON.stringify(traffic).match(/\d+/g)?.join()])
+  const members = ['k3s', 'k1,k2,k3,w1', '6443,10250,8472']
+  const pods = ['k3s pods', 'k1,k2,k3,w1', '6443,10250']
+  assert.equal(flowsOf(trinity), [members, pods, ['k3s etcd', 'k1,k2,k3', '2379,2380']])
+  assert.equal(flowsOf(changed(trinity, own('datastore'), ['http://10.0.1.41:2379'])), [members, pods])
+})
+
 test.run()
