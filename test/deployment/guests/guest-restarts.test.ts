@@ -42,7 +42,7 @@ test('a guest that does not come up with a change has what it had before, and ru
     assert.is(failed.exit, 3, JSON.stringify(failed.failure))
     assert.match(failed.failure?.what ?? '', /pct reboot 110 exited with .*startup for container '110' failed/)
     assert.match(definition(bench), /^features: nesting=1$/m)
-    assert.not.match(definition(bench), /PENDING/)
+    assert.not.match(definition(bench), /pve:pending/)
     const again = await bench.deploy(old)
     assert.equal([again.exit, again.steps], [0, []], 'the guest answers')
   }))
@@ -62,7 +62,7 @@ test('killed at any message, the guest runs with what it had or with all that is
         const isNew = verb === 'confirm' && when === 'after'
         const features = /^features: (.*)$/m.exec(definition(bench))?.[1]
         if (!isMet) faults.push(`${words}: it never came`)
-        if (features !== (isNew ? 'keyctl=1,nesting=1' : 'nesting=1') || definition(bench).includes('PENDING'))
+        if (features !== (isNew ? 'keyctl=1,nesting=1' : 'nesting=1') || definition(bench).includes('pve:pending'))
           faults.push(`${words}: ${definition(bench)}`)
         const outcome = await bench.deploy(young)
         if (outcome.exit !== 0) faults.push(`${words}: ${JSON.stringify(outcome.failure)}`)

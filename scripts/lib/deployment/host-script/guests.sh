@@ -1,6 +1,6 @@
 # Options of guests on a node of Proxmox VE.
 #
-# What stands in a guest's .conf has to be what the guest runs with, and a key below [PENDING] takes the place of the same one above it at the next start. So ours
+# What stands in a guest's .conf has to be what the guest runs with, and a key below [PENDING] ([pve:pending] for containers) takes the place of the same one above it at the next start. So ours
 # are set by qm(1) and pct(1): they know what can be changed at once, and what waits for the next start. Read in qemu-server 9.2.6 and pve-container 6.1.10.
 #
 # For the rest of the host side such a file is what its guest has from the next start on, as lines "key: value", on whichever node the guest is now. Behind them
@@ -148,7 +148,7 @@ FNR == 1 {
   sub(/\..*/, "", id)
   out = folder "/" out
 }
-/^\[/ { part = $0 ~ /^\[PENDING\]/ ? "pending" : "snapshot" }
+/^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : "snapshot" }
 part != "snapshot" && /^[a-z][a-z_]*[0-9]*:/ {
   key = $0
   sub(/:.*/, "", key)

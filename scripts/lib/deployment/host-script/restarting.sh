@@ -35,7 +35,7 @@ restart_back() {
 }
 
 # $1 VMID, after find_definition.
-guest_waits() { [ -n "$guest_at" ] && grep -q '^\[PENDING\]' "$guest_at"; }
+guest_waits() { [ -n "$guest_at" ] && grep -qE '^\[(PENDING|pve:pending)\]' "$guest_at"; }
 
 guest_runs() {
   case $(tell_power 20 "$1" status) in *running*) ;; *) return 1 ;; esac

@@ -1,7 +1,7 @@
 #!/bin/sh
 # qm and pct, as far as they set what a guest is to have: a stand-in by the rules of qemu-server 9.2.6 and pve-container 6.1.10. Which of the two it is its name says.
 #   set VMID --KEY VALUE … [--delete KEY,…]
-# A guest runs while run/guests/VMID is there. What cannot be changed of a running one waits below [PENDING].
+# A guest runs while run/guests/VMID is there. What cannot be changed of a running one waits below [PENDING], or [pve:pending] for a container.
 set -fu
 R=${QUORATE_ROOT-}
 NL='
@@ -124,7 +124,7 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "program=
     return count + 0
   }
   FILENAME == "-" { key = $0; sub(/:.*/, "", key); change(key, 1, substr($0, length(key) + 3)); next }
-  /^\[PENDING\]/ { part = "waits"; next }
+  /^\[(PENDING|pve:pending)\]/ { part = "waits"; next }
   /^\[/ { part = "snapshots" }
   part == "snapshots" { rest = rest $0 "\n"; next }
   /^#/ { comment = comment $0 "\n"; next }
@@ -149,7 +149,7 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "program=
     for (i = 1; i <= count; i++) list = list (i > 1 ? "," : "") names[i]
     split("", names)
     count = sorted(waits, names)
-    if (count > 0 || list != "") print "\n[PENDING]"
+    if (count > 0 || list != "") print (program == "pct" ? "\n[pve:pending]" : "\n[PENDING]")
     if (list != "") print "delete: " list
     for (i = 1; i <= count; i++) print names[i] ": " waits[names[i]]
     if (rest != "") printf "\n%s", rest

@@ -135,10 +135,10 @@ create() {
 # What has waited for the next start holds from here on. A disk is as large as it is, whatever was written down of it when the change was made
 # (LXC/Config.pm apply_pending_mountpoint).
 apply_pending() {
-  grep -q '^\[PENDING\]' "$conf" || return 0
+  grep -qE '^\[(PENDING|pve:pending)\]' "$conf" || return 0
   awk '
     function volume(text) { sub(/,.*/, "", text); return text }
-    /^\[/ { part = $0 ~ /^\[PENDING\]/ ? "pending" : "snapshot" }
+    /^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : "snapshot" }
     part == "snapshot" { rest = rest $0 "\n"; next }
     !/^[a-z][a-z_]*[0-9]*:/ { next }
     {
