@@ -51,7 +51,7 @@ function start(host: LocalHost, unit: 'quorate-guard' | 'quorate-guard-early'): 
   execFileSync('/bin/sh', [join(host.root, script), verb], { env })
 }
 
-const reboots = (host: LocalHost) => host.told().filter((line) => line.endsWith('reboot')).length
+const reboots = (host: LocalHost) => host.told().filter((line) => line.endsWith('start reboot.target')).length
 const isReverted = (host: LocalHost) => existsSync(join(host.root, 'var/lib/quorate/generations/g1/reverted'))
 
 test('the guard of an older release is replaced before the timer of the next step starts', async ({ host }) => {

@@ -109,6 +109,7 @@ tell_units() {
     said=
     [ ! -s "$T/err" ] || said=$(head -c 4096 "$T/err" | base64 -w0)
     record told "$number" "$told" "$said"
+    [ "$told" -ne 124 ] || fail_action "$* exited with 124: it did not finish in the $left s that were left before the rollback timer"
     [ "$told" -eq 0 ] || fail_action "$* exited with $told: $(excerpt "$T/err")"
     note "$told_kind $number done" || refuse state 'cannot write the journal'
     number=$((number + 1))

@@ -142,7 +142,8 @@ is_read_before() {
 reboot_if_read() {
   [ -n "$files_read" ] && ! noted rebooting && note rebooting || return 0
   tell_journal "$1 is rolled back, but this boot has already read$files_read. Rebooting once."
-  systemctl --no-block reboot >/dev/null 2>&1 </dev/null || return 0
+  # "systemctl reboot" would ask logind, which is not running yet.
+  systemctl --no-block --job-mode=replace-irreversibly start reboot.target >/dev/null 2>&1 </dev/null || return 0
   record rebooting
   record end
   exit 0

@@ -108,7 +108,7 @@ list_items() {
 
 list_sysctls() {
   awk -v 'OFS=\t' '
-    $2 != "=" || $1 ~ /^fs\.(aio-nr|binfmt_misc|dentry-|file-nr|inode-|quota)|_(count|next_id)$|^net\.(netfilter\.nf_log\.|ipv4\.tcp_fastopen_key)/ { next }
+    $2 != "=" || $1 ~ /^fs\.(aio-nr|binfmt_misc|dentry-|file-nr|inode-|quota)|_(count|next_id)$|\.stable_secret$|^net\.(netfilter\.nf_log\.|ipv4\.tcp_fastopen_key)/ { next }
     $1 ~ /^kernel\.(hung_task_warnings|ns_last_pid|perf_event_max_sample_rate|pty\.nr|random\.|spl\.|tainted)/ { next }
     {
       value = $3
