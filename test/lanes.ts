@@ -67,7 +67,9 @@ const long: readonly string[] = [
 const longestFirst = [
   ...['operated', 'broken-line'].map((name) => `twin/machines/${name}.test.ts`),
   'deployment/faults/accidents.test.ts',
-  ...['kept-base-and-wiki', 'lock-out', 'fresh', 'rehearsal'].map((name) => `twin/machines/${name}.test.ts`),
+  ...['rollbacks', 'kept-base-and-wiki', 'lock-out', 'fresh', 'rehearsal'].map(
+    (name) => `twin/machines/${name}.test.ts`,
+  ),
   'deployment/faults',
   'others',
   ...['step', 'cluster'].map((room) => `deployment/${room}`),

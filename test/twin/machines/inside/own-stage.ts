@@ -63,7 +63,7 @@ export async function ownStage(kept: { readonly bases?: string } = {}): Promise<
     },
     (word) => process.stderr.write(`${word.kind === 'stage' ? word.text : JSON.stringify(word.event)}\n`),
   )
-  const { made } = context.sides.before
+  const made = new Map([...context.sides.after.made, ...context.sides.before.made])
   return {
     folder,
     context,

@@ -1,0 +1,114 @@
+/**
+ * Runs enclosed, as a program. Adds and changes each service in a step that fails, and compares the running state of all nodes before the step and after its rollback.
+ * Then it cuts the power in the middle of a step. Prints a JSON document.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
+import type { Event } from '../../../../scripts/lib/deployment/event.ts'
+import { deployBase, healthyMs, noFullSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { groupsOf } from '../../../../scripts/lib/bundle/groups-of.ts'
+import { untilHealthy } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
+import { addedCases, everyAddition, rollbackCases } from '../rollback-cases.ts'
+import { cutPowerInStep, type AfterPowerCut } from './power-cut.ts'
+import { ownStage } from './own-stage.ts'
+
+export interface Attempt {
+  readonly name: string
+  readonly exit: number | null
+  readonly failure: string
+  readonly wasActivated: boolean
+  /** Lines of the state that are gone ("-") or new ("+"). */
+  readonly differences: readonly string[]
+}
+
+export interface Found {
+  readonly attempts: readonly Attempt[]
+  readonly powerCut: AfterPowerCut
+}
+
+/** Read independently of the product's snapshots. A VPN's interface gets a new index, MAC address, link-local address and stable_secret whenever it restarts. */
+const observer = String.raw`
+ip -o link | sed -E 's/^[0-9]+: ([^:@]*)[^ ]* <.*> (mtu [0-9]+) qdisc [^ ]+ (master [^ ]+)?.*/link \1 \2 \3/'
+ip -o address show scope global | awk '{ print "address", $2, $4 }'
+ip route show table all | grep -v 'fe80::'; ip rule
+sysctl -a --pattern '^(net[.]ipv4|net[.]ipv6[.]conf|vm[.]swappiness)' | grep -v -e fastopen_key -e stable_secret
+nft list tables | while read -r table; do nft -s list $table | xargs -d '\n'; done
+wg show all allowed-ips; wg show all listen-port; wg show all peers
+systemctl list-unit-files --no-legend --state=enabled --type=service,timer | awk '{ print "enabled", $1 }'
+systemctl list-units --no-legend --plain --state=active --type=service,timer | awk '$1 !~ /^(user|quorate-revert|ssh-late)/ { print "active", $1 }'
+ss -Hlntu | awk '{ port = $5; sub(/.*:/, "", port); if (port + 0 < 32768) print "listens", $1, $5 }'
+corosync-cmapctl -g runtime.config.totem.token; chronyc -n -c sources | cut -d, -f3
+pgrep -a '^prometheus$' | cut -d' ' -f2-; for pid in $(pgrep -x etcd); do tr '\0' '\n' </proc/$pid/environ | grep ^ETCD_HEART; done
+cat /etc/hosts /etc/resolv.conf`
+
+const stage = await ownStage()
+const { context, changed, sideOf } = stage
+await context.twin.startNodes(context.nodes)
+await deployBase(context)
+let deployed = stage.base
+const attempts: Attempt[] = []
+
+for (const [name, { add = [], failing = name }] of addedCases) {
+  await attempt(`${name} is added`, withFailingProbe(await changed(add), failing))
+}
+await deployAll()
+for (const [name, { change, failing = name }] of Object.entries(rollbackCases)) {
+  await attempt(`${name} is changed`, withFailingProbe(await changed([...everyAddition, ...change]), failing))
+}
+const several = ['custom', 'sysctl', 'interfaces'].flatMap((name) => rollbackCases[name]?.change ?? [])
+const lastFails = withFailingProbe(await changed([...everyAddition, ...several]), 'interfaces')
+await attempt('custom and sysctl are confirmed before interfaces fails', lastFails)
+const powerCut = await cutPowerInStep(stage, deployed, everyAddition)
+process.stdout.write(JSON.stringify({ attempts, powerCut } satisfies Found), () => process.exit(0))
+
+function deploy(target: Rendering, report: (event: Event) => void) {
+  return context.deploy(
+    sideOf(target),
+    { former: deployed, adopt: true, without: [], fullSoaksFrom: noFullSoaks },
+    report,
+  ).outcome
+}
+
+async function deployAll(): Promise<void> {
+  const all = await changed(everyAddition)
+  const outcome = await deploy(all, context.event)
+  if (outcome?.exit !== 0) throw new Error(`the services cannot be deployed: ${JSON.stringify(outcome?.failure)}`)
+  deployed = all
+}
+
+async function attempt(name: string, target: Rendering): Promise<void> {
+  context.stage(name)
+  const unhealthy = await untilHealthy(groupsOf(deployed), context.twin.machine, healthyMs)
+  if (unhealthy !== null) throw new Error(`before "${name}": ${unhealthy}`)
+  const before = await observe()
+  let wasActivated = false
+  const outcome = await deploy(target, (event) => {
+    context.event(event)
+    wasActivated ||= event.kind === 'phase' && event.phase === 'activated'
+  })
+  // A daemon that was restarted opens its ports a moment later.
+  let differences = compare(before, await observe())
+  for (let tries = 0; tries < 30 && differences.length > 0; tries += 1) {
+    await sleep(1000)
+    differences = compare(before, await observe())
+  }
+  const failure = `${outcome?.failure?.what}; ${outcome?.failure?.now}`
+  attempts.push({ name, exit: outcome?.exit ?? null, failure, wasActivated, differences })
+}
+
+async function observe(): Promise<ReadonlySet<string>> {
+  const all = context.nodes.map(async (host) => {
+    const { stdout } = await context.twin.machine(host).exec(['sh', '-c', observer])
+    if (!stdout.includes('active ssh.service')) throw new Error(`the state of ${host} cannot be read`)
+    return stdout.split('\n').map((line) => `${host}: ${line}`)
+  })
+  return new Set((await Promise.all(all)).flat())
+}
+
+function compare(before: ReadonlySet<string>, after: ReadonlySet<string>): readonly string[] {
+  return [
+    ...[...before].filter((line) => !after.has(line)).map((line) => `- ${line}`),
+    ...[...after].filter((line) => !before.has(line)).map((line) => `+ ${line}`),
+  ]
+}
