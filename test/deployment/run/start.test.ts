@@ -1,5 +1,5 @@
 /** What a run builds on: what it saw once nobody else could be at work any more. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -73,6 +73,18 @@ test('a host that answers and refuses is not to be counted as lost', () =>
     assert.is(failure?.next, 'fix what n2 says; then deploy again')
     writeFileSync(file, '1\n')
     assert.is((await bench.deploy(two)).exit, 0)
+  }))
+
+test('a run is refused if two of three nodes do not answer, and leaves no lease on the third', () =>
+  closing(startDeployed(one, 20, [web]), async (bench) => {
+    await bench.lab.node('n2').kill()
+    await bench.lab.node('n3').kill()
+    // The outage is accepted, so that only the lease can stop the run.
+    const { exit, failure } = await bench.deploy(two, { without: ['n2', 'n3'], acceptOutage: ['web'] })
+    assert.is(exit, 4)
+    assert.match(failure?.what ?? '', 'the lease is held on 1 of 3 nodes, and 2 are needed')
+    assert.not.ok(existsSync(join(bench.lab.folder('n1'), 'var/lib/quorate/lease')))
+    assert.is(readFileSync(join(bench.lab.folder('n1'), 'etc/web/web.conf'), 'utf8'), 'one\n')
   }))
 
 test.run()

@@ -5,6 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { startBench, startDeployed, type Bench } from '../bench.ts'
+import { between } from '../between.ts'
 import { smallRendering, web, type Web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
 import { succeeded } from '../../tools/succeeded.ts'
@@ -56,6 +57,28 @@ test('another one that is down meanwhile forbids the step', async () => {
     const outcome = await bench.deploy(rendered(4, 'two'), { without: ['n4'] })
     assert.is(outcome.exit, 4)
     assert.match(outcome.failure?.what ?? '', 'web@n3')
+    assert.equal(bodies(bench, 4), ['one', 'one', 'one', 'one'])
+  })
+})
+
+test('the gate counts again without the lost host, and refuses a step that would take a healthy group below its minimum', async () => {
+  await withLab(4, async (bench) => {
+    await bench.lab.node('n4').kill()
+    // The commit removes n4 and raises the minimum to 3. The planner counts with the old minimum, so only the gate can refuse.
+    const target = rendered(3, 'two')
+    const bundles = Object.values(target.hosts).map((bundle) => {
+      return [bundle.host, { ...bundle, groups: bundle.groups.map((group) => ({ ...group, minimum: 3 })) }] as const
+    })
+    const verbs = new Set<string>()
+    const connect = between(bench.connect, ({ verb }, send) => {
+      verbs.add(verb)
+      return send()
+    })
+    const outcome = await bench.deploy({ ...target, hosts: Object.fromEntries(bundles) }, { without: ['n4'], connect })
+    assert.is(outcome.exit, 4)
+    assert.match(outcome.failure?.what ?? '', 'web would be left with 2, and needs 3')
+    assert.match(outcome.failure?.next ?? '', 'bring what is missing back first')
+    assert.equal([verbs.has('stage'), verbs.has('arm')], [true, false])
     assert.equal(bodies(bench, 4), ['one', 'one', 'one', 'one'])
   })
 })

@@ -1,5 +1,5 @@
 /** Steps that would take longer than a watchdog waits: HA is disarmed for each of them, and armed again whatever becomes of it. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -197,6 +197,27 @@ test('a step is not begun that HA could be armed in the middle of', async ({ ben
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   assert.match(outcome.failure?.what ?? '', 'too slowly')
   assert.is(content(bench, 'n1'), 'one')
+  assertClosed(bench, ha)
+})
+
+test('a step is not begun if a member goes away while HA is being disarmed, and HA is armed again', async ({
+  bench,
+  ha,
+}) => {
+  const connect = between(bench.connect, ({ verb }, send) => {
+    if (verb === 'disarm-ha')
+      writeFileSync(join(bench.lab.folder('n3'), 'run/sim/units/web.service'), 'ActiveState=failed\n')
+    return send()
+  })
+  const outcome = await bench.deploy(single({ body: 'two' }), { connect })
+  assert.equal(
+    outcome.steps.map((step) => [step.outcome, step.ha]),
+    [['not-started', 'armed-again']],
+  )
+  assert.is(outcome.exit, 4)
+  assert.match(outcome.failure?.what ?? '', /^it is not safe to begin: web@n3/)
+  assert.equal([deadlines(bench.events), content(bench, 'n1')], [[], 'one'])
+  assert.equal(ha.told(), ['disarm-ha freeze', 'arm-ha'])
   assertClosed(bench, ha)
 })
 
