@@ -1,0 +1,198 @@
+/** What the host script refuses while a generation is armed and activated. */
+import { beforeSwap } from '../../local-host.ts'
+import {
+  armed,
+  failing,
+  file,
+  folderAt,
+  generation,
+  intercept,
+  journalFailsAt,
+  newFile,
+  path,
+  program,
+  refusalSuite,
+  staged,
+} from './refusal-cases.ts'
+
+const { test, refuses } = refusalSuite('host script: arming and activating')
+
+const root = '"$QUORATE_ROOT"'
+const inTurn = { inTurn: { first: [] } }
+const written = { content: 'new\n' }
+const startRollback = `mv ${root}${generation}/armed ${root}${generation}/reverting`
+
+refuses('a step is not armed without the boot guard', {
+  given: [staged(), failing('systemctl', '*quorate-guard.service')],
+  call: 'arm g1 600',
+  says: 'state: cannot install the guard',
+})
+
+refuses('a step is not armed without a recorded deadline', {
+  given: [staged(), folderAt(`${generation}/deadline.tmp`)],
+  call: 'arm g1 600',
+  says: 'state: cannot write the deadline',
+})
+
+refuses('a step is not armed if the rollback timer does not start', {
+  given: [staged(), failing('systemd-run')],
+  call: 'arm g1 600',
+  says: 'timer: systemd does not start the timer: broken',
+})
+
+refuses('a step is not armed if systemd accepts the rollback timer but does not run it', {
+  given: [staged(), failing('systemctl', 'is-active*.timer')],
+  call: 'arm g1 600',
+  says: 'timer: systemd does not start the timer',
+})
+
+refuses('a step is not reported as armed if its marker cannot be renamed', {
+  given: [staged(), failing('mv', '*/armed')],
+  call: 'arm g1 600',
+  says: 'state: generation g1 cannot be armed',
+})
+
+refuses('a step that is not armed is not activated', {
+  given: [staged()],
+  call: 'activate g1',
+  says: 'state: generation g1 is staged',
+})
+
+refuses('a step is not activated if its plan and the copy of the plan are both damaged', {
+  given: [...armed(), file(`${generation}/plan`, 'one\n'), file(`${generation}/plan.copy`, 'other\n')],
+  call: 'activate g1',
+  says: 'state: what generation g1 changes cannot be read any more',
+})
+
+refuses('a step is not activated if the state of its units cannot be saved', {
+  given: [...armed(), folderAt(`${generation}/units.tmp`)],
+  call: 'activate g1',
+  says: 'state: cannot write down which units are active',
+})
+
+refuses('a lockstep change does not begin if the state of its units cannot be saved', {
+  given: [...armed(inTurn), folderAt(`${generation}/units.tmp`)],
+  call: 'begin g1',
+  says: 'state: cannot write down which units are active',
+})
+
+refuses('a lockstep change is not reported as begun without its journal entry', {
+  given: [...armed(inTurn), journalFailsAt('begun')],
+  call: 'begin g1',
+  says: 'state: cannot write the journal',
+})
+
+refuses('no file is written without a journal', {
+  given: [...armed(), journalFailsAt('activating')],
+  call: 'activate g1',
+  says: 'state: cannot write the journal',
+})
+
+refuses('no unit is reloaded without its journal entry', {
+  given: [...armed(), journalFailsAt('act 0 begin')],
+  call: 'activate g1',
+  says: 'state: cannot write the journal',
+  changes: written,
+})
+
+refuses('activation stops if a finished reload cannot be journaled', {
+  given: [...armed(), journalFailsAt('act 0 done')],
+  call: 'activate g1',
+  says: 'state: cannot write the journal',
+  changes: { ...written, reloads: 1 },
+})
+
+refuses('a step is not reported as activated without its journal entry', {
+  given: [...armed(), journalFailsAt('activated')],
+  call: 'activate g1',
+  says: 'state: cannot write the journal',
+  changes: { ...written, reloads: 1 },
+})
+
+refuses('no file is written once the rollback has started', {
+  given: [...armed(), intercept('sync', '*/units.tmp', startRollback)],
+  call: 'activate g1',
+  says: 'overtaken: the step was taken back meanwhile',
+  changes: { state: 'reverting' },
+})
+
+refuses('no unit is reloaded once the rollback has started', {
+  given: [
+    program('roll-back', startRollback),
+    ...armed({ acts: [{ run: ['roll-back'] }, { unit: 'web.service', do: 'reload' }] }),
+  ],
+  call: 'activate g1',
+  says: 'overtaken: the step was taken back meanwhile',
+  changes: { ...written, state: 'reverting' },
+})
+
+refuses('no unit is reloaded when the rollback timer is about to fire', {
+  given: [file('/proc/uptime', '1000.00 0\n'), ...armed(), file('/proc/uptime', '1597.00 0\n')],
+  call: 'activate g1',
+  says: 'late: no time is left before the timer fires',
+  changes: written,
+})
+
+refuses('a file is not replaced if its temporary copy cannot be written', {
+  given: [...armed(), failing('install')],
+  call: 'activate g1',
+  says: `failed: ${path} cannot be written: broken`,
+})
+
+refuses('a file is not replaced if its temporary copy cannot be synced', {
+  given: [...armed(), failing('sync', '*/.quorate-g1-0~*')],
+  call: 'activate g1',
+  says: 'failed: the new files cannot be made to last',
+})
+
+refuses('no unit is reloaded if the folder of a new file cannot be synced', {
+  given: [...armed(), failing('sync', '*/etc/web')],
+  call: 'activate g1',
+  says: 'failed: the new files cannot be made to last',
+  changes: written,
+})
+
+refuses('no unit is reloaded if the replaced file cannot be checked for a last-moment edit', {
+  given: [...armed(), failing('sha256sum', '*/replaced')],
+  call: 'activate g1',
+  says: 'failed: what was replaced cannot be compared',
+  changes: written,
+})
+
+refuses('no unit is reloaded if a last-moment edit cannot be saved', {
+  given: [
+    ...armed(),
+    (host) => beforeSwap(host, 'open my $file, ">", $place; print $file "edited"; close $file'),
+    failing('cp', '*.edited.tmp'),
+  ],
+  call: 'activate g1',
+  says: `failed: what somebody saved in ${path} in this moment cannot be kept`,
+  changes: written,
+})
+
+refuses('no unit is reloaded if systemd cannot read a new unit file', {
+  given: [
+    ...armed({ files: [{ ...newFile, path: '/etc/systemd/system/web.service', expect: 'absent' }] }),
+    failing('systemctl', 'daemon-reload'),
+  ],
+  call: 'activate g1',
+  says: 'failed: systemctl daemon-reload: broken',
+})
+
+refuses('no unit is reloaded if a folder that it needs cannot be created', {
+  given: [...armed({ files: [], made: [`${path}/data`] })],
+  call: 'activate g1',
+  says: 'failed: a folder cannot be made',
+})
+
+refuses('nothing is written to /etc/pve while an earlier write hangs', {
+  given: [
+    file('/etc/pve/.version'),
+    ...armed({ files: [{ ...newFile, path: '/etc/pve/web.cfg', store: 'pmxcfs', expect: 'absent' }] }),
+    failing('flock', '*8'),
+  ],
+  call: 'activate g1',
+  says: 'busy: another write to /etc/pve has not ended',
+})
+
+test.run()

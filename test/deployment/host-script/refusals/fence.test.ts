@@ -1,0 +1,114 @@
+/** What the host script refuses before any verb runs: a stale fence, a bad call, a lock that is taken. */
+import { spawnSync, type SpawnSyncOptions } from 'node:child_process'
+import { rmSync } from 'node:fs'
+import { userInfo } from 'node:os'
+import { join } from 'node:path'
+import * as assert from 'uvu/assert'
+import { hostScript } from '../../../../scripts/lib/deployment/host-script/host-script.ts'
+import { text } from '../../../../scripts/lib/deployment/host/host-side.ts'
+import { activated, after, failing, file, folderAt, refusalSuite, staged, stateFolder } from './refusal-cases.ts'
+
+const { test, refuses } = refusalSuite('host script: fence and lease')
+
+const writingCalls = [
+  ...['open', 'stage', 'discard', 'record', 'begin', 'activate', 'prepare'].map((verb) => `${verb} g1`),
+  ...['hold', 'confirm', 'settle', 'revert', 'forget-ha', 'task'].map((verb) => `${verb} g1`),
+  ...['prune', 'failed', 'keys', 'held', 'seen', 'cluster-settled'],
+  ...['arm g1 600', 'release apply', 'packages plan', 'make 100', 'stop pct 100'],
+]
+
+test('every verb that writes refuses a run whose fence is stale', async ({ host }) => {
+  await host.session.ask('host', 'fence', [], [['raise', '2', 'later']], 60_000)
+  for (const call of writingCalls) {
+    const [verb = '', ...words] = call.split(' ')
+    const { refused } = await host.session.ask('host', verb, words, [['fence', '1', 'token']], 60_000)
+    assert.is(refused?.code, 'fenced', `${call} is not fenced`)
+  }
+})
+
+refuses('a verb that writes needs a fence', { call: 'open g1', withoutFence: true, says: 'input: no fence was given' })
+
+refuses('a line that is not a fence does not count as one', {
+  call: ['open g1', 'raise 1 token'],
+  withoutFence: true,
+  says: 'input: the fence comes first',
+})
+
+refuses('the fence is not raised while another run holds the lease', {
+  given: [(host) => host.session.ask('host', 'lease', ['take'], [['lease', '600', 'other', 'LQ==', 'LQ==']], 60_000)],
+  call: ['fence', 'raise 2 token'],
+  withoutFence: true,
+  says: 'held: the lease is held',
+})
+
+refuses('a fence that cannot be written is not reported as raised', {
+  given: [folderAt(`${stateFolder}/fence.tmp`)],
+  call: ['fence', 'raise 2 token'],
+  withoutFence: true,
+  says: 'state: cannot write the fence',
+})
+
+const takeLease = { call: ['lease take', 'lease 60 token LQ== LQ=='], withoutFence: true } as const
+
+refuses('a lease that cannot be written is not granted', {
+  given: [folderAt(`${stateFolder}/lease.tmp`)],
+  ...takeLease,
+  says: 'state: cannot change the lease',
+})
+
+refuses('no lease is granted while another process holds the state lock', {
+  given: [failing('flock')],
+  ...takeLease,
+  says: 'busy: another process has held /var/lib/quorate/lock',
+})
+
+refuses('no lease is granted if the state folder cannot be created', {
+  given: [(host) => rmSync(join(host.root, stateFolder), { recursive: true }), file(stateFolder)],
+  ...takeLease,
+  says: 'state: cannot make /var/lib/quorate',
+})
+
+refuses('the fence is not raised if the state format cannot be recorded', {
+  given: [folderAt(`${stateFolder}/format`), folderAt(`${stateFolder}/format.tmp`)],
+  call: ['fence', 'raise 2 token'],
+  withoutFence: true,
+  says: 'state: cannot write in /var/lib/quorate',
+})
+
+refuses('the fence is not raised if damaged state cannot be repaired from its copy', {
+  given: [...activated(), after('confirm', 'g1'), file(`${stateFolder}/files`), folderAt(`${stateFolder}/files.tmp`)],
+  call: ['fence', 'raise 2 token'],
+  withoutFence: true,
+  says: 'state: cannot write /var/lib/quorate/files anew',
+})
+
+refuses('an unknown verb is refused', { call: 'dance', says: 'input: there is no verb dance' })
+
+refuses('no generation is opened while an earlier one is unfinished', {
+  given: [staged()],
+  call: 'open g2',
+  says: 'pending: generation g1 is still staged',
+})
+
+/** Runs a call that the deployer would not send, and returns the code and text of the refusal. */
+function rawCall(call: string, options: SpawnSyncOptions): string {
+  const input = `${hostScript}\nmain '${call}\nfence\t1\ttoken\nend'\n`
+  const { stdout } = spawnSync('/bin/sh', ['-s'], { ...options, input, encoding: 'utf8' })
+  const [, code, reason] = /^refused\t(\w+)\t(.*)$/m.exec(stdout) ?? []
+  return `${code}: ${text(reason)}`
+}
+
+test('the name of a generation or step cannot be a path', ({ host }) => {
+  const env = { QUORATE_ROOT: host.root, PATH: `${join(host.root, '../bin')}:/usr/bin:/bin` }
+  assert.is(rawCall('open ../g1', { env }), 'input: not the name of a generation')
+  assert.is(rawCall('discard ../g1', { env }), 'input: not the name of a generation')
+  assert.is(rawCall('forget-ha ../g1', { env }), 'input: not the name of a step')
+})
+
+test('a user other than root is refused', () => {
+  const nobody = userInfo().uid === 0 ? { uid: 65_534, gid: 65_534 } : {}
+  // Without QUORATE_ROOT the script works on this machine, so the verb is one that does not exist.
+  assert.match(rawCall('dance', { cwd: '/', env: {}, ...nobody }), /^user: \S+ is not root/)
+})
+
+test.run()

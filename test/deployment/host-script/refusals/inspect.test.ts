@@ -1,0 +1,63 @@
+/** The host script refuses to answer if it cannot read something, because an empty answer would be taken for a fact. */
+import { failing, file, intercept, path, refusalSuite, stateFolder } from './refusal-cases.ts'
+
+const { test, refuses } = refusalSuite('host script: inspecting')
+
+const guest = '/etc/pve/nodes/n1/lxc/100.conf'
+
+refuses('a list of managed files that cannot be read is not taken for an empty one', {
+  given: [file(`${stateFolder}/files`), failing('cat', '*/quorate/files')],
+  call: 'inspect',
+  withoutFence: true,
+  says: 'state: /var/lib/quorate/files cannot be read',
+})
+
+refuses('a damaged list of managed files without a copy is refused', {
+  given: [file(`${stateFolder}/files`, `${path}\t0644\n`)],
+  call: 'inspect',
+  withoutFence: true,
+  says: 'state: /var/lib/quorate/files is damaged, and has no copy',
+})
+
+refuses('a guest whose configuration cannot be read is not taken for a missing one', {
+  given: [file(guest, 'memory: 512\n'), failing('awk', '*/100.conf')],
+  call: ['inspect', `path ${guest}`],
+  withoutFence: true,
+  says: 'state: the definitions of guests cannot be looked through',
+})
+
+refuses('a file that cannot be read is not taken for an empty one', {
+  // base64 also encodes the refusal, so it fails only once.
+  given: [intercept('base64', '-w0', '! mkdir "$QUORATE_ROOT/failed" 2>/dev/null || exit 1')],
+  call: ['inspect', `text ${path}`],
+  withoutFence: true,
+  says: `state: ${path} cannot be read`,
+})
+
+refuses('a file whose mode cannot be read is not shown', {
+  given: [failing('stat')],
+  call: ['show', `path ${path}`],
+  withoutFence: true,
+  says: 'state: what is in place cannot be read: broken',
+})
+
+refuses('a question that inspect does not know is refused', {
+  call: ['inspect', 'dance tango'],
+  withoutFence: true,
+  says: 'input: the questions are',
+})
+
+refuses('a line that probe does not know is not run', {
+  call: ['probe 20', 'dance true'],
+  withoutFence: true,
+  says: 'input: probe knows run',
+})
+
+refuses('a probe whose output cannot be read is not taken for a silent one', {
+  given: [failing('wc')],
+  call: ['probe 20', 'run echo hello'],
+  withoutFence: true,
+  says: 'scratch: what a command said cannot be read any more',
+})
+
+test.run()

@@ -1,0 +1,139 @@
+/** What the host script refuses while a generation is opened, staged, checked or discarded. */
+import { sha } from '../../local-host.ts'
+import {
+  after,
+  armed,
+  failing,
+  file,
+  folderAt,
+  generation,
+  path,
+  program,
+  refusalSuite,
+  staged,
+  stateFolder,
+} from './refusal-cases.ts'
+
+const { test, refuses } = refusalSuite('host script: staging')
+
+const opened = after('open', 'g1')
+const old = sha('old\n')
+const guest = '/etc/pve/nodes/n1/lxc/100.conf'
+
+/** The line of input for one file. */
+function fileLine({ op = 'put', at = path, expect = old, prefix = '-', from = '-' }): string {
+  const store = at.startsWith('/etc/pve/') ? 'pmxcfs' : 'disk'
+  return `file 0 ${op} ${at} 0644 root:root ${store} ${old} ${expect} ${old} ${prefix} 1 ${from}`
+}
+
+refuses('a generation that exists is not opened again', {
+  given: [file(`${generation}/done`)],
+  call: 'open g1',
+  says: 'state: cannot make generation g1',
+})
+
+refuses('no generation is opened while an update is unfinished', {
+  given: [file(`${stateFolder}/upkeep/note`, '{"turn":{}}\n')],
+  call: 'open g1',
+  says: 'pending: an update is not finished',
+})
+
+refuses('a line that stage does not know is refused', {
+  given: [opened],
+  call: ['stage g1', 'dance'],
+  says: 'input: stage knows file',
+})
+
+refuses('a damaged upload of the rollback script is refused', {
+  given: [opened, file(`${generation}/host.sh`, 'half')],
+  call: ['stage g1', `sum host.sh ${sha('whole')}`],
+  says: 'hash: host.sh did not arrive as it was sent',
+})
+
+refuses('a generation is not staged if its plan cannot be synced', {
+  given: [opened, failing('sync', '*/plan.copy*')],
+  call: 'stage g1',
+  says: 'state: the staged files cannot be made to last',
+})
+
+refuses('staging fails if its marker cannot be synced', {
+  given: [opened, failing('sync', '*/staged*')],
+  call: 'stage g1',
+  says: 'state: cannot mark the generation as staged',
+  changes: { state: 'staged' },
+})
+
+refuses('a file is not staged if its old content cannot be saved', {
+  given: [opened, failing('cp', '*/old/0')],
+  call: ['stage g1', fileLine({})],
+  says: `changed: cannot keep the old ${path}`,
+})
+
+refuses('a new file is not staged if its absence cannot be recorded', {
+  given: [opened, folderAt(`${generation}/old/0.is`)],
+  call: ['stage g1', fileLine({ at: '/etc/web/new.conf', expect: 'absent' })],
+  says: 'state: what /etc/web/new.conf was cannot be written down',
+})
+
+refuses('saved content is not read from outside the generations', {
+  given: [opened],
+  call: ['stage g1', fileLine({ from: '../../../../etc/web/web.conf' })],
+  says: 'input: not a kept file',
+})
+
+refuses('a file is not staged if its key is gone', {
+  given: [opened],
+  call: ['stage g1', fileLine({ from: 'keys/gone.pem' })],
+  says: `state: the key for ${path} is not here any more`,
+})
+
+refuses('a rollback is not staged if the saved content is gone', {
+  given: [opened],
+  call: ['stage g1', fileLine({ from: 'g0/old/0' })],
+  says: `state: the old ${path} is not kept here any more`,
+})
+
+refuses('a file that pmxcfs copies has to exist', {
+  given: [opened],
+  call: ['stage g1', fileLine({ op: 'copy', at: '/etc/web/copy.conf', expect: 'absent', prefix: 'version' })],
+  says: 'changed: /etc/web/copy.conf is not there',
+})
+
+refuses('a file that pmxcfs copies is not staged without its rollback version', {
+  given: [opened, folderAt(`${generation}/old/0.back`)],
+  call: ['stage g1', fileLine({ op: 'copy', prefix: 'version' })],
+  says: `state: the old ${path} cannot be kept`,
+})
+
+refuses('a guest is not staged if its configuration cannot be read', {
+  given: [opened, file(guest, 'memory: 512\n'), failing('awk')],
+  call: ['stage g1', fileLine({ at: guest, expect: 'absent' })],
+  says: 'state: the definition of a guest cannot be looked through',
+})
+
+refuses('validation fails if the checkers cannot be started', {
+  given: [staged(), program('unshare', 'exit 1'), file(`${generation}/host.sh`, 'exit 1\n')],
+  call: ['validate g1 20', 'run true'],
+  withoutFence: true,
+  says: 'state: the checkers cannot be run',
+})
+
+refuses('an armed generation is not discarded', {
+  given: armed(),
+  call: 'discard g1',
+  says: 'state: generation g1 is armed',
+})
+
+refuses('a generation that cannot be removed is not reported as discarded', {
+  given: [staged(), failing('rm', '*/generations/g1')],
+  call: 'discard g1',
+  says: 'state: cannot remove generation g1',
+})
+
+refuses('an armed generation is not recorded as up to date', {
+  given: armed({ files: [] }),
+  call: 'record g1',
+  says: 'state: generation g1 is armed',
+})
+
+test.run()
