@@ -2,6 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
+import type { Renderer } from '../../../renderers/renderer.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { formationOf, refuseHalf } from '../../../scripts/lib/deployment/cluster/formation.ts'
 import type { PveFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
@@ -84,6 +85,18 @@ test('a node leaves while it can be asked and has no guests; a dead one goes by 
   assert.match(refused(rest, three, four), /pve4 leaves the cluster, and cannot be asked.*on pve1: pvecm delnode pve4/)
   const full = { ...said, pve4: { ...all, guests: { pve4: 2, pve1: 1 } } }
   assert.match(refused(full, three, four), /pve4 leaves the cluster, and has guests.*qm migrate/)
+})
+
+test('a cluster name that is too long for Proxmox VE is refused', () => {
+  const named = (name: string) =>
+    renderers.map((renderer): Renderer => {
+      const { cluster } = renderer
+      if (cluster === undefined) return renderer
+      return { ...renderer, cluster: (settings) => ({ ...cluster(settings)!, name }) }
+    })
+  const said = facts({ pve1: alone, pve2: alone, pve3: alone })
+  assert.is(formationOf(nothing, three, named('a'.repeat(15)), said)?.founder?.host, 'pve1')
+  assert.throws(() => formationOf(nothing, three, named('a'.repeat(16)), said), /it has 16 characters/)
 })
 
 test('--only does not make half a cluster', () => {

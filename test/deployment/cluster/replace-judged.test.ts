@@ -56,6 +56,10 @@ test('a fresh server takes the place of one that nobody hears, whether the other
   assert.is(judged({ pve: { pve2: inside(...all) }, online: all, isMarked: true }).place, 'joined')
 })
 
+test('no node is replaced while the others are in different clusters', () => {
+  assert.match(refused({ pve: { pve3: { ...inside(...all), cluster: 'L' } } }), 'pve1, pve3 are in different clusters')
+})
+
 test('nobody is taken out who may still be there', () => {
   assert.match(refused({ pve: { pve2: inside(...all) }, online: all }), 'pve2 is in the cluster, and answers')
   assert.match(

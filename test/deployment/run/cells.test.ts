@@ -2,6 +2,7 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { assertRefused } from '../../tools/assert-refused.ts'
 import { between } from '../between.ts'
 import { labOf, startGitLab, type GitLab } from '../labs/git-lab.ts'
 
@@ -81,6 +82,18 @@ test('without a word on where all hosts are, and for a name that is no host, nob
     (error: Error) => assert.match(error.message, `the deployment of ${other.slice(0, 7)} has not ended`),
   )
   assert.is(lab.hosts.messages(), before)
+})
+
+test('no cell is deployed if the whole lab has no safe order', async ({ lab }) => {
+  const sshd = 'sshd:\n  title: SSH\n  hosts: [nodes]\n  layer: access\n  files: [/etc/sshd.conf]\n'
+  const listeningOn = (port: number) => {
+    const files = labOf(['n1', 'n2', 'n3'], sshd, { 'nodes/etc/sshd.conf': `Port ${port}\n` })
+    return { ...files, 'lab.yaml': files['lab.yaml']!.replace('port: 22', `port: ${port}`) }
+  }
+  lab.repository.git('update-ref', 'refs/quorate/deployed', await lab.commit(listeningOn(22)))
+  await lab.commit(listeningOn(2222))
+  await assertRefused(lab.deploy({ cells: ['n1'] }), 'no safe order exists')
+  assert.is(lab.hosts.messages(), 0)
 })
 
 test.run()

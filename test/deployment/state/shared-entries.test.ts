@@ -70,6 +70,20 @@ test('an edit of our own entry blocks and is shown, without the lines of others'
   assert.is(read(bench, name), ours('2') + theirs)
 })
 
+test('an edit of our own entry between planning and staging stops the step, and stays', async ({ bench }) => {
+  const name = 'overtaken.cfg'
+  await deployed(bench, { name, text: ours() })
+  const edited = ours('\n\tdisable')
+  const report = ({ kind }: Event) => {
+    if (kind === 'planned') write(bench, name, edited)
+  }
+  const outcome = await bench.deploy(rendering({ name, text: ours('2') }), { report })
+  assert.is(outcome.exit, 4)
+  assert.match(outcome.failure?.what ?? '', 'was changed by somebody while the rollout was going on')
+  assert.is(read(bench, name), edited)
+  write(bench, name, ours())
+})
+
 test('a guest’s file is not set: ours wait for it, and take no key over that somebody else has set', async ({
   bench,
 }) => {

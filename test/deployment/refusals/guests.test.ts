@@ -1,0 +1,81 @@
+/** Guests are not created, backed up or restored on a guess. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { assertRefused } from '../../tools/assert-refused.ts'
+import type { NewGuest } from '../../../renderers/renderer.ts'
+import { backUp } from '../../../scripts/lib/deployment/guests/back-up.ts'
+import { makeGuest } from '../../../scripts/lib/deployment/guests/make.ts'
+import type { Commands } from '../../../scripts/lib/deployment/host/commands.ts'
+import { restoreTest } from '../../../scripts/lib/deployment/restore/restore-test.ts'
+import { newGuests } from '../../../scripts/lib/deployment/run/new-guests.ts'
+import type { Begun } from '../../../scripts/lib/deployment/run/run.ts'
+import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
+import { variant } from '../../analysis/variant.ts'
+import { hastyClock } from '../labs/stand-in-cluster.ts'
+import { refusing, scriptedHosts } from '../scripted-hosts.ts'
+
+const wiki: NewGuest = { node: 'n1', tool: 'pct', vmid: 110, template: null, commands: [], needs: [], title: 'a wiki' }
+
+test('the creation of a guest is given up after half an hour', () => {
+  const hosts = scriptedHosts({ made: [['making', 'running']] }, ['n1', 'wiki'])
+  return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'n1 is still making wiki after half an hour')
+})
+
+test('a new guest that does not answer stops the run', () => {
+  const hosts = scriptedHosts({ made: [['making', '0']], probe: refusing('no shell') }, ['n1', 'wiki'])
+  return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'wiki was made, and does not answer')
+})
+
+test('a guest is not created on a node that is left out of the run', async () => {
+  const hosts = scriptedHosts({}, ['n1', 'wiki'])
+  const facts = new Map([['wiki', { host: 'wiki', unmade: true }]])
+  const course = { facts, target: { guests: { wiki } } } as unknown as Course
+  const guests = newGuests({ ...hosts, only: [] } as unknown as Begun, course)
+  await assertRefused(guests.rest(), 'n1, on which wiki is to be made, takes no part in this run')
+  assert.equal(hosts.verbs, [])
+})
+
+const { lab, rendering } = await variant()
+const dns1 = { vmid: 101, type: 'lxc', node: 'pve1' }
+
+/** A node that answers by the first key that is a word of the command, and on which nothing may be changed. */
+function nodeWith(answers: Readonly<Record<string, unknown>>): Commands {
+  return {
+    ask(_host, words) {
+      const answer = Object.entries(answers).find(([word]) => words.includes(word))?.[1] ?? []
+      return Promise.resolve({
+        exit: 0,
+        stdout: typeof answer === 'string' ? answer : JSON.stringify(answer),
+        stderr: '',
+      })
+    },
+    run: (_host, words) => assert.unreachable(`${words.join(' ')} was run`) as never,
+  }
+}
+
+test('--backup-first is refused for a guest that no backup job covers', () => {
+  const commands = nodeWith({ '/cluster/resources': [dns1], '/cluster/backup': [{ vmid: '102' }] })
+  return assertRefused(backUp(commands, 'pve1', 101), 'no backup job says where a backup of guest 101 goes')
+})
+
+async function whyNotRestored(answers: Readonly<Record<string, unknown>>): Promise<string | undefined> {
+  const commands = nodeWith({ '/nodes/pve1/storage': [{ storage: 'local', content: 'backup' }], ...answers })
+  const request = { commands, clock: hastyClock(), target: rendering, apply: true, token: 'token', tell() {} }
+  return (await restoreTest(request, lab.hosts['dns1']!)).failure?.what
+}
+
+test('a restore test fails for a guest that is on no node', async () => {
+  assert.is(await whyNotRestored({}), 'no node of the lab has dns1')
+})
+
+test('a restore test fails for a guest without a backup', async () => {
+  assert.is(await whyNotRestored({ '/cluster/resources': [dns1] }), 'guest 101 has no backup')
+})
+
+test('a backup whose disks have no size is not restored', async () => {
+  const backup = { '--content': [{ volid: 'local:backup/101' }], extractconfig: 'rootfs: local:vm-101-disk-0\n' }
+  const what = await whyNotRestored({ '/cluster/resources': [dns1], ...backup })
+  assert.is(what, 'local:backup/101 does not say how large its disks are')
+})
+
+test.run()

@@ -1,0 +1,63 @@
+/** Keys, pins and fingerprints that cannot be used are refused as wrong usage, before any host is contacted. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite } from 'uvu'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { access } from '../../../scripts/lib/deployment/trust/access.ts'
+import { trustRequest } from '../../../scripts/lib/deployment/trust/trust-request.ts'
+import { assertRefused } from '../../tools/assert-refused.ts'
+import { smallRendering } from '../labs/small-lab.ts'
+
+const test = suite<{ lab: string }>('options for SSH')
+test.before.each(async (context) => {
+  context.lab = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+  writeFileSync(join(context.lab, 'known_hosts'), '')
+})
+test.after.each(({ lab }) => rm(lab, { recursive: true }))
+
+test('a lab without known_hosts is refused', ({ lab }) =>
+  assertRefused(access({}, { lab: join(lab, 'other') }, 'agent'), "no host's SSH key is pinned yet", 2))
+
+test('a known_hosts file with a malformed line is refused', ({ lab }) => {
+  writeFileSync(join(lab, 'known_hosts'), 'n1\n')
+  return assertRefused(access({}, { lab }, 'agent'), 'known_hosts line 1 is not "hosts type key"', 2)
+})
+
+test('a known_hosts file with an unknown marker is refused', ({ lab }) => {
+  writeFileSync(join(lab, 'known_hosts'), '@trusted n1 ssh-ed25519 AAAA\n')
+  return assertRefused(access({}, { lab }, 'agent'), 'the marker "@trusted" is unknown', 2)
+})
+
+test('a run with neither --identity nor an agent is refused', ({ lab }) =>
+  assertRefused(access({}, { lab }, undefined), 'there is no key to log in with', 2))
+
+test('an --identity that does not exist is refused', ({ lab }) =>
+  assertRefused(access({}, { lab, identity: join(lab, 'id') }, 'agent'), 'the key cannot be read: ENOENT', 2))
+
+test('a public key is refused as --identity', ({ lab }) => {
+  writeFileSync(join(lab, 'id.pub'), 'ssh-ed25519 AAAA\n')
+  return assertRefused(access({}, { lab, identity: join(lab, 'id.pub') }, 'agent'), 'this is no private key', 2)
+})
+
+const rendering = smallRendering({ body: 'one' })
+const fingerprint = `SHA256:${'A'.repeat(43)}`
+
+test('a host key is not replaced without a fingerprint', () =>
+  assertRefused(trustRequest({ words: [], replace: ['n1'] }, rendering), 'no fingerprint was given for n1', 2))
+
+test('--fingerprint is refused for several hosts', () =>
+  assertRefused(
+    trustRequest({ words: ['n1', 'n2'], fingerprint, replace: [] }, rendering),
+    'a fingerprint is that of one host',
+    2,
+  ))
+
+test('a list of fingerprints that does not exist is refused', ({ lab }) =>
+  assertRefused(
+    trustRequest({ words: [], confirmed: join(lab, 'list'), replace: [] }, rendering),
+    'the file cannot be read: ENOENT',
+    2,
+  ))
+
+test.run()

@@ -1,0 +1,43 @@
+/** An installation of packages counts only if the host confirms it. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { assertRefused } from '../../tools/assert-refused.ts'
+import { installLacked } from '../../../scripts/lib/deployment/packages/install.ts'
+import { smallRendering } from '../labs/small-lab.ts'
+import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.ts'
+
+const target = { ...smallRendering({ body: 'one' }), packages: 'install' } as const
+const plan = ['plan', base64('Inst web (1 Debian:13/stable [all])\n')]
+
+/** n1 lacks its package, also after apt has ended with `exit`. */
+function installing(exit: number, more: Script = {}) {
+  const works: string[] = []
+  const hosts = scriptedHosts({
+    look: [['missing', '/usr/sbin/web']],
+    packages({ words }) {
+      works.push(...words)
+      return []
+    },
+    installing: () =>
+      works.at(-1) === 'plan' ? [['installing', 'plan', '0'], plan] : [['installing', 'install', String(exit)]],
+    ...more,
+  })
+  return { works, ended: installLacked(hosts, target, 'n1') }
+}
+
+test('an installation fails if apt succeeds and the program is still missing', () =>
+  assertRefused(installing(0).ended, 'web is installed on n1, without the program'))
+
+test('an installation that apt fails is not tried again', async () => {
+  const { works, ended } = installing(100)
+  await assertRefused(ended, 'web cannot be installed on n1')
+  assert.equal(works, ['plan', 'install'])
+})
+
+test('a host that refuses to list missing packages is not taken to have them all', () =>
+  assertRefused(installing(0, { look: refusing('no room') }).ended, 'n1 refuses to be inspected: no room'))
+
+test('an installation in an unknown state is refused', () =>
+  assertRefused(installing(0, { installing: [['installing', 'paused']] }).ended, 'packages is said to be "paused"'))
+
+test.run()

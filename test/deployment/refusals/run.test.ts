@@ -1,0 +1,132 @@
+/** A run stops before its first step if a host is not in a state to be deployed to. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { assertRefused } from '../../tools/assert-refused.ts'
+import { renderers } from '../../../renderers/index.ts'
+import { deploy } from '../../../scripts/lib/deployment/deploy.ts'
+import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
+import { releaseHosts } from '../../../scripts/lib/deployment/release.ts'
+import { noExceptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
+import { raiseFence } from '../../../scripts/lib/deployment/run/lease/lease.ts'
+import { withLock } from '../../../scripts/lib/deployment/run/lease/locked.ts'
+import { heldRendering } from '../../../scripts/lib/deployment/state/held.ts'
+import { inspect, type Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { quickSecrets } from '../../quick-secrets.ts'
+import { failureOf } from '../../tools/failure-of.ts'
+import { newLab } from '../labs/new-lab.ts'
+import { smallRendering, web } from '../labs/small-lab.ts'
+import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.ts'
+
+const target = smallRendering({ body: 'one' })
+const holder = { owner: 'test', run: 'by hand', token: 'token', seconds: 60 }
+const room = ['free', '1000000']
+const pendingTimer = [['pending', '30'], ...refusing('a timer may fire')]
+
+/** Asserts that a deployment stops for this reason without staging anything. `said`: what the hosts say when inspected. */
+async function assertStops(
+  said: (host: string, hasLease: boolean) => readonly Fields[],
+  [what, exit]: readonly [string, number],
+  more: Partial<DeployRequest> = {},
+): Promise<void> {
+  const { connect, clock, report, verbs } = scriptedHosts({
+    inspect: ({ host }) => [...said(host, verbs.includes('lease')), room],
+    show: refusing('no room'),
+    look: ({ input }) => input.map(([, path = '']) => ['path', path, 'absent']),
+  })
+  const request = { target, renderers: [web], secrets: quickSecrets(), commit: null, apply: true, last: [] }
+  const outcome = await deploy({ ...noExceptions, ...holder, ...request, connect, clock, report, ...more })
+  assert.match(outcome.failure?.what ?? '', what, `it ended otherwise: ${outcome.failure?.what}`)
+  assert.is(outcome.exit, exit)
+  assert.not.ok(verbs.includes('open'))
+}
+
+test('a deployment is refused while a network change from the web interface is pending', () =>
+  assertStops(() => [['interfaces-new']], ['n1 has /etc/network/interfaces.new', 4]))
+
+test('a deployment is refused if a disk is full', () =>
+  assertStops(() => [['free', '12']], ['n1 has 12 KiB left for /var/lib/quorate', 4]))
+
+test('a deployment is refused while an update of an earlier run is running', () =>
+  assertStops(() => [['task-running']], ['of an earlier run is still at work on n1', 5]))
+
+test('a deployment is refused if a newer commit was deployed just before it got the lease', () =>
+  assertStops(
+    (_host, hasLease) => (hasLease ? [['deployed', JSON.stringify({ commit: 'b'.repeat(40) })]] : []),
+    ['n1, n2, n3 are at bbbbbbb, which is not in the history', 4],
+    { isInHistory: () => Promise.resolve(false) },
+  ))
+
+/** n2 was reinstalled, and the others still list it. */
+const reinstalled = (host: string) => [
+  host === 'n2'
+    ? ['pve', 'mounted', '-', '-', '-', '-', 'none']
+    : ['pve', 'mounted', 'K', 'n1,n2,n3', '-', '-', 'none'],
+]
+const cluster = { target: await newLab(['n1', 'n2', 'n3']), renderers }
+const needsReplace = ['n1, n3 count on n2, and the server in its place is in no cluster', 4] as const
+
+test('a plan is refused if a reinstalled node is still listed in the cluster', () =>
+  assertStops(reinstalled, needsReplace, { ...cluster, apply: false }))
+
+test('a deployment is refused if a node turns out to be reinstalled once the lease is held', () =>
+  assertStops((host, hasLease) => (hasLease ? reinstalled(host) : [['fence', host.slice(1)]]), needsReplace, cluster))
+
+test('a plan is refused if a host refuses to show a file that quorate does not manage', () =>
+  assertStops(
+    () => [['path', '/etc/web/web.conf', 'a'.repeat(64), '0644', 'root:root']],
+    ['refuses to show files: no room', 4],
+    {
+      apply: false,
+    },
+  ))
+
+test('a host that belongs to another lab is refused', () => {
+  const facts = ['n1', 'n2'].map((host) => {
+    return { host, manifest: { ...target.hosts[host], lab: host === 'n2' ? 'other' : 'small' } } as Facts
+  })
+  return assertRefused(() => heldRendering('small', facts), 'n2 holds a manifest of host "n2" in lab "other"')
+})
+
+test('a run ends if a host refuses to raise its fence', () => {
+  const { session } = scriptedHosts({ fence: [['refused', 'fenced', base64('another run has taken over')]] })
+  return assertRefused(raiseFence(session, 'n1', 1, holder), 'n1 refuses to raise the fence', 5)
+})
+
+test('a prepared step is neither confirmed nor rolled back without the host that decides it', async () => {
+  const hosts = scriptedHosts({ inspect: [['generation', 'g1', 'prepared', '0']] })
+  const facts = await inspect('n1', hosts.session)
+  await assertRefused(finishKilledRun(hosts, [facts]), 'the host that decides it is not there')
+  assert.equal(hosts.verbs, ['inspect'])
+})
+
+const maintenance = (script: Script) =>
+  withLock({ ...scriptedHosts(script), target, holder }, () => assert.unreachable('the work began') as never)
+
+test('maintenance does not start while a rollback timer is pending', () =>
+  assertRefused(maintenance({ lease: pendingTimer }), 'a deployment has not come to its end on n1'))
+
+test('maintenance does not start on a host with an unfinished step', () =>
+  assertRefused(
+    maintenance({ inspect: [['generation', 'g1', 'armed', '0']] }),
+    'a deployment has not come to its end on n1',
+  ))
+
+function released(script: Script, connect = scriptedHosts({ inspect: [['fence', '1']], ...script }).connect) {
+  return releaseHosts({ ...holder, rendering: target, hosts: ['n1'], apply: true, connect })
+}
+
+test('a host is not released while a rollback timer is pending', () =>
+  assertRefused(released({ release: [['state']], lease: pendingTimer }), 'a timer on n1 may still take a step back', 5))
+
+test('a host that refuses to list its state is not reported as empty', () =>
+  assertRefused(released({ release: refusing('no room') }), 'n1 refuses to say what it keeps: no room'))
+
+test('a host that does not answer is not released', async () => {
+  const down = new FailureError({ what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
+  const { failure } = await failureOf(released({}, () => Promise.reject(down)))
+  assert.equal([failure.what, failure.now], ['timed out', 'nothing was changed on any host'])
+})
+
+test.run()

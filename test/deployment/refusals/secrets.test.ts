@@ -1,0 +1,73 @@
+/** A secret that cannot be decrypted, or is not there, is never replaced by an empty value. */
+import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { generateIdentity, identityToRecipient } from 'age-encryption'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { secretValues } from '../../../scripts/lib/deployment/secrets/secret-values.ts'
+import { sopsSecrets } from '../../../scripts/lib/deployment/secrets/secrets.ts'
+import { setSecret } from '../../../scripts/lib/deployment/secrets/set-secret.ts'
+import { ageLines, sopsText } from '../../secrets/sops-writer.ts'
+import { standInSops } from '../../secrets/stand-in-sops.ts'
+import { assertRefused } from '../../tools/assert-refused.ts'
+
+const key = randomBytes(32)
+const recipient = await identityToRecipient(await generateIdentity())
+const encrypted = sopsText([['password', 'hunter2secret']], { key, age: await ageLines([recipient], key) })
+
+const test = suite<{ folder: string; file: string; env: NodeJS.ProcessEnv }>('secrets that cannot be used')
+
+/** Changes process.env in place, because programs inherit only that object's variables. */
+function setEnvironment(env: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys(process.env)) Reflect.deleteProperty(process.env, name)
+  Object.assign(process.env, env)
+}
+
+test.before.each(async (context) => {
+  context.folder = await mkdtemp(join(tmpdir(), 'quorate-test-'))
+  context.file = join(context.folder, 'secrets.yaml')
+  context.env = { ...process.env }
+  await writeFile(context.file, encrypted)
+  // The identities of the person who runs the tests must not be found.
+  setEnvironment({ HOME: context.folder, XDG_CONFIG_HOME: context.folder })
+})
+test.after.each(async ({ folder, env }) => {
+  setEnvironment(env)
+  await rm(folder, { recursive: true })
+})
+
+test('secrets are refused if there is no age identity', ({ file }) =>
+  assertRefused(secretValues(file), 'there is no age identity to decrypt the secrets with'))
+
+test('secrets are refused if the age identity is not a recipient', async ({ file }) => {
+  process.env['SOPS_AGE_KEY'] = await generateIdentity()
+  await assertRefused(secretValues(file), `does not decrypt the secrets, which are encrypted for ${recipient}`)
+})
+
+test('a SOPS_AGE_KEY_CMD with an open quote is refused', ({ file }) => {
+  process.env['SOPS_AGE_KEY_CMD'] = '"pass show'
+  return assertRefused(secretValues(file), 'a quote stays open')
+})
+
+test('a SOPS_AGE_KEY_CMD that fails is reported', ({ file }) => {
+  process.env['SOPS_AGE_KEY_CMD'] = '/bin/sh -c "exit 3"'
+  return assertRefused(secretValues(file), 'gives no age identity: it ended with 3')
+})
+
+test('a secret that was not loaded has no value', async ({ folder }) => {
+  const secrets = await sopsSecrets(folder, {})
+  await assertRefused(() => secrets.value('password', 'text', 'whole'), 'the secret "password" has no value', 1)
+})
+
+test('no file of secrets is created if sops fails to encrypt', async ({ folder, file }) => {
+  await rm(file)
+  await standInSops(folder, { code: 1 })
+  const lab = { file, text: null, rule: {}, declared: {} } as unknown as Parameters<typeof setSecret>[0]
+  await assertRefused(setSecret(lab, 'password', 'hunter2secret'), 'sops did not encrypt the secret')
+  assert.not.ok(existsSync(file))
+})
+
+test.run()

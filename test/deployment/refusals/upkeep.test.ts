@@ -1,0 +1,58 @@
+/** An update or reboot does not start if the host has changed since it was planned. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { assertRefused } from '../../tools/assert-refused.ts'
+import { conditionOf } from '../../../scripts/lib/deployment/upkeep/condition.ts'
+import { demandSpare } from '../../../scripts/lib/deployment/upkeep/gate.ts'
+import type { UpkeepRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
+import { finishTurn, openTurn } from '../../../scripts/lib/deployment/upkeep/turn.ts'
+import { hastyClock } from '../labs/stand-in-cluster.ts'
+import { smallLab, smallRendering } from '../labs/small-lab.ts'
+
+const running = 'boot 1\nkernel 1 1 kexec\ntime 0\n'
+
+/** Three healthy hosts on which nothing may be changed. They print `look` about themselves, and `pending` about their packages. */
+function hostsSaying(look: string, pending = '', without: readonly string[] = []): UpkeepRequest {
+  return {
+    lab: smallLab(['n1', 'n2', 'n3']),
+    target: smallRendering({ body: 'one' }),
+    clock: hastyClock(),
+    programs: [],
+    without,
+    acceptOutage: [],
+    tell() {},
+    unhealthy: () => Promise.resolve(null),
+    commands: {
+      ask: (_host: string, words: readonly string[]) =>
+        Promise.resolve({ exit: 0, stdout: words.at(-1) === 'look' ? look : pending, stderr: '' }),
+      run: () => assert.unreachable('a host was changed'),
+    },
+  } as unknown as UpkeepRequest
+}
+
+test('a host that does not name its boot and kernel is refused', () =>
+  assertRefused(conditionOf(hostsSaying('time 0\n'), 'n1'), 'it does not say what it runs'))
+
+test('a damaged record of an update is not taken for an empty one', () =>
+  assertRefused(conditionOf(hostsSaying(`${running}note {"turn":`), 'n1'), '/var/lib/quorate/upkeep/note is damaged'))
+
+test('an update does not start on a busy host', () =>
+  assertRefused(
+    openTurn(hostsSaying(`${running}busy a pool is resilvering`), 'n1'),
+    'it is not safe to begin with n1: a pool is resilvering',
+  ))
+
+test('an update does not continue on a host that has lost its record', () =>
+  assertRefused(finishTurn(hostsSaying(running), 'n1'), 'n1 has lost /var/lib/quorate/upkeep/note'))
+
+test('an interrupted update does not continue if apt would now remove a needed package', () => {
+  const note = JSON.stringify({ kept: 1, turn: { boot: '1', failed: [], managed: [], guests: [] } })
+  return assertRefused(finishTurn(hostsSaying(`${running}note ${note}`, 'Remv web [1]'), 'n1'), 'apt would remove web')
+})
+
+test('a host is not rebooted if that takes a group below its minimum', async () => {
+  await demandSpare(hostsSaying(running), 'n1')
+  await assertRefused(demandSpare(hostsSaying(running, '', ['n3']), 'n1'), 'web would be left with 1, and needs 2')
+})
+
+test.run()
