@@ -4,8 +4,10 @@ import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { liveGuests, rowsIn } from '../../../scripts/lib/deployment/guests/api.ts'
 import { commandsOver } from '../../../scripts/lib/deployment/host/commands.ts'
+import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { validate } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { failureOf } from '../../tools/failure-of.ts'
 import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.ts'
 
 function commandsOn(script: Script) {
@@ -27,10 +29,24 @@ test('a count of guests that is not a number is refused', () =>
 test('a public key that cannot be parsed is refused', () =>
   assertRefused(inspected(['key', 'vpn', 'a'.repeat(64), 'AAAA']), 'its key "vpn" is no RSA key'))
 
+test('a record that is not JSON is refused with the error of the parser', async () => {
+  const { failure, cause } = await failureOf(inspected(['deployed', '{"commit":']))
+  assert.match(failure.what, '/var/lib/quorate/deployed is not what was written there')
+  assert.instance(cause, SyntaxError)
+})
+
+test('a length of output that is not a number is refused', () =>
+  assertRefused(() => answersOf('n1', [['ran', '0', '0', 'many', '0']], 1), 'is said to have printed "many" bytes'))
+
 test('new files are not accepted if the host refuses to check them', () => {
   const { session } = scriptedHosts({ validate: refusing('no room') })
   const check = { title: 'valid', run: ['true'], exit: [0], withinSeconds: 0 }
   return assertRefused(validate(session, 'n1', 'g1', [check]), 'n1 does not accept the new files: no room', 3)
+})
+
+test('a probe that the host refuses fails with the reason of the host', () => {
+  const { session } = scriptedHosts({ probe: refusing('no room') })
+  return assertRefused(runOn('n1', session, [['true']]), 'n1 refuses to probe: no room')
 })
 
 test('a command that the host refuses fails with the reason of the host', () =>

@@ -11,6 +11,7 @@ import { newGuests } from '../../../scripts/lib/deployment/run/new-guests.ts'
 import type { Begun } from '../../../scripts/lib/deployment/run/run.ts'
 import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
 import { variant } from '../../analysis/variant.ts'
+import { smallRendering } from '../labs/small-lab.ts'
 import { hastyClock } from '../labs/stand-in-cluster.ts'
 import { refusing, scriptedHosts } from '../scripted-hosts.ts'
 
@@ -33,6 +34,20 @@ test('a guest is not created on a node that is left out of the run', async () =>
   const guests = newGuests({ ...hosts, only: [] } as unknown as Begun, course)
   await assertRefused(guests.rest(), 'n1, on which wiki is to be made, takes no part in this run')
   assert.equal(hosts.verbs, [])
+})
+
+test('a new guest gets no files if its disk is full', () => {
+  const hosts = scriptedHosts({ made: [['making', '0']], inspect: [['free', '12']] }, ['n1', 'wiki'])
+  const facts = new Map([
+    ['n1', { host: 'n1' }],
+    ['wiki', { host: 'wiki', unmade: true }],
+  ])
+  const course = {
+    facts,
+    target: { ...smallRendering({ body: 'one' }, {}, ['n1', 'wiki']), guests: { wiki } },
+  } as unknown as Course
+  const run = { ...hosts, only: [], raiseFence: () => Promise.resolve() } as unknown as Begun
+  return assertRefused(newGuests(run, course).rest(), 'wiki has 12 KiB left')
 })
 
 const { lab, rendering } = await variant()

@@ -1,4 +1,5 @@
 /** Keys, pins and fingerprints that cannot be used are refused as wrong usage, before any host is contacted. */
+import { generateKeyPairSync } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
@@ -40,11 +41,24 @@ test('a public key is refused as --identity', ({ lab }) => {
   return assertRefused(access({}, { lab, identity: join(lab, 'id.pub') }, 'agent'), 'this is no private key', 2)
 })
 
+test('a private key with a passphrase is refused as --identity', ({ lab }) => {
+  const { privateKey } = generateKeyPairSync('ed25519')
+  const encrypted = privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' })
+  writeFileSync(join(lab, 'id'), encrypted)
+  return assertRefused(access({}, { lab, identity: join(lab, 'id') }, 'agent'), 'the key has a passphrase', 2)
+})
+
 const rendering = smallRendering({ body: 'one' })
 const fingerprint = `SHA256:${'A'.repeat(43)}`
 
 test('a host key is not replaced without a fingerprint', () =>
   assertRefused(trustRequest({ words: [], replace: ['n1'] }, rendering), 'no fingerprint was given for n1', 2))
+
+test('a host that is not in the lab is not trusted', () =>
+  assertRefused(trustRequest({ words: ['n9'], replace: [] }, rendering), '"n9" is not a host of the lab', 2))
+
+test('--replace is refused for a host that is not in the lab', () =>
+  assertRefused(trustRequest({ words: [], replace: ['n9'] }, rendering), '"n9" is not a host of the lab', 2))
 
 test('--fingerprint is refused for several hosts', () =>
   assertRefused(

@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { installLacked } from '../../../scripts/lib/deployment/packages/install.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
 import { smallRendering } from '../labs/small-lab.ts'
 import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.ts'
 
@@ -39,5 +40,12 @@ test('a host that refuses to list missing packages is not taken to have them all
 
 test('an installation in an unknown state is refused', () =>
   assertRefused(installing(0, { installing: [['installing', 'paused']] }).ended, 'packages is said to be "paused"'))
+
+test('a host that stops answering during an installation is given up', () => {
+  const timedOut = () => {
+    throw new FailureError({ what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
+  }
+  return assertRefused(installing(0, { installing: timedOut }).ended, 'n1 does not answer any more')
+})
 
 test.run()

@@ -73,6 +73,16 @@ test('a plan is refused if a reinstalled node is still listed in the cluster', (
 test('a deployment is refused if a node turns out to be reinstalled once the lease is held', () =>
   assertStops((host, hasLease) => (hasLease ? reinstalled(host) : [['fence', host.slice(1)]]), needsReplace, cluster))
 
+test('--only is refused for a host that is not in the lab', () =>
+  assertStops(() => [], ['"n9" is not a host of the lab', 2], { only: ['n9'], apply: false }))
+
+test('--only is refused if it leaves out nodes that have to join the cluster', () =>
+  assertStops(() => [...reinstalled('n2'), ['ha', 'none']], ['n2, n3 would join or leave the cluster', 2], {
+    ...cluster,
+    only: ['n1'],
+    apply: false,
+  }))
+
 test('a plan is refused if a host refuses to show a file that quorate does not manage', () =>
   assertStops(
     () => [['path', '/etc/web/web.conf', 'a'.repeat(64), '0644', 'root:root']],

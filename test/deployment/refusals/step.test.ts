@@ -1,15 +1,20 @@
 /** Refusals on the way from a plan to an armed step. */
 import { test } from 'uvu'
+import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
 import { withCopies } from '../../../scripts/lib/deployment/step/files/copies.ts'
-import type { Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
 import { armTogether } from '../../../scripts/lib/deployment/step/revert-timer.ts'
-import { refuseShut } from '../../../scripts/lib/deployment/step/ways-in.ts'
+import { doorsOf } from '../../../scripts/lib/deployment/step/ways-in.ts'
+import { HostKeyError } from '../../../scripts/lib/deployment/ssh/unreached.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { Lockstep, Rollout } from '../../../scripts/lib/rollout/rollout.ts'
-import { smallRendering } from '../labs/small-lab.ts'
+import type { Lockstep } from '../../../scripts/lib/rollout/rollout.ts'
+import { closing } from '../../tools/closing.ts'
+import { read, startDeployed } from '../bench.ts'
+import { between } from '../between.ts'
+import { smallRendering, web } from '../labs/small-lab.ts'
 import { scriptedHosts } from '../scripted-hosts.ts'
 
 test('hosts that change in lockstep have to be armed within the time that the service allows', async () => {
@@ -26,26 +31,52 @@ test('a file in /etc/pve is not changed while the local copy on a node differs f
   const n1 = { parts: [{ files: [{ path, copy: { path: local, acts: [] } }] }] }
   const course = { facts: new Map([['n1', { host: 'n1' }]]), lost: new Set(), target: { hosts: { n1 } }, before: {} }
   const file = { path, op: 'put', store: 'pmxcfs', expect: 'old bytes', serial: { prefix: 'version', onRevert: 3 } }
-  const stage = { host: 'n1', generation: 'g1', files: [file] } as unknown as Stage
+  const staged = { host: 'n1', generation: 'g1', files: [file] } as unknown as Stage
   return assertRefused(
-    withCopies(session, course as unknown as Course, [stage]),
+    withCopies(session, course as unknown as Course, [staged]),
     `${local} on n1 is not what ${path} holds`,
   )
 })
 
-test('a new management address is refused if it does not answer and no step opens it', () => {
-  const before = smallRendering({ body: 'one' }).hosts
-  const n1 = { ...before['n1']!, way: { ...before['n1']!.way, addresses: ['192.0.2.11', '192.0.2.99'] } }
-  const timedOut = new FailureError({ what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
-  const session: Session = {
-    ...scriptedHosts({}).session,
-    comeIn: (_host, { address }) => Promise.resolve(address === '192.0.2.99' ? timedOut : null),
-  }
-  const nothingToDo = { waves: [] } as unknown as Rollout
-  return assertRefused(
-    refuseShut(session, nothingToDo, before, { n1 }),
-    /^n1 does not let the deployer in at 192.0.2.99/,
-  )
+test('a plan is refused if a new management address does not answer and no step opens it', () => {
+  const one = smallRendering({ body: 'one' })
+  const n1 = { ...one.hosts['n1']!, way: { ...one.hosts['n1']!.way, addresses: ['192.0.2.11', '192.0.2.99'] } }
+  return closing(startDeployed(one, 20, [web]), async (bench) => {
+    const { exit, failure } = await bench.deploy({ ...one, hosts: { ...one.hosts, n1 } }, { apply: false })
+    assert.is(exit, 4)
+    assert.match(failure?.what ?? '', /^n1 does not let the deployer in at 192.0.2.99/)
+  })
 })
+
+test('a step does not open an address at which another host key answers', () => {
+  const otherKey = new HostKeyError({ what: 'its key is not pinned', where: 'n1', now: '-', next: '-' }, 4)
+  const session: Session = { ...scriptedHosts({}).session, comeIn: () => Promise.resolve(otherKey) }
+  const opens = [{ address: '192.0.2.99', port: 22, user: 'root' }]
+  const ways = [{ host: 'n1', keeps: [], opens, closes: [], carriers: [] }]
+  return assertRefused(doorsOf(session, { ways }), 'its key is not pinned')
+})
+
+test('nothing is uploaded to a folder that is not the one of the generation', async () => {
+  const { session, verbs } = scriptedHosts({ open: [['folder', '/etc']] })
+  const wanted = { host: 'n1', generation: 'g1', files: [], acts: [], copied: [], record: null }
+  const ended = await stage(session, wanted).then(() => 'staged', String)
+  assert.match(ended, 'n1 names "/etc" as the folder of generation g1')
+  assert.equal(verbs, ['open'])
+})
+
+test('no further step begins once the lease cannot be renewed on a majority', () =>
+  closing(startDeployed(smallRendering({ body: 'one' }), 20, [web]), async (bench) => {
+    const lost = new FailureError({ what: 'timed out', where: 'n2', now: '-', next: '-' }, 4)
+    const connect = between(bench.connect, async ({ host, verb }, send) => {
+      if (verb === 'lease renew' && host !== 'n1') throw lost
+      const answer = await send()
+      // A renewal is due after a third of the lease.
+      if (verb === 'confirm') await bench.lab.clock.sleep(21_000)
+      return answer
+    })
+    const { exit, failure } = await bench.deploy(smallRendering({ body: 'two' }), { connect, leaseSeconds: 60 })
+    assert.match(failure?.what ?? '', 'the lease could be renewed on 1 of 3 nodes only')
+    assert.equal([exit, read(bench, 'n3')], [4, 'one\n'])
+  }))
 
 test.run()

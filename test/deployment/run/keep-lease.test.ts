@@ -129,6 +129,15 @@ test('where another run has it, the next step is refused with exit 5', async () 
   assert.is(await exitOf(kept.keep()), 5)
 })
 
+test('a lease that another run has taken stays lost when the nodes stop answering', async () => {
+  const { clock, session, pass, refuse, away } = bench()
+  const kept = keepLease(session, clock, ['n1'], 1, holder)
+  refuse()
+  await pass(21)
+  away()
+  assert.is(await exitOf(kept.keep()), 5)
+})
+
 test('nobody waits for a node that is slow while the others have renewed it', async () => {
   const { clock, pass } = bench()
   const answer = { records: [], refused: null }

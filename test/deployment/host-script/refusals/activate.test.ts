@@ -1,6 +1,8 @@
 /** What the host script refuses while a generation is armed and activated. */
 import { beforeSwap } from '../../local-host.ts'
 import {
+  activated,
+  after,
   armed,
   failing,
   file,
@@ -193,6 +195,41 @@ refuses('nothing is written to /etc/pve while an earlier write hangs', {
   ],
   call: 'activate g1',
   says: 'busy: another write to /etc/pve has not ended',
+})
+
+refuses('a step is not activated if its plan cannot be read', {
+  given: [...armed(), failing('cat', '*/plan')],
+  call: 'activate g1',
+  says: 'state: what generation g1 changes cannot be read any more',
+})
+
+/** Generation g1 changed a kernel variable and was confirmed, and g2 is armed to undo it. Setting the variable runs `onWrite` and changes nothing. */
+const undoing = (onWrite: string) => [
+  file('/variable', 'vm.swappiness = 60\n'),
+  program('sysctl', `if [ "$1" = -a ]; then cat ${root}/variable; else ${onWrite}; fi`),
+  program('change', `echo 'vm.swappiness = 1' >${root}/variable`),
+  ...activated({ acts: [{ run: ['change'] }], rollback: { state: ['sysctl'] } }),
+  after('confirm', 'g1'),
+  staged({ generation: 'g2', files: [], acts: [], undoes: ['g1'] }),
+  after('arm', 'g2', '600'),
+]
+
+refuses('a step that undoes another one fails if the running state cannot be restored', {
+  given: undoing(':'),
+  call: 'activate g2',
+  says: 'failed: the running state cannot be restored: vm.swappiness is 1 instead of 60',
+})
+
+refuses('a step that undoes another one stops restoring the running state once its own rollback has started', {
+  given: undoing(startRollback.replaceAll('/g1/', '/g2/')),
+  call: 'activate g2',
+  says: 'overtaken: the step was taken back meanwhile',
+})
+
+refuses('nothing is written to /etc/pve while it is not mounted', {
+  given: armed({ files: [{ ...newFile, path: '/etc/pve/web.cfg', store: 'pmxcfs', expect: 'absent' }] }),
+  call: 'activate g1',
+  says: 'failed: /etc/pve/web.cfg cannot be written: /etc/pve is not mounted',
 })
 
 test.run()

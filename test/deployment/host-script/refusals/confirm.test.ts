@@ -29,6 +29,12 @@ refuses('a step that was rolled back is not prepared', {
   says: 'overtaken: generation g1 is reverted',
 })
 
+refuses('a step that was rolled back is not confirmed', {
+  given: [...activated(), after('revert', 'g1')],
+  call: 'confirm g1',
+  says: 'overtaken: generation g1 is reverted',
+})
+
 refuses('the units of a confirmed step are not stopped', {
   given: confirmed,
   call: 'hold g1',
@@ -89,6 +95,13 @@ refuses('a step stays unfinished if its marker cannot be renamed', {
 refuses('a rollback of an armed step does not start if its marker cannot be renamed', {
   given: [...activated(), failing('mv', '*/reverting')],
   call: 'revert g1',
+  says: 'state: generation g1 cannot be taken back',
+})
+
+refuses('the boot guard restores no file if the marker of the step cannot be renamed', {
+  given: [...activated(), failing('mv', '*/reverting')],
+  call: 'early',
+  withoutFence: true,
   says: 'state: generation g1 cannot be taken back',
 })
 

@@ -1,6 +1,6 @@
 /** What the host script refuses before any verb runs: a stale fence, a bad call, a lock that is taken. */
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process'
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
@@ -10,12 +10,11 @@ import { activated, after, failing, file, folderAt, refusalSuite, staged, stateF
 
 const { test, refuses } = refusalSuite('host script: fence and lease')
 
-const writingCalls = [
-  ...['open', 'stage', 'discard', 'record', 'begin', 'activate', 'prepare'].map((verb) => `${verb} g1`),
-  ...['hold', 'confirm', 'settle', 'revert', 'forget-ha', 'task'].map((verb) => `${verb} g1`),
-  ...['prune', 'failed', 'keys', 'held', 'seen', 'cluster-settled'],
-  ...['arm g1 600', 'release apply', 'packages plan', 'make 100', 'stop pct 100'],
-]
+const writingCalls =
+  `open g1, stage g1, discard g1, record g1, arm g1 600, begin g1, activate g1, prepare g1, hold g1, confirm g1, settle g1,
+  revert g1, prune, failed, keys, forget-ha g1, task t1, packages plan, held, make 100, seen, stop pct 100, cluster-settled, release apply`.split(
+    /,\s+/,
+  )
 
 test('every verb that writes refuses a run whose fence is stale', async ({ host }) => {
   await host.session.ask('host', 'fence', [], [['raise', '2', 'later']], 60_000)
@@ -101,6 +100,7 @@ function rawCall(call: string, options: SpawnSyncOptions): string {
 test('the name of a generation or step cannot be a path', ({ host }) => {
   const env = { QUORATE_ROOT: host.root, PATH: `${join(host.root, '../bin')}:/usr/bin:/bin` }
   assert.is(rawCall('open ../g1', { env }), 'input: not the name of a generation')
+  assert.not.ok(existsSync(join(host.root, stateFolder, 'g1')))
   assert.is(rawCall('discard ../g1', { env }), 'input: not the name of a generation')
   assert.is(rawCall('forget-ha ../g1', { env }), 'input: not the name of a step')
 })

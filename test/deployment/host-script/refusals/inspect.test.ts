@@ -1,9 +1,11 @@
 /** The host script refuses to answer if it cannot read something, because an empty answer would be taken for a fact. */
-import { failing, file, intercept, path, refusalSuite, stateFolder } from './refusal-cases.ts'
+import { failing, file, intercept, path, program, refusalSuite, stateFolder } from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: inspecting')
 
 const guest = '/etc/pve/nodes/n1/lxc/100.conf'
+/** Only once, because base64 also encodes the refusal. */
+const base64Fails = intercept('base64', '-w0', '! mkdir "$QUORATE_ROOT/failed" 2>/dev/null || exit 1')
 
 refuses('a list of managed files that cannot be read is not taken for an empty one', {
   given: [file(`${stateFolder}/files`), failing('cat', '*/quorate/files')],
@@ -27,8 +29,7 @@ refuses('a guest whose configuration cannot be read is not taken for a missing o
 })
 
 refuses('a file that cannot be read is not taken for an empty one', {
-  // base64 also encodes the refusal, so it fails only once.
-  given: [intercept('base64', '-w0', '! mkdir "$QUORATE_ROOT/failed" 2>/dev/null || exit 1')],
+  given: [base64Fails],
   call: ['inspect', `text ${path}`],
   withoutFence: true,
   says: `state: ${path} cannot be read`,
@@ -58,6 +59,13 @@ refuses('a probe whose output cannot be read is not taken for a silent one', {
   call: ['probe 20', 'run echo hello'],
   withoutFence: true,
   says: 'scratch: what a command said cannot be read any more',
+})
+
+refuses('a list of sockets that cannot be read is not taken for an empty one', {
+  given: [program('ss', 'exit 0'), base64Fails],
+  call: 'sockets',
+  withoutFence: true,
+  says: 'state: the output of ss cannot be read',
 })
 
 test.run()

@@ -1,6 +1,6 @@
 /** Tests of single refusals of the host script: prepare a host, make one call, and compare the answer and the host. */
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { stage, type Stage, type StagedFile } from '../../../../scripts/lib/deployment/step/files/stage.ts'
 import { call, manifest, sha, suiteWithHost, type LocalHost } from '../../local-host.ts'
@@ -70,6 +70,14 @@ export const newFile = {
   serial: null,
 } satisfies StagedFile
 
+const old = sha('old\n')
+
+/** The line of input that stages one file. */
+export function fileLine({ op = 'put', at = path, expect = old, prefix = '-', from = '-' }): string {
+  const store = at.startsWith('/etc/pve/') ? 'pmxcfs' : 'disk'
+  return `file 0 ${op} ${at} 0644 root:root ${store} ${old} ${expect} ${old} ${prefix} 1 ${from}`
+}
+
 /** Generation g1 replaces the managed file and reloads web.service, unless `more` says otherwise. */
 export const staged =
   (more: Partial<Stage> = {}): Setup =>
@@ -104,6 +112,14 @@ export const folderAt =
   (host) => {
     rmSync(join(host.root, at), { force: true })
     mkdirSync(join(host.root, at), { recursive: true })
+  }
+
+/** A file that can be opened, and to which every write fails. */
+export const fullDiskAt =
+  (at: string): Setup =>
+  (host) => {
+    mkdirSync(dirname(join(host.root, at)), { recursive: true })
+    symlinkSync('/dev/full', join(host.root, at))
   }
 
 /** Replaces a program with the body of a shell script. */

@@ -5,6 +5,8 @@ import {
   armed,
   failing,
   file,
+  fileLine,
+  fullDiskAt,
   folderAt,
   generation,
   path,
@@ -17,14 +19,7 @@ import {
 const { test, refuses } = refusalSuite('host script: staging')
 
 const opened = after('open', 'g1')
-const old = sha('old\n')
 const guest = '/etc/pve/nodes/n1/lxc/100.conf'
-
-/** The line of input for one file. */
-function fileLine({ op = 'put', at = path, expect = old, prefix = '-', from = '-' }): string {
-  const store = at.startsWith('/etc/pve/') ? 'pmxcfs' : 'disk'
-  return `file 0 ${op} ${at} 0644 root:root ${store} ${old} ${expect} ${old} ${prefix} 1 ${from}`
-}
 
 refuses('a generation that exists is not opened again', {
   given: [file(`${generation}/done`)],
@@ -134,6 +129,33 @@ refuses('an armed generation is not recorded as up to date', {
   given: armed({ files: [] }),
   call: 'record g1',
   says: 'state: generation g1 is armed',
+})
+
+refuses('a damaged upload of a file is refused, and the file is named', {
+  given: [opened, file(`${generation}/new/0`, 'half')],
+  call: ['stage g1', fileLine({})],
+  says: `hash: ${path} did not arrive as it was sent`,
+})
+
+/** Reading /dev/full never ends, so sha256sum must not get that far. */
+const planOnFullDisk = [opened, fullDiskAt(`${generation}/plan`), failing('sha256sum')]
+
+refuses('a generation is not staged if a file cannot be added to its plan', {
+  given: planOnFullDisk,
+  call: ['stage g1', fileLine({ op: 'remove', at: '/etc/web/gone.conf', expect: 'absent' })],
+  says: 'state: the plan cannot be written down',
+})
+
+refuses('a generation is not staged if an action cannot be added to its plan', {
+  given: planOnFullDisk,
+  call: ['stage g1', 'act systemctl reload web.service'],
+  says: 'state: the plan cannot be written down',
+})
+
+refuses('the generation that a rollback undoes cannot be a path', {
+  given: [opened],
+  call: ['stage g1', 'undoes ../g0'],
+  says: 'state: the plan cannot be written down',
 })
 
 test.run()

@@ -1,5 +1,5 @@
 /** What the host script refuses when it installs packages, creates guests, runs long commands and generates keys. */
-import { failing, file, folderAt, program, refusalSuite, stateFolder } from './refusal-cases.ts'
+import { failing, file, folderAt, fullDiskAt, program, refusalSuite, stateFolder } from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: packages, guests, tasks and keys')
 
@@ -148,6 +148,12 @@ refuses('a damaged key is not reported as a public key', {
   given: [file(`${stateFolder}/keys/vpn.pem`, 'damaged\n')],
   call: ['keys', 'key vpn'],
   says: `key: ${stateFolder}/keys/vpn.pem holds no key`,
+})
+
+refuses('an installation does not start if a package cannot be added to its list', {
+  given: [idle, fullDiskAt(`${packages}/wanted`)],
+  call: ['packages plan', 'package tinc'],
+  says: 'state: cannot write in /var/lib/quorate/packages',
 })
 
 test.run()

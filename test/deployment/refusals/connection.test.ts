@@ -1,12 +1,15 @@
-/** quorate reads a guest's host key from the node that has the guest, and does not connect if it cannot. */
+/** quorate connects only to a host whose key it knows, from a pin or from the guest's node, and reports a connection that breaks. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 
-const test = suite<{ bench: Bench }>('a guest on another node')
+const test = suite<{ bench: Bench }>('connections')
 test.before.each(async (context) => {
   context.bench = await startBench(smallRendering({ body: 'one' }, {}, ['n1', 'n2']), 20, [web])
 })
@@ -23,10 +26,33 @@ function connectToGuest({ lab, connect }: Bench, says: Readonly<Record<string, s
   return connect('wiki', { addresses: ['192.0.2.110'], port: 22, user: 'root', via: ['n1'], guest })
 }
 
+test('a guest that no node has is reported as not created yet', ({ bench }) =>
+  assertRefused(connectToGuest(bench, {}), 'wiki does not exist yet'))
+
 test('a guest on a node outside the lab is not connected to', ({ bench }) =>
   assertRefused(connectToGuest(bench, { n1: 'n9' }), 'n9 has it, which is no node of the lab'))
 
 test('a guest that is migrating is not connected to', ({ bench }) =>
   assertRefused(connectToGuest(bench, { n1: 'n2', n2: 'n1' }), 'it is moving from n2 to n1'))
+
+const n1 = { addresses: ['192.0.2.11'], port: 22, user: 'root', via: [] }
+
+test('a host without a pinned key is not even dialled', async ({ bench }) => {
+  const dialled: string[] = []
+  const dial = (address: string, port: number) => {
+    dialled.push(address)
+    return bench.lab.dial(address, port)
+  }
+  const identity = { privateKey: bench.lab.privateKey }
+  const connect = connector({ ways: { n1 }, knownHosts: parseKnownHosts(''), identity, dial })
+  await assertRefused(connect('n1', n1), 'the key of n1 (192.0.2.11) is not pinned')
+  assert.equal(dialled, [])
+})
+
+test('a command on a connection that has ended fails', async ({ bench }) => {
+  const remote = await bench.connect('n1', n1)
+  remote.close()
+  await assertRefused(remote.exec('true', '', 60_000), 'the command was cut off')
+})
 
 test.run()

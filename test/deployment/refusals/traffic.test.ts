@@ -1,0 +1,36 @@
+/** Output of ss or ip that cannot be trusted is never taken for a host without connections. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { optionalOutput, requiredOutput } from '../../../scripts/lib/deployment/traffic/command-output.ts'
+import { parseAddresses } from '../../../scripts/lib/deployment/traffic/parse-addresses.ts'
+import { parseSockets } from '../../../scripts/lib/deployment/traffic/parse-sockets.ts'
+import { base64 } from '../scripted-hosts.ts'
+
+const sshd = 'tcp LISTEN 0 128 0.0.0.0:22 0.0.0.0:*\n'
+
+test('a command that failed has no output', () => {
+  const records = [['output', 'sockets', '1', '-', base64('no netlink')]]
+  assert.throws(() => optionalOutput(records, 'sockets', 'ss'), /ss failed \(exit 1\): no netlink/)
+})
+
+test('a required output has to be in the answer', () => {
+  assert.throws(() => requiredOutput([], 'sockets', 'ss'), /the output of ss is missing/)
+})
+
+test('a host without any address is not believed', () => {
+  assert.throws(() => parseAddresses([['output', 'addresses', '0', '-', '-']]), /lists no address/)
+})
+
+test('a socket of an unknown protocol is not skipped', () => {
+  assert.throws(() => parseSockets(`${sshd}sctp ESTAB 0 0 192.0.2.11:5405 192.0.2.12:5405`), /cannot be parsed/)
+})
+
+test('a socket in an unknown state is not skipped', () => {
+  assert.throws(() => parseSockets(`${sshd}tcp PAUSED 0 0 192.0.2.11:22 192.0.2.12:40000`), /cannot be parsed/)
+})
+
+test('a list of sockets without sshd is not believed', () => {
+  assert.throws(() => parseSockets(''), /lists no listening TCP socket/)
+})
+
+test.run()
