@@ -8,8 +8,11 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build, stop, transform } from 'esbuild'
 import { textFiles } from '../../scripts/build/text-files.js'
 
-/** What a module with this text exports. Its imports are looked for from the working directory. @param {string} contents */
-export async function importBundled(contents) {
+/**
+ * What a module with this text exports. Its imports are looked for from the working directory.
+ * @param {string} contents @param {readonly import('esbuild').Plugin[]} plugins take precedence over the usual ones
+ */
+export async function importBundled(contents, plugins = []) {
   const outfile = join(tmpdir(), `quorate-${randomUUID()}.mjs`)
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: process.cwd(), loader: 'ts' },
@@ -24,7 +27,7 @@ export async function importBundled(contents) {
     // Once it is read, nothing is left of it, however this process ends.
     banner: { js: 'process.getBuiltinModule("fs").rmSync(new URL(import.meta.url));' },
     logLevel: 'silent',
-    plugins: [textFiles, ownPlaces, notBundled],
+    plugins: [...plugins, textFiles, ownPlaces, notBundled],
   })
   await stop()
   for (const { path, contents: bytes } of outputFiles) {

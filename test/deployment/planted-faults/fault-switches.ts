@@ -1,0 +1,77 @@
+/**
+ * Compiles every fault into the bundled code, behind a switch, so that one process can try many faults and no source file is written. The switches are
+ * files, because the host script runs in other processes.
+ */
+import { appendFileSync, chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import type { Plugin } from 'esbuild'
+import { textFile, withoutComments } from '../../../scripts/build/text-files.js'
+import { sourceFolder } from './refusals.ts'
+
+/** Skips the statement or shell command that starts at `at`, or replaces the TypeScript expression from `at` to `end`. */
+export interface Fault {
+  readonly file: string
+  readonly at: number
+  readonly replace?: { readonly end: number; readonly instead: string }
+}
+
+export interface FaultSwitches {
+  readonly plugin: Plugin
+  /** Runs `action` with the fault of that index switched on, or with none. Also returns the indexes of the faults whose code was reached. */
+  during<Result>(planted: number | null, action: () => Promise<Result>): Promise<readonly [Result, readonly number[]]>
+}
+
+/** The part of the host script that gets the shell function for the switches. */
+const shellBase = 'host-script/base.sh'
+
+/** `folder` is empty and holds the switches. */
+export function faultSwitches(faults: readonly Fault[], folder: string): FaultSwitches {
+  const reached = join(folder, 'reached')
+  const switchOf = (index: number | string | null) => join(folder, `planted-${index}`)
+  writeFileSync(reached, '')
+  // Some tests run the host script as another user.
+  chmodSync(folder, 0o755)
+  chmodSync(reached, 0o666)
+  const isPlanted = (index: number) => {
+    appendFileSync(reached, `${index}\n`)
+    return existsSync(switchOf(index))
+  }
+  Object.assign(globalThis, { isPlanted })
+  const shellSwitch = `unless_planted() { echo "$1" 2>/dev/null >>"${reached}"; [ ! -e "${switchOf('$1')}" ] || return 0; shift; "$@"; }\n`
+  return {
+    plugin: {
+      name: 'fault-switches',
+      setup: ({ onLoad }) =>
+        onLoad({ filter: /\.(ts|sh)$/ }, ({ path }) => {
+          const file = relative(sourceFolder, path)
+          if (file !== shellBase && !faults.some((fault) => fault.file === file)) return null
+          const source = withSwitches(readFileSync(path, 'utf8'), file, faults)
+          if (file.endsWith('.ts')) return { contents: source, loader: 'ts' }
+          const text = withoutComments(source) + (file === shellBase ? shellSwitch : '')
+          return { contents: `export default ${JSON.stringify({ ...textFile(path), text })}` }
+        }),
+    },
+    async during(planted, action) {
+      writeFileSync(reached, '')
+      writeFileSync(switchOf(planted), '')
+      const result = await action().finally(() => rmSync(switchOf(planted)))
+      return [result, [...new Set(readFileSync(reached, 'utf8').match(/\d+/g))].map(Number)]
+    },
+  }
+}
+
+function withSwitches(source: string, file: string, faults: readonly Fault[]): string {
+  const insertions = faults.flatMap((fault, index): readonly (readonly [number, string])[] => {
+    const { at, replace } = fault
+    if (fault.file !== file) return []
+    if (file.endsWith('.sh')) return [[at, `unless_planted ${index} `]]
+    if (replace === undefined) return [[at, `if (isPlanted(${index})); else `]]
+    return [
+      [at, `(isPlanted(${index}) ? (${replace.instead}) : (`],
+      [replace.end, '))'],
+    ]
+  })
+  return insertions
+    .toSorted(([a], [b]) => b - a)
+    .reduce((text, [at, inserted]) => text.slice(0, at) + inserted + text.slice(at), source)
+}

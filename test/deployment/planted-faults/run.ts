@@ -1,0 +1,69 @@
+/**
+ * Plants the faults of table.ts one at a time, and fails unless the test of each row catches its fault.
+ *
+ *   npm run test:guards -- [--verbose] [PATTERN …]
+ *
+ * A pattern selects the rows whose source file, guard or test file contains it. --verbose also prints how each test failed.
+ */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { typescript } from '../../tools/typescript.ts'
+import { readSources } from './refusals.ts'
+import { resolveTable } from './resolve-table.ts'
+import { table } from './table.ts'
+import type { Progress, Verdict } from './worker.ts'
+
+const testTimeoutMs = 240_000
+
+const { values, positionals: patterns } = parseArgs({
+  allowPositionals: true,
+  options: { verbose: { type: 'boolean', default: false } },
+})
+const { faults, untested, problems } = resolveTable(table, readSources())
+const names = faults.map(({ file, guard, testFile }) => `${file} ${guard} (${testFile})`)
+const selected = [...names.keys()].filter(
+  (index) => patterns.length === 0 || patterns.some((pattern) => names[index]?.includes(pattern)),
+)
+const verdicts = new Map<number, Verdict>()
+
+function record(verdict: Verdict): void {
+  const { index, isCaught, detail } = verdict
+  verdicts.set(index, verdict)
+  if (!isCaught || values.verbose)
+    process.stdout.write(`${isCaught ? 'caught' : 'MISSED'} ${names[index]}: ${detail}\n`)
+}
+
+/** Records at least one verdict. A fault that hangs or crashes the worker is missed, because no assertion caught it. */
+async function runWorker(indexes: readonly number[]): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-faults-'))
+  const words = typescript(join(import.meta.dirname, 'worker.ts'), folder, ...indexes.map(String))
+  const worker = spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+  const timer = setTimeout(() => worker.kill('SIGKILL'), testTimeoutMs)
+  let trying = indexes
+  worker.on('message', (progress: Progress) => {
+    timer.refresh()
+    if ('trying' in progress) trying = progress.trying
+    else progress.verdicts.forEach(record)
+  })
+  await once(worker, 'close')
+  clearTimeout(timer)
+  rmSync(folder, { recursive: true })
+  const unfinished = trying.filter((index) => !verdicts.has(index))
+  for (const index of unfinished) record({ index, isCaught: false, detail: 'the test hangs or crashes' })
+}
+
+// Tests of one folder share a worker, because they copy the same deployed hosts.
+const folderOf = (index: number) => dirname(faults[index]?.testFile ?? '')
+for (const folder of new Set(selected.map(folderOf))) {
+  const remaining = () => selected.filter((index) => folderOf(index) === folder && !verdicts.has(index))
+  while (remaining().length > 0) await runWorker(remaining())
+}
+
+const caught = [...verdicts.values()].filter(({ isCaught }) => isCaught).length
+for (const problem of problems) process.stdout.write(`${problem}\n`)
+process.stdout.write(`${caught} caught, ${selected.length - caught} missed, ${untested} rows without a test\n`)
+process.exitCode = caught > 0 && caught === selected.length && problems.length === 0 ? 0 : 1
