@@ -250,7 +250,7 @@ export const table: Table = {
     ['refuse_if_held', 'deployment/host-script/refusals/fence', 'the fence is not raised while another'],
     ['verb_lease: refuse_if_held', 'deployment/host-script/host', 'a lease is refused to a second'],
     ['verb_lease: a timer may still', 'deployment/host-script/host', 'a lease is not given while a'],
-    ['verb_lease: another run holds the', 'deployment/faults/stale', 'it writes nothing, and whoever took over goes on'],
+    ['verb_lease: another run holds the', 'deployment/host-script/refusals/fence', 'that another run holds is not renewed'],
     ['verb_lease: cannot change the lease', 'deployment/host-script/refusals/fence', 'a lease that cannot be written is'],
   ],
   'host-script/lockstep.sh': [
@@ -726,6 +726,6 @@ export const table: Table = {
     ['closeTurn', 'deployment/upkeep/upkeep', 'a kernel that did not boot leaves'],
   ],
   'upkeep/upkeep.ts': [
-    ['refuse', 'deployment/upkeep/upkeep', 'a kernel that did not boot leaves'],
+    ['refuse', 'deployment/upkeep/upkeep', 'moves without a limit, another release'],
   ],
 }

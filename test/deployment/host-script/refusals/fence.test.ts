@@ -6,7 +6,17 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { hostScript } from '../../../../scripts/lib/deployment/host-script/host-script.ts'
 import { text } from '../../../../scripts/lib/deployment/host/host-side.ts'
-import { activated, after, failing, file, folderAt, refusalSuite, staged, stateFolder } from './refusal-cases.ts'
+import {
+  activated,
+  after,
+  failing,
+  file,
+  folderAt,
+  refusalSuite,
+  staged,
+  stateFolder,
+  type Setup,
+} from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: fence and lease')
 
@@ -33,8 +43,11 @@ refuses('a line that is not a fence does not count as one', {
   says: 'input: the fence comes first',
 })
 
+const leasedByAnother: Setup = (host) =>
+  host.session.ask('host', 'lease', ['take'], [['lease', '600', 'other', 'LQ==', 'LQ==']], 60_000)
+
 refuses('the fence is not raised while another run holds the lease', {
-  given: [(host) => host.session.ask('host', 'lease', ['take'], [['lease', '600', 'other', 'LQ==', 'LQ==']], 60_000)],
+  given: [leasedByAnother],
   call: ['fence', 'raise 2 token'],
   withoutFence: true,
   says: 'held: the lease is held',
@@ -48,6 +61,13 @@ refuses('a fence that cannot be written is not reported as raised', {
 })
 
 const takeLease = { call: ['lease take', 'lease 60 token LQ== LQ=='], withoutFence: true } as const
+
+refuses('a lease that another run holds is not renewed', {
+  given: [leasedByAnother],
+  call: ['lease renew', 'lease 60 token LQ== LQ=='],
+  withoutFence: true,
+  says: 'fenced: another run holds the lease now',
+})
 
 refuses('a lease that cannot be written is not granted', {
   given: [folderAt(`${stateFolder}/lease.tmp`)],
