@@ -1,0 +1,92 @@
+/** A bootable disk image, written as a plain file: no loop device and no mount is involved. */
+import { mkdir, open, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { execute } from './execute.ts'
+import { consoleShellFiles } from './serial-console.ts'
+import { debianSystem } from './system.ts'
+
+export interface DiskContents {
+  /** Written on top of Debian's files, by absolute path. Scripts are executable, and files named `…_key` are private. */
+  readonly files: Readonly<Record<string, string>>
+  /** systemd units to enable. */
+  readonly units: readonly string[]
+  /** The folder that is on the second partition, and the options of its line in /etc/fstab. */
+  readonly dataMount: { readonly path: string; readonly options: string }
+}
+
+const mebibyte = 1024 * 1024
+/** MiB. GRUB's core image is in the gap before the first partition. */
+const partitions = { root: { start: 1, size: 3072 }, data: { start: 3073, size: 1024 } }
+
+/** Under emulation, norandmaps lets QEMU reuse translated code, so that processes start several times faster. */
+const kernelOptions = 'console=ttyS0,115200 norandmaps mitigations=off init_on_alloc=0 audit=0'
+
+/** They have nothing to do in this VM, and would slow down every `systemctl daemon-reload`. An empty file masks one. */
+const maskedGenerators = Object.fromEntries(
+  ['debug', 'gpt-auto', 'hibernate-resume', 'rc-local', 'run', 'ssh', 'system-update', 'sysv', 'tpm2'].map((name) => [
+    `/etc/systemd/system-generators/systemd-${name}-generator`,
+    '',
+  ]),
+)
+
+/** Writes a raw image of Debian 13 with GRUB to `path`. */
+export async function createDisk(path: string, { files, units, dataMount }: DiskContents): Promise<void> {
+  const [root, data] = [`${path}.root`, `${path}.data`]
+  try {
+    await execute(['cp', '--archive', '--reflink=auto', await debianSystem(), root])
+    await writeFiles(root, { ...bootFiles(dataMount), ...maskedGenerators, ...consoleShellFiles, ...files })
+    await execute(['chroot', root, 'systemctl', 'enable', 'console-shell.service', ...units])
+    await writePartitionTable(path)
+    await installGrub(path, join(root, 'boot/grub/i386-pc'))
+    await rename(join(root, dataMount.path), data)
+    await mkdir(join(root, dataMount.path))
+    await createFileSystem(path, 'root', root)
+    await createFileSystem(path, 'data', data)
+  } finally {
+    for (const folder of [root, data]) await rm(folder, { recursive: true, force: true })
+  }
+}
+
+function bootFiles({ path, options }: DiskContents['dataMount']): DiskContents['files'] {
+  return {
+    '/etc/fstab': `LABEL=root / ext4 defaults 0 1\nLABEL=data ${path} ext4 ${options} 0 2\n`,
+    // Used until a kernel package runs update-grub, which reads the next file.
+    '/boot/grub/grub.cfg': `linux /vmlinuz root=LABEL=root ro ${kernelOptions}\ninitrd /initrd.img\nboot\n`,
+    '/etc/default/grub.d/vm.cfg': `GRUB_TIMEOUT=0\nGRUB_CMDLINE_LINUX="${kernelOptions}"\n`,
+  }
+}
+
+async function writeFiles(root: string, files: DiskContents['files']): Promise<void> {
+  for (const [path, text] of Object.entries(files)) {
+    const mode = path.endsWith('_key') ? 0o600 : text.startsWith('#!') ? 0o755 : 0o644
+    await mkdir(dirname(join(root, path)), { recursive: true })
+    // An absolute symbolic link in the copy would lead to a file of this machine.
+    await rm(join(root, path), { force: true })
+    await writeFile(join(root, path), text, { mode })
+  }
+}
+
+async function writePartitionTable(path: string): Promise<void> {
+  await writeFile(path, '')
+  await truncate(path, (partitions.data.start + partitions.data.size) * mebibyte)
+  const lines = Object.values(partitions).map(({ start, size }) => `start=${start}MiB, size=${size}MiB, type=linux\n`)
+  await execute(['sfdisk', '--quiet', '--no-tell-kernel', path], `label: dos\n${lines.join('')}`)
+}
+
+/** The first 440 bytes of the MBR are boot code. Unless patched, GRUB's loads the core image from the second sector. */
+async function installGrub(path: string, grub: string): Promise<void> {
+  const [boot, core] = [await readFile(join(grub, 'boot.img')), await readFile(join(grub, 'core.img'))]
+  const disk = await open(path, 'r+')
+  try {
+    await disk.write(boot, 0, 440, 0)
+    await disk.write(core, 0, core.length, 512)
+  } finally {
+    await disk.close()
+  }
+}
+
+async function createFileSystem(path: string, label: keyof typeof partitions, folder: string): Promise<void> {
+  const { start, size } = partitions[label]
+  const extended = `offset=${start * mebibyte},nodiscard,assume_storage_prezeroed=1`
+  await execute(['mke2fs', '-q', '-F', '-t', 'ext4', '-L', label, '-d', folder, '-E', extended, path, `${size}M`])
+}
