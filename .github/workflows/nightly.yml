@@ -39,6 +39,23 @@ jobs:
           PART: ${{ matrix.part }}
         run: .ci/run "$PART"
 
+  # A job of its own, because the emulated machine has to finish each step before its rollback timer fires.
+  vm:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: node:20.20.2-bookworm
+      # For mmdebstrap's mounts, a network namespace and a TAP device.
+      options: --privileged
+    permissions:
+      contents: read # to check out the revision
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run vm
+
   # A change is asked only for the files that it changes.
   format:
     runs-on: ubuntu-24.04

@@ -50,6 +50,12 @@ test('with a part it is that of all tests there are', () => {
   assert.match(out, 'run test:long -- --no-skips --part 2/8\n')
 })
 
+test('with "vm" it runs the tests that boot a virtual machine, and no others', () => {
+  const { exit, out } = outcomeOf(`echo '7 passed, 0 failed, 0 skipped'`, 'true', 'exit 1', 'vm')
+  assert.is(exit, 0)
+  assert.equal(out.match(/run test:.*/g), ['run test:vm'])
+})
+
 test('failing tests fail the run', () => {
   const { exit, last } = outcomeOf(`echo '6 passed, 1 failed, 0 skipped'; exit 1`)
   assert.equal([exit, last], [1, '6 passed, 1 failed, 0 skipped'])

@@ -1,0 +1,16 @@
+import type { Server } from './server.ts'
+
+const commands = {
+  addresses: 'ip -brief address',
+  routes: 'ip -4 route show table all; ip -6 route show table all',
+  sysctl: 'sysctl vm.swappiness net.ipv4.conf.all.arp_ignore',
+  ruleset: 'nft --stateless list ruleset',
+}
+
+/** What the kernel holds, as one text that can be compared. It is read on the serial console. */
+export async function runningState(server: Server): Promise<string> {
+  // A new IPv6 address gets its route only after duplicate address detection.
+  await server.console('while ip -6 address show tentative up | grep -q inet6; do sleep 1; done')
+  const sections = Object.entries(commands).map(([title, command]) => `echo "# ${title}"; ${command}`)
+  return await server.console(sections.join('\n'))
+}

@@ -1,0 +1,61 @@
+/** The administrator's side: a lab's repository, and quorate's command line, which runs in the VM's network namespace. */
+import { mkdir, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { run } from '../../scripts/lib/twin/command.ts'
+import { execute } from './harness/execute.ts'
+import type { Network } from './harness/network.ts'
+
+const launcher = join(import.meta.dirname, '../../scripts/launcher.js')
+
+/** Contents by path below `lab/`. */
+export type LabFiles = Readonly<Record<string, string>>
+
+export class Workstation {
+  readonly #home: string
+  readonly #repository: string
+  readonly #network: Network
+
+  constructor(home: string, network: Network) {
+    this.#home = home
+    this.#repository = join(home, 'my-lab')
+    this.#network = network
+  }
+
+  async init(...options: readonly string[]): Promise<void> {
+    await execute(this.#commandLine(this.#home, [process.execPath, launcher, 'init', this.#repository, ...options]))
+    await this.git('config', 'user.name', 'Administrator')
+    await this.git('config', 'user.email', 'administrator@example.org')
+  }
+
+  /** Runs quorate in the repository, and shows what it printed. */
+  async quorate(...args: readonly string[]): Promise<{ readonly exit: number | null; readonly output: string }> {
+    const { exit, stdout, stderr } = await run(
+      this.#commandLine(this.#repository, [process.execPath, launcher, ...args]),
+    )
+    const output = `$ quorate ${args.join(' ')}\n${stdout}${stderr}exit ${exit}\n`
+    process.stdout.write(`\n${output}`)
+    return { exit, output }
+  }
+
+  async git(...args: readonly string[]): Promise<string> {
+    return (await execute(this.#commandLine(this.#repository, ['git', ...args]))).trim()
+  }
+
+  /** Returns the commit's hash. */
+  async commit(message: string, files: LabFiles): Promise<string> {
+    for (const [path, text] of Object.entries(files)) {
+      const file = join(this.#repository, 'lab', path)
+      await mkdir(dirname(file), { recursive: true })
+      await writeFile(file, text)
+    }
+    await this.git('add', '--all')
+    await this.git('commit', '--message', message)
+    return await this.git('rev-parse', 'HEAD')
+  }
+
+  /** With an empty environment, because quorate acts differently in GitHub Actions and with an SSH agent. */
+  #commandLine(folder: string, argv: readonly string[]): readonly string[] {
+    const environment = [`HOME=${this.#home}`, `PATH=${process.env['PATH']}`]
+    return this.#network.inside(['env', '--ignore-environment', `--chdir=${folder}`, ...environment, ...argv])
+  }
+}
