@@ -380,7 +380,7 @@ export const table: Table = {
     ['commandsOver: refusal', 'deployment/refusals/answers', 'a command that the host refuses fails'],
     ['commandsOver: unfinished', 'deployment/refusals/answers', 'a long command that vanishes without a'],
     ['followTask', 'deployment/refusals/answers', 'a long command is given up after'],
-    ['printed', 'deployment/guests/restore-test', "a guest that takes the copy's number"],
+    ['printed', 'deployment/refusals/answers', 'a command that exits with an error fails'],
     ['endOf', 'deployment/refusals/answers', 'a command without an exit code has'],
   ],
   'host/host-side.ts': [

@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { liveGuests, rowsIn } from '../../../scripts/lib/deployment/guests/api.ts'
-import { commandsOver } from '../../../scripts/lib/deployment/host/commands.ts'
+import { commandsOver, printed } from '../../../scripts/lib/deployment/host/commands.ts'
 import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { validate } from '../../../scripts/lib/deployment/step/files/stage.ts'
@@ -19,6 +19,12 @@ const inspected = (record: readonly string[]) => inspect('n1', scriptedHosts({ i
 
 test('a generation in an unknown state is refused', () =>
   assertRefused(inspected(['generation', 'g1', 'paused', '0']), 'its generation is said to be "paused"'))
+
+test('a command that exits with an error fails', () =>
+  assertRefused(
+    () => printed('n1', 'the backup', { exit: 1, stdout: '', stderr: 'no room' }),
+    'the backup failed (exit 1): no room',
+  ))
 
 test('a fence that is not a number is refused', () =>
   assertRefused(inspected(['fence', '-1']), 'its fence is said to be "-1"'))
