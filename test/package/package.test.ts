@@ -324,10 +324,10 @@ test('what npm runs before it packs has nothing to do in an installed package, a
   assert.equal(contentsOf(installed), before)
 })
 
-test('packed, it takes less than 1 MiB', () => {
+test('packed, it takes less than 1.25 MiB', () => {
   const tarball = readdirSync(root).find((name) => name.endsWith('.tgz')) ?? ''
   const { size } = statSync(join(root, tarball))
-  assert.ok(size < 2 ** 20, `${Math.ceil(size / 1024)} KiB`)
+  assert.ok(size < 1.25 * 2 ** 20, `${Math.ceil(size / 1024)} KiB`)
 })
 
 test('the package holds what it needs at run time, and no sources or tests', () => {

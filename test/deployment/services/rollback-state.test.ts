@@ -1,6 +1,6 @@
 /** The running state after a rollback, on simulated hosts: for the services that the twin cannot run, and for what the deployer reports. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -8,11 +8,15 @@ import { renderers } from '../../../renderers/index.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { closing } from '../../tools/closing.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { unless } from '../../tools/unless.ts'
 import { rollbackCases } from '../../twin/machines/rollback-cases.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { everyService, services, type Files } from '../labs/every-service.ts'
 import { withFailingProbe } from '../labs/failing-parts.ts'
 import { guestLab } from '../labs/guest-lab.ts'
+
+/** The hosts generate their tinc keys. */
+const withOpenssl = unless(existsSync('/usr/bin/openssl') ? null : 'openssl not installed', test)
 
 const binOf = ({ lab }: Bench, host: string) => join(lab.folder(host), '../.lab/bin')
 
@@ -69,7 +73,7 @@ test('the twin compares every service that is not compared here', () => {
   )
 })
 
-test('ZeroTier leaves the network that a failed step joined, and keeps running', async () => {
+withOpenssl('ZeroTier leaves the network that a failed step joined, and keeps running', async () => {
   const joined = labWith(['zerotier'])
   await closing(startBench(joined, 20, renderers), async (bench) => {
     await succeeded(bench.deploy(labWith([])))
@@ -93,7 +97,7 @@ test('ZeroTier leaves the network that a failed step joined, and keeps running',
   })
 })
 
-test('k3s is stopped and disabled again, and the run names what stays', async () => {
+withOpenssl('k3s is stopped and disabled again, and the run names what stays', async () => {
   const base = ['keepalived', 'etcd']
   const withK3s = labWith([...base, 'k3s'])
   await closing(startBench(withK3s, 20, renderers), async (bench) => {
@@ -141,7 +145,7 @@ function cutOffByVariable(bench: Bench, onRestore: string): void {
   )
 }
 
-test('the timer restores a variable that the step was the first to set', async () => {
+withOpenssl('the timer restores a variable that the step was the first to set', async () => {
   await closing(startBench(withVariable, 20, renderers), async (bench) => {
     await succeeded(bench.deploy(labWith(['sysctl'])))
     cutOffByVariable(bench, ':')
@@ -152,19 +156,22 @@ test('the timer restores a variable that the step was the first to set', async (
   })
 })
 
-test('a host whose timer could not restore the state is not reported as reverted, and the next run goes on once it is fixed', async () => {
-  const old = labWith(['sysctl'])
-  await closing(startBench(withVariable, 20, renderers), async (bench) => {
-    await succeeded(bench.deploy(old))
-    const flag = join(bench.lab.folder('n1'), 'run/writable')
-    cutOffByVariable(bench, `[ -e ${flag} ] || exit 1`)
-    const { exit, failure, hosts } = await bench.deploy(withVariable)
-    assert.equal([exit, hosts['n1']?.outcome], [4, 'unknown'], JSON.stringify(failure))
-    assert.match(failure?.now ?? '', `${variable} is 8 instead of 0 (run: sysctl -w ${variable}=0)`)
-    mkdirSync(flag)
-    shell(bench, 'n1', `sysctl -w ${variable}=0`)
-    await succeeded(bench.deploy(old))
-  })
-})
+withOpenssl(
+  'a host whose timer could not restore the state is not reported as reverted, and the next run goes on once it is fixed',
+  async () => {
+    const old = labWith(['sysctl'])
+    await closing(startBench(withVariable, 20, renderers), async (bench) => {
+      await succeeded(bench.deploy(old))
+      const flag = join(bench.lab.folder('n1'), 'run/writable')
+      cutOffByVariable(bench, `[ -e ${flag} ] || exit 1`)
+      const { exit, failure, hosts } = await bench.deploy(withVariable)
+      assert.equal([exit, hosts['n1']?.outcome], [4, 'unknown'], JSON.stringify(failure))
+      assert.match(failure?.now ?? '', `${variable} is 8 instead of 0 (run: sysctl -w ${variable}=0)`)
+      mkdirSync(flag)
+      shell(bench, 'n1', `sysctl -w ${variable}=0`)
+      await succeeded(bench.deploy(old))
+    })
+  },
+)
 
 test.run()
