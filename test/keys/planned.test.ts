@@ -71,8 +71,10 @@ test('each is set, changed and taken out, and every refusal names a way that is 
 })
 
 test('each makes a difference to a host, but for those that are about no host', () => {
+  // The list of flows is for the deployer. No host gets it.
+  const forHosts = (files: Parameters<typeof renderingOf>[0]) => ({ ...renderingOf(files), traffic: null })
   const isHeard = ({ set, changed, without }: Course) =>
-    [changed, without].some((other) => other !== null && !isDeepStrictEqual(renderingOf(other), renderingOf(set)))
+    [changed, without].some((other) => other !== null && !isDeepStrictEqual(forHosts(other), forHosts(set)))
   const isQuiet = ({ key }: Course) => quiet.some((pattern) => pattern.test(key))
   const surprising = all.filter((course) => isHeard(course) === isQuiet(course)).map(({ key }) => key)
   assert.equal(
