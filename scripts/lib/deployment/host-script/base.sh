@@ -78,6 +78,10 @@ excerpt() {
   printf '%s' "${excerpt_text% }"
 }
 
+# $1 seconds, then a program of Proxmox VE that changes something. They create folders with their caller's umask, and under 077 an unprivileged container cannot
+# enter its own root (pve-container 6.1.10).
+run_pve() { (umask 022 && exec timeout -k 2 "$@"); }
+
 scratch() {
   [ -z "$T" ] || return 0
   if [ -d "$R/run" ]; then T=$(mktemp -d "$R/run/quorate.XXXXXX"); else T=$(mktemp -d); fi || exit 4

@@ -132,7 +132,7 @@ cluster_tell() {
   unset IFS
   shift
   cd "$R/" || refuse state 'there is no /'
-  timeout -k 2 60 pvecm "$@" >"$T/err" 2>&1 </dev/null
+  run_pve 60 pvecm "$@" >"$T/err" 2>&1 </dev/null
   record told "$?" "$(excerpt "$T/err" | base64 -w0)"
 }
 
@@ -303,7 +303,7 @@ cluster_leave() {
   done
   sync "$leave_to" "$R/etc/corosync" || stay_in "cannot write $leave_to"
   systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'pve-cluster does not start'
-  timeout -k 2 100 pvecm updatecerts --silent 1 >/dev/null 2>&1 </dev/null
+  run_pve 100 pvecm updatecerts --silent 1 >/dev/null 2>&1 </dev/null
   record left
 }
 

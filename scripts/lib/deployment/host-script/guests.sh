@@ -255,7 +255,7 @@ tell_guest() {
   # A file system that is made or grown is not to be broken off.
   guest_limit=30
   case "$guest_api $*" in resize* | *' --mp'*) guest_limit=900 ;; esac
-  timeout -k 2 "$guest_limit" "$@" >/dev/null 2>"$T/err" </dev/null
+  run_pve "$guest_limit" "$@" >/dev/null 2>"$T/err" </dev/null
 }
 
 # $1 "pve1,pve2~rate=10~schedule=*/5", or nothing: from where the guest is now to each other one of these. Proxmox VE makes the copies, and removes those of a job that
@@ -303,7 +303,7 @@ JOBS
 tell_copy() {
   copy_call=$1 copy_path=$2
   shift 2
-  timeout -k 2 30 pvesh "$copy_call" "/cluster/replication$copy_path" "$@" >/dev/null 2>"$T/err" </dev/null
+  run_pve 30 pvesh "$copy_call" "/cluster/replication$copy_path" "$@" >/dev/null 2>"$T/err" </dev/null
 }
 
 only_grows() {

@@ -77,7 +77,7 @@ ha_disarm() {
 
 # $1 …: what the manager is told. It is a command in a queue on pmxcfs, which the master reads in order.
 tell_ha() {
-  timeout -k 2 20 ha-manager crm-command "$@" >/dev/null 2>"$T/err" </dev/null
+  run_pve 20 ha-manager crm-command "$@" >/dev/null 2>"$T/err" </dev/null
 }
 
 # Where the note is gone it was told, and seen to be armed.

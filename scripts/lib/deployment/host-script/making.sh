@@ -101,7 +101,8 @@ verb_make() {
 verb_making() {
   exec 4>"$S/making/$1.lock"
   flock 4
-  (make_guest "$1") >"$S/making/$1.log" 2>&1 </dev/null 4>&-
+  # See run_pve. Its own files are in a folder that only root can enter.
+  (umask 022 && make_guest "$1") >"$S/making/$1.log" 2>&1 </dev/null 4>&-
   durable_line "$S/making/$1" "$?"
   exec 4>&-
 }
@@ -212,7 +213,7 @@ verb_stop() {
   scratch
   IFS=$TAB read -r _ stop_name
   case $1 in pct | qm) ;; *) refuse input 'this is no tool for guests' ;; esac
-  timeout -k 5 100 "$1" shutdown "$2" --timeout 60 --forceStop 1 >"$T/err" 2>&1 </dev/null || refuse guests "$1 shutdown $2: $(excerpt "$T/err")"
+  run_pve 100 "$1" shutdown "$2" --timeout 60 --forceStop 1 >"$T/err" 2>&1 </dev/null || refuse guests "$1 shutdown $2: $(excerpt "$T/err")"
   note_guest "$2" stopped "$stop_name" || refuse pmxcfs '/etc/pve takes no change'
   record stopped
 }

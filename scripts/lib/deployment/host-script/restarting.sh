@@ -46,13 +46,13 @@ tell_power() {
   power_limit=$1 power_id=$2 power_word=$3
   shift 3
   if is_here "$guest_at"; then
-    timeout -k 2 "$power_limit" "$guest_kind" "$power_word" "$power_id" "$@" </dev/null
+    run_pve "$power_limit" "$guest_kind" "$power_word" "$power_id" "$@" </dev/null
     return
   fi
   case $guest_kind in pct) power_path=lxc ;; *) power_path=qemu ;; esac
   power_path=/nodes/$guest_has/$power_path/$power_id/status
   case $power_word in
   status) timeout -k 2 "$power_limit" pvesh get "$power_path/current" --output-format json </dev/null ;;
-  *) timeout -k 2 "$power_limit" pvesh create "$power_path/$power_word" "$@" </dev/null ;;
+  *) run_pve "$power_limit" pvesh create "$power_path/$power_word" "$@" </dev/null ;;
   esac
 }

@@ -63,7 +63,7 @@ take() {
   pct:hostname | qm:name) case $2 in *[!A-Za-z0-9.-]* | -* | '') wrong "$1" "value does not look like a valid DNS name" ;; esac ;;
   *:memory) [ "$2" -ge 16 ] 2>/dev/null || wrong "$1" "value must have a minimum value of 16" ;;
   pct:swap | *:cores) case $2 in *[!0-9]*) wrong "$1" "type check ('integer') failed - got '$2'" ;; esac ;;
-  *:onboot | pct:unprivileged | qm:agent) case $2 in 0 | 1) ;; *) wrong "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
+  *:onboot | pct:unprivileged | qm:agent | qm:ciupgrade) case $2 in 0 | 1) ;; *) wrong "$1" "type check ('boolean') failed - got '$2'" ;; esac ;;
   *:startup) case $2 in order=[0-9]*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   *:tags) case ";$2" in *';'[!a-z0-9_]* | *[!a-z0-9_+.\;-]*) wrong "$1" 'invalid format - invalid characters in tag' ;; esac ;;
   pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]*) ;; *) wrong "$1" 'invalid format - format error' ;; esac ;;
@@ -87,7 +87,7 @@ take() {
     ;;
   qm:ide2) case $2 in *:cloudinit) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   qm:net[0-9]) value=virtio=BC:24:11:00:0${1#net}:$(printf %02X $((vmid % 256)))${2#virtio} ;;
-  qm:ipconfig[0-9]) case $2 in ip=*/* | ip6=*/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
+  qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
   qm:ostype | qm:cpu | qm:scsihw | qm:boot | qm:serial0 | qm:vga | qm:ciuser) ;;
   *) die "Unknown option: $1${NL}400 unable to parse option" ;;
   esac
@@ -112,6 +112,7 @@ create() {
     shift
   fi
   keys='' lines='' name=''
+  case $program:$(umask) in pct:*[1357]) die "tar: /var/lib/lxc/$vmid/rootfs: Cannot open: Permission denied" ;; esac
   [ ! -e "$SIM/fails-to-create" ] || die "unable to create CT $vmid - $(cat "$SIM/fails-to-create")"
   while [ $# -gt 0 ]; do
     case $1 in --?*) key=${1#--} ;; *) die '400 too many arguments' ;; esac
