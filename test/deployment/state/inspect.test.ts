@@ -118,6 +118,15 @@ for (const [what, said, silent, locked, means] of others) {
   })
 }
 
+test('if ha-manager does not answer, a cluster that never had an HA resource has no HA', async ({ host }) => {
+  host.replace('ha-manager', 'exit 124')
+  host.write('/etc/pve/.version', '{}')
+  host.write('/etc/pve/ha/manager_status', '{}')
+  assert.is((await look(host)).ha, 'none')
+  host.write('/etc/pve/ha/resources.cfg', 'ct: 110\n')
+  assert.is((await look(host)).ha, 'unknown')
+})
+
 test('a resource manager that fails is unknown', async ({ host }) => {
   host.replace('ha-manager', 'echo "quorum OK"; exit 1')
   assert.is((await look(host)).ha, 'unknown')

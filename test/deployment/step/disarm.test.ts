@@ -114,6 +114,13 @@ for (const version of ['5.1.2', null]) {
   })
 }
 
+test('an HA state that cannot be read is not called armed', async ({ bench, ha }) => {
+  writeFileSync(join(dirname(bench.lab.folder('n1')), '.lab/bin/ha-manager'), '#!/bin/sh\nexit 124\n')
+  const { exit, failure } = await bench.deploy(two)
+  assert.match(failure?.what ?? '', /^the state of HA on n1, n2, n3 could not be read/)
+  assert.equal([exit, ha.told(), content(bench, 'n1')], [4, [], 'one'])
+})
+
 test('what somebody else has disarmed is used, and stays disarmed', async ({ bench, ha }) => {
   ha.set('disarmed')
   const outcome = await succeeded(bench.deploy(single({ body: 'two' })))

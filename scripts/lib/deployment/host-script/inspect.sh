@@ -303,7 +303,11 @@ ha_state() {
   command -v ha-manager >/dev/null 2>&1 || return 0
   # An answer of another form says nothing: its first line is about quorum in every version.
   ha_is=unknown
-  ha_lines=$(timeout 5 ha-manager status 2>/dev/null </dev/null) || return 0
+  # It needs 0.9 s of processor time to start, and much longer on a busy node.
+  ha_lines=$(timeout 15 ha-manager status 2>/dev/null </dev/null) || {
+    ! has_never_had_ha || ha_is=none
+    return 0
+  }
   while IFS= read -r ha_line; do
     case $ha_line in
     quorum\ *)
@@ -325,6 +329,12 @@ LINES
   disarmed:armed | disarming:*) ha_is=disarming ;;
   *) ha_is=disarmed ;;
   esac
+}
+
+# Without ha-manager: /etc/pve is mounted and has no HA resource, and no manager has ever written a status.
+has_never_had_ha() {
+  # shellcheck disable=SC2016 # the inner shell's
+  timeout -k 1 3 sh -c '[ -e "$1/.version" ] && ! grep -qs "[[:alnum:]]" "$1/ha/resources.cfg" "$1/ha/manager_status"' sh "$R/etc/pve" </dev/null
 }
 
 # Whether the node of "lrm NODE (…)" may have its watchdog open. Read in pve-ha-manager 5.2.0:
