@@ -82,6 +82,47 @@ withCluster(
   },
 )
 
+withCluster(
+  'a broken backup of a VM is reported with its own error, and leaves no configuration file',
+  async (cluster) => {
+    await backedUp(cluster, 'qemu-server', originals['qemu-server'])
+    const run: Cluster['commands']['run'] = (host, words) => {
+      if (!words.includes('--archive')) return cluster.commands.run(host, words)
+      cluster.write('etc/pve/nodes/pve3/qemu-server/900000000.conf', '')
+      return Promise.resolve({ exit: 255, stdout: 'vma: restore failed - short read', stderr: '' })
+    }
+    assert.match((await tried(cluster, { commands: { ...cluster.commands, run } })).failure?.what ?? '', 'short read')
+    assert.equal(guestsIn(cluster, 'qemu-server'), ['101.conf'])
+  },
+)
+
+withCluster('an unrelated storage that is offline is named, and does not fail the test', async (cluster) => {
+  await backedUp(cluster)
+  const ask: Cluster['commands']['ask'] = async (host, words) => {
+    if (words[2]?.includes('/storage/nas/') === true)
+      return { exit: 255, stdout: '', stderr: "storage 'nas' is not online" }
+    const answer = await cluster.commands.ask(host, words)
+    const offline = '[{ "storage": "nas", "content": "backup", "active": 0 },'
+    return words[2]?.endsWith('/storage') === true ? { ...answer, stdout: answer.stdout.replace('[', offline) } : answer
+  }
+  const told: string[] = []
+  const { failure } = await tried(cluster, {
+    commands: { ...cluster.commands, ask },
+    tell: (_host, detail) => told.push(detail),
+  })
+  assert.equal([failure, told[0]], [null, 'nas is offline, and may have a newer backup'])
+})
+
+withCluster('an offline storage is named if no backup is found', async (cluster) => {
+  await backedUp(cluster)
+  const ask: Cluster['commands']['ask'] = (host, words) =>
+    words[2]?.endsWith('/storage') === true
+      ? Promise.resolve({ exit: 0, stdout: '[{ "storage": "safe", "content": "backup", "active": 0 }]', stderr: '' })
+      : cluster.commands.ask(host, words)
+  const { failure } = await tried(cluster, { commands: { ...cluster.commands, ask } })
+  assert.is(failure?.what, 'no backup of guest 101 was found, and safe is offline')
+})
+
 withCluster('a copy that could not be isolated is never started', async (cluster) => {
   await backedUp(cluster)
   cluster.write('bin/mv', '#!/bin/sh\nrm "$1"\n')

@@ -20,7 +20,8 @@ export function toolOf({ type }: Pick<LiveGuest, 'type'>): string {
  * Without --force, so a number that somebody has taken meanwhile is refused. Of a container: --unique would discard the cards that are given here, and without
  * --rootfs its bind mounts would be restored into the original's folders (pve-container 6.1.10, API2/LXC.pm).
  */
-export async function restore(commands: Commands, { node, type, vmid, mark }: Copy, backup: Backup): Promise<void> {
+export async function restore(commands: Commands, copy: Copy, backup: Backup): Promise<void> {
+  const { node, type, vmid, mark } = copy
   const { volume, storage, diskGiB, config } = backup
   const cards = config
     .filter(([key]) => /^net\d+$/.test(key))
@@ -43,7 +44,16 @@ export async function restore(commands: Commands, { node, type, vmid, mark }: Co
     mark,
     ...(await bandwidthLimit(commands, node)),
   ]
-  printed(node, `the restore of ${volume}`, await commands.run(node, words))
+  const answer = await commands.run(node, words)
+  if (answer.exit !== 0 && !answer.stdout.includes('already exists')) await removeEmpty(commands, copy)
+  printed(node, `the restore of ${volume}`, answer)
+}
+
+/** A failed restore of a VM leaves a configuration file without any settings, and so without this run's mark (qemu-server 9.2.6). It names no disk. */
+async function removeEmpty(commands: Commands, copy: Copy): Promise<void> {
+  const { exit, stdout } = await commands.ask(copy.node, ['cat', fileOf(copy)])
+  if (exit !== 0 || configIn(stdout).some(([key]) => key !== 'lock')) return
+  await commands.run(copy.node, ['rm', '-f', fileOf(copy)])
 }
 
 /** Raw lines of LXC can be taken out by no command of Proxmox VE. $1: the file; $2: the lines that go, as a pattern. */
@@ -62,7 +72,7 @@ export async function startAlone(commands: Commands, copy: Copy): Promise<void> 
 
 export async function remove(commands: Commands, copy: Copy): Promise<void> {
   const { node, vmid } = copy
-  // A restore that fails removes what it has made.
+  // After a failed restore there is nothing left.
   if ((await commands.ask(node, ['test', '-e', fileOf(copy)])).exit === 1) return
   await markedFile(commands, copy)
   // It fails for one that does not run; one that still does is not destroyed.

@@ -11,6 +11,8 @@ export interface Backup {
   /** Where the copy goes, and how large all its disks are. */
   readonly storage: string
   readonly diskGiB: number
+  /** Backup storages that could not be searched. */
+  readonly offline: readonly string[]
 }
 
 const gibibyte = 2 ** 30
@@ -21,11 +23,18 @@ export async function findBackup(commands: Commands, { node, vmid }: LiveGuest):
     new FailureError({ what, where: node, now: 'nothing was restored', next }, 4)
   const stores = await apiRows(commands, node, `/nodes/${node}/storage`, '--enabled', '1')
   const found: Row[] = []
-  for (const { storage } of stores.filter(({ content }) => textOf(content).includes('backup'))) {
+  const forBackups = stores.filter(({ content }) => textOf(content).includes('backup'))
+  const offline = forBackups.filter(({ active }) => textOf(active) === '0').map(({ storage }) => textOf(storage))
+  for (const { storage } of forBackups.filter((each) => !offline.includes(textOf(each['storage'])))) {
     const path = `/nodes/${node}/storage/${textOf(storage)}/content`
     found.push(...(await apiRows(commands, node, path, '--content', 'backup', '--vmid', String(vmid))))
   }
   const volume = textOf(found.toSorted((a, b) => Number(b['ctime']) - Number(a['ctime']))[0]?.['volid'])
+  if (volume === '' && offline.length > 0)
+    throw no(
+      `no backup of guest ${vmid} was found, and ${offline.join(', ')} is offline`,
+      `see "pvesm status" on ${node}`,
+    )
   if (volume === '') throw no(`guest ${vmid} has no backup`, `make one: vzdump ${vmid} --storage STORAGE`)
   const config = configIn(
     printed(node, `reading ${volume}`, await commands.ask(node, ['pvesm', 'extractconfig', volume])),
@@ -43,5 +52,5 @@ export async function findBackup(commands: Commands, { node, vmid }: LiveGuest):
     const [more, less] = [needed, Math.max(0, spare || 0)].map((bytes) => `${(bytes / gibibyte).toFixed(1)} GiB`)
     throw no(`a copy needs ${more} ${what}, and ${node} can spare ${less}`, 'make room there, and run again')
   }
-  return { volume, config, storage, diskGiB: Math.ceil(diskBytes / gibibyte) }
+  return { volume, config, storage, diskGiB: Math.ceil(diskBytes / gibibyte), offline }
 }

@@ -36,6 +36,8 @@ export async function restoreTest(request: RestoreRequest, host: Host): Promise<
     const guest = originalOf(host, all, target)
     const backup = await findBackup(commands, guest)
     result = { ...result, backup: backup.volume }
+    if (backup.offline.length > 0)
+      tell(host.name, `${backup.offline.join(', ')} is offline, and may have a newer backup`)
     if (!request.apply) return result
     const taken = new Set(all.map(({ vmid }) => vmid))
     const copy = { ...guest, vmid: firstNumber, mark: `${markPrefix}${request.token}` }
