@@ -415,7 +415,7 @@ restore_pmxcfs() {
     restore_files guard pmxcfs
     return
   fi
-  if apart $((100 + 30 * $(planned_guests))) restore_pmxcfs_apart "$1"; then stuck=$stuck$apart_said; else stuck="$stuck /etc/pve (it does not answer)"; fi
+  if apart $((100 + 300 * $(planned_guests))) restore_pmxcfs_apart "$1"; then stuck=$stuck$apart_said; else stuck="$stuck /etc/pve (it does not answer)"; fi
 }
 
 # $1 by whom; prints what is stuck.

@@ -1,15 +1,21 @@
 /** What is set of guests by qm(1) and pct(1): how long that takes, and what of it their next start brings. */
 import { fileId } from '../../bundle/guest-file.ts'
-import type { Step } from '../../rollout/rollout.ts'
 import type { Fields } from '../host/host-side.ts'
+import type { SharedFile } from '../step/files/shared-files.ts'
 
-/** One call of them; another one for the same guest is waited for up to 10 s (GuestHelpers.pm). Seconds. */
-const callSeconds = 3
+/** On a busy node. A call waits up to 10 s for the guest's lock (GuestHelpers.pm). Seconds. */
+const callSeconds = 15
+/** A file system is created or grown. Seconds. */
+const diskSeconds = 60
 
-/** Seconds. */
-export function secondsForGuests({ writes }: Pick<Step, 'writes'>): number {
-  const paths = writes.flatMap(({ changes }) => changes.map(({ path }) => path))
-  return callSeconds * paths.filter((path) => fileId(path) !== path).length
+/** How long it may take to apply the guests' files among these: one call for the settings, and one for each disk and each replication job. */
+export function secondsForGuests(files: readonly Pick<SharedFile, 'path' | 'names' | 'text'>[]): number {
+  const guests = files.filter(({ path }) => fileId(path) !== path)
+  return guests.reduce((sum, { names, text }) => {
+    const disks = new Set(names.filter((name) => name === 'disk' || name.startsWith('mount/'))).size
+    const jobs = /^copies: (\S+)/m.exec(text)?.[1]?.split(',').length ?? 0
+    return sum + callSeconds * (1 + jobs) + diskSeconds * disks
+  }, 0)
 }
 
 /** Of the answer of a host that has set them, a sentence for each guest that goes on as it was. */

@@ -1,7 +1,6 @@
 /** How long a step may stay unconfirmed before every host takes it back by itself. */
 import type { Probe } from '../../../../renderers/renderer.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { secondsForGuests } from '../state/guest-options.ts'
 import type { GroupView } from '../groups/groups.ts'
 
 /**
@@ -32,17 +31,19 @@ export interface DeadlineOptions {
   readonly fencing: readonly string[]
   /** How fast the clock runs. */
   readonly pace: number
+  /** What Proxmox VE may need for the step's guests. */
+  readonly guestSeconds?: number
 }
 
 /**
  * The units' time, then the longest that a probe may take to become well, then the soak. Probes wait side by side, so the longest counts;
  * of a group, only those of members that the step changes or interrupts have anything to wait for.
  */
-export function deadlineOf(step: Change, { views, fencing, pace }: DeadlineOptions): Deadline {
+export function deadlineOf(step: Change, { views, fencing, pace, guestSeconds = 0 }: DeadlineOptions): Deadline {
   const soak = Math.max(0, ...views.map(({ group }) => group.soakSeconds))
   const within = Math.max(0, ...waiting(step, views).map((probe) => probe.withinSeconds))
   const work = (pace - 1) * 0.8
-  const needed = step.maxSeconds + within + soak + work + secondsForGuests(step)
+  const needed = step.maxSeconds + within + soak + work + guestSeconds
   const atRisk = votesAtRisk(step)
   if (atRisk.length === 0 || fencing.length === 0)
     return { kind: 'armed', seconds: Math.ceil(needed + reserveSeconds), soak }

@@ -20,7 +20,9 @@ export interface SharedFile {
 
 /** So long, and a little more, anybody can have the lock of such a file (pve-cluster 9.1.6, memdb.c). */
 const patienceMs = 130_000
-const pauseMs = 2000
+/** The pause doubles with each attempt, so that a step is tried eight times at most. */
+const firstPauseMs = 2000
+const maxPauseMs = 40_000
 
 /** Whether the host met somebody else at a shared file: it said so itself, and put nothing of ours there. */
 export function isDisturbance(error: unknown): boolean {
@@ -40,7 +42,7 @@ export async function despiteOthers(
     const end = await attempt(before)
     if (!isFree(end) || clock.now() >= until) return end
     report({ kind: 'waiting', detail: `${end.why}; the step is carried out again, with what is there now` })
-    await clock.sleep(pauseMs)
+    await clock.sleep(Math.min(firstPauseMs * 2 ** before, maxPauseMs))
   }
 }
 

@@ -3,6 +3,7 @@ import { FailureError, type Failure } from '../../../failure.ts'
 import type { Joint } from '../../../rollout/steps/joint.ts'
 import { allOf } from '../../all-of.ts'
 import { armAgain, stillDisarmed } from './arm-ha-again.ts'
+import { secondsForGuests } from '../../state/guest-options.ts'
 import { deadlineOf, isAtRisk, type Deadline } from '../deadline.ts'
 import { fencing, haNow, type HaFact } from './ha-now.ts'
 import { hostScript } from '../../host-script/host-script.ts'
@@ -55,13 +56,29 @@ export async function withHa(tools: Tools, job: Job, carryOut: (ha: HaWindow) =>
 /** What the step may take. Where it would be too long only because HA is armed, HA is disarmed for it. */
 export async function timeFor({ session, clock }: Tools, job: Job, ha: HaWindow): Promise<Time> {
   const facts = isAtRisk(job.step) ? await haNow(session, job.managers) : []
-  const options = { views: [...job.own, ...job.whole], pace: clock.pace ?? 1 }
+  const options = {
+    views: [...job.own, ...job.whole],
+    pace: clock.pace ?? 1,
+    guestSeconds: secondsForGuests(job.shared),
+  }
   const deadline = deadlineOf(job.step, { ...options, fencing: fencing(facts) })
   if (deadline.kind === 'armed') return deadline
   const unhurried = deadlineOf(job.step, { ...options, fencing: [] })
   if (unhurried.kind === 'refused') throw refused(unhurried.why)
+  refuseUnknown(facts)
   await ha.open(facts, deadline.why, unhurried.seconds)
   return unhurried
+}
+
+/** A node whose HA state could not be read may have an open watchdog, but the advice to disarm HA could be wrong. */
+function refuseUnknown(facts: readonly HaFact[]): void {
+  const unknown = facts.filter(({ ha }) => ha === 'unknown')
+  if (unknown.length === 0) return
+  const names = unknown.map(({ host }) => host).join(', ')
+  const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed or took more than 15 s'))]
+  const what = `the state of HA on ${names} could not be read (${reasons.join('; ')}), and this step is too long if HA is armed`
+  const next = `deploy again when "ha-manager status" answers on ${names}`
+  throw new FailureError({ what, where: 'gate', now: 'the step was not begun', next }, 4)
 }
 
 /** How a run ends that leaves HA disarmed: whatever became of the step, a person has to look first. */
