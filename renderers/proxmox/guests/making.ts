@@ -6,7 +6,7 @@ import { netId, serviceOf, unsaidRelease, type Lab, type NewGuest, type PerHost 
 import { madeGuests, shapeOf, storageWith, type MadeGuest, type Shape } from './guest-shape.ts'
 import type { Ha } from '../definition.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { withSurvivors } from '../ha/survivors.ts'
+import { copiesOf, survivors, withSurvivors } from '../ha/survivors.ts'
 
 /** What an installed Proxmox VE has for templates. */
 const usualTemplates = 'local'
@@ -14,26 +14,36 @@ const usualTemplates = 'local'
 export function making(lab: Lab): PerHost<NewGuest> {
   const service = serviceOf<ProxmoxService>(lab, 'proxmox')
   const { resources = {} } = (service === null ? undefined : withSurvivors(lab, service).ha) ?? {}
-  return Object.fromEntries(madeGuests(lab).map((guest) => [guest.name, newGuest(lab, guest, resources)]))
+  const replication = new Map(survivors(lab).map((survivor) => [survivor.host.name, copiesOf(survivor)]))
+  return Object.fromEntries(
+    madeGuests(lab).map((guest) => [guest.name, newGuest(lab, guest, resources, replication.get(guest.name) ?? null)]),
+  )
 }
 
-/** `resources`: guests in the care of HA, by name. */
-function newGuest(lab: Lab, host: MadeGuest, resources: Ha['resources']): NewGuest {
+/** `resources`: guests in the care of HA, by name. `replication`: its jobs, which have to exist before HA gets the guest. */
+function newGuest(lab: Lab, host: MadeGuest, resources: Ha['resources'], replication: string | null): NewGuest {
   const { type, vmid, node, create } = host.guest
   const shape = shapeOf(lab, host)
   const isVm = type === 'vm'
   const template = create.template ?? `debian-${host.debian ?? unsaidRelease}-standard`
   const size = `${shape.diskGiB} GiB on ${shape.storage}, ${shape.memoryMiB} MiB of memory`
+  const settings = [
+    ...(isVm ? [`disk: ${shape.diskGiB}G`] : []),
+    ...(replication === null ? [] : [`copies: ${replication}`]),
+  ]
   return {
     node,
     tool: isVm ? 'qm' : 'pct',
     vmid,
     template: isVm ? null : { name: template, storage: storageWith(lab, node, 'vztmpl') ?? usualTemplates },
     commands: isVm ? vmCommands(host, shape) : [containerCommand(host, shape)],
+    storage: shape.storage,
+    ...(isVm ? { image: { volume: create.image ?? '', diskGiB: shape.diskGiB } } : {}),
+    ...(settings.length === 0 ? {} : { settings }),
     // HA would look for it on no node (pve-ha-manager 5.2.0, Manager.pm).
     ...(Object.hasOwn(resources, host.name) ? { namedIn: ['/etc/pve/ha/resources.cfg'] } : {}),
     needs: [...shape.feet.map(({ network }) => netId(network, node)), `proxmox@${node}`],
-    title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, from ${isVm ? create.image : template}`,
+    title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, from ${isVm ? create.image : template}${replication === null ? '' : ', with replication'}`,
   }
 }
 
@@ -92,6 +102,8 @@ function vmCommands(host: MadeGuest, shape: Shape): readonly (readonly string[])
     vga: 'serial0',
     ...Object.fromEntries(cards),
     ciuser: 'root',
+    // cloud-init prints the host keys only after the upgrade, which can take longer than quorate waits.
+    ciupgrade: 0,
     sshkeys: '{keys}',
     ...usualOptions(shape),
   }

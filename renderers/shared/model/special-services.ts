@@ -114,6 +114,12 @@ export interface NewGuest {
   readonly template: { readonly name: string; readonly storage: string } | null
   /** In this order. "{template}" stands for the template, "{keys}" for a file with the SSH keys that the node lets in. */
   readonly commands: readonly (readonly string[])[]
+  /** The storage of its disks. */
+  readonly storage?: string
+  /** Of a VM: the volume that its disk is imported from, and the size that the disk then gets. */
+  readonly image?: { readonly volume: string; readonly diskGiB: number }
+  /** Lines "key: value" of its configuration that are applied and checked after the commands, before it starts. */
+  readonly settings?: readonly string[]
   /** What has to be in place on the node before. */
   readonly needs: readonly Id[]
   /** Files that may name it only once it exists. Absent where there is none. */

@@ -3,7 +3,7 @@
  * refused. No change ever makes, replaces or removes the guest or a disk of it.
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -67,7 +67,20 @@ const changes: readonly Change[] = [
   },
   { what: 'swap', create: { swap: '1GiB' }, kind: 'live', shows: /^swap: 1024$/m },
   { what: 'a larger disk', create: { disk: '12GiB' }, kind: 'live', shows: /^rootfs: .*size=12G$/m },
-  { what: 'a smaller disk', create: { disk: '10GiB' }, kind: 'refused', shows: /would shrink from 12 to 10 GiB/ },
+  {
+    what: 'a disk that cannot grow, although pct exits 0',
+    create: { disk: '13GiB' },
+    first: ({ lab }) => writeFileSync(join(lab.folder('pve1'), 'run/sim/fails-to-resize'), 'File too large'),
+    kind: 'refused',
+    shows: /rootfs of guest 110 did not grow to 13G: File too large/,
+  },
+  {
+    what: 'a smaller disk',
+    first: ({ lab }) => rmSync(join(lab.folder('pve1'), 'run/sim/fails-to-resize')),
+    create: { disk: '10GiB' },
+    kind: 'refused',
+    shows: /would shrink from 12 to 10 GiB/,
+  },
   { what: 'no size of the disk any more', create: { disk: null }, kind: 'nothing', shows: /^rootfs: .*size=12G$/m },
   {
     what: 'a mount point more, for which other tools make the container anew',
@@ -170,6 +183,13 @@ const changes: readonly Change[] = [
     lacks: /^net1:/m,
   },
   {
+    what: 'another address, beside a NIC in a VLAN of the same bridge that somebody added',
+    first: (bench) => tell(bench, 'pct set 110 --net1 name=eth1,bridge=vmbr0,tag=20,ip=10.20.0.5/24', 'pve2'),
+    says: { addresses: '{ public: 192.0.2.111 }' },
+    kind: 'live',
+    shows: /^net0: .*ip=192\.0\.2\.111\/24.*\nnet1: name=eth1,bridge=vmbr0,tag=20,ip=10\.20\.0\.5\/24$/m,
+  },
+  {
     what: 'another number',
     says: { vmid: '120' },
     kind: 'refused',
@@ -201,9 +221,9 @@ function move(bench: Bench, from: string, to: string): void {
 }
 
 /** Somebody types it on the node. */
-function tell({ lab }: Bench, words: string): void {
+function tell({ lab }: Bench, words: string, node = 'pve1'): void {
   const [program = '', ...more] = words.split(' ')
-  const env = { ...process.env, QUORATE_ROOT: lab.folder('pve1') }
+  const env = { ...process.env, QUORATE_ROOT: lab.folder(node) }
   const { status, stderr } = spawnSync('/bin/sh', [join(lab.folder('pve1'), '../.lab/bin', program), ...more], {
     env,
     encoding: 'utf8',

@@ -123,6 +123,78 @@ test('a VM is made from an image, its agent tells its key, and what cloud-init i
   )
 })
 
+test('an image is no leftover of an earlier guest, and one that is larger than the disk is refused', () => {
+  const vm = guestLab({ 'guests/wiki.yaml': vmFile })
+  return onHosts(
+    async (bench, { write }) => {
+      const storage = 'run/sim/api/nodes/pve1/storage'
+      write(`${storage}.json`, '[{ "storage": "local" }]')
+      write(`${storage}/local/content/110.json`, '[{ "content": "import", "volid": "local:import/debian.qcow2" }]')
+      write(`${storage}/local/content/local:import/debian.qcow2.json`, `{ "size": ${20 * 2 ** 30 + 1} }`)
+      assert.match((await bench.deploy(vm)).failure?.next ?? '', 'disk: 21GiB')
+      assert.equal(disksOn(bench), {})
+      write(`${storage}/local/content/local:import/debian.qcow2.json`, `{ "size": ${20 * 2 ** 30} }`)
+      write('run/sim/fails-to-resize', 'no space left')
+      assert.match(
+        (await bench.deploy(vm)).failure?.what ?? '',
+        'scsi0 of guest 110 did not grow to 20G: no space left',
+      )
+      rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-resize'))
+      await succeeded(bench.deploy(vm))
+    },
+    ['wiki'],
+    vm,
+  )
+})
+
+test("the newest template for the node's architecture is used, and a failed download is reported", () =>
+  onHosts(async (bench, { write }) => {
+    const names = ['13.1-2_amd64', '13.10-1_amd64', '13.11-1_arm64'].map((end) => `debian-13-standard_${end}.tar.zst`)
+    write('run/sim/templates', `${names.join('\n')}\n`)
+    write('run/sim/fails-to-download', 'download failed: connection refused\n')
+    assert.match((await bench.deploy(lab)).failure?.what ?? '', /connection refused.*was not downloaded to local/)
+    rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-download'))
+    await succeeded(bench.deploy(lab))
+    assert.equal(readdirSync(join(bench.lab.folder('pve1'), 'var/lib/vz/template/cache')), [names[1]])
+  }))
+
+test('a new guest with survives has its replication jobs before HA gets it, and a second run has nothing to do', () => {
+  const surviving = guestLab({
+    'nodes/pve3.yaml': 'id: 3\naddresses: { public: { port: eno1, address: 192.0.2.13, gateway: 192.0.2.1 } }\n',
+    'services/proxmox.yaml': 'version: 9\nstorage: { tank: { zfspool: rpool/data, content: [images, rootdir] } }\n',
+    'guests/wiki.yaml':
+      'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\ncreate: {}\nsurvives: { node: 15m }\n',
+  })
+  return onHosts(
+    async (bench, { read }) => {
+      const has = (path: string) => existsSync(join(bench.lab.folder('pve1'), 'etc/pve', path))
+      const connect = between(bench.connect, (_at, send) => {
+        assert.ok(!has('ha/resources.cfg') || has('replication.cfg'))
+        return send()
+      })
+      await succeeded(bench.deploy(surviving, { connect, acceptOutage: ['watchdog'] }))
+      assert.equal(read('etc/pve/replication.cfg').match(/target \w+/g), ['target pve2', 'target pve3'])
+      assert.equal((await succeeded(bench.deploy(surviving))).steps, [])
+    },
+    ['wiki'],
+    surviving,
+  )
+})
+
+test('the first deployment changes a guest that exists and has no files, and does not call it new', () => {
+  const larger = guestLab({
+    'services/hosts.yaml': null,
+    'guests/wiki.yaml':
+      'type: lxc\nvmid: 110\nnode: pve1\nmemory: 2GiB\naddresses: { public: 192.0.2.110 }\ncreate: {}\n',
+  })
+  return onHosts(async (bench, { read }) => {
+    await succeeded(bench.deploy(larger))
+    assert.match(read(definition), /^memory: 2048$/m)
+    assert.not(bench.events.some((event) => event.kind === 'planned' && event.rollout.makes !== undefined))
+    assert.equal((await succeeded(bench.deploy(larger))).steps, [])
+  }, [])
+})
+
 test('where the node does not have the storage nothing is made, and nothing is left', () => {
   const wrong = guestLab({
     'guests/wiki.yaml':
@@ -159,14 +231,25 @@ test('a guest that existed and is gone is never made anew and empty', () =>
     assert.match(outcome.failure?.what ?? '', /^wiki \(container 110\) existed, and no node has it any more/)
     const backups = ['22', '24', '23'].map((day) => ({
       volid: `local:backup/vzdump-lxc-110-2026_12_${day}-01_00_02.tar.zst`,
+      ctime: Number(day),
     }))
     write('run/sim/api/nodes/pve1/storage.json', '[{ "storage": "local" }]')
     write('run/sim/api/nodes/pve1/storage/local/content/110.json', JSON.stringify(backups))
     const named = await bench.deploy(lab)
     assert.match(
       named.failure?.next ?? '',
-      /on pve1: pct restore 110 local:backup\/vzdump-lxc-110-2026_12_24-01_00_02\.tar\.zst;/,
+      /on pve1: pct restore 110 local:backup\/vzdump-lxc-110-2026_12_24-01_00_02\.tar\.zst --storage local-lvm;/,
     )
+    const onServer = 'safe:backup/ct/110/2026-12-25T02:30:00Z'
+    write(
+      'run/sim/api/nodes/pve1/storage.json',
+      '[{ "storage": "local" }, { "storage": "safe" }, { "storage": "nas" }]',
+    )
+    write('run/sim/api/nodes/pve1/storage/safe/content/110.json', JSON.stringify([{ volid: onServer, ctime: 25 }]))
+    write('run/sim/api/nodes/pve1/storage/nas/content/110.json', 'no answer')
+    const next = (await bench.deploy(lab)).failure?.next ?? ''
+    assert.match(next, `pct restore 110 ${onServer} --storage`)
+    assert.match(next, 'may have a newer one: pve1, nas')
     rmSync(join(bench.lab.folder('pve1'), 'run/sim/api/nodes/pve1/storage.json'))
     // As the message says, where an empty one is wanted.
     const way = /rm -f \/(\S+)$/.exec(outcome.failure?.next ?? '')?.[1] ?? ''
@@ -254,7 +337,7 @@ test('the number of somebody else’s guest is refused, and what an earlier one 
     write('run/sim/api/nodes/pve1/storage.json', '[{ "storage": "local" }]')
     write(
       'run/sim/api/nodes/pve1/storage/local/content/110.json',
-      '[{ "volid": "local:backup/vzdump-lxc-110.tar.zst" }]',
+      '[{ "volid": "local:backup/vzdump-lxc-110.tar.zst", "vmid": 110 }]',
     )
     const outcome = await bench.deploy(lab)
     assert.is(outcome.exit, 4)
@@ -271,7 +354,11 @@ test('what Proxmox VE says against it is passed on, and the next run makes the g
     write('run/sim/fails-to-create', 'not enough space')
     const outcome = await bench.deploy(lab)
     assert.match(outcome.failure?.what ?? '', /pve1 did not make wiki \(container 110\): .*not enough space/)
+    assert.match(outcome.failure?.what ?? '', 'container 110 does not exist')
     rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-create'))
+    write('run/sim/fails-to-boot', '')
+    assert.match((await bench.deploy(lab)).failure?.what ?? '', 'container 110 exists on pve1')
+    rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-boot'))
     assert.is((await bench.deploy(lab)).exit, 0)
     assert.is(read(note), 'made wiki\n')
   }))

@@ -3,12 +3,14 @@ import type { NewGuest } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import type { Report } from '../event.ts'
+import { commandsOver, type Commands } from '../host/commands.ts'
 import { text, type Fields } from '../host/host-side.ts'
 import { runOn } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { hostScript } from '../host-script/host-script.ts'
+import { guestFactsIn } from '../state/guest-facts.ts'
 import { kindOf } from './unmade.ts'
-import { volumesOf } from './volumes.ts'
+import { imageBytes, volumesOf } from './volumes.ts'
 
 export interface Making {
   readonly session: Session
@@ -28,7 +30,12 @@ export async function makeGuest(tools: Making, host: string, guest: NewGuest, is
   const { session, report } = tools
   const { node, vmid } = guest
   const begun = tools.clock.now()
-  if (!isThere) await refuseLeftOver(session, host, guest)
+  if (!isThere) {
+    const commands = commandsOver(session, tools.clock, tools.keepLease)
+    await refuseLeftOver(commands, host, guest)
+    await refuseLargeImage(commands, host, guest)
+    await tools.keepLease()
+  }
   report({ kind: 'guest', host, detail: isThere ? `is started on ${node}` : `is made: ${guest.title}` })
   await session.write(node, 'make', [String(vmid)], plan(host, guest), 60_000)
   await ended(tools, host, guest)
@@ -45,13 +52,14 @@ export async function stopGuest({ session, report }: Making, host: string, guest
   report({ kind: 'guest', host, detail })
 }
 
-function plan(host: string, { tool, template, commands }: NewGuest): readonly Fields[] {
+function plan(host: string, { tool, template, commands, settings }: NewGuest): readonly Fields[] {
   return [
     ['script', Buffer.from(hostScript).toString('base64')],
     ['name', host],
     ['tool', tool],
     ...(template === null ? [] : [['template', template.name, template.storage]]),
     ...commands.map((words) => ['run', ...words]),
+    ...(settings === undefined ? [] : [['set', ...settings]]),
   ]
 }
 
@@ -62,7 +70,7 @@ async function ended({ session, clock, keepLease }: Making, host: string, guest:
     const { records } = await session.write(node, 'made', [String(vmid)], [], 30_000)
     const [, how = '', said] = records.find(([kind]) => kind === 'making') ?? []
     if (how === '0') return
-    if (how !== 'running') throw notMade(host, guest, text(said).trim())
+    if (how !== 'running') throw notMade(host, guest, text(said).trim(), records)
     if (clock.now() > until) {
       const next = `see on ${node}: cat /var/lib/quorate/making/${vmid}.log; then deploy again: it waits for the end`
       throw failure(host, `${node} is still making ${host} after half an hour`, `it goes on there by itself`, next)
@@ -72,16 +80,39 @@ async function ended({ session, clock, keepLease }: Making, host: string, guest:
   }
 }
 
-function notMade(host: string, guest: NewGuest, said: string): FailureError {
-  const what = `${guest.node} did not make ${host} (${kindOf(guest)}): ${said}`
-  const now = 'Proxmox VE has removed again what it had begun, or says above what is left'
-  return failure(host, what, now, `fix that in guests/${host}.yaml or on ${guest.node}, and deploy again`)
+function notMade(host: string, guest: NewGuest, said: string, records: readonly Fields[]): FailureError {
+  const what = `${guest.node} did not make ${host} (${kindOf(guest)}): ${said}; ${whatExists(guest, records)}`
+  const next = `fix that in guests/${host}.yaml or on ${guest.node}, and deploy again`
+  return failure(host, what, `nothing was deployed to ${host}`, next)
+}
+
+function whatExists(guest: NewGuest, records: readonly Fields[]): string {
+  const [fact] = guestFactsIn(records).guests ?? []
+  if (fact === undefined)
+    return `whether ${kindOf(guest)} exists is not known, because /etc/pve is not mounted on ${guest.node}`
+  if (fact.node === null) return `${kindOf(guest)} does not exist`
+  const lock = fact.lock === null ? '' : `, and is locked (${fact.lock})`
+  return `${kindOf(guest)} exists on ${fact.node}${lock}`
+}
+
+/** Proxmox VE would create the VM, fail to shrink its disk, and exit 0. */
+async function refuseLargeImage(commands: Commands, host: string, { node, image }: NewGuest): Promise<void> {
+  if (image === undefined) return
+  const gibibytes = Math.ceil((await imageBytes(commands, node, image.volume)) / 2 ** 30)
+  if (gibibytes <= image.diskGiB) return
+  const what = `the image ${image.volume} needs ${gibibytes} GiB, and the disk of ${host} has ${image.diskGiB} GiB`
+  throw failure(
+    host,
+    what,
+    'nothing was created',
+    `write  disk: ${gibibytes}GiB  or more under "create" in guests/${host}.yaml`,
+  )
 }
 
 /** Whoever had the number before has left them, and a restore or a later removal of the new guest would take them for its own. */
-async function refuseLeftOver(session: Session, host: string, guest: NewGuest): Promise<void> {
+async function refuseLeftOver(commands: Commands, host: string, guest: NewGuest): Promise<void> {
   const { node, vmid } = guest
-  const volumes = await volumesOf(session, node, vmid)
+  const volumes = await volumesOf(commands, node, vmid)
   if (volumes.length === 0) return
   const few =
     volumes.length > 3 ? `${volumes.slice(0, 3).join(', ')} and ${volumes.length - 3} more` : volumes.join(', ')
@@ -104,7 +135,8 @@ async function reached({ session, clock, keepLease }: Making, host: string, gues
       if (!(error instanceof FailureError)) throw error
       if (clock.now() > until) {
         const now = `${kindOf(guest)} is running on ${guest.node}`
-        const next = `see on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}; then deploy again`
+        const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
+        const next = `see on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again`
         throw failure(host, `${host} was made, and does not answer: ${error.failure.what}`, now, next)
       }
     }

@@ -2,6 +2,7 @@
 import type { NewGuest, PerHost } from '../../../../renderers/renderer.ts'
 import type { Rendering, Way } from '../../bundle/rendering.ts'
 import { refusedRun, FailureError } from '../../failure.ts'
+import type { Backups } from '../cluster/backups.ts'
 import type { GuestFact } from '../state/guest-facts.ts'
 import type { Facts } from '../state/inspect.ts'
 import type { Survey } from '../state/survey.ts'
@@ -20,8 +21,8 @@ export interface Asked {
   readonly without: readonly string[]
   /** How hosts were reached until now. */
   readonly former: PerHost<Way>
-  /** Of lost guests, the newest backup that their nodes know of; null for none. Absent where nobody was asked. */
-  readonly backups?: PerHost<string | null>
+  /** The newest backups of lost guests. Absent if no node was asked. */
+  readonly backups?: Backups
 }
 
 /**
@@ -37,7 +38,7 @@ export function withUnmade(seen: Survey, asked: Asked): Survey {
   const changed = known.filter((each) => isAnother(each, asked.former))
   if (changed.length > 0) throw another(changed, asked.former)
   const lost = known.filter((each) => isLost(each, asked.former))
-  if (lost.length > 0) throw gone(lost, asked.backups ?? {})
+  if (lost.length > 0) throw gone(lost, asked.backups ?? { newest: new Map(), silent: [] })
   const taken = known.filter(isSomebodyElses)
   if (taken.length > 0) throw takenBy(taken)
   const half = known.filter(({ fact }) => fact?.lock === 'create' && fact.note === 'making' && !fact.isMaking)
@@ -121,10 +122,10 @@ function notSeen(unseen: readonly Known[]): FailureError {
   )
 }
 
-function gone(lost: readonly Known[], backups: PerHost<string | null>): FailureError {
+function gone(lost: readonly Known[], backups: Backups): FailureError {
   const names = lost.map(({ host }) => host).join(', ')
   const ids = lost.map(({ guest }) => guest.vmid)
-  const restore = lost.map(({ host, guest }) => restoring(guest, backups[host] ?? null))
+  const restore = lost.map(({ guest }) => restoring(guest, backups))
   return refusedRun(
     `${lost.map(({ host, guest }) => `${host} (${kindOf(guest)})`).join(', ')} existed, and no node has ${lost.length === 1 ? 'it' : 'them'} any more: quorate does not make a guest anew and empty`,
     names,
@@ -132,11 +133,23 @@ function gone(lost: readonly Known[], backups: PerHost<string | null>): FailureE
   )
 }
 
-function restoring({ tool, vmid, node }: NewGuest, backup: string | null): string {
-  if (backup === null)
-    return `restore its newest backup, of which ${node} knows none: look on the other nodes (pvesm list STORAGE --vmid ${vmid})`
-  const command = tool === 'pct' ? `pct restore ${vmid} ${backup}` : `qmrestore ${backup} ${vmid}`
-  return `restore its newest backup: on ${node}: ${command}`
+/** Without --storage, pct restores to "local", which holds no containers on an installed node. */
+function restoring({ tool, vmid, node, storage }: NewGuest, { newest, silent }: Backups): string {
+  const backup = newest.get(String(vmid))
+  const unasked =
+    silent.length === 0 ? '' : ` (these could not be asked, and may have a newer one: ${silent.join('; ')})`
+  if (backup === undefined)
+    return `restore its newest backup; none was found${unasked}: pvesm list STORAGE --vmid ${vmid}`
+  const command = tool === 'pct' ? `pct restore ${vmid} ${backup.volume}` : `qmrestore ${backup.volume} ${vmid}`
+  const target = storage === undefined ? '' : ` --storage ${storage}`
+  return `restore its newest backup${unasked}: on ${backup.on ?? node}: ${command}${target}`
+}
+
+/** Guests that a node has and that need not be created or started, whether or not they hold files of the lab. */
+export function existingGuests(facts: ReadonlyMap<string, Facts>, { guests = {} }: Rendering): readonly string[] {
+  const all = [...facts.values()].flatMap((each) => each.guests ?? [])
+  const vmids = new Set(all.filter((fact) => fact.node !== null && !isUnfinished(fact)).map(({ vmid }) => vmid))
+  return Object.entries(guests).flatMap(([host, { vmid }]) => (vmids.has(vmid) ? [host] : []))
 }
 
 function takenBy(taken: readonly Known[]): FailureError {

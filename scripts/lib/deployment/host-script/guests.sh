@@ -43,6 +43,7 @@ view_guests() {
   awk -v "folder=$T/guests" "$guest_view" "$@"
 }
 
+# A guest may have several NICs on one bridge. The lab's is the first without a VLAN tag, or else the first. choose_nic is called for each NIC, and keeps the result in `nic`.
 # Property strings: "name=eth0,bridge=vmbr1,ip=10.0.1.60/24".
 # shellcheck disable=SC2016 # awk's own variables
 guest_properties='
@@ -50,6 +51,12 @@ function property(text, name,  all, count, i) {
   count = split(text, all, ",")
   for (i = 1; i <= count; i++) if (index(all[i], name "=") == 1) return substr(all[i], length(name) + 2)
   return ""
+}
+function mebibytes(size) { return size * (size ~ /T$/ ? 1048576 : size ~ /G$/ ? 1024 : size ~ /K$/ ? 1 / 1024 : 1) }
+function choose_nic(key, text,  bridge, rank) {
+  bridge = property(text, "bridge")
+  rank = substr(key, 4) + (property(text, "tag") == "" ? 0 : 1000)
+  if (!(bridge in nic) || rank < nic_rank[bridge]) { nic[bridge] = substr(key, 4); nic_rank[bridge] = rank }
 }
 function with_property(text, name, to,  all, count, i, made, done) {
   count = split(text, all, ",")
@@ -75,6 +82,8 @@ function done_with(  i) {
   if (out == "") return
   printf "" >out
   for (i = 1; i <= count; i++) if (order[i] in value) printf "%s: %s\n", order[i], value[order[i]] >out
+  split("", nic)
+  for (i = 1; i <= count; i++) if (order[i] in value && order[i] ~ /^net[0-9]+$/) choose_nic(order[i], value[order[i]])
   for (i = 1; i <= count; i++) if (order[i] in value) derive(order[i])
   if (id in said) printf "copies: %s\n", copies() >out
   close(out)
@@ -85,6 +94,7 @@ function done_with(  i) {
 function derive(key,  text, names, i, said) {
   text = value[key]
   if (key ~ /^net[0-9]+$/ && property(text, "bridge") != "") {
+    if (key != "net" nic[property(text, "bridge")]) return
     said = ("ipconfig" substr(key, 4)) in value ? value["ipconfig" substr(key, 4)] : text
     split("gw gw6 ip ip6", names, " ")
     text = with_property("", "mtu", property(text, "mtu"))
@@ -236,8 +246,20 @@ set_guest() {
       continue
       ;;
     esac
-    tell_guest resize resize "${guest_size%%=*}" "${guest_size#*=}" || return 1
+    tell_guest resize resize "${guest_size%%=*}" "${guest_size#*=}" && check_resize "${guest_size%%=*}" "${guest_size#*=}" || return 1
   done
+  case $guest_tool:$guest_node:$guest_words in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
+}
+
+# $1 disk, $2 the size that it was to get. "pct resize", "qm disk resize" and "pvesh set" exit 0 if their task fails, and pct only warns if the file system did not grow.
+check_resize() {
+  ! grep -q "Failed to update the container's filesystem" "$T/err" && awk -v "disk=$1:" -v "wanted=$2" "$guest_properties"'
+    /^\[/ { exit }
+    $1 == disk { has_grown = mebibytes(property($2, "size")) >= mebibytes(wanted) }
+    END { exit !has_grown }' "$guest_at" && return
+  resize_said=$(tail -n 2 "$T/err")
+  printf '%s of guest %s did not grow to %s: %s\n' "$1" "$guest_id" "$2" "$resize_said" >"$T/err"
+  return 1
 }
 
 # $1 what pct and qm call it, $2 the API; then its words. Where the guest is on another node it goes there by itself.
@@ -336,11 +358,10 @@ guest_changes=$guest_properties'
   seen[key]
   value[part, key] = text
   if (part != "now") next
-  if (key ~ /^net[0-9]+$/) { card[property(text, "bridge")] = substr(key, 4); taken[key] }
+  if (key ~ /^net[0-9]+$/) { choose_nic(key, text); taken[key] }
   if (key ~ /^mp[0-9]+$/) { mount[property(text, "mp")] = substr(key, 3); taken[key] }
 }
 function of(part, key) { return (part, key) in value ? "=" value[part, key] : "" }
-function mebibytes(size) { return size * (size ~ /T$/ ? 1048576 : size ~ /G$/ ? 1024 : size ~ /K$/ ? 1 / 1024 : 1) }
 function free(kind,  number) { while ((kind number + 0) in taken) number++; taken[kind number + 0]; return number + 0 }
 function say(key, text) { words = words "\n--" key "\n" text }
 function grow(disk, size) {
@@ -351,6 +372,8 @@ function grow(disk, size) {
 function place(number, bridge, said,  names, all, i, text, config) {
   text = value["now", "net" number]
   if (text == "") text = tool == "pct" ? "name=eth" number : "virtio"
+  # A VLAN tag belongs to the bridge that the NIC leaves.
+  if (property(text, "bridge") != bridge) text = with_property(text, "tag", "")
   text = with_property(with_property(text, "bridge", bridge), "mtu", property(said, "mtu"))
   all = split("ip gw ip6 gw6", names, " ")
   for (i = 1; i <= all; i++)
@@ -393,13 +416,13 @@ END {
   # A guest that changes its network keeps its card.
   for (i = 1; i <= arriving; i++) {
     bridge = coming[i]
-    if (bridge in card) number = card[bridge]
-    else if (used < leaving) number = card[going[++used]]
+    if (bridge in nic) number = nic[bridge]
+    else if (used < leaving) number = nic[going[++used]]
     else number = free("net")
     place(number, bridge, value["to", "card/" bridge])
   }
   while (used < leaving) {
-    number = card[going[++used]]
+    number = nic[going[++used]]
     gone = gone ",net" number (("now", "ipconfig" number) in value ? ",ipconfig" number : "")
   }
   print "theirs:" theirs "|" substr(sizes, 2) words (gone == "" ? "" : "\n--delete\n" substr(gone, 2))

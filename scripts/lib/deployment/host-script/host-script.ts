@@ -6,6 +6,7 @@ import bootGuard from './boot-guard.sh'
 import cluster from './cluster.sh'
 import clusterCopies from './cluster-copies.sh'
 import confirm from './confirm.sh'
+import containerMtu from './container-mtu.sh'
 import generations from './generations.sh'
 import guests from './guests.sh'
 import highAvailability from './high-availability.sh'
@@ -40,6 +41,7 @@ const tools = [
   cluster,
   sharedLock,
   guests,
+  containerMtu,
   making,
   restarting,
   highAvailability,

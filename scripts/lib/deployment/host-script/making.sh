@@ -76,7 +76,7 @@ read_making() {
   if [ "$up_seconds" -ge "$making_since" ] && [ $((up_seconds - making_since)) -lt 60 ]; then making=running; else making=broken; fi
 }
 
-# $1 VMID. Input: script, base64 of this script; name NAME; tool pct or qm; template NAME STORAGE, where one is needed; run and the words of a command, in turn.
+# $1 VMID. Input: script, base64 of this script; name NAME; tool pct or qm; template NAME STORAGE, where one is needed; run and the words of a command, in turn; set and lines for apply_settings.
 verb_make() {
   check_fence
   case $1 in '' | *[!0-9]*) refuse input 'this is no VMID' ;; esac
@@ -124,7 +124,12 @@ make_guest() {
   *running*) ;;
   *) "$make_tool" start "$make_id" || return ;;
   esac
-  [ "$make_tool" = pct ] || hear_keys "$make_id"
+  if [ "$make_tool" = pct ]; then
+    find_definition "$make_id"
+    sync_container_mtu "$make_id" "$guest_at" || return
+  else
+    hear_keys "$make_id"
+  fi
   note_guest "$make_id" made "$make_name"
 }
 
@@ -140,6 +145,7 @@ make_part() {
   tool) make_tool=$1 ;;
   template) [ "$make_done" = yes ] || find_template "$@" ;;
   run) [ "$make_done" = yes ] || run_filled "$@" ;;
+  set) apply_settings "$@" ;;
   esac
 }
 
@@ -169,32 +175,67 @@ find_template() {
     return
     ;;
   esac
-  make_template=$(pveam list "$2" | awk -v "name=$1_" '{ file = $1; sub(/.*\//, "", file) } index(file, name) == 1 { print $1 }' | sort -V | tail -n 1)
+  make_template=$(pveam list "$2" | newest_template "$1" 1)
   [ -z "$make_template" ] || return 0
-  pveam update >/dev/null || return
-  make_file=$(pveam available --section system | awk -v "name=$1_" 'index($NF, name) == 1 { print $NF }' | sort -V | tail -n 1)
+  # "pveam update" and "pveam download" exit 0 if they fail, so their output stays in the log and their result is checked.
+  pveam update || return
+  make_file=$(pveam available --section system | newest_template "$1" 2)
   [ -n "$make_file" ] || {
     echo "Proxmox VE offers no template $1 (pveam available --section system)"
     return 1
   }
-  pveam download "$2" "$make_file" && make_template=$2:vztmpl/$make_file
+  pveam download "$2" "$make_file" || return
+  make_template=$(pveam list "$2" | newest_template "$1" 1)
+  [ -n "$make_template" ] || {
+    echo "the template $make_file was not downloaded to $2"
+    return 1
+  }
 }
 
-# $1 VMID of a VM that has just been started. cloud-init says the host keys on the console: once, and only to who listens.
+# $1 a template's name without its version, $2 the column of the input that names the file. Prints the newest one for this node's architecture.
+newest_template() {
+  awk -v "name=$1_" -v "column=$2" -v "end=_$(dpkg --print-architecture).tar" '
+    { file = $column; sub(/.*\//, "", file) }
+    index(file, name) == 1 && index(file, end) > 0 { print $column }' | sort -V | tail -n 1
+}
+
+# $1 … lines "key: value" as in guests.sh, which creating does not set or does not check: the size of an imported disk, and replication jobs.
+apply_settings() {
+  case $make_tool in pct) f_path=lxc ;; *) f_path=qemu-server ;; esac
+  f_path=/etc/pve/nodes/-/$f_path/$make_id.conf
+  view_guests "$f_path" && printf '%s\n' "$@" >"$T/wanted" || return 1
+  awk -F: 'FNR == NR { wanted[$1]; next } $1 in wanted' "$T/wanted" "$T/guests/$make_id.conf" >"$T/current" || return 1
+  set_guest "$T/current" "$T/wanted" forth && return
+  cat "$T/err"
+  return 1
+}
+
+# $1 VMID of a VM that has just been started. cloud-init prints the host keys on the console once. socat does not end by itself, and a pipe would hold its output back.
 hear_keys() {
-  hear_at=$R/etc/pve/quorate/guests/$1.keys
+  hear_at=$R/etc/pve/quorate/guests/$1.keys hear_log=$S/making/$1.console
   [ ! -f "$hear_at" ] || return 0
-  timeout 300 socat -u "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" - 2>/dev/null </dev/null | tr -d '\r' |
+  timeout 600 socat -u "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" - >"$hear_log" 2>/dev/null </dev/null &
+  hear_pid=$! hear_polls=0
+  while kill -0 "$hear_pid" 2>/dev/null && ! grep -qa 'END SSH HOST KEY KEYS' "$hear_log"; do
+    hear_polls=$((hear_polls + 1))
+    # A guest agent can be asked for the keys at any time.
+    if [ $((hear_polls % 150)) -eq 0 ] && run_pve 30 qm agent "$1" ping >/dev/null 2>&1; then break; fi
+    sleep 0.2
+  done
+  kill "$hear_pid" 2>/dev/null
+  tr -d '\r' <"$hear_log" |
     awk '/BEGIN SSH HOST KEY KEYS/ { on = 1; next } /END SSH HOST KEY KEYS/ { exit } on && /^(ssh|ecdsa)-/ { print $1, $2 }' >"$S/making/$1.heard"
+  rm -f "$hear_log"
   [ ! -s "$S/making/$1.heard" ] || timeout -k 2 30 cp "$S/making/$1.heard" "$hear_at" </dev/null
 }
 
-# $1 VMID: how it ended, and the last that it said.
+# $1 VMID: how it ended, its last output, and after a failure what exists of the guest.
 verb_made() {
   read_making "$1"
   made_said=
   [ ! -f "$S/making/$1.log" ] || made_said=$(tail -n 3 "$S/making/$1.log" | tr -d '\r' | tr '\t\n' '  ' | head -c 600)
   record making "$making" "$(printf '%s' "${made_said:-nothing}" | base64 -w0)"
+  case $making in running | 0) ;; *) show_guest "$1" ;; esac
 }
 
 # Input: seen VMID NAME. Guests that somebody else made, and that are never to be made anew either.

@@ -13,6 +13,7 @@ import { withEquivalent } from '../state/equivalent-files.ts'
 import { assess, liveSerials, noSecrets, type Assessment } from '../state/assess.ts'
 import { asJoined } from '../cluster/as-joined.ts'
 import { formationOf, membersAreThere, refuseHalf } from '../cluster/formation.ts'
+import { existingGuests } from '../guests/unmade.ts'
 import { storesOf } from '../state/stores.ts'
 import { refuseDisabled } from '../state/disabled.ts'
 import { heldRendering } from '../state/held.ts'
@@ -60,7 +61,8 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   const running = await runningParts(session, facts, run.target)
   const side = (held: Rendering) => assumed(held, run.target, running, without)
   const sides = { before: withDone(side(before), run.target, settled), after: side(target) }
-  const existing = [...facts.values()].filter(({ unmade }) => unmade !== true).map(({ host }) => host)
+  const answering = [...facts.values()].filter(({ unmade }) => unmade !== true).map(({ host }) => host)
+  const existing = [...answering, ...existingGuests(facts, target)]
   const known = { settled, stores: storesOf(facts), existing }
   const kept = { ...sides, before: withKept(sides.before, found.kept) }
   const { rollout, strands } = planned(run, kept, found.changes, known)

@@ -16,7 +16,7 @@ import type { DeployRequest } from '../request.ts'
 import type { Begun, Run } from './run.ts'
 import { atOnce, hostsToAsk, refuseUnfit, survey } from '../state/survey.ts'
 import { lostGuests, withUnmade } from '../guests/unmade.ts'
-import { newestBackup, volumesOf } from '../guests/volumes.ts'
+import { backupsOf } from '../cluster/backups.ts'
 
 /** What every host says before anybody holds the lease. Throws a FailureError where the run may not begin. */
 export async function firstLook(run: Run): Promise<ReadonlyMap<string, Facts>> {
@@ -94,7 +94,7 @@ async function look(run: Run, again: 'again' | null = null): Promise<ReadonlyMap
   const { session, target, without, formerWays: former = {}, progress, report } = run
   const all = await survey(session, target, hostsOf(run))
   const asked = { target, without, former }
-  const seen = withUnmade(all, { ...asked, backups: await backupsOf(run, all.facts, lostGuests(all, asked)) })
+  const seen = withUnmade(all, { ...asked, backups: await backupsOfLost(run, all.facts, lostGuests(all, asked)) })
   const count = (facts: ReadonlyMap<string, Facts>) => eachOnce(facts, driftOf(facts)).length
   const drifted = count(seen.facts)
   const isNews = seen.away.size > 0 || drifted !== count(progress.facts)
@@ -105,13 +105,14 @@ async function look(run: Run, again: 'again' | null = null): Promise<ReadonlyMap
   return seen.facts
 }
 
-/** Of guests that are gone the newest one, as their nodes know. */
-async function backupsOf({ session }: Run, facts: ReadonlyMap<string, Facts>, lost: PerHost<NewGuest>) {
-  const there = Object.entries(lost).filter(([, { node }]) => facts.has(node))
-  const found = await allOf(there, async ([host, { node, vmid }]) => {
-    return [host, newestBackup(await volumesOf(session, node, vmid))] as const
-  })
-  return Object.fromEntries(found)
+/** Every node is asked, because a guest may have been backed up on another node's own storage. */
+function backupsOfLost({ session, target }: Run, facts: ReadonlyMap<string, Facts>, lost: PerHost<NewGuest>) {
+  const nodes = [...facts.keys()].filter((host) => target.hosts[host]?.kind === 'node')
+  return backupsOf(
+    session,
+    nodes,
+    Object.values(lost).map(({ vmid }) => String(vmid)),
+  )
 }
 
 async function lease({ session, clock, report }: Run, nodes: readonly string[], holder: Holder) {

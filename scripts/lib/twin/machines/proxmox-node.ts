@@ -58,7 +58,7 @@ guest_program=${name} exec /bin/sh ${folder}/$script "$@"
 
 /** What is asked of all nodes' guests goes to the node of each, which a twin need not do. */
 const api = `#!/bin/sh
-case "\${1-} \${2-}" in *' /cluster/replication'*) exec /bin/sh ${folder}/replication.sh "$@" ;; esac
+case "\${1-} \${2-}" in *' /cluster/replication'*) exec /bin/sh ${folder}/replication.sh "$@" ;; 'get /nodes/'*/storage*) exec echo '[]' ;; esac
 echo 'a twin has no such part of the API' >&2
 exit 255
 `
@@ -67,7 +67,7 @@ exit 255
 const templates = `#!/bin/sh
 case \${1-} in
 list) set -- /var/lib/vz/template/cache/* && [ ! -f "$1" ] || for file; do echo "local:vztmpl/\${file##*/} 1.00MB"; done ;;
-available) echo 'system debian-13-standard_13.1-2_amd64.tar.zst'; echo 'system debian-12-standard_12.12-1_amd64.tar.zst' ;;
+available) arch=$(dpkg --print-architecture); for name in 13-standard_13.1-2 12-standard_12.12-1; do echo "system debian-\${name}_$arch.tar.zst $arch"; done ;;
 download) mkdir -p /var/lib/vz/template/cache && : >"/var/lib/vz/template/cache/$3" ;;
 esac
 `

@@ -23,6 +23,12 @@ die() {
   exit 255
 }
 
+# The task of a resize prints its error, and the command exits 0.
+fail_task() {
+  printf '%s\n' "$1" >&2
+  exit 0
+}
+
 # $1 key, $2 why.
 wrong() { die "400 Parameter verification failed.$NL$1: $2"; }
 
@@ -168,6 +174,7 @@ case $program:$command in
 *:start)
   need_conf
   [ ! -e "$runs" ] || die "$what $vmid already running"
+  [ ! -e "$SIM/fails-to-boot" ] || die "startup for container '$vmid' failed"
   apply_pending
   switch_on
   ;;
@@ -202,7 +209,8 @@ pct:resize | qm:disk)
   disk=$3 size=$4
   grep -q "^$disk: " "$conf" || die "disk '$disk' does not exist"
   old=$(sed -n "/^\\[/q;s/^$disk: .*size=\\([0-9]*\\)G.*/\\1/p" "$conf")
-  [ "${size%G}" -ge "${old:-0}" ] || die 'unable to shrink disk size'
+  [ "${size%G}" -ge "${old:-0}" ] || fail_task 'unable to shrink disk size'
+  [ ! -e "$SIM/fails-to-resize" ] || fail_task "$(cat "$SIM/fails-to-resize")"
   [ "$program" != pct ] || [ "${size%G}" -ne "${old:-0}" ] || die 'disk is already at specified size'
   # What waits for the next start keeps the size that it was written with.
   sed "1,/^\\[/s/^\\($disk: .*size=\\)[0-9]*G/\\1$size/" "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
