@@ -1,0 +1,615 @@
+#!/usr/bin/python3 -IS
+"""A test double for ZFS, backed by directories. Install it as zfs, zpool and mount.zfs in /usr/sbin.
+
+It supports the calls that Proxmox VE makes for containers on a zfspool storage, and those of quorate's own scripts.
+Every other call exits with 2. The datasets rpool and rpool/data exist from the start. It needs rsync and GNU tar.
+
+A dataset is the directory of its name. A snapshot is a copy that shares unchanged files with the previous snapshot.
+Unlike in ZFS:
+- There are no zvols or clones, quotas are not enforced, and datasets are always mounted.
+- A snapshot is not atomic, and misses a write that keeps both the size and the modification time of a file.
+- Streams have a format of their own.
+- Error messages and the handling of holds follow OpenZFS, but were not compared with a real pool.
+"""
+import fcntl
+import json
+import os
+import sys
+import time
+from contextlib import contextmanager
+from functools import cache
+
+POOL = "rpool"
+POOL_BYTES = 100 * 2**30
+HOME = "/var/lib/zfs-double"
+STATE = f"{HOME}/state.json"
+STREAM_MAGIC = b"zfs test double stream\n"
+TAR = ["tar", "--numeric-owner", "--xattrs", "--xattrs-include=*", "--acls"]
+NATIVE_DEFAULTS = {"refquota": "0", "acltype": "off", "xattr": "on"}
+
+
+class ZfsError(Exception):
+    """A failure that ZFS has too."""
+
+
+class Unsupported(Exception):
+    """A call that this double does not simulate."""
+
+
+def parse_options(args, spec):
+    """Like getopt, with options after operands too. Returns the list of values of each option, and the operands."""
+    options, operands, rest = {}, [], list(args)
+    while rest:
+        arg = rest.pop(0)
+        if arg == "--":
+            return options, operands + rest
+        if not arg.startswith("-"):
+            operands.append(arg)
+            continue
+        for end, letter in enumerate(arg[1:], 2):
+            if letter not in spec:
+                raise Unsupported(f"option -{letter}")
+            has_value = f"{letter}:" in spec
+            options.setdefault(letter, []).append((arg[end:] or rest.pop(0)) if has_value else True)
+            if has_value:
+                break
+    return options, operands
+
+
+def comma_list(options, letter, default):
+    return ",".join(options.get(letter, [default])).split(",")
+
+
+def spawn(command, **streams):
+    # Imported late, because pvestatd calls this program several times every ten seconds.
+    import subprocess
+
+    return subprocess.Popen(command, **streams)
+
+
+def wait_for(process, accepted=(0,)):
+    if process.wait() not in accepted:
+        raise ZfsError(f"zfs test double: {process.args[0]} exited with {process.returncode}")
+
+
+def run(*command):
+    wait_for(spawn(command))
+
+
+def mirror(source, target, *options):
+    os.makedirs(target, exist_ok=True)
+    command = ["rsync", "-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", *options, f"{source}/", f"{target}/"]
+    # 24 means that a running container removed a file meanwhile.
+    wait_for(spawn(command), (0, 24))
+
+
+def remove_tree(path):
+    run("rm", "-rf", "--one-file-system", "--", path)
+
+
+# State: datasets by name, each with its properties and its snapshots from oldest to newest.
+
+
+def new_guid():
+    return str(int.from_bytes(os.urandom(8), "big"))
+
+
+def new_dataset(properties):
+    return {"properties": properties, "snapshots": []}
+
+
+def read_state():
+    try:
+        with open(STATE) as file:
+            return json.load(file)
+    except FileNotFoundError:
+        os.makedirs(f"/{POOL}/data", exist_ok=True)
+        return {POOL: new_dataset({}), f"{POOL}/data": new_dataset({})}
+
+
+@contextmanager
+def edit_state():
+    """Saves after a failure too, because files may have been removed by then. Readers take no lock."""
+    os.makedirs(HOME, exist_ok=True)
+    with open(f"{HOME}/lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        state = read_state()
+        try:
+            yield state
+        finally:
+            with open(f"{STATE}.new", "w") as file:
+                json.dump(state, file)
+            os.replace(f"{STATE}.new", STATE)
+
+
+def find(state, name):
+    """Returns the dataset, and the snapshot if the name has an @."""
+    path, is_snapshot, short_name = name.partition("@")
+    dataset = state.get(path)
+    snapshot = dataset and next((each for each in dataset["snapshots"] if each["name"] == short_name), None)
+    if not dataset or (is_snapshot and not snapshot):
+        raise ZfsError(f"cannot open '{name}': dataset does not exist")
+    return dataset, snapshot
+
+
+def find_snapshot(state, name):
+    if "@" not in name:
+        raise ZfsError(f"'{name}' is not a snapshot")
+    return find(state, name)
+
+
+def exists(state, name):
+    try:
+        return bool(find(state, name))
+    except ZfsError:
+        return False
+
+
+def dataset_name(name):
+    return name.partition("@")[0]
+
+
+def descendants(state, name):
+    return [each for each in sorted(state) if each.startswith(f"{name}/")]
+
+
+def check_new_name(state, name):
+    if name in state:
+        raise ZfsError(f"cannot create '{name}': dataset already exists")
+    if os.path.dirname(name) not in state:
+        raise ZfsError(f"cannot create '{name}': parent does not exist")
+    if os.path.basename(name) in ("", ".", "..") or "@" in name:
+        raise ZfsError(f"cannot create '{name}': invalid dataset name")
+
+
+def tree_path(snapshot):
+    return f"{HOME}/snapshots/{snapshot['tree']}"
+
+
+def new_snapshot(name, guid, creation, properties):
+    os.makedirs(f"{HOME}/snapshots", exist_ok=True)
+    return {"name": name, "guid": guid, "creation": creation, "properties": properties, "holds": [], "tree": new_guid()}
+
+
+def remove_snapshots(path, dataset, snapshots):
+    """Removes all of them, or none if one is held."""
+    for snapshot in snapshots:
+        if snapshot["holds"]:
+            name = f"{path}@{snapshot['name']}"
+            raise ZfsError(f"cannot destroy snapshot {name}: it's being held. Run 'zfs holds -r {name}' to see holders.")
+    for snapshot in list(snapshots):
+        dataset["snapshots"].remove(snapshot)
+        remove_tree(tree_path(snapshot))
+
+
+def newer_snapshots(dataset, snapshot):
+    return dataset["snapshots"][dataset["snapshots"].index(snapshot) + 1 :]
+
+
+# Properties
+
+
+def parse_properties(assignments):
+    properties = dict(each.split("=", 1) for each in assignments)
+    for key in properties:
+        if ":" not in key and key not in NATIVE_DEFAULTS:
+            raise Unsupported(f"property {key}")
+    if "refquota" in properties:
+        size = properties["refquota"].lower().replace("none", "0")
+        properties["refquota"] = str(int(size.rstrip("kmgt")) * 1024 ** ("kmgt".find(size[-1]) + 1))
+    return properties
+
+
+@cache
+def disk_usage(path):
+    reader, writer = os.pipe()
+    # du exits with 1 if a file is removed meanwhile.
+    wait_for(spawn(["du", "-sB1", path], stdout=writer), (0, 1))
+    os.close(writer)
+    with open(reader) as output:
+        return int(output.read().split()[0])
+
+
+def format_size(size):
+    power = min(max(size.bit_length() - 1, 0) // 10, 4)
+    return f"{size / 1024**power:.{3 if size / 1024**power < 1000 else 4}g}{'BKMGT'[power]}"
+
+
+def read_property(state, name, key, is_exact):
+    dataset, snapshot = find(state, name)
+    properties = {**NATIVE_DEFAULTS, **dataset["properties"], **(snapshot["properties"] if snapshot else {})}
+    size = str if is_exact else format_size
+    if ":" in key or key in ("acltype", "xattr"):
+        return properties.get(key, "-")
+    if key in ("used", "usedbydataset", "referenced", "refer"):
+        return size(disk_usage(tree_path(snapshot) if snapshot else f"/{name}"))
+    if key in ("available", "avail"):
+        return "-" if snapshot else size(POOL_BYTES - disk_usage(f"/{POOL}"))
+    quota = int(properties["refquota"])
+    values = {"name": name, "origin": "-", "volsize": "-", "encryption": "off"}
+    if snapshot:
+        values |= {"type": "snapshot", "mounted": "-", "mountpoint": "-", "refquota": "-"}
+        values |= {"guid": snapshot["guid"], "creation": str(snapshot["creation"]), "userrefs": str(len(snapshot["holds"]))}
+    else:
+        values |= {"type": "filesystem", "mounted": "yes", "mountpoint": f"/{name}", "userrefs": "-"}
+        values |= {"refquota": size(quota) if quota or is_exact else "none"}
+    if key not in values:
+        raise Unsupported(f"property {key}")
+    return values[key]
+
+
+def print_table(options, columns, rows):
+    for row in rows if "H" in options else [[each.upper() for each in columns], *rows]:
+        print("\t".join(row))
+
+
+def zfs_get(args):
+    options, (keys, name) = parse_options(args, "Hpo:")
+    columns, state, rows = comma_list(options, "o", "name,property,value,source"), read_state(), []
+    for key in keys.split(","):
+        fields = {"name": name, "property": key, "value": read_property(state, name, key, "p" in options), "source": "-"}
+        rows.append([fields[column] for column in columns])
+    print_table(options, columns, rows)
+
+
+def zfs_set(args):
+    _, (*assignments, name) = parse_options(args, "")
+    with edit_state() as state:
+        dataset, snapshot = find(state, name)
+        (snapshot or dataset)["properties"].update(parse_properties(assignments))
+
+
+def list_names(state, root, types, depth):
+    find(state, root)
+    if "@" in root:
+        return [root]
+    names = []
+    for path in [root, *descendants(state, root)]:
+        level = path.count("/") - root.count("/")
+        if types & {"filesystem", "all"} and level <= depth:
+            names.append(path)
+        if types & {"snapshot", "all"} and level < depth:
+            names += [f"{path}@{each['name']}" for each in state[path]["snapshots"]]
+    return names
+
+
+def zfs_list(args):
+    options, roots = parse_options(args, "Hpro:t:d:s:")
+    if options.get("s", ["creation"]) != ["creation"]:
+        raise Unsupported("this sort order")
+    types = set(comma_list(options, "t", "filesystem"))
+    default_depth = sys.maxsize if "r" in options or not roots else 1 if types == {"snapshot"} else 0
+    depth = int(options.get("d", [default_depth])[0])
+    columns, state = comma_list(options, "o", "name,used,avail,refer,mountpoint"), read_state()
+    names = [name for root in roots or [POOL] for name in list_names(state, root, types, depth)]
+    print_table(options, columns, [[read_property(state, name, key, "p" in options) for key in columns] for name in names])
+
+
+# Datasets and snapshots
+
+
+def zfs_create(args):
+    options, (name,) = parse_options(args, "o:")
+    with edit_state() as state:
+        check_new_name(state, name)
+        state[name] = new_dataset(parse_properties(options.get("o", [])))
+        os.makedirs(f"/{name}", exist_ok=True)
+        os.chmod(f"/{name}", 0o755)
+
+
+def zfs_destroy(args):
+    options, (name,) = parse_options(args, "r")
+    if name == POOL:
+        raise ZfsError(f"cannot destroy '{name}': operation does not apply to pools")
+    with edit_state() as state:
+        if "@" in name and dataset_name(name) in state and not exists(state, name):
+            raise ZfsError("could not find any snapshots to destroy; check snapshot names.")
+        dataset, snapshot = find(state, name)
+        if snapshot:
+            return remove_snapshots(dataset_name(name), dataset, [snapshot])
+        children = descendants(state, name)
+        if "r" not in options and (children or dataset["snapshots"]):
+            raise ZfsError(f"cannot destroy '{name}': filesystem has children")
+        for path in [*reversed(children), name]:
+            remove_snapshots(path, state[path], state[path]["snapshots"])
+            remove_tree(f"/{path}")
+            del state[path]
+
+
+def zfs_rename(args):
+    _, (name, new_name) = parse_options(args, "")
+    with edit_state() as state:
+        if find(state, name)[1] or descendants(state, name):
+            raise Unsupported("renaming a snapshot or a parent")
+        check_new_name(state, new_name)
+        os.rename(f"/{name}", f"/{new_name}")
+        state[new_name] = state.pop(name)
+
+
+def zfs_mount(args):
+    """Also unmount. Both only check the name, because datasets are always mounted."""
+    state = read_state()
+    for name in parse_options(args, "a")[1]:
+        find(state, name)
+
+
+def zfs_snapshot(args):
+    options, (name,) = parse_options(args, "o:")
+    path, short_name = name.split("@")
+    with edit_state() as state:
+        snapshots = find(state, path)[0]["snapshots"]
+        if exists(state, name):
+            raise ZfsError(f"cannot create snapshot '{name}': dataset already exists")
+        if descendants(state, path):
+            raise Unsupported("a snapshot of a parent")
+        snapshot = new_snapshot(short_name, new_guid(), int(time.time()), parse_properties(options.get("o", [])))
+        mirror(f"/{path}", tree_path(snapshot), *[f"--link-dest={tree_path(each)}" for each in snapshots[-1:]])
+        snapshots.append(snapshot)
+
+
+def zfs_rollback(args):
+    options, (name,) = parse_options(args, "r")
+    with edit_state() as state:
+        dataset, snapshot = find_snapshot(state, name)
+        newer = newer_snapshots(dataset, snapshot)
+        if newer and "r" not in options:
+            raise ZfsError(f"cannot rollback to '{name}': more recent snapshots or bookmarks exist")
+        remove_snapshots(dataset_name(name), dataset, newer)
+        mirror(tree_path(snapshot), f"/{dataset_name(name)}")
+
+
+def zfs_hold(args):
+    _, (tag, name) = parse_options(args, "")
+    with edit_state() as state:
+        holds = find_snapshot(state, name)[1]["holds"]
+        if tag in holds:
+            raise ZfsError(f"cannot hold snapshot '{name}': tag already exists on this dataset")
+        holds.append(tag)
+
+
+def zfs_release(args):
+    _, (tag, name) = parse_options(args, "")
+    with edit_state() as state:
+        dataset, snapshot = find_snapshot(state, name)
+        if tag not in snapshot["holds"]:
+            raise ZfsError(f"cannot release hold from snapshot '{name}': no such tag on this dataset")
+        snapshot["holds"].remove(tag)
+        if snapshot.get("defer_destroy") and not snapshot["holds"]:
+            remove_snapshots(dataset_name(name), dataset, [snapshot])
+
+
+# Streams: the magic line and a JSON frame, then for each snapshot a JSON frame and a tar archive in frames.
+# A frame is a length of four bytes and the data. An empty frame ends an archive.
+
+
+def write_frame(data):
+    sys.stdout.buffer.write(len(data).to_bytes(4, "big") + data)
+
+
+def read_exactly(size):
+    data = sys.stdin.buffer.read(size)
+    if len(data) < size:
+        raise ZfsError("cannot receive: failed to read from stream")
+    return data
+
+
+def read_frame():
+    return read_exactly(int.from_bytes(read_exactly(4), "big"))
+
+
+def scan_tree(root, folder="."):
+    """Maps each path to its inode, or to None for a directory. Snapshots share the inodes of unchanged files."""
+    paths = {folder: None}
+    with os.scandir(f"{root}/{folder}") as entries:
+        for entry in entries:
+            path = f"{folder}/{entry.name}"
+            paths |= scan_tree(root, path) if entry.is_dir(follow_symlinks=False) else {path: entry.inode()}
+    return paths
+
+
+def send_snapshot(snapshot, previous, with_properties):
+    old, new = scan_tree(tree_path(previous)) if previous else {}, scan_tree(tree_path(snapshot))
+    header = {key: snapshot[key] for key in ("name", "guid", "creation")}
+    header["properties"] = snapshot["properties"] if with_properties else {}
+    stale = [path for path in old if path not in new or new[path] != old[path]]
+    write_frame(json.dumps({"snapshot": header, "stale": stale}).encode())
+    reader, writer = os.pipe()
+    with open(os.memfd_create("paths"), "w+b") as paths:
+        paths.writelines(os.fsencode(path) + b"\0" for path, inode in new.items() if inode is None or inode != old.get(path))
+        paths.seek(0)
+        options = ["--sparse", "--no-recursion", "--warning=no-file-ignored", "--null", "-T", "-"]
+        tar = spawn([*TAR, "-c", "-C", tree_path(snapshot), *options], stdin=paths, stdout=writer)
+    os.close(writer)
+    with open(reader, "rb") as archive:
+        while data := archive.read(2**20):
+            write_frame(data)
+    wait_for(tar)
+    write_frame(b"")
+
+
+def zfs_send(args):
+    options, (name,) = parse_options(args, "RpvUi:I:")
+    state = read_state()
+    dataset, last = find_snapshot(state, name)
+    history = dataset["snapshots"][: dataset["snapshots"].index(last) + 1]
+    base, snapshots = None, history if "R" in options else [last]
+    for base_name in options.get("i", []) + options.get("I", []):
+        base = find(state, f"{dataset_name(name)}@{base_name.rpartition('@')[2]}")[1]
+        if base not in history[:-1]:
+            raise ZfsError(f"cannot send '{name}': not an earlier snapshot from the same fs")
+        snapshots = history[history.index(base) + 1 :] if "I" in options else [last]
+    with_properties = "R" in options or "p" in options
+    header = {
+        "base": base and base["guid"],
+        "count": len(snapshots),
+        "properties": dataset["properties"] if with_properties else None,
+        "sender_guids": [each["guid"] for each in history] if "R" in options else None,
+    }
+    sys.stdout.buffer.write(STREAM_MAGIC)
+    write_frame(json.dumps(header).encode())
+    for previous, snapshot in zip([base, *snapshots], snapshots):
+        send_snapshot(snapshot, previous, with_properties)
+    sys.stdout.buffer.flush()
+
+
+def unpack_snapshot(snapshot, previous, stale):
+    tree = tree_path(snapshot)
+    if previous:
+        run("cp", "-al", tree_path(previous), tree)
+    os.makedirs(tree, exist_ok=True)
+    # In reverse, a directory comes after its contents.
+    for path in (f"{tree}/{each}" for each in reversed(stale)):
+        if os.path.lexists(path):
+            (os.rmdir if os.path.isdir(path) and not os.path.islink(path) else os.unlink)(path)
+    reader, writer = os.pipe()
+    tar = spawn([*TAR, "-xp", "--warning=no-timestamp", "-C", tree], stdin=reader)
+    os.close(reader)
+    try:
+        with open(writer, "wb") as archive:
+            while data := read_frame():
+                archive.write(data)
+    finally:
+        tar.wait()
+    wait_for(tar)
+
+
+def remove_unsent_snapshots(name, dataset, sender_guids):
+    """A forced replication stream removes the snapshots that the sender lacks. Held ones are renamed and go on release."""
+    for number, snapshot in enumerate([each for each in dataset["snapshots"] if each["guid"] not in sender_guids], 1):
+        if snapshot["holds"]:
+            snapshot.update(name=f"recv-{os.getpid()}-{number}", defer_destroy=True)
+        else:
+            remove_snapshots(name, dataset, [snapshot])
+
+
+def find_receive_base(state, name, header, is_forced):
+    """Returns the snapshot that an incremental stream starts from. Raises if the target cannot take the stream."""
+    dataset = state.get(name)
+    if not header["base"]:
+        if not dataset:
+            check_new_name(state, name)
+        elif not is_forced:
+            raise ZfsError(f"cannot receive new filesystem stream: destination '{name}' exists")
+        elif dataset["snapshots"]:
+            raise ZfsError("cannot receive new filesystem stream: destination has snapshots")
+        return None
+    if not is_forced:
+        raise Unsupported("an incremental stream without -F")
+    if not dataset:
+        raise ZfsError(f"cannot receive incremental stream: destination '{name}' does not exist")
+    if header["sender_guids"]:
+        remove_unsent_snapshots(name, dataset, header["sender_guids"])
+    base = next((each for each in dataset["snapshots"] if each["guid"] == header["base"]), None)
+    if not base:
+        raise ZfsError(f"cannot receive incremental stream: most recent snapshot of {name} does not match incremental source")
+    if any(each["holds"] for each in newer_snapshots(dataset, base)):
+        raise ZfsError("cannot receive incremental stream: dataset is busy")
+    return base
+
+
+def zfs_receive(args):
+    options, (name,) = parse_options(args, "Fux:")
+    if options.get("x", ["encryption"]) != ["encryption"]:
+        raise Unsupported("excluding this property")
+    if read_exactly(len(STREAM_MAGIC)) != STREAM_MAGIC:
+        raise ZfsError("cannot receive: invalid stream (bad magic number)")
+    header, received = json.loads(read_frame()), []
+    with edit_state() as state:
+        previous = find_receive_base(state, name, header, "F" in options)
+    try:
+        # Without the lock, because the sender may die and leave the stream open.
+        for _ in range(header["count"]):
+            part = json.loads(read_frame())
+            received.append(new_snapshot(**part["snapshot"]))
+            unpack_snapshot(received[-1], previous, part["stale"])
+            previous = received[-1]
+        with edit_state() as state:
+            base = find_receive_base(state, name, header, "F" in options)
+            dataset = state.setdefault(name, new_dataset({}))
+            remove_snapshots(name, dataset, newer_snapshots(dataset, base) if base else [])
+            mirror(tree_path(previous), f"/{name}")
+            dataset["properties"].update(header["properties"] or {})
+            dataset["snapshots"] += received
+            received = []
+    finally:
+        for snapshot in received:
+            remove_tree(tree_path(snapshot))
+
+
+# The other two programs
+
+
+def zpool_list(args):
+    options, pools = parse_options(args, "Ho:")
+    for pool in pools:
+        if pool != POOL:
+            raise ZfsError(f"cannot open '{pool}': no such pool")
+    read_state()
+    columns, values = comma_list(options, "o", "name,size,capacity,health"), {"name": POOL, "health": "ONLINE"}
+    values["size"] = format_size(POOL_BYTES)
+    if "capacity" in columns:
+        values["capacity"] = f"{100 * disk_usage(f'/{POOL}') // POOL_BYTES}%"
+    if not set(columns) <= set(values):
+        raise Unsupported("these columns")
+    print_table(options, columns, [[values[column] for column in columns]])
+
+
+def zpool_import(args):
+    _, (pool,) = parse_options(args, "d:o:")
+    reason = "a pool with that name already exists" if pool == POOL else "no such pool available"
+    raise ZfsError(f"cannot import '{pool}': {reason}")
+
+
+def mount_snapshot(args):
+    """What `mount -t zfs` runs. vzdump mounts its snapshot that way."""
+    _, (name, target) = parse_options(args, "no:")
+    run("mount", "--bind", "-o", "ro", tree_path(find_snapshot(read_state(), name)[1]), target)
+
+
+COMMANDS = {
+    "zfs create": zfs_create,
+    "zfs destroy": zfs_destroy,
+    "zfs get": zfs_get,
+    "zfs hold": zfs_hold,
+    "zfs list": zfs_list,
+    "zfs mount": zfs_mount,
+    "zfs receive": zfs_receive,
+    "zfs recv": zfs_receive,
+    "zfs release": zfs_release,
+    "zfs rename": zfs_rename,
+    "zfs rollback": zfs_rollback,
+    "zfs send": zfs_send,
+    "zfs set": zfs_set,
+    "zfs snapshot": zfs_snapshot,
+    "zfs unmount": zfs_mount,
+    "zpool import": zpool_import,
+    "zpool list": zpool_list,
+}
+
+
+def main(program, args):
+    # mount starts its helpers without a PATH.
+    os.environ.setdefault("PATH", "/usr/sbin:/usr/bin")
+    command = COMMANDS.get(" ".join([program, *args[:1]]))
+    try:
+        if program == "mount.zfs":
+            mount_snapshot(args)
+        elif command:
+            command(args[1:])
+        else:
+            raise Unsupported("this command")
+    except ZfsError as error:
+        print(error, file=sys.stderr)
+        return 1
+    except BrokenPipeError:
+        print(f"cannot {args[0]}: Broken pipe", file=sys.stderr)
+        # Python would try to flush the rest of the stream again.
+        os._exit(1)
+    except Unsupported as error:
+        print(f"zfs test double: {error} is not supported: {program} {' '.join(args)}", file=sys.stderr)
+        return 2
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(os.path.basename(sys.argv[0]), sys.argv[1:]))
