@@ -33,6 +33,8 @@ export interface RehearseOptions extends LabOptions {
   readonly acceptOutage: readonly string[]
   readonly keep: boolean
   readonly shell?: string
+  /** A root file system with Proxmox VE installed. */
+  readonly nodeImage?: string
   readonly format: 'text' | 'markdown' | 'json'
   /** A file that the report is written to as well, as --json prints it. */
   readonly report?: string

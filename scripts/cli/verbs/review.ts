@@ -72,6 +72,7 @@ export function addReviewVerbs(add: Add, isWorkflow: boolean): void {
       false,
     )
     .option('--accept-outage <group...>', 'let these groups fall below their minimum, as in deploy', [])
+    .option('--node-image <dir>', 'boot the nodes from this root file system, which has the real Proxmox VE installed')
     .option('--keep', 'keep the copies running afterwards, until Ctrl-C', false)
     .option('--shell <host>', 'open a shell on a copy that is kept running')
 }

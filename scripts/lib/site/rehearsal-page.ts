@@ -1,6 +1,6 @@
 /** What a rehearsal of the rollout found: its steps in time, and what people would have noticed. */
 import type { Lab } from '../../../renderers/renderer.ts'
-import { faultLines, faultTitle, verdict } from '../review/text/rehearsal-text.ts'
+import { faultLines, faultTitle, ranOn, verdict } from '../review/text/rehearsal-text.ts'
 import { floorSeconds, shown, type MeasuredStep, type RehearsalReport } from '../twin/report.ts'
 import { link, linkedId, listed } from './links.ts'
 import { html, type Markup, type Value } from './markup.ts'
@@ -24,8 +24,8 @@ export function rehearsalPage(lab: Lab, report: RehearsalReport): PageContent {
               offers.map(({ title, asked, lost, longestSeconds }) => [title, asked, lost, seconds(longestSeconds)]),
             )}`
     }
-    ${faults.map((fault) => list(faultTitle(fault), faultLines(fault)))} ${list('Simulated by a stand-in', standIns)}
-    ${list('Not rehearsed', notRehearsed)}`
+    ${faults.map((fault) => list(faultTitle(fault), faultLines(fault)))} ${list('Ran on', ranOn(report))}
+    ${list('Simulated by a stand-in', standIns)} ${list('Not rehearsed', notRehearsed)}`
   return { file: 'rehearsal.html', title: 'Rehearsal', content }
 }
 

@@ -63,12 +63,17 @@ export function reportOf(request: RehearsalRequest, seen: Seen): RehearsalReport
     ...(struck.length > 0 ? [] : tooFew(grouped.filter(({ id }) => !request.acceptOutage.includes(id)))),
     ...(struck.some(({ fault }) => partitions.includes(fault.name)) ? [] : doubleOwners(sampled.said, began, ended)),
   ]
+  const image = request.realNodes?.image
   return {
     format: 1,
     lab: request.after.lab,
     base: request.base,
     commit: request.commit,
-    machines: { nodes: request.wiring.nodes.length, guests: request.wiring.guests.length },
+    machines: {
+      nodes: request.wiring.nodes.length,
+      guests: request.wiring.guests.length + (request.wiring.containers?.length ?? 0),
+    },
+    ...(image === undefined ? {} : { nodeImage: { path: image.folder, version: image.version } }),
     well: violations.length === 0,
     violations,
     ...(seen.busy === null ? {} : { busy: seen.busy }),

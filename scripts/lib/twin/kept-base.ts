@@ -38,6 +38,8 @@ export async function placeOf(request: RehearsalRequest): Promise<string | null>
   const { bases, before, after, wiring, images } = request
   // Which of the guests that it made run, a node of a twin forgets when it is switched off.
   if (bases === undefined || Object.keys(before.guests ?? {}).length > 0) return null
+  // A node image can change without a trace in its list of packages.
+  if (request.realNodes !== undefined) return null
   const systems = new Map(Object.values(images).map(({ folder }) => [folder, '']))
   for (const folder of systems.keys())
     systems.set(folder, sha256(await readFile(join(folder, 'var/lib/dpkg/status'), 'utf8')))

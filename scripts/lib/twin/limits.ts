@@ -1,17 +1,19 @@
 /** What a rehearsal only plays, and what it leaves out. Pure. */
 import type { Group, Line } from '../../../renderers/renderer.ts'
+import type { RealNodes } from './node-image/real-node.ts'
 import type { RehearsalRequest } from './request.ts'
 import { unaskable, type Sampled } from './sampling/sample-addresses-and-groups.ts'
 import type { Wiring } from './machines/wiring.ts'
 
 /** What is no more than a stand-in. */
-export function standIns({ before, after }: RehearsalRequest): readonly string[] {
+export function standIns({ before, after, realNodes }: RehearsalRequest): readonly string[] {
   const hosts = Object.values({ ...before.hosts, ...after.hosts })
   const proxmox = hosts
     .filter(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
     .map(({ host }) => host)
+  const doubles = proxmox.length === 0 ? [] : [`the cluster file system (/etc/pve) and pvecm of ${proxmox.join(', ')}`]
   return [
-    ...(proxmox.length === 0 ? [] : [`the cluster file system (/etc/pve) and pvecm of ${proxmox.join(', ')}`]),
+    ...(realNodes === undefined ? doubles : simulatedOnImage(realNodes)),
     ...(hosts.some(({ parts }) =>
       parts.some(({ files }) => files.some(({ path }) => path.startsWith('/etc/sysctl.d/'))),
     )
@@ -21,6 +23,17 @@ export function standIns({ before, after }: RehearsalRequest): readonly string[]
       ? ['the clocks: they are those of this machine, and nobody sets them']
       : []),
     'every secret: its value is made up',
+  ]
+}
+
+function simulatedOnImage({ image, datasets, files }: RealNodes): readonly string[] {
+  return [
+    'the watchdog: HA arms it, and it resets no node',
+    ...(image.missing.length === 0 ? [] : [`${image.missing.join(', ')}: not in the node image`]),
+    ...(datasets.length === 0 ? [] : [`ZFS (${datasets.join(', ')})`]),
+    ...(Object.keys(files).length === 0
+      ? []
+      : ["containers' templates, which are built from Debian's packages, and their storage if it is not ZFS"]),
   ]
 }
 
@@ -38,9 +51,12 @@ export function notRehearsed(
     ({ kind, samples }) => kind === 'offer' && !samples.some(({ well, at }) => well && at >= began),
   )
   return [
-    ...(platforms.some(({ platform }) => platform === 'proxmox')
+    ...(request.realNodes === undefined && platforms.some(({ platform }) => platform === 'proxmox')
       ? ['Proxmox VE itself: HA and its watchdog, the web interface, the firewall']
       : []),
+    ...(request.uncreatedVms ?? []).map(
+      (vm) => `creating and changing the VM ${vm}: it runs beside its node, without qm`,
+    ),
     ...request.absent.map(
       (service) => `${service}: its program has to be installed by a person, and the copies do not have it`,
     ),

@@ -50,11 +50,8 @@ export const healthyMs = 120_000
 
 /** Expects namespaces of its own for network, mounts and processes. All machines are off. */
 export async function openContext(request: RehearsalRequest, tell: Tell): Promise<RehearsalContext> {
-  const { wiring, before, after, images, cgroup } = request
-  await privateFolder('/run/netns')
-  // systemd-nspawn passes mounts on to a machine through a folder named after it, and twins' machines have the lab's names.
-  await privateFolder('/run/systemd/nspawn')
-  await privateFolder(request.folder)
+  const { wiring, before, after, images, cgroup, realNodes } = request
+  await mountPrivateFolders(request.folder)
   const guests = wiring.guests.map(({ name }) => name)
   const place = await placeOf(request)
   const kept = await findBase(place)
@@ -62,7 +59,7 @@ export async function openContext(request: RehearsalRequest, tell: Tell): Promis
   const blame = async (error: unknown): Promise<never> => {
     throw kept === null ? error : await unusable(kept.folder, error)
   }
-  const twin = await newTwin({ wiring, bundles, images, folder: request.folder, cgroup, kept }).catch(blame)
+  const twin = await newTwin({ wiring, bundles, images, folder: request.folder, cgroup, kept, realNodes }).catch(blame)
   const sides = secretsFor(before, after, kept?.belongings.made)
   let runs = kept?.belongings.runs ?? 0
   return {
@@ -151,6 +148,14 @@ function broken(what: string, why: string): FailureError {
     { what: `the base revision ${what}: ${why}`, where: 'twin', now: 'no real host was touched', next },
     4,
   )
+}
+
+/** What `newTwin` expects in the mount namespace of its own. `folder`: for the machines' files. */
+export async function mountPrivateFolders(folder: string): Promise<void> {
+  await privateFolder('/run/netns')
+  // systemd-nspawn passes mounts on to a machine through a folder named after it, and twins' machines have the lab's names.
+  await privateFolder('/run/systemd/nspawn')
+  await privateFolder(folder)
 }
 
 /** Nothing in it is seen outside, and nothing of it is left. */

@@ -11,6 +11,8 @@ export interface RehearsalReport {
   readonly base: string | null
   readonly commit: string | null
   readonly machines: { readonly nodes: number; readonly guests: number }
+  /** What the Proxmox VE nodes booted from. Absent: Debian with test doubles. */
+  readonly nodeImage?: { readonly path: string; readonly version: string | null }
   /** Nothing that counts against the rollout was found. */
   readonly well: boolean
   /** Everything that does, in sentences. */

@@ -10,6 +10,7 @@ import { servicesByHand, withoutServices } from './machines/by-hand.ts'
 import { readFault } from './faults/fault.ts'
 import { imagesFor } from './machines/image.ts'
 import { hostsWithBonds, withPlainPorts } from './machines/plain-ports.ts'
+import { onNodeImage } from './node-image/on-node-image.ts'
 import type { RehearsalRequest } from './request.ts'
 import { wiringOf } from './machines/wiring.ts'
 
@@ -30,6 +31,7 @@ export async function requestFor(
     readonly eachNode: boolean
     readonly acceptOutage: readonly string[]
     readonly keep: boolean
+    readonly nodeImage?: string
   },
   sides: BothSides,
   { quorate, imageFolder: folder, making }: Tool,
@@ -46,19 +48,19 @@ export async function requestFor(
   const nodes = wiring.nodes.map(({ name }) => name)
   const faults = options.fault.map((text) => readFault(text, nodes))
   if (faults.length > 1 && Object.values(before.hosts).every(({ parts }) => parts.length === 0)) throw cannotGoBack()
-  const [images, git] = await Promise.all([
-    imagesFor([before, after], { folder, making }),
+  const cache = { folder, making }
+  const [machines, git] = await Promise.all([
+    options.nodeImage === undefined
+      ? imagesFor([before, after], cache).then((images) => ({ wiring, before, after, images }))
+      : onNodeImage(options.nodeImage, { wiring, before, after }, cache),
     openGit(repoRootOf(options.lab)),
   ])
   return {
-    wiring,
-    before,
-    after,
+    ...machines,
     absent,
     bonded: hostsWithBonds(sides.after),
     base: base.commit,
     commit: (await git?.head()) ?? null,
-    images,
     folder: '',
     cgroup: '',
     last: jumpHosts(after),

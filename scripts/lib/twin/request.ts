@@ -4,6 +4,7 @@ import type { Event } from '../deployment/event.ts'
 import type { Fault } from './faults/fault.ts'
 import type { Image } from './machines/image.ts'
 import type { Wiring } from './machines/wiring.ts'
+import type { RealNodes } from './node-image/real-node.ts'
 
 export interface RehearsalRequest {
   readonly wiring: Wiring
@@ -17,6 +18,10 @@ export interface RehearsalRequest {
   readonly commit: string | null
   /** By host. */
   readonly images: Readonly<Record<string, Image>>
+  /** Absent: the Proxmox VE nodes are Debian with test doubles. */
+  readonly realNodes?: RealNodes
+  /** VMs with "create" that run as machines of their own beside real nodes. */
+  readonly uncreatedVms?: readonly string[]
   /** Where deployed bases are kept between rehearsals. Absent: none is. */
   readonly bases?: string
   /** A folder of this rehearsal's own. */

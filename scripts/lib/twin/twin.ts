@@ -1,12 +1,9 @@
 /** A twin: every node and guest of a lab as a machine of its own, wired as the lab says, in the namespaces of this process. */
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
-import { connect } from 'node:net'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import pLimit from 'p-limit'
 import type { Bundle } from '../bundle/rendering.ts'
-import { FailureError } from '../failure.ts'
 import { bareGuest, bareNode, type BareFile } from './machines/as-installed.ts'
 import { command, run } from './command.ts'
 import { newKeyPair } from './embedded/server.ts'
@@ -29,6 +26,10 @@ import {
   wan,
   wanLines,
 } from './machines/wan.ts'
+import { untilBooted, untilSshAnswers, untilTrue } from './machines/wait.ts'
+import { containerOn, initOn } from './node-image/container.ts'
+import { hypervisorFor } from './node-image/hypervisor-for.ts'
+import { realNodeFiles, type RealNodes } from './node-image/real-node.ts'
 import type { GuestWires, NodeWires, Visitor, Wiring } from './machines/wiring.ts'
 
 export interface TwinOptions {
@@ -43,6 +44,8 @@ export interface TwinOptions {
   readonly cgroup: string
   /** What the machines begin with; null: with nothing. */
   readonly kept: KeptBase | null
+  /** Undefined: Proxmox VE nodes get test doubles. */
+  readonly realNodes?: RealNodes | undefined
 }
 
 export interface Twin {
@@ -75,10 +78,13 @@ export interface Twin {
 }
 
 /** How long a machine may take until its sshd answers. Milliseconds. */
-const bootMs = 30_000
+const debianBootMs = 30_000
+/** Proxmox VE's daemons take seconds of processor time each, and HA takes minutes to start a guest again. */
+const proxmoxBootMs = 360_000
 
 /** Wires the twin and lays out its machines; all are off. Expects network and mount namespaces of its own, and an empty /run/netns. */
-export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }: TwinOptions): Promise<Twin> {
+export async function newTwin(options: TwinOptions): Promise<Twin> {
+  const { wiring, bundles, images, folder, cgroup, kept, realNodes } = options
   const client = kept?.belongings.client ?? newKeyPair()
   const authkey = randomBytes(256)
   await ip(wanLines(wiring))
@@ -86,7 +92,9 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
   await command(['ip', 'netns', 'exec', wan, 'sysctl', '--quiet', '--write', ...forwarding])
   const machines = new Map<string, Machine>()
   let knownHosts = kept?.belongings.knownHosts ?? ''
-  const lay = async (name: string, own: (options: Parameters<typeof bareNode>[1]) => readonly BareFile[]) => {
+  const hypervisor = realNodes === undefined ? null : await hypervisorFor(realNodes, join(folder, '.shared'))
+  const nodeFiles = realNodes === undefined ? proxmoxFiles : realNodeFiles(realNodes)
+  const lay = async (name: string, own: (bare: Parameters<typeof bareNode>[1]) => readonly BareFile[]) => {
     const bundle = bundles[name]
     const { folder: system, packages } = imageFor(images, name)
     const hostKey = newKeyPair()
@@ -104,8 +112,9 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
       image: system,
       folder: join(folder, name),
       cgroup: `${cgroup}/${name}`,
-      files: kept === null ? [...files, ...(isProxmox ? proxmoxFiles : [])] : [],
+      files: kept === null ? [...files, ...(isProxmox ? nodeFiles : [])] : [],
       disk: kept === null ? null : join(kept.folder, `${name}.tar`),
+      ...(isProxmox && hypervisor !== null ? { hypervisor } : {}),
     })
     machines.set(name, machine)
     if (kept !== null) return
@@ -117,14 +126,20 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
     }
   }
   await Promise.all([
-    ...wiring.nodes.map((node) => lay(node.name, (options) => bareNode(node, options))),
-    ...wiring.guests.map((guest) => lay(guest.name, (options) => bareGuest(guest, options))),
+    ...wiring.nodes.map((node) => lay(node.name, (bare) => bareNode(node, bare))),
+    ...wiring.guests.map((guest) => lay(guest.name, (bare) => bareGuest(guest, bare))),
   ])
   for (const { network } of wiring.visitors) await ip(namespaceLines(visitorNamespace(network)))
   for (const { name } of wiring.guests) await ip(namespaceLines(name))
 
+  const nodes = wiring.nodes.flatMap(({ name }) => machines.get(name) ?? [])
+  const containers = new Map(wiring.containers?.map(({ name, vmid }) => [name, containerOn(nodes, name, vmid)]))
+  /** By node, the containers that ran on it when it lost power. */
+  const stopped = new Map<string, readonly string[]>()
+  const bootMs = realNodes === undefined ? debianBootMs : proxmoxBootMs
+
   const machine = (host: string): Machine => {
-    const found = machines.get(host)
+    const found = machines.get(host) ?? containers.get(host)
     if (found === undefined) throw new Error(`there is no copy of the host ${host}`)
     return found
   }
@@ -141,18 +156,21 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
     if (why !== null) refusedLines.set(name, why)
     await machine(name).boot()
     const way = bundles[name]?.way
-    await answering(name, way?.addresses ?? [], way?.port ?? 22)
+    await untilSshAnswers(name, way?.addresses ?? [], way?.port ?? 22, bootMs)
+    if (realNodes !== undefined) await untilBooted(machine(name), bootMs)
   }
+  const untilSshd = (guest: string) =>
+    untilTrue(`sshd of ${guest}`, bootMs, async () => {
+      const { exit } = await machine(guest).exec(['systemctl', 'is-active', 'ssh'])
+      return exit === 0
+    })
   const startGuest = async (guest: GuestWires) => {
     for (const port of guest.ports) {
       await bridgeThere(guest.node, port.bridge)
       await ip(guestPortLines(guest.name, guest.node, port))
     }
     await machine(guest.name).boot()
-    await untilTrue(`sshd of ${guest.name}`, async () => {
-      const { exit } = await machine(guest.name).exec(['systemctl', 'is-active', 'ssh'])
-      return exit === 0
-    })
+    await untilSshd(guest.name)
   }
   /** By visitor, the node that it is plugged into. */
   const plugged = new Map<Visitor, string>()
@@ -182,6 +200,8 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
     }
   }
   const guestsOn = (node: string) => wiring.guests.filter((guest) => guest.node === node)
+  const containersOn = (node: string) =>
+    (wiring.containers ?? []).filter(({ vmid }) => initOn(machine(node), vmid) !== null).map(({ name }) => name)
 
   return {
     get knownHosts() {
@@ -191,7 +211,7 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
     names: [...machines.keys()].toSorted(),
     refusedLines,
     machine,
-    standingOn: (node) => [node, ...guestsOn(node).map(({ name }) => name)],
+    standingOn: (node) => [node, ...guestsOn(node).map(({ name }) => name), ...containersOn(node)],
     startNodes: async (names) => {
       await Promise.all(names.map(startNode))
     },
@@ -202,6 +222,7 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
     moveVisitors,
     async powerOff(node) {
       going.add(node)
+      stopped.set(node, containersOn(node))
       await inTurn(() => moveVisitors(node))
       const all = [machine(node), ...guestsOn(node).map(({ name }) => machine(name))].filter(({ on }) => on)
       await Promise.all(all.map((each) => each.powerOff()))
@@ -215,6 +236,7 @@ export async function newTwin({ wiring, bundles, images, folder, cgroup, kept }:
       going.delete(node)
       isUp(node)
       await Promise.all(guestsOn(node).map((guest) => startGuest(guest).then(() => isUp(guest.name))))
+      await Promise.all((stopped.get(node) ?? []).map((guest) => untilSshd(guest).then(() => isUp(guest))))
       await inTurn(async () => {
         for (const visitor of wiring.visitors)
           if (!plugged.has(visitor) && [visitor.node, ...visitor.elsewhere].includes(node)) await plug(visitor, node)
@@ -261,43 +283,10 @@ async function refusalOf(commands: readonly (readonly string[])[]): Promise<stri
 }
 
 async function bridgeThere(node: string, bridge: string): Promise<void> {
-  await untilTrue(`the bridge ${bridge} on ${node}`, () => isBridge(node, bridge))
+  await untilTrue(`the bridge ${bridge} on ${node}`, debianBootMs, () => isBridge(node, bridge))
 }
 
 async function isBridge(node: string, bridge: string): Promise<boolean> {
   const { exit } = await run(['ip', '-n', node, 'link', 'show', bridge])
   return exit === 0
-}
-
-async function answering(name: string, addresses: readonly string[], port: number): Promise<void> {
-  const tryOne = (address: string) =>
-    new Promise<boolean>((resolve) => {
-      const socket = connect({ host: address, port, timeout: 1000 })
-      const end = (well: boolean) => {
-        socket.destroy()
-        resolve(well)
-      }
-      socket.once('data', () => end(true))
-      socket.once('error', () => end(false))
-      socket.once('timeout', () => end(false))
-    })
-  await untilTrue(`sshd of ${name}`, async () => (await Promise.all(addresses.map(tryOne))).includes(true))
-}
-
-async function untilTrue(what: string, ask: () => Promise<boolean>): Promise<void> {
-  const until = performance.now() + bootMs
-  while (!(await ask())) {
-    if (performance.now() > until) {
-      throw new FailureError(
-        {
-          what: `${what} has not appeared after ${bootMs / 1000} s`,
-          where: 'twin',
-          now: 'no real host was touched',
-          next: 'look around with --keep',
-        },
-        4,
-      )
-    }
-    await sleep(100)
-  }
 }

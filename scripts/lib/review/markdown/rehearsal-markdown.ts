@@ -1,7 +1,7 @@
 /** What a rehearsal found, for a pull request or a job summary. */
 import { shown, type MeasuredOffer, type MeasuredStep, type RehearsalReport } from '../../twin/report.ts'
 import { code, sentence, table } from './markdown.ts'
-import { faultLines, faultTitle, verdict } from '../text/rehearsal-text.ts'
+import { faultLines, faultTitle, ranOn, verdict } from '../text/rehearsal-text.ts'
 
 /** GitHub-flavoured Markdown: the verdict, what is against the rollout, and the figures; ends with a newline. */
 export function rehearsalMarkdown(report: RehearsalReport): string {
@@ -17,6 +17,7 @@ export function rehearsalBlocks(report: RehearsalReport): readonly string[] {
     tableOf(['step', 'host', 'part', 'when', 'predicted', 'measured'], steps.map(stepRow)),
     tableOf(['what users noticed', 'asked', 'lost', 'longest outage'], offers.map(offerRow)),
     ...faults.map((fault) => list(sentence(faultTitle(fault), 200), faultLines(fault))),
+    list('Ran on', ranOn(report)),
     list('Simulated by a stand-in', standIns),
     list('Not rehearsed', notRehearsed),
   ]

@@ -19,6 +19,7 @@ export function rehearsalText(report: RehearsalReport, columns: number): string 
     ),
     ...faults.map((fault) => list(faultTitle(fault), faultLines(fault))),
     list('problems', violations),
+    list('ran on', ranOn(report)),
     list('simulated by a stand-in', standIns),
     list('not rehearsed', notRehearsed),
   ].join('')
@@ -74,4 +75,10 @@ export function faultLines({
 
 function minutes(seconds: number): string {
   return seconds < 60 ? `${Math.round(seconds)} s` : `${Math.floor(seconds / 60)} min ${Math.round(seconds % 60)} s`
+}
+
+/** Empty without a node image: the list of what was simulated names the test doubles then. */
+export function ranOn({ nodeImage }: RehearsalReport): readonly string[] {
+  if (nodeImage === undefined) return []
+  return [`the real Proxmox VE${nodeImage.version === null ? '' : ` ${nodeImage.version}`}, from ${nodeImage.path}`]
 }

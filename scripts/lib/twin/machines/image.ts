@@ -18,12 +18,17 @@ const standIn = ['python3-fusepy']
 
 /** The packages that hosts of these bundles have: what their parts need, on top of a bare server. Sorted. */
 export function packagesOf(bundles: readonly Bundle[]): readonly string[] {
+  const played = bundles.some(({ platform, kind }) => platform === 'proxmox' && kind === 'node') ? standIn : []
+  return [...new Set([...bare, ...servicePackages(bundles), ...played])].toSorted(byCodeUnits)
+}
+
+/** The packages that the services of these bundles need, and sudo if quorate does not log in as root. Sorted. */
+export function servicePackages(bundles: readonly Bundle[]): readonly string[] {
   const needed = bundles.flatMap(({ parts }) =>
     parts.flatMap(({ needs }) => Object.keys({ ...needs.packages, ...needs.installed })),
   )
-  const played = bundles.some(({ platform, kind }) => platform === 'proxmox' && kind === 'node') ? standIn : []
   const raised = bundles.some(({ way }) => way.user !== 'root') ? ['sudo'] : []
-  return [...new Set([...bare, ...needed, ...played, ...raised])].toSorted(byCodeUnits)
+  return [...new Set([...needed, ...raised])].toSorted(byCodeUnits)
 }
 
 /** What a machine starts from. */

@@ -1,12 +1,14 @@
 /** One machine of a twin: Debian with systemd as PID 1, in a cgroup and a network namespace of its own, over an image that it cannot change. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { chmod, mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FailureError } from '../../failure.ts'
 import type { BareFile } from './as-installed.ts'
 import { command, run, type Ran } from '../command.ts'
+import { hypervisorOptions, inUnifiedHierarchy, type Hypervisor } from './hypervisor.ts'
+import { removePaths, writeFiles } from './write-files.ts'
 
 export interface MachineOptions {
   readonly name: string
@@ -19,6 +21,8 @@ export interface MachineOptions {
   readonly files: readonly BareFile[]
   /** An earlier machine's disk (see `copyDisk`), which comes before the files. Null: it is empty. */
   readonly disk: string | null
+  /** Absent: the machine runs no guests of its own. */
+  readonly hypervisor?: Hypervisor
 }
 
 export interface Machine {
@@ -26,6 +30,8 @@ export interface Machine {
   /** Its "/", whether it runs or not. */
   readonly root: string
   readonly on: boolean
+  /** Of its systemd; null while it is off. */
+  readonly pid: number | null
   /** Boots it; resolves when its PID 1 runs, or throws a FailureError with the last lines of its console. */
   boot(): Promise<void>
   /** Ends every process of it at once, as when the power goes. What it wrote stays. */
@@ -60,21 +66,17 @@ const diskOptions = [
 
 /** Lays the machine's disk out: the image below, its own files on top. It is off. */
 export async function newMachine(options: MachineOptions): Promise<Machine> {
-  const { name, image, folder, cgroup, files, disk } = options
+  const { name, image, folder, cgroup, files, disk, hypervisor } = options
   const at = (what: string) => join(folder, what)
   // A disk of its own, so that one machine's can be full.
   await mkdir(folder, { recursive: true })
-  await command(['mount', '-t', 'tmpfs', '-o', `size=${diskMib}m`, `twin-${name}`, folder])
+  await command(['mount', '-t', 'tmpfs', '-o', `size=${hypervisor?.diskMib ?? diskMib}m`, `twin-${name}`, folder])
   await Promise.all(['upper', 'work', 'root'].map((what) => mkdir(at(what), { recursive: true })))
   if (disk !== null) await command(['tar', '--extract', ...diskOptions, '--file', disk, '--directory', at('upper')])
   const layers = `lowerdir=${image},upperdir=${at('upper')},workdir=${at('work')}`
   await command(['mount', '-t', 'overlay', `twin-${name}`, '-o', layers, at('root')])
-  for (const file of files) {
-    const path = join(at('root'), file.path)
-    await mkdir(dirname(path), { recursive: true })
-    await writeFile(path, file.content)
-    await chmod(path, file.mode)
-  }
+  await removePaths(at('root'), hypervisor?.removed ?? [])
+  await writeFiles(at('root'), files)
   const groups = cgroupFolders(cgroup)
   let child: ChildProcess | null = null
   let init: number | null = null
@@ -86,6 +88,7 @@ export async function newMachine(options: MachineOptions): Promise<Machine> {
     let said = ''
     const over = new AbortController()
     const argv = [
+      ...(hypervisor === undefined ? [] : await inUnifiedHierarchy(groups[0] as string)),
       'systemd-nspawn',
       '--quiet',
       `--directory=${at('root')}`,
@@ -93,7 +96,9 @@ export async function newMachine(options: MachineOptions): Promise<Machine> {
       '--register=no',
       '--keep-unit',
       `--network-namespace-path=/run/netns/${name}`,
-      '--capability=CAP_NET_ADMIN,CAP_SYS_NICE,CAP_IPC_LOCK',
+      ...(hypervisor === undefined
+        ? ['--capability=CAP_NET_ADMIN,CAP_SYS_NICE,CAP_IPC_LOCK']
+        : hypervisorOptions(hypervisor)),
       '--bind=/dev/net/tun',
       ...(existsSync('/dev/fuse') ? ['--bind=/dev/fuse'] : []),
       '--console=pipe',
@@ -147,6 +152,9 @@ export async function newMachine(options: MachineOptions): Promise<Machine> {
     root: at('root'),
     get on() {
       return child !== null
+    },
+    get pid() {
+      return init
     },
     boot,
     async copyDisk(file) {

@@ -8,6 +8,8 @@ export interface Wiring {
   /** Sorted by name. */
   readonly nodes: readonly NodeWires[]
   readonly guests: readonly GuestWires[]
+  /** Guests that the real pct creates and connects. Absent without a node image. */
+  readonly containers?: readonly { readonly name: string; readonly node: string; readonly vmid: number }[]
   /** What the internet and the provider's networks are in the twin. */
   readonly segments: readonly Segment[]
   /** Where the deployer works. */

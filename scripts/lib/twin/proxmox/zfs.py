@@ -2,7 +2,8 @@
 """A test double for ZFS, backed by directories. Install it as zfs, zpool and mount.zfs in /usr/sbin.
 
 It supports the calls that Proxmox VE makes for containers on a zfspool storage, and those of quorate's own scripts.
-Every other call exits with 2. The datasets rpool and rpool/data exist from the start. It needs rsync and GNU tar.
+Every other call exits with 2. It starts with the datasets in /var/lib/zfs-double/datasets.
+It needs rsync and GNU tar.
 
 A dataset is the directory of its name. A snapshot is a copy that shares unchanged files with the previous snapshot.
 Unlike in ZFS:
@@ -19,7 +20,6 @@ import time
 from contextlib import contextmanager
 from functools import cache
 
-POOL = "rpool"
 POOL_BYTES = 100 * 2**30
 HOME = "/var/lib/zfs-double"
 STATE = f"{HOME}/state.json"
@@ -103,8 +103,19 @@ def read_state():
         with open(STATE) as file:
             return json.load(file)
     except FileNotFoundError:
-        os.makedirs(f"/{POOL}/data", exist_ok=True)
-        return {POOL: new_dataset({}), f"{POOL}/data": new_dataset({})}
+        return initial_state()
+
+
+def initial_state():
+    with open(f"{HOME}/datasets") as file:
+        paths = [name.split("/") for name in file.read().split()]
+    for path in paths:
+        os.makedirs("/".join(["", *path]), exist_ok=True)
+    return {"/".join(path[:end]): new_dataset({}) for path in paths for end in range(1, len(path) + 1)}
+
+
+def pool_names(state):
+    return [name for name in state if "/" not in name]
 
 
 @contextmanager
@@ -224,7 +235,7 @@ def read_property(state, name, key, is_exact):
     if key in ("used", "usedbydataset", "referenced", "refer"):
         return size(disk_usage(tree_path(snapshot) if snapshot else f"/{name}"))
     if key in ("available", "avail"):
-        return "-" if snapshot else size(POOL_BYTES - disk_usage(f"/{POOL}"))
+        return "-" if snapshot else size(POOL_BYTES - disk_usage("/" + name.split("/")[0]))
     quota = int(properties["refquota"])
     values = {"name": name, "origin": "-", "volsize": "-", "encryption": "off"}
     if snapshot:
@@ -281,7 +292,7 @@ def zfs_list(args):
     default_depth = sys.maxsize if "r" in options or not roots else 1 if types == {"snapshot"} else 0
     depth = int(options.get("d", [default_depth])[0])
     columns, state = comma_list(options, "o", "name,used,avail,refer,mountpoint"), read_state()
-    names = [name for root in roots or [POOL] for name in list_names(state, root, types, depth)]
+    names = [name for root in roots or pool_names(state) for name in list_names(state, root, types, depth)]
     print_table(options, columns, [[read_property(state, name, key, "p" in options) for key in columns] for name in names])
 
 
@@ -299,7 +310,7 @@ def zfs_create(args):
 
 def zfs_destroy(args):
     options, (name,) = parse_options(args, "r")
-    if name == POOL:
+    if "/" not in name and "@" not in name:
         raise ZfsError(f"cannot destroy '{name}': operation does not apply to pools")
     with edit_state() as state:
         if "@" in name and dataset_name(name) in state and not exists(state, name):
@@ -541,22 +552,26 @@ def zfs_receive(args):
 
 def zpool_list(args):
     options, pools = parse_options(args, "Ho:")
+    existing = pool_names(read_state())
     for pool in pools:
-        if pool != POOL:
+        if pool not in existing:
             raise ZfsError(f"cannot open '{pool}': no such pool")
-    read_state()
-    columns, values = comma_list(options, "o", "name,size,capacity,health"), {"name": POOL, "health": "ONLINE"}
-    values["size"] = format_size(POOL_BYTES)
-    if "capacity" in columns:
-        values["capacity"] = f"{100 * disk_usage(f'/{POOL}') // POOL_BYTES}%"
-    if not set(columns) <= set(values):
-        raise Unsupported("these columns")
-    print_table(options, columns, [[values[column] for column in columns]])
+    columns = comma_list(options, "o", "name,size,capacity,health")
+    print_table(options, columns, [[pool_property(pool, column) for column in columns] for pool in pools or existing])
+
+
+def pool_property(pool, column):
+    if column == "capacity":
+        return f"{100 * disk_usage(f'/{pool}') // POOL_BYTES}%"
+    values = {"name": pool, "health": "ONLINE", "size": format_size(POOL_BYTES)}
+    if column not in values:
+        raise Unsupported(f"the column {column}")
+    return values[column]
 
 
 def zpool_import(args):
     _, (pool,) = parse_options(args, "d:o:")
-    reason = "a pool with that name already exists" if pool == POOL else "no such pool available"
+    reason = "a pool with that name already exists" if pool in pool_names(read_state()) else "no such pool available"
     raise ZfsError(f"cannot import '{pool}': {reason}")
 
 

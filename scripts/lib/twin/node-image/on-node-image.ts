@@ -1,0 +1,63 @@
+/** Turns a rehearsal on test doubles into one whose Proxmox VE nodes boot from a node image. */
+import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import { FailureError } from '../../failure.ts'
+import { imagesFor, packagesOf, servicePackages, type Images } from '../machines/image.ts'
+import type { RehearsalRequest } from '../request.ts'
+import { readNodeImage } from './read-node-image.ts'
+import { rehearsalStorageConfig, templatePath, withRealGuests, zfsStorages } from './real-guests.ts'
+import { buildTemplate } from './template.ts'
+
+type Machines = Pick<RehearsalRequest, 'before' | 'after' | 'wiring'>
+
+/** Builds the images and templates that are missing. Throws a FailureError (exit 2) if the lab cannot be rehearsed on this image. */
+export async function onNodeImage(
+  path: string,
+  machines: Machines,
+  cache: Images,
+): Promise<Machines & Pick<RehearsalRequest, 'images' | 'realNodes' | 'uncreatedVms'>> {
+  const bundles = [machines.before, machines.after].flatMap(({ hosts }) => Object.values(hosts))
+  const nodes = bundles.filter(isProxmoxNode)
+  if (nodes.length === 0) throw noProxmoxNode()
+  const image = await readNodeImage(path, servicePackages(nodes))
+  const before = withRealGuests(machines.before, image.missing)
+  const after = withRealGuests(machines.after, image.missing)
+  const created = { ...before.guests, ...after.guests }
+  const containers = Object.entries(created)
+    .filter(([, { tool }]) => !image.missing.includes(tool))
+    .map(([name, { node, vmid }]) => ({ name, node, vmid }))
+  const isContainer = (host: string) => containers.some(({ name }) => name === host)
+  const others = ({ hosts }: Rendering) => ({
+    hosts: Object.fromEntries(
+      Object.entries(hosts).filter(([host, bundle]) => !isProxmoxNode(bundle) && !isContainer(host)),
+    ),
+  })
+  const guestPackages = packagesOf(bundles.filter(({ kind }) => kind === 'guest'))
+  const files: Record<string, string> = {}
+  for (const { name } of containers) {
+    const { debian } = bundles.findLast(({ host }) => host === name) ?? {}
+    files[templatePath(name)] = await buildTemplate(guestPackages, debian, cache)
+  }
+  const datasets = [...new Set([before, after].flatMap((side) => [...zfsStorages(side).values()]))]
+  return {
+    before,
+    after,
+    wiring: { ...machines.wiring, guests: machines.wiring.guests.filter(({ name }) => !isContainer(name)), containers },
+    images: {
+      ...(await imagesFor([others(before), others(after)], cache)),
+      ...Object.fromEntries(nodes.map(({ host }) => [host, image])),
+    },
+    realNodes: { image, storage: rehearsalStorageConfig, datasets, files },
+    uncreatedVms: Object.keys({ ...machines.before.guests, ...machines.after.guests }).filter(
+      (host) => !Object.hasOwn(created, host),
+    ),
+  }
+}
+
+function isProxmoxNode({ kind, platform }: Bundle): boolean {
+  return kind === 'node' && platform === 'proxmox'
+}
+
+function noProxmoxNode(): FailureError {
+  const what = 'the lab has no Proxmox VE node, so a node image has no use'
+  return new FailureError({ what, where: '--node-image', now: 'nothing was built', next: 'leave the option out' }, 2)
+}

@@ -1,0 +1,57 @@
+/** A root file system with Proxmox VE installed, which the nodes of a rehearsal boot from instead of Debian with test doubles. */
+import { lstat, readFile, realpath } from 'node:fs/promises'
+import { join } from 'node:path'
+import { FailureError } from '../../failure.ts'
+import type { Image } from '../machines/image.ts'
+
+export interface NodeImage extends Image {
+  /** Of pve-manager: "9.2.11". Null if the image does not say. */
+  readonly version: string | null
+  /** Programs that the image lacks, and that test doubles replace: "qm". */
+  readonly missing: readonly string[]
+}
+
+const requiredPrograms = ['pmxcfs', 'pvecm', 'sshd', 'perl']
+const replaceablePrograms = ['pct', 'pveam', 'pvesh', 'qm']
+
+/** `packages`: what the lab needs on its nodes. Only reads the folder. Throws a FailureError (exit 2) if nodes cannot boot from it. */
+export async function readNodeImage(path: string, packages: readonly string[]): Promise<NodeImage> {
+  const install = 'name the root directory of a Debian system with Proxmox VE installed'
+  const folder = await realpath(path).catch(() => null)
+  if (folder === null) throw unusable(path, 'does not exist', install)
+  if (folder === '/') throw unusable(path, 'is the running system', 'name a copy of it that is not in use')
+  // They separate the options and the layers of an overlay mount.
+  if (/[,:\\]/.test(folder))
+    throw unusable(path, 'has a comma, a colon or a backslash in its path', 'rename the directory')
+  const absent = await absentPrograms(folder, [...requiredPrograms, ...replaceablePrograms])
+  const required = requiredPrograms.filter((program) => absent.includes(program))
+  if (required.length > 0) throw unusable(path, `has no ${required.join(', ')}`, install)
+  const installed = installedPackages(await readFile(join(folder, 'var/lib/dpkg/status'), 'utf8').catch(() => ''))
+  const lacking = packages.filter((name) => !installed.includes(name))
+  if (lacking.length > 0) {
+    const what = `lacks packages that the lab needs (${lacking.join(', ')}), and rehearsal hosts cannot download any`
+    throw unusable(path, what, `systemd-nspawn -D ${folder} apt-get install ${lacking.join(' ')}`)
+  }
+  const config = await readFile(join(folder, 'usr/share/perl5/PVE/pvecfg.pm'), 'utf8').catch(() => '')
+  const [, version = null] = /sub version \{\s*return '([\w.~+-]+)'/.exec(config) ?? []
+  return { folder, packages: installed, version, missing: absent }
+}
+
+async function absentPrograms(folder: string, programs: readonly string[]): Promise<readonly string[]> {
+  const isInstalled = async (program: string) => {
+    const places = ['usr/bin', 'usr/sbin'].map((bin) => lstat(join(folder, bin, program)))
+    return (await Promise.allSettled(places)).some(({ status }) => status === 'fulfilled')
+  }
+  const found = await Promise.all(programs.map(isInstalled))
+  return programs.filter((_, index) => found[index] !== true)
+}
+
+function installedPackages(dpkgStatus: string): readonly string[] {
+  const installed = dpkgStatus.split('\n\n').filter((stanza) => /^Status: \S+ ok installed$/m.test(stanza))
+  return installed.flatMap((stanza) => /^Package: (\S+)$/m.exec(stanza)?.[1] ?? [])
+}
+
+function unusable(path: string, what: string, next: string): FailureError {
+  const failure = { what: `the node image ${path} ${what}`, where: '--node-image', now: 'nothing was built', next }
+  return new FailureError(failure, 2)
+}
