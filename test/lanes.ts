@@ -114,9 +114,11 @@ async function outcomeOf(program: string, args: readonly string[], niceness: num
 const runFiles = (files: readonly string[], niceness: number) =>
   outcomeOf(process.execPath, typescript(run, '--costs', ...words, ...files), niceness)
 
-/** By their paths below this folder. Those in vm/ need a processor to themselves: `npm run test:vm` runs them. */
+/** By their paths below this folder. Those in vm/ and proxmox/ have commands of their own: `npm run test:vm` and `npm run test:proxmox`. */
 const files = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.test.ts') && !name.startsWith('vm/') && (options.long || !long.includes(name)))
+  .filter(
+    (name) => name.endsWith('.test.ts') && !/^(vm|proxmox)\//.test(name) && (options.long || !long.includes(name)),
+  )
   .toSorted()
   .filter((_name, index) => index % parts === part - 1)
 const startsMachines = (file: string) => dirname(file) === 'twin/machines'

@@ -38,7 +38,9 @@ process.on('exit', () => {
   process.stdout.write('0 passed, 1 failed, 0 skipped\n')
 })
 
-const { suites } = await parse(values.dir, String.raw`\.test\.ts$`)
+const found = await parse(values.dir, String.raw`\.test\.ts$`)
+// Those need the namespaces and the image that "npm run test:proxmox" gives them.
+const suites = found.suites.filter(({ name }) => !name.startsWith('proxmox/'))
 const patterns = positionals.length === 0 ? [''] : positionals
 const wanted = suites.filter((suite) => patterns.some((pattern) => suite.name.includes(pattern)))
 for (const pattern of patterns) {

@@ -1,0 +1,19 @@
+/** What run.ts tells a test file inside its namespaces. */
+import type { NodeImage } from '../../../scripts/lib/twin/node-image/read-node-image.ts'
+
+export interface Settings {
+  readonly image: NodeImage
+  /** A Debian container template with dnsmasq and busybox. */
+  readonly template: string
+  /** For files; nothing of it is left. */
+  readonly folder: string
+  readonly cgroup: string
+}
+
+export const settingsVariable = 'QUORATE_PVE_SETTINGS'
+
+export function readSettings(): Settings {
+  const text = process.env[settingsVariable]
+  if (text === undefined) throw new Error('run this test with "npm run test:proxmox"')
+  return JSON.parse(text) as Settings
+}

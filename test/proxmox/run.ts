@@ -1,0 +1,78 @@
+/**
+ * `npm run test:proxmox [PATTERN …]`: runs the test files of this folder on Proxmox VE's real programs, one after the other. Each gets namespaces of its
+ * own for network, mounts and processes, with no way out. The last line is "N passed, N failed, N skipped".
+ */
+import { spawnSync } from 'node:child_process'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { FailureError } from '../../scripts/lib/failure.ts'
+import { closeEnclosure, openEnclosure, runEnclosed, whyNoTwin } from '../../scripts/lib/twin/machines/enclosure.ts'
+import { packagesOf } from '../../scripts/lib/twin/machines/image.ts'
+import { makeRoom } from '../../scripts/lib/twin/machines/inotify.ts'
+import { readNodeImage } from '../../scripts/lib/twin/node-image/read-node-image.ts'
+import { buildTemplate } from '../../scripts/lib/twin/node-image/template.ts'
+import { typescript } from '../tools/typescript.ts'
+import { settingsVariable, type Settings } from './harness/settings.ts'
+
+const nodePackages = ['corosync', 'haproxy', 'ifupdown2', 'keepalived', 'nftables', 'python3', 'rsync', 'tinc']
+const containerPackages = [...packagesOf([]), 'busybox', 'dnsmasq', 'iputils-ping']
+
+function fail(what: string, next: string): never {
+  process.stdout.write(`${what}\nnext: ${next}\n0 passed, 1 failed, 0 skipped\n`)
+  process.exit(1)
+}
+
+async function prepare(): Promise<Pick<Settings, 'image' | 'template'>> {
+  const root = process.env['QUORATE_PVE_ROOT'] ?? ''
+  if (root === '')
+    fail('QUORATE_PVE_ROOT is not set', 'set it to a root file system with Proxmox VE installed; see CONTRIBUTING.md')
+  const isInstalled = (program: string) => spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0
+  const why = await whyNoTwin((program) => Promise.resolve(isInstalled(program)))
+  if (why !== null) fail(why.what, why.next)
+  const image = await readNodeImage(root, nodePackages)
+  if (image.missing.length > 0) fail(`${root} has no ${image.missing.join(', ')}`, 'install all of Proxmox VE there')
+  await makeRoom()
+  const making = () => process.stdout.write('building a container template\n')
+  const template = await buildTemplate(containerPackages, 13, { folder: '/var/cache/quorate/images', making })
+  return { image: { ...image, packages: nodePackages }, template }
+}
+
+/** Returns how many passed, failed and were skipped. */
+async function runFile(file: string, prepared: Pick<Settings, 'image' | 'template'>): Promise<readonly number[]> {
+  const enclosure = await openEnclosure(import.meta.dirname)
+  const settings: Settings = { ...prepared, folder: join(enclosure.folder, 'machines'), cgroup: enclosure.cgroup }
+  const runner = typescript(join(import.meta.dirname, '../run.ts'), '--no-skips', '--dir', import.meta.dirname, file)
+  const argv = ['env', `${settingsVariable}=${JSON.stringify(settings)}`, process.execPath, ...runner]
+  const interrupted = new AbortController()
+  const interrupt = () => interrupted.abort()
+  process.once('SIGINT', interrupt).once('SIGTERM', interrupt)
+  let counts = [0, 1, 0]
+  const print = (line: string) => {
+    const found = /^(\d+) passed, (\d+) failed, (\d+) skipped$/.exec(line)
+    if (found === null) process.stdout.write(`${line}\n`)
+    else counts = found.slice(1).map(Number)
+  }
+  const exit = await runEnclosed(enclosure, argv, '', print, interrupted.signal).finally(() =>
+    closeEnclosure(enclosure),
+  )
+  process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
+  if (interrupted.signal.aborted) fail('interrupted', 'run it again')
+  return exit === 0 ? counts : counts.with(1, Math.max(1, counts[1] ?? 0))
+}
+
+const prepared = await prepare().catch((error: unknown) => {
+  if (error instanceof FailureError) fail(error.failure.what, error.failure.next)
+  throw error
+})
+const patterns = process.argv.slice(2)
+const all = readdirSync(import.meta.dirname).filter((name) => name.endsWith('.test.ts'))
+const files = all.filter((name) => patterns.length === 0 || patterns.some((pattern) => name.includes(pattern)))
+if (files.length === 0) fail(`no test file matches ${patterns.join(', ')}`, `name one of ${all.join(', ')}`)
+let total = [0, 0, 0]
+for (const file of files) {
+  const counts = await runFile(file, prepared)
+  total = total.map((sum, index) => sum + (counts[index] ?? 0))
+}
+const [passed, failed, skipped] = total
+process.stdout.write(`Proxmox VE ${prepared.image.version}\n${passed} passed, ${failed} failed, ${skipped} skipped\n`)
+process.exitCode = failed === 0 ? 0 : 1
