@@ -13,7 +13,7 @@ import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
 import { variant } from '../../analysis/variant.ts'
 import { smallRendering } from '../labs/small-lab.ts'
 import { hastyClock } from '../labs/stand-in-cluster.ts'
-import { refusing, scriptedHosts } from '../scripted-hosts.ts'
+import { base64, refusing, scriptedHosts } from '../scripted-hosts.ts'
 
 const wiki: NewGuest = { node: 'n1', tool: 'pct', vmid: 110, template: null, commands: [], needs: [], title: 'a wiki' }
 
@@ -37,7 +37,10 @@ test('a guest is not created on a node that is left out of the run', async () =>
 })
 
 test('a new guest gets no files if its disk is full', () => {
-  const hosts = scriptedHosts({ made: [['making', '0']], inspect: [['free', '12']] }, ['n1', 'wiki'])
+  const hosts = scriptedHosts(
+    { ask: [['ended', '0', base64('[]')]], made: [['making', '0']], inspect: [['free', '12']] },
+    ['n1', 'wiki'],
+  )
   const facts = new Map([
     ['n1', { host: 'n1' }],
     ['wiki', { host: 'wiki', unmade: true }],

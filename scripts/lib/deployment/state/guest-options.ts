@@ -1,7 +1,13 @@
 /** What is set of guests by qm(1) and pct(1): how long that takes, and what of it their next start brings. */
 import { fileId } from '../../bundle/guest-file.ts'
 import type { Fields } from '../host/host-side.ts'
-import type { SharedFile } from '../step/files/shared-files.ts'
+
+/** A file as a step writes it, with the names of the entries that the step sets or removes. */
+interface WrittenFile {
+  readonly path: string
+  readonly names: readonly string[]
+  readonly text: string
+}
 
 /** On a busy node. A call waits up to 10 s for the guest's lock (GuestHelpers.pm). Seconds. */
 const callSeconds = 15
@@ -9,7 +15,7 @@ const callSeconds = 15
 const diskSeconds = 60
 
 /** How long it may take to apply the guests' files among these: one call for the settings, and one for each disk and each replication job. */
-export function secondsForGuests(files: readonly Pick<SharedFile, 'path' | 'names' | 'text'>[]): number {
+export function secondsForGuests(files: readonly WrittenFile[]): number {
   const guests = files.filter(({ path }) => fileId(path) !== path)
   return guests.reduce((sum, { names, text }) => {
     const disks = new Set(names.filter((name) => name === 'disk' || name.startsWith('mount/'))).size
