@@ -36,9 +36,12 @@ export async function testRestores(
   return guests.every(({ failure }) => failure === null) ? 0 : 4
 }
 
-function linesOf({ guest, backup, passed, failure }: Restored): readonly string[] {
+function linesOf({ guest, backup, passed, skipped, failure }: Restored): readonly string[] {
   if (failure !== null)
     return [`${guest}  failed: ${failure.what} (${failure.where})`, `  now   ${failure.now}`, `  next  ${failure.next}`]
   if (passed.length === 0) return [`${guest}  there is room for ${backup}; --apply restores and tries it`]
-  return [`${guest}  ${backup} was restored, tried and removed: ${passed.join(' · ')}`]
+  const line = `${guest}  ${backup} was restored, tried and removed: ${passed.join(' · ')}`
+  if (skipped === undefined) return [line]
+  const names = skipped.length === 0 ? '' : ` (${skipped.join(' · ')})`
+  return [line, `  note  Its services were not probed${names}. That needs qemu-guest-agent in the VM.`]
 }

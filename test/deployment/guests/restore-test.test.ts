@@ -96,6 +96,26 @@ withCluster(
   },
 )
 
+withCluster(
+  'a VM without a guest agent passes by its login prompt, and its probes are listed as skipped',
+  async (cluster) => {
+    await backedUp(cluster, 'qemu-server', originals['qemu-server'])
+    const ask: Cluster['commands']['ask'] = (host, words) =>
+      words[1] === 'agent'
+        ? Promise.resolve({ exit: 255, stdout: '', stderr: 'QEMU guest agent is not running' })
+        : cluster.commands.ask(host, words)
+    const withConsole = (text: string) => {
+      cluster.write('bin/socat', `#!/bin/sh\nprintf '${text}'\n`)
+      cluster.write('bin/sleep', '#!/bin/sh\n')
+      return tried(cluster, { commands: { ...cluster.commands, ask } })
+    }
+    const result = await withConsole('\r\ndns1 login: ')
+    assert.equal([result.passed, result.skipped, result.failure], [['it boots to a login prompt'], ['it serves'], null])
+    assertContract('restore-test', { format: 1, lab: lab.name, guests: [result] })
+    assert.match((await withConsole('Press Enter for maintenance')).failure?.what ?? '', 'agent is not running')
+  },
+)
+
 withCluster('an unrelated storage that is offline is named, and does not fail the test', async (cluster) => {
   await backedUp(cluster)
   const ask: Cluster['commands']['ask'] = async (host, words) => {

@@ -22,6 +22,8 @@ export interface Restored {
   readonly backup: string | null
   /** What the copy was asked, and passed. Empty without `apply`. */
   readonly passed: readonly string[]
+  /** Probes that were not run, because the VM has no guest agent; may be empty. Absent for all other guests. */
+  readonly skipped?: readonly string[]
   readonly failure: Failure | null
 }
 
@@ -47,7 +49,7 @@ export async function restoreTest(request: RestoreRequest, host: Host): Promise<
       await restore(commands, copy, backup)
       await startAlone(commands, copy)
       tell(host.name, 'its copy runs, without a network')
-      return { ...result, passed: await probeCopy(request, copy, host, target.hosts[host.name]?.parts ?? []) }
+      return { ...result, ...(await probeCopy(request, copy, host, target.hosts[host.name]?.parts ?? [])) }
     } finally {
       await remove(commands, copy)
     }
