@@ -6,6 +6,8 @@ export type HostsSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
   readonly isContainerOfProxmox: boolean
+  /** A VM with `create`. Absent for all other hosts. */
+  readonly hasCloudInit?: true
   readonly lines: readonly { readonly ip: string; readonly names: readonly string[] }[]
 }
 
@@ -22,7 +24,12 @@ export function settings(lab: Lab): PerHost<HostsSettings> {
     hosts.map((host) => {
       const hasLess = linesOf(lab, network, host, true).length < linesOf(lab, network, host, false).length
       const lines = hasLess ? named.flatMap((each) => linesOf(lab, network, each, each === host)) : common
-      return [host.name, { kind: host.kind, network, isContainerOfProxmox: isContainerOfProxmox(lab, host), lines }]
+      const cloudInit =
+        host.guest?.type === 'vm' && host.guest.create !== undefined ? { hasCloudInit: true as const } : {}
+      return [
+        host.name,
+        { kind: host.kind, network, isContainerOfProxmox: isContainerOfProxmox(lab, host), ...cloudInit, lines },
+      ]
     }),
   )
 }

@@ -207,14 +207,6 @@ const planted: readonly Planted[] = [
     undefined,
     /host2 has no address/,
   ],
-  [
-    'hosts-overwritten-by-cloud-init',
-    'hosts',
-    changed(basics, services('hosts', 'hosts'), ['all']),
-    ['hosts', 'desk', 'guest', 'create'],
-    {},
-    /overwrites \/etc\/hosts of the VM desk/,
-  ],
   ['unknown-host', 'resolver', basics, services('resolver', 'hosts', 0), 'nods', /no host and no group "nods"/],
   [
     'not-an-address',
