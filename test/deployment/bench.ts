@@ -15,6 +15,7 @@ import { quickSecrets } from '../quick-secrets.ts'
 import { startEmbeddedLab, type EmbeddedLab, type EmbeddedLabOptions } from '../../scripts/lib/twin/embedded/lab.ts'
 import { memoryFolder } from '../memory-folder.ts'
 import { removeHosts } from './remove-hosts.ts'
+import { assertNothingToDo, isChecked } from './second-run.ts'
 import { connector } from '../../scripts/lib/deployment/ssh/connector.ts'
 
 export interface Bench {
@@ -24,6 +25,7 @@ export interface Bench {
   /** Gives a host that does not answer up sooner. Milliseconds. */
   connectWithin(ms: number): Connect
   readonly events: Event[]
+  /** Throws if a run ends with 0 and leaves something to do (second-run.ts). */
   deploy(target: Rendering, more?: Partial<DeployRequest>): Promise<Outcome>
   close(): Promise<void>
 }
@@ -90,8 +92,8 @@ export async function startBench(
     connect,
     connectWithin: (connectMs) => connected({ connectMs }),
     events,
-    deploy: (target, more = {}) =>
-      deploy({
+    async deploy(target, more = {}) {
+      const request: DeployRequest = {
         target,
         renderers: registry,
         secrets,
@@ -107,7 +109,12 @@ export async function startBench(
         run: 'by hand',
         token: `t${(runs += 1)}`,
         ...more,
-      }),
+      }
+      const outcome = await deploy(request)
+      // Without the faults that a test has put between the deployer and the hosts.
+      if (outcome.exit === 0 && isChecked(request)) await assertNothingToDo({ ...request, connect })
+      return outcome
+    },
     async close() {
       await lab.close('for good')
       removeHosts(folder)

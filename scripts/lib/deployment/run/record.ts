@@ -18,8 +18,11 @@ import type { Course } from '../step/course.ts'
 /** Writes manifests that are behind, and removes generations that nobody needs any more. A host that is up to date is left alone. */
 export async function recordAll({ session, progress }: Run, course: Course): Promise<void> {
   const written = new Set(course.rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
-  // With no step nothing changed since the hosts were asked.
-  const { facts } = written.size === 0 ? course : await survey(session, course.target, [...course.facts.keys()])
+  const all = [...course.facts.values()]
+  // Without a step or a new guest nothing changed since the hosts were asked. A new guest without files has nothing to write down.
+  const isUnchanged = written.size === 0 && all.every(({ unmade }) => unmade !== true)
+  const asked = all.flatMap(({ host, unmade }) => (unmade === true && !written.has(host) ? [] : [host]))
+  const { facts } = isUnchanged ? course : await survey(session, course.target, asked)
   const behind = new Map(behindOf(course, facts).map((each) => [each.host, each]))
   const recorded = async (host: string, fact: Facts): Promise<void> => {
     const generation = generationName(session.fence, 0, false)
