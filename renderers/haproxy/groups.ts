@@ -48,7 +48,7 @@ function answers(host: string): Probe {
 function serversAnswer({ backends }: HaproxySettings): readonly Probe[] {
   return backends
     .filter(({ needed }) => needed)
-    .map(({ name }) => ({
+    .map(({ name, servers }) => ({
       title: `a server of "${name}" answers haproxy`,
       run: toldTo('/metrics?scope=backend'),
       exit: [0],
@@ -56,6 +56,7 @@ function serversAnswer({ backends }: HaproxySettings): readonly Probe[] {
       quote: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} .*`,
       // Two checks, two seconds apart, and what they may take.
       withinSeconds: 15,
+      peers: servers.map((server) => server.name),
     }))
 }
 

@@ -2,8 +2,8 @@
 import { quiet, type Effect } from '../../renderer.ts'
 import type { GuestSettings } from './guests.ts'
 
-/** By the folder of its definition: pve-container 6.1.10, LXC/Config.pm; qemu-server 9.2.6, QemuServer.pm vmconfig_hotplug_pending. */
-const waits = { lxc: /^(?:features|mount\/.*)$/, 'qemu-server': /^(?:cores|memory)$/ } as const
+/** By the folder of its definition: pve-container 6.1.10, LXC/Config.pm; qemu-server 9.2.6, QemuServer.pm vmconfig_hotplug_pending. cloud-init reads a VM's addresses only at boot. */
+const waits = { lxc: /^(?:features|mount\/.*)$/, 'qemu-server': /^(?:cores|memory|card\/.*)$/ } as const
 
 /** Until it is off at the latest (both tools kill or give up by then), and until what it runs is back. Seconds. */
 const stopSeconds = 60
@@ -31,7 +31,9 @@ export function restartFor(guest: GuestSettings, keys: readonly string[]): Effec
     maxSeconds: stopSeconds + bootSeconds[folder],
     restarts: {
       guest: guest.made ?? '',
-      brings: late.map((key) => key.replace(/^mount/, 'the backup of ')).join(', '),
+      brings: late
+        .map((key) => key.replace(/^mount/, 'the backup of ').replace(/^card\//, 'its address on '))
+        .join(', '),
       command: `${tool} reboot ${vmid}`,
       ...(isByHand ? { byHand: true } : {}),
     },

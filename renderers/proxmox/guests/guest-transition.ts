@@ -1,5 +1,6 @@
 /** How guests that the lab says how to make get from one shape to another. */
-import type { PerHost, Transition } from '../../renderer.ts'
+import type { Effect, PerHost, Transition } from '../../renderer.ts'
+import { addressChange, changedNics, changesBridge } from './address-change.ts'
 import { homeOf, partOf } from './guest-part.ts'
 import { restartFor } from './guest-restart.ts'
 import type { ProxmoxSettings } from '../settings.ts'
@@ -15,11 +16,22 @@ export function guestTransition(before: PerHost<ProxmoxSettings>, after: PerHost
   const changed = pairs.filter(([was, is]) => was.lines.join() !== is.lines.join())
   const effectsOn = (node: string) =>
     Object.fromEntries(
-      changed.flatMap(([was, is]) =>
-        homeOf(is) === node ? [[partOf(is), restartFor(is, later(was, is))] as const] : [],
-      ),
+      changed.flatMap(([was, is]) => (homeOf(is) === node ? [[partOf(is), effectOf(was, is)] as const] : [])),
     )
   return { kind: 'rolling', effects: Object.fromEntries(Object.keys(after).map((node) => [node, effectsOn(node)])) }
+}
+
+function effectOf(was: Guest, is: Guest): Effect {
+  const [old, next] = [valuesOf(was), valuesOf(is)]
+  const { restarts, ...effect } = restartFor(is, [...later(was, is), ...changedNics(old, next)])
+  const readdresses = addressChange(is.made ?? '', old, next)
+  // A VM's NIC moves to the other bridge at once, and keeps its old address until the next boot.
+  const required = is.path.includes('/qemu-server/') && changesBridge(old, next) ? { isRequired: true as const } : {}
+  return {
+    ...effect,
+    ...(restarts === undefined ? {} : { restarts: { ...restarts, ...required } }),
+    ...(readdresses === null ? {} : { readdresses }),
+  }
 }
 
 /** Proxmox VE shrinks no disk, and what a smaller one could not hold would be lost. */
@@ -34,13 +46,13 @@ function smallerDisks(was: Guest, is: Guest): readonly Transition[] {
   })
 }
 
-/** The keys that say something else. What is not said any more stays as it is. */
+/** The keys that say something else, except NICs. What is not said any more stays as it is. */
 function later(was: Guest, is: Guest): readonly string[] {
   const old = valuesOf(was)
   return [...valuesOf(is)].flatMap(([key, value]) => {
     // A new disk, and one that grows, are there at once.
     const isSame = key.startsWith('mount/') && hasBackup(old.get(key) ?? value) === hasBackup(value)
-    return isSame || old.get(key) === value ? [] : [key]
+    return isSame || key.startsWith('card/') || old.get(key) === value ? [] : [key]
   })
 }
 

@@ -15,6 +15,15 @@ export interface Effect {
   readonly maxSeconds: number
   /** Absent where it starts no guest anew. */
   readonly restarts?: Restart
+  /** Absent if no guest's addresses change. */
+  readonly readdresses?: AddressChange
+}
+
+/** The IP addresses that a guest gets and loses when its node changes its NICs. */
+export interface AddressChange {
+  readonly guest: string
+  readonly gains: readonly string[]
+  readonly loses: readonly string[]
 }
 
 /** A guest that is started anew, because what changed holds only from its next start on. All that it runs is away meanwhile. */
@@ -26,6 +35,8 @@ export interface Restart {
   readonly command: string
   /** It is left to a person: the acts are not done, nothing is interrupted, and the plan says what waits. */
   readonly byHand?: true
+  /** The guest would be cut off from the network until the restart, so it cannot be left to a person. */
+  readonly isRequired?: true
 }
 
 /** The effect of a change that nobody has to be told of. */

@@ -13,6 +13,11 @@ export function entriesOf({ addresses, port, otherPorts, user }: Way): readonly 
   return [port, ...(otherPorts ?? [])].flatMap((each) => addresses.map((address) => ({ address, port: each, user })))
 }
 
+/** Whether a guest with `create` is no longer reached at one of its old addresses. */
+export function hasLostAddress(old: Way | undefined, next: Way | undefined): boolean {
+  return next?.guest !== undefined && old?.addresses.some((address) => !next.addresses.includes(address)) === true
+}
+
 /** The entries that are in both, or in the first list only. */
 export function entriesIn(list: readonly Entry[], where: 'also' | 'not', other: readonly Entry[]): readonly Entry[] {
   const known = new Set(other.map(keyOf))

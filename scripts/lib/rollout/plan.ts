@@ -17,11 +17,13 @@ import { newcomerClaims } from './ordering/newcomers.ts'
 import type { Order } from './planner-options.ts'
 import { otherCarriers } from './steps/other-carrier.ts'
 import { precedenceOf } from './ordering/precedence.ts'
+import { readdressedClaims, readdressedIn } from './ordering/readdressed.ts'
 import { noWay, sortedRefusals } from './refusal.ts'
 import type { ByHand, Made, Plan, Refusal, Step } from './rollout.ts'
 import { type Assembled, assembled } from './steps/assembled.ts'
 import { orderOfSteps } from './ordering/order-of-steps.ts'
 import { withRollbacks } from './steps/rollback.ts'
+import { refusePostponed } from './steps/restarts.ts'
 import { sharedSecret } from './steps/shared-secret.ts'
 import { strandsOf, type Strand } from './ordering/strands.ts'
 import { transitionOf, type Way } from './steps/transition.ts'
@@ -98,6 +100,7 @@ function inWaves(
   const joining = newcomerClaims(both, inOrder)
   const under = foundations(both)
   const sent = announced(both, inOrder)
+  const readdressed = readdressedIn(both, inOrder)
   const claims = new Map(
     inOrder.map((draft) => {
       const touched = ways.get(draft) ?? []
@@ -110,6 +113,7 @@ function inWaves(
           ...canaryClaims(draft, behind),
           ...passageClaims(touched, viaOf),
           ...announcedClaims(draft, sent),
+          ...readdressedClaims(draft, readdressed),
         ]),
       ]
     }),
@@ -155,6 +159,7 @@ function draftAll(both: World, changes: readonly Change[], ways: ReadonlyMap<str
     }
     const made = drafts(both, own, order.last, told, way.kind === 'unlike' ? way.because : null, more)
     refusals.push(...made.filter(isUnknown).map((draft) => unknownWay(draft)))
+    refusals.push(...made.flatMap(refusePostponed))
     steps.push(...made)
   }
   return { refusals, steps }

@@ -1,5 +1,5 @@
 /** A rollout: the ordered waves of steps that take the hosts from one set of bundles to another. Plain data, sorted, with a digest. */
-import type { Act, Id, Layer, PerHost, Rollback } from '../../../renderers/renderer.ts'
+import type { Act, AddressChange, Id, Layer, PerHost, Rollback } from '../../../renderers/renderer.ts'
 import type { Change } from '../bundle/change.ts'
 import type { WayIn } from './safety/management-path.ts'
 
@@ -66,7 +66,7 @@ export interface Step {
   /** Groups that must be healthy before it starts, but for `missing`: all of `groups` that are not below their minimum anyway. Sorted. */
   readonly gate: readonly Id[]
   /**
-   * Members of groups in `gate` that are not there when it starts: on lost hosts, left unfinished by an earlier rollout, or not running
+   * Members of groups in `gate` that are not there when it starts: on lost hosts, left unfinished by an earlier rollout, set up for a guest's old address, or not running
    * where hosts are adopted. Nobody is asked for them; without them, and meanwhile, their groups must not fall below the minimum. Sorted.
    */
   readonly missing: readonly Id[]
@@ -83,6 +83,8 @@ export interface Step {
   readonly because: readonly string[]
   /** Guests that are started anew by it: everything on them is asked whether it is back. Absent where there is none. */
   readonly restarts?: readonly string[]
+  /** Guests whose addresses it changes. Absent if there is none. */
+  readonly readdresses?: readonly AddressChange[]
   /** Only where old and new do not understand each other, and the hosts written to change in turn. */
   readonly lockstep?: Lockstep
 }

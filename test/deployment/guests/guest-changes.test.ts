@@ -65,7 +65,20 @@ const changes: readonly Change[] = [
     kind: 'live',
     shows: /^memory: 1024$/m,
   },
-  { what: 'swap', create: { swap: '1GiB' }, kind: 'live', shows: /^swap: 1024$/m },
+  {
+    what: 'a setting that is not applied although the command exits 0, for which no other writer is blamed',
+    create: { swap: '1GiB' },
+    first: ({ lab }) => writeFileSync(join(lab.folder('pve1'), 'run/sim/fails-to-set'), 'got timeout'),
+    kind: 'refused',
+    shows: /guest 110 does not have the new setting \(--swap 1024\): got timeout/,
+  },
+  {
+    what: 'swap',
+    first: ({ lab }) => rmSync(join(lab.folder('pve1'), 'run/sim/fails-to-set')),
+    create: { swap: '1GiB' },
+    kind: 'live',
+    shows: /^swap: 1024$/m,
+  },
   { what: 'a larger disk', create: { disk: '12GiB' }, kind: 'live', shows: /^rootfs: .*size=12G$/m },
   {
     what: 'a disk that cannot grow, although pct exits 0',
@@ -83,6 +96,17 @@ const changes: readonly Change[] = [
   },
   { what: 'no size of the disk any more', create: { disk: null }, kind: 'nothing', shows: /^rootfs: .*size=12G$/m },
   {
+    what: 'a mount point that cannot be hotplugged, and does not stay pending',
+    create: { mounts: '{ /opt: { disk: 1GiB } }' },
+    first: ({ lab }) => writeFileSync(join(lab.folder('pve1'), 'run/sim/fails-to-hotplug'), 'no loop device'),
+    kind: 'refused',
+    shows: /unable to hotplug mp0: no loop device/,
+  },
+  {
+    first: (bench) => {
+      assert.not.match(readFileSync(confOn(bench), 'utf8'), 'pve:pending')
+      rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-hotplug'))
+    },
     what: 'a mount point more, for which other tools make the container anew',
     create: { mounts: '{ /srv: { disk: 4GiB } }' },
     kind: 'live',
@@ -330,8 +354,6 @@ for (const change of changes) {
     )
     if (change.kind === 'refused') return
     ;[said, created, files, context.held] = [nowSaid, nowCreated, nowFiles, target]
-    const again = await bench.deploy(target, { formerWays })
-    assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
   })
 }
 

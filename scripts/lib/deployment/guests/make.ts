@@ -9,6 +9,7 @@ import { runOn } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { hostScript } from '../host-script/host-script.ts'
 import { guestFactsIn } from '../state/guest-facts.ts'
+import { keepHostKeys } from './keep-host-keys.ts'
 import { kindOf } from './unmade.ts'
 import { imageBytes, volumesOf } from './volumes.ts'
 
@@ -41,6 +42,7 @@ export async function makeGuest(tools: Making, host: string, guest: NewGuest, is
   await ended(tools, host, guest)
   session.renew(host)
   await reached(tools, host, guest)
+  if (guest.tool === 'qm') await keepHostKeys(session, host)
   report({ kind: 'guest', host, detail: `answers after ${Math.round((tools.clock.now() - begun) / 1000)} s` })
 }
 

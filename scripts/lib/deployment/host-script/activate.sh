@@ -100,12 +100,14 @@ tell_units() {
     timer_of "${G##*/}"
     left=$((deadline_left - 3))
     [ "$left" -gt 0 ] || refuse late 'no time is left before the timer fires'
+    is_guest_off=no
     if is_restart "$@"; then
       restart_guest "$left" "$3" </dev/null >"$T/out" 2>"$T/err"
     else
       timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err"
     fi
     told=$?
+    [ "$is_guest_off" = no ] || record off "$3"
     said=
     [ ! -s "$T/err" ] || said=$(head -c 4096 "$T/err" | base64 -w0)
     record told "$number" "$told" "$said"

@@ -158,7 +158,13 @@ FNR == 1 {
   sub(/\..*/, "", id)
   out = folder "/" out
 }
-/^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : "snapshot" }
+/^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : $0 ~ /^\[special:cloudinit\]/ ? "cloudinit" : "snapshot" }
+# Until its next start, the old addresses of a running VM are listed here, and the keys that were added.
+part == "cloudinit" {
+  gone = split($1 == "added:" ? $2 : $1, names, /[,:]/)
+  for (i = 1; i <= gone; i++) if (names[i] ~ /^ipconfig[0-9]+$/) waits = waits " " names[i]
+  next
+}
 part != "snapshot" && /^[a-z][a-z_]*[0-9]*:/ {
   key = $0
   sub(/:.*/, "", key)
@@ -236,7 +242,11 @@ set_guest() {
     # shellcheck disable=SC2086
     set -- $guest_words
     unset IFS
-    tell_guest set config "$@" --digest "$guest_digest" || return 1
+    pending_before=" $(pending_keys) "
+    tell_guest set config "$@" --digest "$guest_digest" || {
+      revert_pending "$@"
+      return 1
+    }
   fi
   for guest_size in $guest_sizes; do
     case $guest_size in
@@ -249,6 +259,27 @@ set_guest() {
     tell_guest resize resize "${guest_size%%=*}" "${guest_size#*=}" && check_resize "${guest_size%%=*}" "${guest_size#*=}" || return 1
   done
   case $guest_tool:$guest_node:$guest_words in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
+}
+
+# The keys in the pending section of the file guest_at, on one line.
+pending_keys() {
+  awk '/^\[/ { is_pending = $0 ~ /^\[(PENDING|pve:pending)\]/ }
+    is_pending && /^[a-z]/ { if ($1 == "delete:") { gsub(/[,;!]/, " ", $2); printf "%s ", $2 } else printf "%s ", substr($1, 1, length($1) - 1) }' "$guest_at"
+}
+
+# $1 … the words of a "set" that failed. A change that cannot be hotplugged stays pending, and would be applied at the next start. Keys in pending_before are left alone.
+revert_pending() {
+  revert_keys=
+  revert_words=$(printf '%s ' "$@" | tr ',' ' ')
+  for revert_key in $(pending_keys); do
+    case $pending_before in *" $revert_key "*) continue ;; esac
+    case " $revert_words" in *" --$revert_key "* | *" --delete"*" $revert_key "*) revert_keys=$revert_keys,$revert_key ;; esac
+  done
+  [ -n "$revert_keys" ] || return 0
+  ! grep -q 'detected modified configuration' "$T/err" || return 0
+  revert_said=$(cat "$T/err")
+  tell_guest set config --revert "${revert_keys#,}"
+  printf '%s\n' "$revert_said" >"$T/err"
 }
 
 # $1 disk, $2 the size that it was to get. "pct resize", "qm disk resize" and "pvesh set" exit 0 if their task fails, and pct only warns if the file system did not grow.
@@ -439,7 +470,19 @@ put_guest() {
   }
   [ "$guest_theirs" = theirs: ] || refuse_written "$f_path" staged
   view_guests "$f_path"
+  check_applied || return 1
   show_waiting "$T/guests/${f_path##*/}.waits"
+}
+
+# Right after set_guest. Proxmox VE exits 0 for some changes that it did not apply, and a later comparison would blame another writer for them.
+check_applied() {
+  [ -n "$guest_at" ] || return 0
+  guest_words=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$G/old/$f_index" part=to "$G/new/$f_index" part=now "$T/guests/${f_path##*/}") || return 1
+  [ "$guest_words" != 'theirs:|' ] || return 0
+  applied_said=$(tail -n 2 "$T/err")
+  printf '%s reported success, but guest %s does not have the new setting (%s): %s\n' "$guest_tool" "$guest_id" \
+    "$(printf '%s' "${guest_words#theirs:}" | tr '|\n' '  ' | sed 's/^ *//;s/ *$//')" "${applied_said:-it printed no error}" >"$T/err"
+  return 1
 }
 
 # $1 such a file, which need not be there.

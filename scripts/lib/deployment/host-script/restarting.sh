@@ -5,17 +5,23 @@
 # An act.
 is_restart() { case "$*" in 'pct reboot '* | 'qm reboot '*) ;; *) return 1 ;; esac }
 
-# $1 seconds, $2 VMID. What does not run, has been started anew meanwhile, or is gone, is left alone.
+# $1 seconds, $2 VMID. What does not run, has been started anew meanwhile, or is gone, is left alone. Sets is_guest_off if it is stopped.
 restart_guest() {
   uptime_seconds
   restart_until=$((up_seconds + $1))
   find_definition "$2"
-  guest_waits "$2" || return 0
-  note "restarting $2" && tell_power "$1" "$2" reboot --timeout 60 || return 1
-  while guest_waits "$2" || ! guest_runs "$2"; do
+  [ -n "$guest_at" ] || return 0
+  case $(tell_power 20 "$2" status) in *stopped*) is_guest_off=yes ;; esac
+  { [ "$is_guest_off" = no ] && guest_waits; } || return 0
+  note "restarting $2" && tell_power "$1" "$2" reboot --timeout 60 && wait_for_restart "$2"
+}
+
+# $1 VMID. Waits until restart_until, because "qm reboot" returns before the VM is started again.
+wait_for_restart() {
+  while guest_waits || ! guest_runs "$1"; do
     uptime_seconds
     [ "$up_seconds" -lt "$restart_until" ] || {
-      echo "guest $2 was to start anew, and does not run with what it was given" >&2
+      echo "guest $1 was to start anew, and does not run with what it was given" >&2
       return 1
     }
     sleep 1
@@ -29,13 +35,19 @@ restart_back() {
   [ -n "$guest_at" ] || return 0
   if ! guest_runs "$1"; then
     tell_power 100 "$1" start
-  elif guest_waits "$1"; then
-    tell_power 100 "$1" reboot --timeout 60
+  elif guest_waits; then
+    uptime_seconds
+    restart_until=$((up_seconds + 100))
+    tell_power 100 "$1" reboot --timeout 60 && wait_for_restart "$1"
   fi
 }
 
-# $1 VMID, after find_definition.
-guest_waits() { [ -n "$guest_at" ] && grep -qE '^\[(PENDING|pve:pending)\]' "$guest_at"; }
+# After find_definition. A VM's new address is never in [PENDING], but its old one is in [special:cloudinit].
+guest_waits() {
+  [ -n "$guest_at" ] && awk '/^\[/ { section = $0 }
+    section ~ /^\[(PENDING|pve:pending)\]/ || (section == "[special:cloudinit]" && /^(added: (.*,)?)?ipconfig[0-9]/) { waits = 1 }
+    END { exit !waits }' "$guest_at"
+}
 
 guest_runs() {
   case $(tell_power 20 "$1" status) in *running*) ;; *) return 1 ;; esac

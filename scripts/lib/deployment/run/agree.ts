@@ -77,6 +77,7 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
     strands,
     formation,
     before: before.hosts,
+    formerWays: run.formerWays ?? {},
     running,
     assumed: sides.before.hosts,
     target: withheld(before, target, later),

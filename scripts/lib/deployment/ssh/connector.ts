@@ -24,6 +24,7 @@ import { entriesOf, type Entry } from '../../bundle/entry.ts'
 import { placeOf } from './known-hosts.ts'
 import { listenForRefusal } from './greeting.ts'
 import { within, connection } from './connection.ts'
+import { guestRoute } from './guest-route.ts'
 import { publicKeysOf } from './private-key.ts'
 import { toldKeys } from './told-keys.ts'
 import type { LoggedIn } from './uploads.ts'
@@ -54,7 +55,13 @@ export function connector(given: ConnectOptions): Connect {
   const options = opening(given)
   return (host, way) =>
     along(host, way, options, async (dial, hangUp, node) => {
-      const remote = await direct(host, way, dial, node === null ? options : await knowing(host, way, node, options))
+      const route = node === null ? way : await guestRoute(way, node.connection)
+      const remote = await direct(
+        host,
+        route,
+        dial,
+        node === null ? options : await knowing(host, route, node, options),
+      )
       remote.onClose(hangUp)
       return remote
     })
@@ -100,9 +107,16 @@ interface Node {
 
 /** With the keys that a guest's node tells of it, where nobody has pinned any. */
 async function knowing(host: string, way: Route, node: Node, options: Opening): Promise<Opening> {
-  const entries = way.entries ?? entriesOf(way)
-  const isPinned = entries.some(({ address, port }) => options.knownHosts.keysFor(address, port).types.length > 0)
-  if (way.guest === undefined || isPinned) return options
+  if (way.guest === undefined) return options
+  const entries = [way, options.ways[host] ?? way].flatMap((each: Route) => each.entries ?? entriesOf(each))
+  const keysOf = ({ address, port }: Pick<Entry, 'address' | 'port'>) => options.knownHosts.keysFor(address, port)
+  const pinned = entries.map(keysOf).find(({ types }) => types.length > 0)
+  if (pinned !== undefined) {
+    // A guest keeps its keys when its address changes.
+    const keysFor = (address: string, port: number) =>
+      keysOf({ address, port }).types.length > 0 ? keysOf({ address, port }) : pinned
+    return { ...options, knownHosts: { keysFor } }
+  }
   const told = await toldKeys(host, way.guest, node.name, node.connection)
   if (told.kind === 'keys') return { ...options, knownHosts: told.knownHosts }
   const home = options.ways[told.node]

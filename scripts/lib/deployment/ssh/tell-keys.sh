@@ -20,6 +20,27 @@ tell() {
   esac
 }
 
+# $1 VMID. Prints "address CONFIGURED CURRENT" for each address of the guest. They differ for a running VM until its next start; Proxmox VE lists the old ones in
+# [special:cloudinit] until then.
+# shellcheck disable=SC2016 # awk's own variables
+tell_addresses() {
+  set +f
+  for each in "$R/etc/pve/nodes/"*/lxc/"$1.conf" "$R/etc/pve/nodes/"*/qemu-server/"$1.conf"; do
+    [ ! -f "$each" ] || awk '
+      /^\[/ { section = $0 }
+      /^(net|ipconfig)[0-9]+:/ {
+        count = split($2, all, ",")
+        for (i = 1; i <= count; i++) {
+          if (split(all[i], word, "[=/]") != 3 || word[1] !~ /^ip6?$/) continue
+          if (section == "") configured[$1, word[1]] = word[2]
+          if (section == "" || section == "[special:cloudinit]") current[$1, word[1]] = word[2]
+        }
+      }
+      END { for (key in configured) print "address", configured[key], current[key] }' "$each"
+  done
+  set -f
+}
+
 # The words are those of the guest's own shell.
 # shellcheck disable=SC2016
 tell_own() {

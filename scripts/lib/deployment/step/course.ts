@@ -4,7 +4,7 @@ import type { Rollout, Step } from '../../rollout/rollout.ts'
 import type { Strand } from '../../rollout/ordering/strands.ts'
 import type { Formation } from '../cluster/formation.ts'
 import type { PerHost, Id } from '../../../../renderers/shared/model/lab.ts'
-import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import type { Bundle, Rendering, Way } from '../../bundle/rendering.ts'
 import type { Running } from '../state/running.ts'
 import type { Secrets } from '../../bundle/fill.ts'
 import type { Serial, WantedFile } from '../state/wanted.ts'
@@ -21,6 +21,8 @@ export interface Course {
   readonly before: PerHost<Bundle>
   /** `before`, with what runs on adopted hosts and what lost hosts held: whom to ask whether their groups are healthy. */
   readonly assumed: PerHost<Bundle>
+  /** How the hosts were reached at the last deployed commit, including guests that hold no files. */
+  readonly formerWays?: PerHost<Way>
   readonly running: Running
   readonly target: Rendering
   readonly secrets: Secrets

@@ -6,6 +6,13 @@ import type { Write } from '../../rollout/rollout.ts'
 import { isSharedFile, liveOn, namesOf } from '../state/shared-entries.ts'
 import { nodesOf } from '../cluster/read-only.ts'
 import type { SharedFile } from './files/shared-files.ts'
+import {
+  changedGuests,
+  readdressedMembers,
+  reconfiguredVms,
+  withoutMovedPeers,
+  type ChangedGuest,
+} from './changed-guests.ts'
 import { withCopies } from './files/copies.ts'
 import { viewOf, type GroupView } from '../groups/groups.ts'
 import { generationName } from './generation-name.ts'
@@ -45,6 +52,9 @@ export interface Job {
   readonly shared: readonly SharedFile[]
   /** Nodes that get what it writes below /etc/pve. */
   readonly nodes: readonly string[]
+  readonly guests: readonly ChangedGuest[]
+  /** VMs that have to keep their SSH host keys, because their NICs change. */
+  readonly reconfiguredVms: readonly string[]
 }
 
 /** `before`: how often the step was tried before. Throws a FailureError where a file is not as it was before. */
@@ -57,6 +67,10 @@ export async function jobOf(session: Session, course: Course, step: Joint, befor
   const hosts = writes.map(({ host }) => host)
   const partsOn = (host: string) => step.parts.flatMap((part) => partIn(course.target.hosts[host], part) ?? [])
   const { lost } = course
+  const shared = writes.flatMap((write, index) => sharedIn(course, write, written[index] as Stage))
+  // The services of a guest that loses an address are probed in their own steps.
+  const losesAddress = (host: string) =>
+    step.readdresses?.some(({ guest, loses }) => guest === host && loses.length > 0)
   return {
     step,
     steps: course.rollout.waves.flat().length,
@@ -68,13 +82,17 @@ export async function jobOf(session: Session, course: Course, step: Joint, befor
         const probes = partsOn(host).flatMap(({ probe }) => probe)
         return ownView(host, probes, acts, isBare(course, host, step.parts))
       }),
-      ...(step.restarts ?? []).map((guest) => restartedView(guest, heldBy(course, guest))),
+      ...(step.restarts ?? []).map((guest) =>
+        restartedView(guest, losesAddress(guest) === true ? null : heldBy(course, guest)),
+      ),
     ],
-    gate: viewsOf(course, step.gate, () => step.missing),
+    gate: viewsOf(course, step.gate, () => [...step.missing, ...readdressedMembers(step)]),
     whole: viewsOf(after(course, step), step.whole, (id) => (step.completes.includes(id) ? [] : step.missing)),
     lost,
     managers: [...course.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),
-    shared: writes.flatMap((write, index) => sharedIn(course, write, written[index] as Stage)),
+    shared,
+    guests: changedGuests(course, step),
+    reconfiguredVms: reconfiguredVms(course, shared),
     nodes: nodesOf(
       course.facts,
       written.filter(({ files }) => files.some(isWrittenForAll)).map(({ host }) => host),
@@ -91,7 +109,9 @@ export function viewsOf(
   const world = worldOf(course)
   const gone = goneMembers(course)
   const there = ids.flatMap((id) => viewOf(id, world) ?? []).filter((view) => !isOver(view, course, gone))
-  return there.map((view) => present(view, { missing: missing(view.group.id), gone, lost: course.lost }))
+  return there.map((view) =>
+    withoutMovedPeers(present(view, { missing: missing(view.group.id), gone, lost: course.lost }), course),
+  )
 }
 
 function isWrittenForAll({ store, op }: StagedFile): boolean {

@@ -2,6 +2,9 @@
 import type { Entry } from '../../bundle/entry.ts'
 import { FailureError } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
+import { keepHostKeys } from '../guests/keep-host-keys.ts'
+import { runOn } from '../host/probe.ts'
+import { restartFailedUnits, stoppedGuests } from './changed-guests.ts'
 import { waitingIn } from '../state/guest-options.ts'
 import { isDisturbance, overwritten } from './files/shared-files.ts'
 import { confirm } from './confirm.ts'
@@ -45,7 +48,9 @@ async function throughAll(tools: Tools, job: Job, ha: HaWindow): Promise<StepEnd
   const undo = async (why: string, all: readonly string[] = [], disturbed = false): Promise<StepEnd> => {
     tools.report({ kind: 'failed', ...numbersOf(job), hosts, why })
     const back = lockstep === undefined ? revertHosts(tools, job, until) : revertInTurn(tools, job, lockstep, until)
-    return { kind: 'undone', why, faults: all, since, hosts: await back, disturbed }
+    const reverted = await back
+    for (const { host } of job.guests) session.renew(host)
+    return { kind: 'undone', why, faults: all, since, hosts: reverted, disturbed }
   }
   try {
     return await armed()
@@ -59,7 +64,7 @@ async function throughAll(tools: Tools, job: Job, ha: HaWindow): Promise<StepEnd
   async function armed(): Promise<StepEnd> {
     await armRevertTimers(tools, job, seconds)
     tell(tools, job, 'armed', `${seconds} s`)
-    const cut = await activate(tools, job, seconds)
+    const { cut, stopped } = await activate(tools, job, seconds)
     tell(
       tools,
       job,
@@ -68,9 +73,16 @@ async function throughAll(tools: Tools, job: Job, ha: HaWindow): Promise<StepEnd
     )
     // The old connections may outlive what would refuse a new one.
     for (const host of job.step.affects) session.renew(host, opensOn(job, host))
-    const asked = [settle(tools, job, until, soak), shutOut(tools, doors, until)]
-    const unwell = (await allOf(asked, (found) => found)).find((found) => found !== null)
-    if (unwell !== undefined) return undo(unwell.text, unwell.faults)
+    const running = job.guests.filter(({ host }) => !stopped.includes(host))
+    for (const { host, opens } of running) session.renew(host, opens)
+    await allOf(running, (guest) => restartFailedUnits(session, guest))
+    const own = job.own.filter(({ group }) => !stopped.includes(group.id))
+    const asked = [settle(tools, { ...job, own }, until, soak), shutOut(tools, doors, until)]
+    const newAddresses = running.map(({ host, opens }) => ({ host, entries: opens }))
+    const unwell =
+      (await allOf(asked, (found) => found)).find((found) => found !== null) ??
+      (await shutOut(tools, newAddresses, until))
+    if (unwell !== null) return undo(unwell.text, unwell.faults)
     const lost = await overwritten(session, job.shared)
     if (lost !== null) return undo(lost, [lost], true)
     tell(tools, job, 'probed', job.whole.length === 0 ? 'probes ok' : `probes ok, ${namesOf(job.whole)} healthy`)
@@ -139,6 +151,7 @@ async function prepare(tools: Tools, job: Job, ha: HaWindow): Promise<Ready> {
   }
   // Before the gate, whose facts have to be fresh: an address that does not answer takes its time.
   const doors = await doorsOf(session, job.step)
+  await allOf(job.reconfiguredVms, (vm) => keepKeysIfReachable(tools, vm))
   await passGate(tools, job)
   tell(tools, job, 'gated', job.gate.length === 0 ? 'no group is touched' : `${namesOf(job.gate)} ${how(job)}`)
   const time = await timeFor(tools, job, ha)
@@ -146,6 +159,15 @@ async function prepare(tools: Tools, job: Job, ha: HaWindow): Promise<Ready> {
   if (ha.isOpen()) await passGate(tools, job)
   ha.refuseLate()
   return { ...time, doors }
+}
+
+/** For a VM that quorate did not create. One that is switched off, or whose wrong address is being fixed, must not stop the step. */
+async function keepKeysIfReachable({ session }: Tools, vm: string): Promise<void> {
+  const isReachable = await runOn(vm, session, [['true']]).then(
+    () => true,
+    () => false,
+  )
+  if (isReachable) await keepHostKeys(session, vm)
 }
 
 function namesOf(views: readonly GroupView[]): string {
@@ -156,16 +178,25 @@ function how({ step }: Job): string {
   return step.missing.length === 0 ? 'healthy' : `healthy but for ${step.missing.join(', ')}`
 }
 
-/** Hosts without acts first. Returns the hosts whose connection broke: what they did, the probes will tell. */
-async function activate(tools: Tools, job: Job, seconds: number): Promise<readonly string[]> {
+interface Activated {
+  /** Hosts whose connection broke: what they did, the probes will tell. */
+  readonly cut: readonly string[]
+  /** Guests that were to be restarted, and are switched off. */
+  readonly stopped: readonly string[]
+}
+
+/** Hosts without acts first. */
+async function activate(tools: Tools, job: Job, seconds: number): Promise<Activated> {
   const cut: string[] = []
+  const stopped: string[] = []
   if (job.step.lockstep !== undefined) {
     await activateInTurn(tools, turnOf(job, job.step.lockstep), seconds)
-    return cut
+    return { cut, stopped }
   }
   for (const { host, generation } of job.stages) {
     try {
       const { records } = await tools.session.write(host, 'activate', [generation], [], seconds * 1000)
+      stopped.push(...stoppedGuests(job.guests, records))
       // A guest that has just been started anew has all of it.
       const waits = job.step.restarts === undefined ? waitingIn(records) : []
       for (const detail of waits) tools.report({ kind: 'waiting', detail })
@@ -174,7 +205,7 @@ async function activate(tools: Tools, job: Job, seconds: number): Promise<readon
       cut.push(host)
     }
   }
-  return cut
+  return { cut, stopped }
 }
 
 async function notStarted(tools: Tools, job: Job, error: unknown): Promise<StepEnd> {

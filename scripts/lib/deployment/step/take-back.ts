@@ -13,6 +13,8 @@ export interface Reverted {
   readonly state: 'reverted' | 'confirmed' | 'unknown'
   /** What is known, in a sentence. */
   readonly detail: string
+  /** The generation whose rollback the host keeps trying to finish. Absent if it is not stuck. */
+  readonly stuck?: string
 }
 
 /** How long a timer's work may take before its host counts as unknown; the units that it tells again are part of it. Seconds. */
@@ -39,7 +41,8 @@ function releaseHosts(job: Job, ends: readonly (readonly [string, Reverted])[], 
   return { state: 'reverted', detail: 'it has what was put back on pmxcfs' }
 }
 
-async function revertHost(tools: Tools, stage: Laid, until: number): Promise<Reverted> {
+/** `until`: when its timer fires, by the clock. */
+export async function revertHost(tools: Tools, stage: Laid, until: number): Promise<Reverted> {
   const { clock, report, session } = tools
   const { host } = stage
   const asked = await ask(tools, stage)
@@ -67,7 +70,7 @@ async function revertHost(tools: Tools, stage: Laid, until: number): Promise<Rev
   // The host answers again, but its timer has not finished: it says what is left.
   const last = state === 'reverting' ? await ask(tools, stage) : null
   if (last === null) return unknown(host, state)
-  return last.state === 'stuck' ? stillStuck(host, last.why) : last
+  return last.state === 'stuck' ? stillStuck(stage, last.why) : last
 }
 
 /** The host goes on by itself. What stood in its way, another ifreload or a lost quorum, may be over soon. */
@@ -86,12 +89,13 @@ async function ownTries(tools: Tools, stage: Laid, stuck: Stuck): Promise<Revert
   const last = (await ask(tools, stage)) ?? (isBack ? byItself : null)
   if (last?.state === 'reverted' && isBack) return { ...last, detail: `${last.detail}, not at the first try` }
   if (last !== null && last.state !== 'stuck') return last
-  return stillStuck(host, last?.why ?? stuck)
+  return stillStuck(stage, last?.why ?? stuck)
 }
 
-function stillStuck(host: string, why: Stuck): Reverted {
+function stillStuck({ host, generation }: Laid, why: Stuck): Reverted {
   return {
     state: 'unknown',
+    stuck: generation,
     detail: `cannot be taken back yet: ${why.what}; ${standsText(why)}; ${triesText(host, why)}. ${remedyFor(host, why)}`,
   }
 }

@@ -5,6 +5,7 @@ import type { Draft } from '../steps/draft.ts'
 import type { Order } from '../planner-options.ts'
 import type { Precedence } from './precedence.ts'
 import { type Demand, isEstablished, progress } from '../safety/progress.ts'
+import { losingAddress, movedGuests } from '../safety/stale-members.ts'
 import { groupIds, type World } from '../world.ts'
 
 /** Sets of steps after which it is tried to go on, at most and per kind of order: more than nine steps have. */
@@ -104,7 +105,14 @@ function safetyIn(world: World, drafts: readonly Draft[], { acceptOutage = [] }:
   const isMoved = (group: Id, { own }: Draft) => own.some((id) => moving.get(group)?.has(id))
   const changing = held.filter((group) => moving.get(group)?.size !== 0)
   const moved = new Map(drafts.map((draft) => [draft, changing.filter((group) => isMoved(group, draft))]))
-  const moves = (draft: Draft) => moved.get(draft) ?? []
+  // A guest's members go down with its old address, and come back with its files.
+  const guests = movedGuests(world, drafts)
+  const readdressed = (draft: Draft) => {
+    const hosts = [...losingAddress(draft), ...draft.writes.map(({ host }) => host)].filter((host) => guests.has(host))
+    const hasMember = (group: Id) => world.before.groups.get(group)?.members.some(({ host }) => hosts.includes(host))
+    return hosts.length === 0 ? [] : held.filter(hasMember)
+  }
+  const moves = (draft: Draft) => [...(moved.get(draft) ?? []), ...readdressed(draft)]
   const after = (done: ReadonlySet<Draft>) => {
     const now = progress(world, drafts, done)
     return (draft: Draft) =>

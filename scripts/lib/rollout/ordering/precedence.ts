@@ -7,6 +7,7 @@ import type { Draft } from '../steps/draft.ts'
 import { grouped } from '../grouped.ts'
 import { inCharge } from '../safety/in-charge.ts'
 import { foundations } from '../steps/new-guests.ts'
+import { needsAddress, readdressedIn, refersToAddress } from './readdressed.ts'
 import { restarted } from '../steps/restarts.ts'
 import type { World } from '../world.ts'
 
@@ -41,7 +42,10 @@ export function precedenceOf(world: World, drafts: readonly Draft[], last: reado
     canonicalJson([draft.service, draft.part, draft.kind === 'removed', under(draft).size > 0]),
   )
   const classes = [...byPart.values()].map((own) => classOf(world, own))
-  const isReadiedBy = readied(drafts)
+  const readdressed = readdressedIn(world, drafts)
+  const isRestartedBy = readied(drafts)
+  const isReadiedBy = (steps: readonly Draft[], others: readonly Draft[]) =>
+    isRestartedBy(steps, others) || needsAddress(readdressed, steps, others)
   const brought = broughtIn(world)
   const carried = new Map(
     drafts.map((draft) => [draft, draft.kind === 'changed' ? brought(draft) : carriedBy(world, draft)]),
@@ -76,6 +80,7 @@ export function precedenceOf(world: World, drafts: readonly Draft[], last: reado
     if (isReadiedBy(other.drafts, each.drafts)) return false
     if (isBefore(other, each) || isReadiedBy(each.drafts, other.drafts) || bids(each, other) || isSent(each, other))
       return true
+    if (refersToAddress(readdressed, each.drafts, other.drafts)) return true
     const [user, carrier] = each.leaves ? [other, each] : [each, other]
     if (each.leaves && !other.leaves && each.name === other.name) return !bids(other, each)
     return (each.leaves || !other.leaves) && user.drafts.some((draft) => uses(draft, all.get(carrier)))

@@ -29,6 +29,9 @@ export function reasons(
     ...(isFinal && siblings && jump.length === 0 ? finalReason(world, draft) : []),
     ...(draft.first === null ? [] : [draft.first]),
     ...draft.restarts.map(restartReason),
+    ...draft.readdresses.flatMap(({ guest, gains }) =>
+      gains.length === 0 ? [] : [`${guest} gets ${gains.join(', ')} before any file that names it`],
+    ),
     ...(draft.reach === 'cluster' ? [`${draft.part} is the same for all its hosts: one step`] : []),
     ...(raised(world, draft) ? [`${draft.part} carries a quorum: less important changes come first`] : []),
     ...(draft.move === null ? [] : inTurn(draft, draft.move)),

@@ -2,12 +2,13 @@
 import type { Group, Id } from '../../../../renderers/renderer.ts'
 import type { Draft } from '../steps/draft.ts'
 import type { World } from '../world.ts'
+import { movedGuests, staleMembers } from './stale-members.ts'
 
 export interface Progress {
   /** Whether the member is in place before the step: one that comes is when all its steps are done, one that leaves until its first. */
   isThere(id: Id): boolean
-  /** Members that the group had before and that are not there: gone with a lost host, or not in place yet. */
-  missing(group: Id): readonly Id[]
+  /** Members that the group had before and that are not there: gone with a lost host, not in place yet, or set up for an old address before or after `draft`. */
+  missing(group: Id, draft: Draft): readonly Id[]
   /**
    * What the group has and needs while `draft` is carried out. All of it has to hold. Until the last of its steps nobody can ask a member that the
    * old definition does not have: it cannot be up before its peers know it. So it does not count before.
@@ -27,18 +28,30 @@ export interface Demand {
 export function progress(world: World, all: readonly Draft[], done: ReadonlySet<Draft>): Progress {
   const begun = new Set([...done].flatMap((draft) => draft.own))
   const open = new Set(all.flatMap((draft) => (done.has(draft) ? [] : draft.own)))
+  const moved = movedGuests(world, all)
+  const toCome = moved.size === 0 ? [] : all.filter((draft) => !done.has(draft))
+  const stale = staleMembers(world, moved, toCome)
   const isThere = (id: Id) => {
-    if (world.gone.has(id)) return false
+    if (world.gone.has(id) || stale.has(id)) return false
     const [was, willBe] = [world.before.inPlace.has(id), world.after.inPlace.has(id)]
     if (was && willBe) return true
     return was ? open.has(id) && !begun.has(id) : willBe && begun.has(id) && !open.has(id)
   }
   return {
     isThere,
-    missing: (group) =>
-      (world.before.groups.get(group)?.members ?? [])
+    missing: (group, draft) => {
+      const others = toCome.filter((other) => other !== draft)
+      const staleAfter = staleMembers(world, moved, others)
+      return (world.before.groups.get(group)?.members ?? [])
         .map(({ id }) => id)
-        .filter((id) => world.gone.has(id) || (!world.before.inPlace.has(id) && !isThere(id))),
+        .filter(
+          (id) =>
+            world.gone.has(id) ||
+            stale.has(id) ||
+            staleAfter.has(id) ||
+            (!world.before.inPlace.has(id) && !isThere(id)),
+        )
+    },
     demands: (group, draft) => {
       const [before, after] = [world.before.groups.get(group), world.after.groups.get(group)]
       const ids = [before, after].flatMap((side) => side?.members.map(({ id }) => id) ?? [])

@@ -51,12 +51,13 @@ export function assembled(world: World, waves: readonly (readonly Draft[])[], or
         seconds: secondsOf(world, draft, [...gate, ...completes]),
         groups,
         gate,
-        missing: sorted(gate.flatMap((group) => now.missing(group))),
+        missing: sorted(gate.flatMap((group) => now.missing(group, draft))),
         whole: sorted([...gate, ...completes]),
         completes: sorted(completes),
         ways: ways.get(draft) ?? [],
         because: [...reasons(world, draft, all, order.last), ...canaryReason(draft, behind)],
         ...(restarted(draft.restarts).length === 0 ? {} : { restarts: restarted(draft.restarts) }),
+        ...(draft.readdresses.length === 0 ? {} : { readdresses: draft.readdresses }),
         ...(draft.move === null ? {} : { lockstep: lockstepOf(draft.move, draft) }),
       }
     })

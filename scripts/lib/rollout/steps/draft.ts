@@ -1,5 +1,5 @@
 /** Changes put together to steps, not yet in an order. */
-import type { Effect, Id, Layer, Move, Restart } from '../../../../renderers/renderer.ts'
+import type { AddressChange, Effect, Id, Layer, Move, Restart } from '../../../../renderers/renderer.ts'
 import { byCodeUnits, canonicalJson } from '../../bundle/canonical.ts'
 import type { Change } from '../../bundle/change.ts'
 import type { PartManifest } from '../../bundle/rendering.ts'
@@ -32,6 +32,8 @@ export interface Draft {
   readonly first: string | null
   /** Guests that are started anew by it, or would have to be. */
   readonly restarts: readonly Restart[]
+  /** Guests whose addresses it changes. */
+  readonly readdresses: readonly AddressChange[]
 }
 
 /** The drafts of one service's changes: one per host and part, or one where a part reaches the whole cluster or several hosts move together. */
@@ -101,6 +103,11 @@ function draftOf(
   const all = sharesOf(world, changes, last, told).map((share) => sparing(share, spared))
   const shares = chiefFirst(all, move)
   const restarts = restartsIn(shares)
+  const readdresses = shares.flatMap(({ effects }) => effects.flatMap((effect) => effect.readdresses ?? []))
+  const cutOff = [
+    ...restarted(restarts),
+    ...readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : [])),
+  ]
   const own = [...new Set(shares.flatMap((share) => membersOf(world, share.host, part)))].toSorted(byCodeUnits)
   const leaving = shares.flatMap((share) =>
     share.kind === 'removed' && !isLeft(share.changes) ? membersOf(world, share.host, part) : [],
@@ -116,12 +123,13 @@ function draftOf(
     kind: kinds.size === 1 ? (shares[0] as Share).kind : 'changed',
     writes: manifest.reach === 'cluster' ? clusterWrites(world, shares, stores) : shares.map(writeOf),
     own,
-    away: world.interruption([...interrupts, ...leaving, ...standingOn(world, restarted(restarts))]),
+    away: world.interruption([...interrupts, ...leaving, ...standingOn(world, cutOff)]),
     maxSeconds: Math.max(...shares.map((share) => seconds(share.effects))),
     unlike,
     move,
     first: manifest.reach === 'cluster' ? first : null,
     restarts,
+    readdresses,
   }
 }
 

@@ -32,6 +32,8 @@ function joined(steps: readonly Step[]): Joint {
   if (steps.length === 1) return { ...first, ids: [first.id], parts: [part] }
   const all = (ids: (step: Step) => readonly Id[]) => [...new Set(steps.flatMap(ids))].toSorted(byCodeUnits)
   const writes = steps.flatMap((step) => step.writes)
+  const restarts = all((step) => step.restarts ?? [])
+  const readdresses = steps.flatMap((step) => step.readdresses ?? [])
   return {
     ...first,
     ids: steps.map(({ id }) => id),
@@ -56,6 +58,8 @@ function joined(steps: readonly Step[]): Joint {
     whole: all(({ whole }) => whole),
     completes: all(({ completes }) => completes),
     ways: steps.flatMap(({ ways }) => ways),
+    ...(restarts.length === 0 ? {} : { restarts }),
+    ...(readdresses.length === 0 ? {} : { readdresses }),
     because: [...new Set(steps.flatMap(({ because }) => because))],
   }
 }

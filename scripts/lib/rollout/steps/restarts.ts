@@ -1,5 +1,7 @@
 /** Guests that a step starts anew: what that takes away, and what is left to a person. */
 import type { Effect, Id, Restart } from '../../../../renderers/renderer.ts'
+import { noWay } from '../refusal.ts'
+import type { Refusal } from '../rollout.ts'
 import type { Share } from './share.ts'
 import type { World } from '../world.ts'
 
@@ -22,6 +24,21 @@ export function restartsIn(shares: readonly Share[]): readonly Restart[] {
 /** Guests that are off for a while, by name. */
 export function restarted(restarts: readonly Restart[]): readonly string[] {
   return restarts.flatMap(({ guest, byHand }) => (byHand === true ? [] : [guest]))
+}
+
+/** Restarts that are left to a person, although the guest would be unreachable until then. */
+export function refusePostponed(step: {
+  readonly service: string
+  readonly part: string
+  readonly restarts: readonly Restart[]
+}): readonly Refusal[] {
+  return step.restarts
+    .filter(({ byHand, isRequired }) => byHand === true && isRequired === true)
+    .map(({ guest }) => {
+      const why = `${guest} moves to another network, and would be unreachable until its next restart`
+      const manual = `deploy without --postpone-restarts, and without "restart: false" in guests/${guest}.yaml`
+      return noWay(step.service, step.part, guest, why, manual)
+    })
 }
 
 /** Everything that stands on them. */

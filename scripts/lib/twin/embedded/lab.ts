@@ -16,7 +16,7 @@ import { formCluster } from './clustered.ts'
 import { furnish, simFolder } from './furnish.ts'
 import { hostKeyOf, installProxmox } from './installed.ts'
 import { letsRootIn } from './login.ts'
-import { followGuests, writeDefinition } from './made-guests.ts'
+import { followGuests, liveAddresses, writeDefinition } from './made-guests.ts'
 import { startNode, type EmbeddedNode, type StartedNode } from './node.ts'
 import { startProcesses } from './processes.ts'
 import { newKeyPair } from './server.ts'
@@ -98,10 +98,26 @@ export async function startEmbeddedLab({
   const trees = followTrees(shared, () => [...nodes.values()])
 
   const hostAt = (address: string, port: number) =>
-    [...nodes.values()].find(({ way, node: { folder: root }, places }) => {
-      const isBrought = way.addresses.includes(address) || linesOf(join(root, simFolder, 'routed')).includes(address)
-      return isBrought && isPlace(places, { address, port }) && listensAt(root, way.port).includes(port)
-    })
+    [...nodes].find(
+      ([
+        name,
+        {
+          way,
+          node: { folder: root },
+          places,
+        },
+      ]) => {
+        const guest = rendering.guests?.[name]
+        if (guest !== undefined)
+          return (
+            liveAddresses(guest, homes, way.addresses).includes(address) &&
+            places.some((place) => place.port === port) &&
+            listensAt(root, way.port).includes(port)
+          )
+        const isBrought = way.addresses.includes(address) || linesOf(join(root, simFolder, 'routed')).includes(address)
+        return isBrought && isPlace(places, { address, port }) && listensAt(root, way.port).includes(port)
+      },
+    )?.[1]
 
   const loopback = (port: number) =>
     new Promise<Duplex>((resolve, reject) => {

@@ -1,6 +1,6 @@
 /** Guests that the simulated pct and qm make: they are switched on and off with what their node says of them. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import type { NewGuest, PerHost } from '../../../../renderers/renderer.ts'
 import type { EmbeddedNode } from './node.ts'
 
@@ -31,6 +31,29 @@ export function followGuests(
       turns.set(name, (turns.get(name) ?? Promise.resolve()).then(turn))
     }
   }
+}
+
+/**
+ * The addresses at which a guest answers now, by its configuration on one of the `nodes`. A VM keeps those in [special:cloudinit] until its next start. `planned`:
+ * its addresses when the lab was started.
+ */
+export function liveAddresses(
+  guest: NewGuest,
+  nodes: readonly string[],
+  planned: readonly string[],
+): readonly string[] {
+  const file = join(guest.tool === 'pct' ? 'lxc' : 'qemu-server', `${guest.vmid}.conf`)
+  const path = nodes
+    .map((folder) => join(folder, 'etc/pve/nodes', basename(folder), file))
+    .find((each) => existsSync(each))
+  if (path === undefined) return planned
+  const sections = readFileSync(path, 'utf8').split(/^(?=\[)/m)
+  const booted = sections.filter((section, index) => index === 0 || section.startsWith('[special:cloudinit]')).join('')
+  const nics = new Map([...booted.matchAll(/^((?:net|ipconfig)\d+): (.*)/gm)].map(([, key, value]) => [key, value]))
+  for (const key of /^added: (.*)/m.exec(booted)?.[1]?.split(',') ?? []) nics.delete(key)
+  const addressesIn = (text: string): readonly string[] => text.match(/(?<=\bip6?=)[^/,]+/g) ?? []
+  const created = addressesIn(guest.commands.flat().join())
+  return [...addressesIn([...nics.values()].join()), ...planned.filter((address) => !created.includes(address))]
 }
 
 /** Nothing of them stands in a definition. */

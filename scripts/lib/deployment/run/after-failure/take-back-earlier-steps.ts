@@ -6,6 +6,7 @@ import { jointsOf } from '../../../rollout/steps/joint.ts'
 import { irreversibleIn } from '../../../rollout/steps/rollback.ts'
 import type { Rollout, Step } from '../../../rollout/rollout.ts'
 import { closed, stands, type Failed } from '../exit-code.ts'
+import { finishRollbacks, waitsForOldAddress } from './readdressed-guests.ts'
 import { carryOutAll } from '../waves.ts'
 import { bundleBetween } from '../../state/held.ts'
 import type { Begun, Progress, Run } from '../run.ts'
@@ -32,7 +33,7 @@ export async function takeBack(run: Begun, course: Course, failed: Failed): Prom
   const stay = `${steps} ${isOne ? 'stays' : 'stay'}`
   if (failed.hold !== undefined) return stands(ending, `${stay}: ${failed.hold}`)
   if (run.keep) return stands(ending, `${stay} (--keep)`)
-  if ([...progress.ends.values()].some(isOpen)) {
+  if ([...progress.ends.values()].some((end) => isOpen(end, confirmed))) {
     return stands(ending, `${stay}: while the failed step is not known to be undone, nothing else is touched`)
   }
   // Whether the daemon ran before, and with what besides these files, is not written down anywhere: stopping it could stop somebody's own.
@@ -56,7 +57,10 @@ export async function takeBack(run: Begun, course: Course, failed: Failed): Prom
   if (again === null && stuck.length === 0) {
     const irreversible = irreversibleIn(confirmed)
     const except = irreversible.length === 0 ? '' : `, except for ${irreversible.join('; ')}`
-    return closed(ending, `${steps} ${isOne ? 'was' : 'were'} taken back: all hosts are as before${except}`)
+    const last = await finishRollbacks(run, course, confirmed, failed)
+    if ([...progress.ends.values()].some((end) => isOpen(end)))
+      return stands(last.ending, `${steps} ${isOne ? 'was' : 'were'} taken back`)
+    return closed(last.ending, `${steps} ${isOne ? 'was' : 'were'} taken back: all hosts are as before${except}`)
   }
   if (again === null)
     return stands(ending, `of ${steps}, ${stuck.map(({ id }) => id).join(', ')} could not be taken back completely`)
@@ -66,9 +70,12 @@ export async function takeBack(run: Begun, course: Course, failed: Failed): Prom
   return stands(again.hold === undefined ? ending : both, why)
 }
 
-/** Whether a host may still hold what the step brought. */
-function isOpen(end: StepEnd): boolean {
-  return end.kind === 'undone' && Object.values(end.hosts).some(({ state }) => state !== 'reverted')
+/** Whether a host may still hold what the step brought. A guest that only waits for the rollback of one of the `confirmed` steps does not count. */
+function isOpen(end: StepEnd, confirmed: readonly Step[] = []): boolean {
+  if (end.kind !== 'undone') return false
+  return Object.entries(end.hosts).some(
+    ([host, each]) => each.state !== 'reverted' && !waitsForOldAddress(confirmed, host, each),
+  )
 }
 
 /** Every group that the rollout touched has to be healthy for its soak first. */

@@ -1,7 +1,8 @@
 #!/bin/sh
 # qm and pct, as far as they set what a guest is to have: a stand-in by the rules of qemu-server 9.2.6 and pve-container 6.1.10. Which of the two it is its name says.
-#   set VMID --KEY VALUE … [--delete KEY,…]
+#   set VMID --KEY VALUE … [--delete KEY,…] [--revert KEY,…]
 # A guest runs while run/guests/VMID is there. What cannot be changed of a running one waits below [PENDING], or [pve:pending] for a container.
+# The old ipconfigN of a running VM is kept below [special:cloudinit]. With run/sim/fails-to-hotplug a new mount point stays pending, and the call fails.
 set -fu
 R=${QUORATE_ROOT-}
 NL='
@@ -73,12 +74,14 @@ new_volume() {
   value=$storage:vm-$vmid-disk-$number,${1#*,},size=${size#*:}G
 }
 
-changes='' gone='' digest=
+changes='' gone='' reverted='' digest=
 while [ $# -gt 0 ]; do
   case $1 in --?*) key=${1#--} ;; *) refuse '400 too many arguments' ;; esac
   [ $# -ge 2 ] || refuse "Option $key requires an argument"
   if [ "$key" = delete ]; then
     gone=$2
+  elif [ "$key" = revert ]; then
+    reverted=$2
   elif [ "$key" = digest ]; then
     digest=$2
   else
@@ -86,7 +89,7 @@ while [ $# -gt 0 ]; do
     value=$2
     # "STORE:GIB" stands for a new volume.
     case $program:$key:${2%%,*} in pct:mp*:*:*[!0-9]*) ;; pct:mp*)
-      new_volume "$2"
+      [ -e "$R/run/sim/fails-to-hotplug" ] || new_volume "$2"
       ;;
     esac
     changes=$changes$key:\ $value$NL
@@ -94,16 +97,21 @@ while [ $# -gt 0 ]; do
   shift 2
 done
 case $program:,$gone, in pct:*,memory,* | pct:*,rootfs,* | pct:*,ostype,* | *:*,unprivileged,*) refuse "unable to delete required option '$gone'" ;; esac
-[ -n "$changes$gone" ] || refuse 'no options specified'
+[ -n "$changes$gone$reverted" ] || refuse 'no options specified'
 [ -z "$digest" ] || [ "$digest  -" = "$(sha1sum <"$conf")" ] || refuse 'detected modified configuration - file changed by other user? Try again.'
 locked=$(sed -n '/^\[/q;s/^lock: *//p' "$conf")
 [ -z "$locked" ] || refuse "$what is locked ($locked)"
 if [ -e "$R/run/guests/$vmid" ]; then runs=1; else runs=0; fi
+# With run/sim/fails-to-set the task fails, and the command exits 0, as "pvesh set" does.
+[ ! -e "$R/run/sim/fails-to-set" ] || { cat "$R/run/sim/fails-to-set" >&2; exit 0; }
+stuck=
+[ "$runs" = 0 ] || [ ! -e "$R/run/sim/fails-to-hotplug" ] || stuck=$(printf '%s' "$changes" | sed -n 's/^\(mp[0-9]*\):.*/\1/p' | head -n 1)
 
 # Proxmox VE writes the keys in order, what waits behind them, and the snapshots last.
 # shellcheck disable=SC2016 # awk's own variables
-text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "program=$program" '
+text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "reverted=$reverted" -v "stuck=$stuck" -v "program=$program" '
   function at_once(key) {
+    if (key == stuck) return 0
     if (key ~ /^(description|onboot|startup|protection|tags|hostname|name|net[0-9]+)$/) return 1
     return program == "pct" ? key ~ /^(cores|memory|swap)$/ || (key ~ /^mp[0-9]+$/ && !(key in own)) : key ~ /^(usb|ipconfig)[0-9]+$/
   }
@@ -112,7 +120,14 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "program=
     delete leaves[key]
     if (is && (key in own) && own[key] == text) return
     if (runs && !at_once(key)) { if (is) waits[key] = text; else if (key in own) leaves[key]; return }
+    if (runs && key ~ /^ipconfig/) keep_booted(key, is, text)
     if (is) own[key] = text; else delete own[key]
+  }
+  function keep_booted(key, is, text) {
+    if (key in booted) { if (is && booted[key] == text) delete booted[key] }
+    else if (key in added) { if (!is) delete added[key] }
+    else if (key in own) booted[key] = own[key]
+    else if (is) added[key]
   }
   function sorted(list, names,   key, count, i, other) {
     for (key in list) names[++count] = key
@@ -125,6 +140,7 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "program=
   }
   FILENAME == "-" { key = $0; sub(/:.*/, "", key); change(key, 1, substr($0, length(key) + 3)); next }
   /^\[(PENDING|pve:pending)\]/ { part = "waits"; next }
+  /^\[special:cloudinit\]/ { part = "booted"; next }
   /^\[/ { part = "snapshots" }
   part == "snapshots" { rest = rest $0 "\n"; next }
   /^#/ { comment = comment $0 "\n"; next }
@@ -134,10 +150,14 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "program=
     text = substr($0, length(key) + 2)
     sub(/^ +/, "", text)
     if (part == "") own[key] = text
+    else if (part == "booted" && key == "added") { count = split(text, names, /,/); for (i = 1; i <= count; i++) added[names[i]] }
+    else if (part == "booted") booted[key] = text
     else if (key == "delete") { count = split(text, names, /,/); for (i = 1; i <= count; i++) leaves[names[i]] }
     else waits[key] = text
   }
   END {
+    count = split(reverted, names, /,/)
+    for (i = 1; i <= count; i++) { delete waits[names[i]]; delete leaves[names[i]] }
     count = split(gone, names, /,/)
     for (i = 1; i <= count; i++) change(names[i], 0, "")
     printf "%s", comment
@@ -152,9 +172,17 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "program=
     if (count > 0 || list != "") print (program == "pct" ? "\n[pve:pending]" : "\n[PENDING]")
     if (list != "") print "delete: " list
     for (i = 1; i <= count; i++) print names[i] ": " waits[names[i]]
+    split("", names)
+    count = sorted(added, names)
+    for (i = 1; i <= count; i++) booted["added"] = (i > 1 ? booted["added"] "," : "") names[i]
+    split("", names)
+    count = sorted(booted, names)
+    if (count > 0) print "\n[special:cloudinit]"
+    for (i = 1; i <= count; i++) print names[i] ": " booted[names[i]]
     if (rest != "") printf "\n%s", rest
   }' "$conf" -) || exit 255
 if ! printf '%s\n' "$text" | tee "$conf.tmp.$$" >/dev/null 2>&1 || ! mv -f "$conf.tmp.$$" "$conf"; then
   refuse "unable to open file '$conf.tmp.$$' - Permission denied"
 fi
+[ -z "$stuck" ] || refuse_value "$stuck" "unable to hotplug $stuck: $(cat "$R/run/sim/fails-to-hotplug")"
 printf 'update %s %s:%s\n' "$what" "$vmid" "$(printf '%s' " $changes" | tr '\n' ' ')"

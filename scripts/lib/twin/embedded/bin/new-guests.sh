@@ -142,10 +142,11 @@ create() {
 # What has waited for the next start holds from here on. A disk is as large as it is, whatever was written down of it when the change was made
 # (LXC/Config.pm apply_pending_mountpoint).
 apply_pending() {
-  grep -qE '^\[(PENDING|pve:pending)\]' "$conf" || return 0
+  grep -qE '^\[(PENDING|pve:pending|special:cloudinit)\]' "$conf" || return 0
   awk '
     function volume(text) { sub(/,.*/, "", text); return text }
-    /^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : "snapshot" }
+    /^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : $0 ~ /^\[special:cloudinit\]/ ? "cloudinit" : "snapshot" }
+    part == "cloudinit" { next }
     part == "snapshot" { rest = rest $0 "\n"; next }
     !/^[a-z][a-z_]*[0-9]*:/ { next }
     {

@@ -1,0 +1,33 @@
+/** How the NICs of a guest differ between two of its configurations. */
+import type { AddressChange } from '../../renderer.ts'
+
+/** By key. A NIC is "card/vmbr0" → "gw=10.0.1.1,ip=10.0.1.60/24,mtu=1400". */
+type GuestConfig = ReadonlyMap<string, string>
+
+/** The keys of NICs that are added, are removed, or get another address or gateway. The MTU is not counted, because Proxmox VE applies it at once. */
+export function changedNics(old: GuestConfig, next: GuestConfig): readonly string[] {
+  const withoutMtu = (nic: string | undefined) => nic?.replace(/,?mtu=\d+/, '')
+  const keys = new Set([...nicKeys(old), ...nicKeys(next)])
+  return [...keys].filter((key) => withoutMtu(old.get(key)) !== withoutMtu(next.get(key)))
+}
+
+/** Whether a NIC moves from one bridge to another. */
+export function changesBridge(old: GuestConfig, next: GuestConfig): boolean {
+  return nicKeys(old).some((key) => !next.has(key)) && nicKeys(next).some((key) => !old.has(key))
+}
+
+/** Null if the guest keeps its addresses. */
+export function addressChange(guest: string, old: GuestConfig, next: GuestConfig): AddressChange | null {
+  const [before, after] = [addressesIn(old), addressesIn(next)]
+  const gains = after.filter((address) => !before.includes(address))
+  const loses = before.filter((address) => !after.includes(address))
+  return gains.length + loses.length === 0 ? null : { guest, gains, loses }
+}
+
+function nicKeys(config: GuestConfig): readonly string[] {
+  return [...config.keys()].filter((key) => key.startsWith('card/'))
+}
+
+function addressesIn(config: GuestConfig): readonly string[] {
+  return nicKeys(config).flatMap((key) => config.get(key)?.match(/(?<=\bip6?=)[^/,]+/g) ?? [])
+}
