@@ -38,7 +38,7 @@ export const plantedFaults: readonly (readonly [name: string, code: string, inst
   ['who joined earlier is not interrupted', 'world.before.inPlace.has(id) || «now.isThere(id)»', 'false'],
   ['groups are not gated', 'margin.group).filter((group) => «!below.includes(group)»)', 'false'],
   ['what stands in is not gated', 'isTouched(member, draft) || «leaned.has(member.id)»', 'false'],
-  ['those who are missing are asked for', 'sorted(gate.flatMap((group) => «now.missing(group)»))', '[]'],
+  ['those who are missing are asked for', 'sorted(gate.flatMap((group) => «now.missing(group, draft)»))', '[]'],
   ['a host that was lost still counts', 'if («world.gone.has(id)») return false', 'false'],
   ['a group that lost hosts brought down has nothing to lose', 'demand(before, (id) => «world.before.inPlace.has(id)»)', 'world.before.inPlace.has(id) && !world.gone.has(id)'],
   ['lost hosts take nothing with them', 'interruption(lost.flatMap((host) => «[...losses.get(host) ?? []]»))', '[]'],

@@ -88,7 +88,7 @@ withCluster(
     await backedUp(cluster, 'qemu-server', originals['qemu-server'])
     const run: Cluster['commands']['run'] = (host, words) => {
       if (!words.includes('--archive')) return cluster.commands.run(host, words)
-      cluster.write('etc/pve/nodes/pve3/qemu-server/900000000.conf', '')
+      cluster.write('etc/pve/nodes/pve3/qemu-server/900000000.conf', 'memory: 128\n')
       return Promise.resolve({ exit: 255, stdout: 'vma: restore failed - short read', stderr: '' })
     }
     assert.match((await tried(cluster, { commands: { ...cluster.commands, run } })).failure?.what ?? '', 'short read')

@@ -49,10 +49,10 @@ export async function restore(commands: Commands, copy: Copy, backup: Backup): P
   printed(node, `the restore of ${volume}`, answer)
 }
 
-/** A failed restore of a VM leaves a configuration file without any settings, and so without this run's mark (qemu-server 9.2.6). It names no disk. */
+/** A failed restore of a VM leaves a configuration file that is empty or has only "memory: 128", and so lacks this run's mark (qemu-server 9.2.6). It names no disk. */
 async function removeEmpty(commands: Commands, copy: Copy): Promise<void> {
   const { exit, stdout } = await commands.ask(copy.node, ['cat', fileOf(copy)])
-  if (exit !== 0 || configIn(stdout).some(([key]) => key !== 'lock')) return
+  if (exit !== 0 || configIn(stdout).some(([key, value]) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128')) return
   await commands.run(copy.node, ['rm', '-f', fileOf(copy)])
 }
 
