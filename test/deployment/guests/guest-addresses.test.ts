@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
+import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import { closing } from '../../tools/closing.ts'
 import { succeeded } from '../../tools/succeeded.ts'
 import { startBench, type Bench } from '../bench.ts'
@@ -85,7 +86,16 @@ test('a VM keeps its host keys, and gets its address by a restart that can be ro
     await bench.lab.clock.sleep(10_000)
 
     const first = boot()
-    await succeeded(bench.deploy(vm(120), from(vm(110))))
+    const keys = 'etc/pve/quorate/guests/110.keys'
+    rmSync(fileOn(bench, 'pve1', keys))
+    // It takes a while to boot.
+    const report = (event: Event) => {
+      if (event.kind !== 'phase' || event.phase !== 'armed' || event.step !== 1) return
+      bench.lab.node('wiki').refuse()
+      void bench.lab.clock.sleep(60_000).then(() => bench.lab.node('wiki').accept())
+    }
+    await succeeded(bench.deploy(vm(120), { ...from(vm(110)), report }))
+    assert.match(read(bench, 'pve1', keys), /^ssh-ed25519 \S+$/m)
     assert.is.not(boot(), first)
     assert.not.match(conf(), 'special:cloudinit')
     assert.is(read(bench, 'wiki', 'etc/cloud/templates/hosts.debian.tmpl'), read(bench, 'wiki', 'etc/hosts'))

@@ -46,10 +46,13 @@ tell_addresses() {
 tell_own() {
   ask='cat /etc/ssh/ssh_host_*_key.pub'
   case $1 in
-  pct) keys=$(timeout -k 2 20 pct exec "$2" -- sh -c "$ask" 2>&1 </dev/null) ;;
+  pct)
+    keys=$(timeout -k 2 60 pct exec "$2" -- sh -c "$ask" 2>&1 </dev/null)
+    [ $? -ne 124 ] || keys='pct exec did not finish within 60 s, so the node may be overloaded'
+    ;;
   *)
     # {"exitcode": 0, "out-data": "ssh-ed25519 AAAA… root@vm\nssh-rsa …"}. Without an agent there is what cloud-init said when the VM was made.
-    keys=$(timeout -k 2 20 qm guest exec "$2" -- sh -c "$ask" 2>&1 </dev/null)
+    keys=$(timeout -k 2 60 qm guest exec "$2" -- sh -c "$ask" 2>&1 </dev/null)
     case $keys in *'"out-data"'*) keys=$(printf '%s\n' "$keys" | sed -n 's/.*"out-data" *: *"\([^"]*\)".*/\1/p' | sed 's/\\n/\n/g') ;; esac
     case $keys in ssh-* | ecdsa-*) ;; *) [ ! -f "$R/etc/pve/quorate/guests/$2.keys" ] || keys=$(cat "$R/etc/pve/quorate/guests/$2.keys") ;; esac
     ;;

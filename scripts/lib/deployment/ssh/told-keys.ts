@@ -16,7 +16,8 @@ export type Told =
   /** Another node has it. */
   | { readonly kind: 'elsewhere'; readonly node: string }
 
-const askMs = 30_000
+/** pct and qm get 60 s, because they need more than 20 s on a busy node. */
+const askMs = 75_000
 
 /** Asks a node. Throws a FailureError where no node has the guest, or where the one that has cannot tell. */
 export async function toldKeys(host: string, { tool, vmid }: Guest, node: string, remote: Remote): Promise<Told> {

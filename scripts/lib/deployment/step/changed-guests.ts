@@ -5,6 +5,7 @@ import type { Bundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import type { Joint } from '../../rollout/steps/joint.ts'
 import type { GroupView } from '../groups/groups.ts'
+import { keepHostKeys, saveHostKeys } from '../guests/keep-host-keys.ts'
 import type { Fields } from '../host/host-side.ts'
 import { runOn } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
@@ -64,18 +65,38 @@ export function stoppedGuests(guests: readonly ChangedGuest[], records: readonly
   return guests.flatMap(({ host, vmid }) => (vmids.includes(vmid) ? [host] : []))
 }
 
+export interface ReconfiguredVm {
+  readonly host: string
+  readonly vmid: number
+  /** The node that changes its configuration. */
+  readonly node: string
+}
+
 /** VMs with `create` whose NICs these files change. cloud-init takes them for new instances at their next boot. */
-export function reconfiguredVms({ target, facts }: Course, files: readonly SharedFile[]): readonly string[] {
+export function reconfiguredVms({ target, facts }: Course, files: readonly SharedFile[]): readonly ReconfiguredVm[] {
   const nics = (text = '') =>
     text
       .match(/^card\/.*/gm)
       ?.toSorted()
       .join()
-  const vmids = files
+  return files
     .filter(({ host, path, text }) => nics(text) !== nics(facts.get(host)?.texts[path]))
-    .flatMap(({ path }) => /\/qemu-server\/(\d+)\.conf$/.exec(path)?.[1] ?? [])
-  if (vmids.length === 0) return []
-  return Object.entries(target.guests ?? {}).flatMap(([host, { vmid }]) => (vmids.includes(String(vmid)) ? [host] : []))
+    .flatMap(({ host: node, path }) =>
+      Object.entries(target.guests ?? {}).flatMap(([host, { vmid }]) =>
+        path.endsWith(`/qemu-server/${vmid}.conf`) ? [{ host, vmid, node }] : [],
+      ),
+    )
+}
+
+/** A VM that is switched off, or whose wrong address is being fixed, does not stop the step. */
+export async function preserveHostKeys(session: Session, vm: ReconfiguredVm): Promise<void> {
+  const isReachable = await runOn(vm.host, session, [['true']]).then(
+    () => true,
+    () => false,
+  )
+  if (!isReachable) return
+  await keepHostKeys(session, vm.host)
+  await saveHostKeys(session, vm.host, vm)
 }
 
 /** Without the probes that need a guest which moves to another address, until both the guest and the member have their new files. */

@@ -69,7 +69,7 @@ function votesAtRisk({ groups, layer }: Change): Step['groups'] {
 }
 
 function waiting(step: Change, views: readonly GroupView[]): readonly Probe[] {
-  const written = new Set(step.writes.map(({ host }) => host))
+  const written = new Set([...step.writes.map(({ host }) => host), ...(step.restarts ?? [])])
   return views.flatMap(({ group, members }) =>
     members
       .filter(({ id, host }) => written.has(host) || step.interrupts.includes(id) || step.completes.includes(group.id))

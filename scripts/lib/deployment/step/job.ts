@@ -12,6 +12,7 @@ import {
   reconfiguredVms,
   withoutMovedPeers,
   type ChangedGuest,
+  type ReconfiguredVm,
 } from './changed-guests.ts'
 import { withCopies } from './files/copies.ts'
 import { viewOf, type GroupView } from '../groups/groups.ts'
@@ -54,7 +55,7 @@ export interface Job {
   readonly nodes: readonly string[]
   readonly guests: readonly ChangedGuest[]
   /** VMs that have to keep their SSH host keys, because their NICs change. */
-  readonly reconfiguredVms: readonly string[]
+  readonly reconfiguredVms: readonly ReconfiguredVm[]
 }
 
 /** `before`: how often the step was tried before. Throws a FailureError where a file is not as it was before. */
@@ -83,7 +84,11 @@ export async function jobOf(session: Session, course: Course, step: Joint, befor
         return ownView(host, probes, acts, isBare(course, host, step.parts))
       }),
       ...(step.restarts ?? []).map((guest) =>
-        restartedView(guest, losesAddress(guest) === true ? null : heldBy(course, guest)),
+        restartedView(
+          guest,
+          course.target.hosts[guest]?.way.guest?.tool ?? 'pct',
+          losesAddress(guest) === true ? null : heldBy(course, guest),
+        ),
       ),
     ],
     gate: viewsOf(course, step.gate, () => [...step.missing, ...readdressedMembers(step)]),

@@ -2,9 +2,7 @@
 import type { Entry } from '../../bundle/entry.ts'
 import { FailureError } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
-import { keepHostKeys } from '../guests/keep-host-keys.ts'
-import { runOn } from '../host/probe.ts'
-import { restartFailedUnits, stoppedGuests } from './changed-guests.ts'
+import { preserveHostKeys, restartFailedUnits, stoppedGuests } from './changed-guests.ts'
 import { waitingIn } from '../state/guest-options.ts'
 import { isDisturbance, overwritten } from './files/shared-files.ts'
 import { confirm } from './confirm.ts'
@@ -151,7 +149,7 @@ async function prepare(tools: Tools, job: Job, ha: HaWindow): Promise<Ready> {
   }
   // Before the gate, whose facts have to be fresh: an address that does not answer takes its time.
   const doors = await doorsOf(session, job.step)
-  await allOf(job.reconfiguredVms, (vm) => keepKeysIfReachable(tools, vm))
+  await allOf(job.reconfiguredVms, (vm) => preserveHostKeys(session, vm))
   await passGate(tools, job)
   tell(tools, job, 'gated', job.gate.length === 0 ? 'no group is touched' : `${namesOf(job.gate)} ${how(job)}`)
   const time = await timeFor(tools, job, ha)
@@ -159,15 +157,6 @@ async function prepare(tools: Tools, job: Job, ha: HaWindow): Promise<Ready> {
   if (ha.isOpen()) await passGate(tools, job)
   ha.refuseLate()
   return { ...time, doors }
-}
-
-/** For a VM that quorate did not create. One that is switched off, or whose wrong address is being fixed, must not stop the step. */
-async function keepKeysIfReachable({ session }: Tools, vm: string): Promise<void> {
-  const isReachable = await runOn(vm, session, [['true']]).then(
-    () => true,
-    () => false,
-  )
-  if (isReachable) await keepHostKeys(session, vm)
 }
 
 function namesOf(views: readonly GroupView[]): string {
