@@ -26,6 +26,11 @@ export const probing =
     ['said', base64((stdout + stderr).repeat(input.length))],
   ]
 
+/** An answer to `ask`. */
+export const answering = ({ exit = 0, stdout = '', stderr = '' }: Partial<Answered>): readonly Fields[] => [
+  ['ended', String(exit), base64(stdout), base64(stderr)],
+]
+
 /** The clock moves only when the code under test sleeps. */
 export function scriptedHosts(script: Script, hosts: readonly string[] = ['n1', 'n2', 'n3']) {
   const verbs: string[] = []
@@ -35,7 +40,7 @@ export function scriptedHosts(script: Script, hosts: readonly string[] = ['n1', 
     const input = lines.slice(1, -2).map((line) => line.split('\t'))
     // Code that has lost its way out of a loop would never yield to a timeout.
     if (verbs.push(verb) > 5000) throw new Error(`the calls of "${verb}" do not end`)
-    const scripted = script[verb] ?? (verb === 'probe' ? probing({}) : [])
+    const scripted = script[verb] ?? { probe: probing({}), ask: answering({}) }[verb] ?? []
     const records = typeof scripted === 'function' ? scripted({ host, words, input }) : scripted
     return [...records, ['end']].map((record) => `${record.join('\t')}\n`).join('')
   }

@@ -15,6 +15,9 @@ export const table: Table = {
     ['refuseDisk', 'renderers/daemons/daemons', 'files cannot be laid out, that is said'],
     ['refusals', 'needs a machine that allows namespaces and denies mounts in them'],
   ],
+  'cluster/backups.ts': [
+    ['runningOn', 'deployment/refusals/cluster', 'a list of guests that is cut off'],
+  ],
   'cluster/finish-moves.ts': [
     ['finish', 'deployment/refusals/cluster', 'a join of an earlier run that'],
   ],

@@ -3,6 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { renderers } from '../../../renderers/index.ts'
+import { backupsOf, runningOn } from '../../../scripts/lib/deployment/cluster/backups.ts'
 import { finishMoves } from '../../../scripts/lib/deployment/cluster/finish-moves.ts'
 import { form } from '../../../scripts/lib/deployment/cluster/form.ts'
 import type { Formation } from '../../../scripts/lib/deployment/cluster/formation.ts'
@@ -11,7 +12,7 @@ import { findWay, makeWay, type ReplaceRequest } from '../../../scripts/lib/depl
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { smallRendering } from '../labs/small-lab.ts'
-import { base64, probing, scriptedHosts, type Call, type Script } from '../scripted-hosts.ts'
+import { answering, base64, probing, scriptedHosts, type Call, type Script } from '../scripted-hosts.ts'
 
 const member = (id: number) => ({
   host: `n${id}`,
@@ -64,7 +65,7 @@ test('no node joins while /etc/pve is read-only on its peer', async () => {
 
 test('a node does not join if root cannot log in to its peer', async () => {
   const key = [['key', base64('ssh-rsa AAAA')]]
-  const hosts = scriptedHosts({ 'cluster-key': key, probe: probing({ exit: 255, stderr: 'Permission denied' }) })
+  const hosts = scriptedHosts({ 'cluster-key': key, ask: answering({ exit: 255, stderr: 'Permission denied' }) })
   await assertRefused(join(hosts, n2, n1, ['n1']), /^root of n2 cannot log in to n1 .*: Permission denied/)
   assert.is(count(hosts.verbs, 'cluster-move'), 0)
 })
@@ -116,6 +117,18 @@ test('a node is not replaced while the old server answers over SSH', () =>
     findWay(replacing({ probe: probing({}) }).request),
     'the old n2 still runs: it answers n1 at 192.0.2.99',
   ))
+
+test('a node is not replaced while the old server accepts a connection and then hangs', () =>
+  assertRefused(findWay(replacing({ probe: probing({ exit: 124 }) }).request), 'the old n2 still runs'))
+
+test('a timeout of pvesh is not taken for a cluster without running guests or backups', async () => {
+  const { session } = scriptedHosts({ ask: answering({ exit: 124 }) })
+  await assertRefused(runningOn(session, 'n1'), 'pvesh get /cluster/resources failed (exit 124): timed out')
+  assert.equal((await backupsOf(session, ['n1'], ['110'])).silent, ['n1: timed out'])
+})
+
+test('a list of guests that is cut off is not taken for an empty one', () =>
+  assertRefused(runningOn(scriptedHosts({ ask: answering({ stdout: '[{"vmid":' }) }).session, 'n1'), 'not a JSON list'))
 
 test('a node is not replaced if the new server does not answer', () => {
   const down = new FailureError({ what: 'timed out', where: 'n2', now: '-', next: '-' }, 4)

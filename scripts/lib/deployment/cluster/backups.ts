@@ -1,7 +1,9 @@
 /** What a living node knows of guests: the newest backup of each that it gets at, and which run. */
 import { clipped } from '../host/clip.ts'
-import { runOn } from '../host/probe.ts'
+import { printed } from '../host/commands.ts'
+import { garbled } from '../host/garbled.ts'
 import type { Session } from '../host/session.ts'
+import { askProxmox } from './ask-proxmox.ts'
 
 export interface Backup {
   /** "pbs1:backup/ct/110/2026-12-01T02:30:00Z". */
@@ -29,11 +31,11 @@ export async function backupsOf(session: Session, living: readonly string[], ids
   const silent: string[] = []
   const listed = async (node: string, path: string, words: readonly string[]): Promise<readonly Fields[]> => {
     const run = ['pvesh', 'get', `/nodes/${node}/storage${path}`, '--content', 'backup', ...words]
-    const [answer] = await runOn(node, session, [[...run, '--output-format', 'json']])
-    const list = answer?.exit === 0 ? listIn(answer.stdout) : null
+    const answer = await askProxmox(session, node, [...run, '--output-format', 'json'])
+    const list = answer.exit === 0 ? listIn(answer.stdout) : null
     if (list === null)
       silent.push(
-        `${node}${path.split('/')[1] === undefined ? '' : `, ${path.split('/')[1]}`}: ${clipped(answer?.stderr.trim() || 'no list', 200)}`,
+        `${node}${path.split('/')[1] === undefined ? '' : `, ${path.split('/')[1]}`}: ${clipped(answer.stderr.trim() || 'no list', 200)}`,
       )
     return list ?? []
   }
@@ -60,12 +62,12 @@ export async function backupsOf(session: Session, living: readonly string[], ids
   return { newest: new Map([...newest].map(([id, { volume, on }]) => [id, { volume, on }])), silent }
 }
 
-/** VMIDs of guests that run, on whatever node; none where that is not known. */
+/** VMIDs of guests that run, on whatever node. Throws a FailureError if that is not known. */
 export async function runningOn(session: Session, node: string): Promise<ReadonlySet<string>> {
   const run = ['pvesh', 'get', '/cluster/resources', '--type', 'vm', '--output-format', 'json']
-  const [answer] = await runOn(node, session, [run])
-  const guests = answer?.exit === 0 ? listIn(answer.stdout) : null
-  return new Set((guests ?? []).flatMap(({ vmid, status }) => (status === 'running' ? [String(vmid)] : [])))
+  const guests = listIn(printed(node, 'pvesh get /cluster/resources', await askProxmox(session, node, run)))
+  if (guests === null) throw garbled(node, 'its list of guests is not a JSON list')
+  return new Set(guests.flatMap(({ vmid, status }) => (status === 'running' ? [String(vmid)] : [])))
 }
 
 type Fields = Readonly<Record<string, unknown>>

@@ -4,8 +4,8 @@ import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import { text } from '../host/host-side.ts'
 import { lookAt } from '../state/inspect.ts'
-import { runOn } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
+import { askProxmox } from './ask-proxmox.ts'
 import { beginMove, ended } from './move.ts'
 import { leaveCluster } from './leave.ts'
 
@@ -83,9 +83,9 @@ async function introduce(
     if (tried > 0) await clock.sleep(pauseMs)
     // Each time anew: while the peer's /etc/pve comes back, what was written there may be gone.
     await session.write(peer, 'cluster-let', [], [['let', Buffer.from(key).toString('base64')]], 30_000)
-    const [answer] = await runOn(node, session, [[...login, 'pvecm', 'apiver']])
-    if (answer?.exit === 0) return
-    said = answer?.stderr.trim().split('\n').at(-1) ?? ''
+    const answer = await askProxmox(session, node, [...login, 'pvecm', 'apiver'])
+    if (answer.exit === 0) return
+    said = answer.stderr.trim().split('\n').at(-1) ?? ''
   }
   await forget(session, node)
   throw new FailureError(

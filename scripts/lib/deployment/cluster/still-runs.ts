@@ -56,7 +56,10 @@ function loginTo(node: string, address: string): readonly string[] {
   return ['ssh', ...all.flatMap((option) => ['-o', option]), `root@${address}`, 'true']
 }
 
-/** ssh(1) ends with 255 for what went wrong before anybody was let in; and nobody is asked for a key before the host has shown its own. */
+/**
+ * ssh(1) tries a login only after it has checked the host key. ConnectTimeout ends everything before that, so a command that runs into the probe's time limit
+ * (124) has reached a server that is slow to log in, such as one whose /etc/pve hangs.
+ */
 function isThere(answer: Answered | undefined): boolean {
-  return answer !== undefined && (answer.exit === 0 || answer.stderr.includes('Permission denied'))
+  return answer !== undefined && ([0, 124].includes(answer.exit) || answer.stderr.includes('Permission denied'))
 }
