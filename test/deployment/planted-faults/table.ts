@@ -723,6 +723,7 @@ export const table: Table = {
   ],
   'upkeep/guests.ts': [
     ['guestsOn', 'deployment/upkeep/upkeep', 'moves without a limit, another release, a'],
+    ['untilNone', 'deployment/refusals/upkeep', 'a guest that does not shut down'],
   ],
   'upkeep/note.ts': [
     ['noteIn', 'deployment/refusals/upkeep', 'a damaged record of an update is'],

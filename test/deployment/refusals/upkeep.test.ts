@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { conditionOf } from '../../../scripts/lib/deployment/upkeep/condition.ts'
 import { demandSpare } from '../../../scripts/lib/deployment/upkeep/gate.ts'
+import { clearNode, guestsOn } from '../../../scripts/lib/deployment/upkeep/guests.ts'
 import type { UpkeepRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
 import { finishTurn, openTurn } from '../../../scripts/lib/deployment/upkeep/turn.ts'
 import { hastyClock } from '../labs/stand-in-cluster.ts'
@@ -53,6 +54,31 @@ test('an interrupted update does not continue if apt would now remove a needed p
 test('a host is not rebooted if that takes a group below its minimum', async () => {
   await demandSpare(hostsSaying(running), 'n1')
   await assertRefused(demandSpare(hostsSaying(running, '', ['n3']), 'n1'), 'web would be left with 1, and needs 2')
+})
+
+/** A node whose guest 110 keeps this status. Every command exits 0. */
+function nodeWithGuest(status: string): UpkeepRequest {
+  const api: Record<string, unknown> = {
+    '/cluster/resources': [{ vmid: 110, type: 'qemu', node: 'n1', status }],
+    '/nodes/n1/tasks': [{ type: 'qmshutdown', status: 'VM quit/powerdown failed - got timeout' }],
+  }
+  const ask = (_host: string, [, , path = '']: readonly string[]) =>
+    Promise.resolve({ exit: 0, stdout: JSON.stringify(api[path] ?? []), stderr: '' })
+  return { ...hostsSaying(running), commands: { ask, run: ask } }
+}
+
+const turn = { boot: '1', failed: [], managed: [], guests: [110] }
+
+test('a guest that does not shut down stops the reboot, with the error of its task', () =>
+  assertRefused(
+    clearNode(nodeWithGuest('running'), 'n1', turn),
+    'guests still run on n1: 110; the task qmshutdown of 110 failed: VM quit/powerdown failed - got timeout',
+  ))
+
+test('a guest whose status is unknown is not taken for a stopped one', async () => {
+  const message = 'Proxmox VE does not know whether guests of n1 run'
+  await assertRefused(guestsOn(nodeWithGuest('unknown'), 'n1'), message)
+  await assertRefused(clearNode(nodeWithGuest('unknown'), 'n1', turn), message)
 })
 
 test.run()

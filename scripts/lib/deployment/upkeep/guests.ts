@@ -1,7 +1,9 @@
 /** A node's guests leave it for its turn, and come back. Each of these may be done twice. */
 import { apiRows, bandwidthLimit, liveGuests, spareMemory, textOf, type LiveGuest } from '../guests/api.ts'
 import { printed } from '../host/commands.ts'
+import { untilClear } from '../host/until.ts'
 import { demand, stopped } from './gate.ts'
+import { describeFailedTasks, waitForStatus } from './guest-status.ts'
 import type { OpenTurn } from './note.ts'
 import type { UpkeepRequest } from './request.ts'
 import { isProxmoxNode } from './survey.ts'
@@ -19,6 +21,7 @@ export async function guestsOn(request: UpkeepRequest, node: string): Promise<Pi
     600,
     (guest) => guest.node === node && isBusy(guest),
   )
+  await waitForStatus(request, node)
   const here = (await liveGuests(request.commands, node)).filter((guest) => guest.node === node && guest.isRunning)
   const ids = (isManaged: boolean) => here.filter(({ ha }) => (ha !== '') === isManaged).map(({ vmid }) => vmid)
   const [{ bwlimit = '' } = {}] = await apiRows(request.commands, node, '/cluster/options')
@@ -49,6 +52,7 @@ export async function enterMaintenance(request: UpkeepRequest, node: string, { m
 export async function clearNode(request: UpkeepRequest, node: string, { guests }: OpenTurn): Promise<void> {
   const isLeft = (guest: LiveGuest) => guest.node === node && guest.isRunning && guests.includes(guest.vmid)
   const staying: number[] = []
+  await waitForStatus(request, node)
   for (const guest of (await liveGuests(request.commands, node)).filter(isLeft)) {
     const to = await refugeOf(request, guest)
     if (to === null) staying.push(guest.vmid)
@@ -137,17 +141,20 @@ function isSettled({ isRunning, ha }: LiveGuest): boolean {
   return isRunning && (ha === '' || ha === 'started')
 }
 
-function untilNone(
+/** Decides by the state of the guests, because stopall, startall and ha-manager exit 0 if a guest's task fails. */
+async function untilNone(
   request: UpkeepRequest,
   node: string,
   what: string,
   seconds: number,
   isInTheWay: (guest: LiveGuest) => boolean,
 ) {
-  return demand(request, what, seconds, async () => {
-    const found = (await liveGuests(request.commands, node)).filter(isInTheWay)
+  let found: readonly LiveGuest[] = []
+  const why = await untilClear(request.clock, seconds, async () => {
+    found = (await liveGuests(request.commands, node)).filter(isInTheWay)
     return found.map(({ vmid }) => vmid).join(', ') || null
   })
+  if (why !== null) throw stopped([`${what}: ${why}`, ...(await describeFailedTasks(request, found))].join('; '))
 }
 
 async function run({ commands }: UpkeepRequest, node: string, ...words: readonly string[]): Promise<void> {
