@@ -197,7 +197,7 @@ const changes: readonly Change[] = [
     files: { ...second, ...nodes },
     says: { addresses: '{ inner: 10.0.3.110, public: 192.0.2.110 }' },
     kind: 'live',
-    shows: /^net0: .*bridge=vmbr0.*\nnet1: name=eth1,bridge=vmbr1,ip=10\.0\.3\.110\/24$/m,
+    shows: /^net0: .*bridge=vmbr0.*\nnet1: name=eth1,bridge=vmbr1,hwaddr=\S{17},ip=10\.0\.3\.110\/24,type=veth$/m,
   },
   {
     what: 'a network less',
@@ -211,7 +211,8 @@ const changes: readonly Change[] = [
     first: (bench) => tell(bench, 'pct set 110 --net1 name=eth1,bridge=vmbr0,tag=20,ip=10.20.0.5/24', 'pve2'),
     says: { addresses: '{ public: 192.0.2.111 }' },
     kind: 'live',
-    shows: /^net0: .*ip=192\.0\.2\.111\/24.*\nnet1: name=eth1,bridge=vmbr0,tag=20,ip=10\.20\.0\.5\/24$/m,
+    shows:
+      /^net0: .*ip=192\.0\.2\.111\/24.*\nnet1: name=eth1,bridge=vmbr0,hwaddr=\S{17},ip=10\.20\.0\.5\/24,tag=20,type=veth$/m,
   },
   {
     what: 'another number',

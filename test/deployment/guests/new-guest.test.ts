@@ -71,7 +71,7 @@ test('a guest that does not exist is made when its first step comes, and the nex
     const outcome = await succeeded(bench.deploy(whole))
     assert.is(outcome.hosts['wiki']?.outcome, 'applied')
     assert.match(read(definition), /^hostname: wiki$/m)
-    assert.match(read(definition), /^net0: name=eth0,bridge=vmbr0,ip=192\.0\.2\.110\/24,/m)
+    assert.match(read(definition), /^net0: name=eth0,bridge=vmbr0,hwaddr=\S{17},ip=192\.0\.2\.110\/24,/m)
     assert.is(read(note), 'made wiki\n')
     assert.ok(existsSync(join(bench.lab.folder('wiki'), 'etc/hosts')))
     const disks = disksOn(bench)
@@ -257,6 +257,8 @@ test('a guest that existed and is gone is never made anew and empty', () =>
     rmSync(join(bench.lab.folder('pve1'), way))
     rmSync(join(bench.lab.folder('pve1'), 'run/guests/110'))
     await bench.lab.clock.sleep(5000)
+    assert.match((await bench.deploy(lab)).failure?.what ?? '', 'has left local-lvm:vm-110-disk-0')
+    rmSync(join(bench.lab.folder('pve1'), 'run/volumes'), { recursive: true })
     assert.is((await bench.deploy(lab)).exit, 0)
   }))
 

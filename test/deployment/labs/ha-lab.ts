@@ -77,7 +77,7 @@ crm-command:arm-ha)
   echo arm-ha >>"$D/told"
   echo armed >"$D/state"
   ;;
-*) exit 255 ;;
+*) echo "ha-manager $* is not implemented by this test double" >&2; exit 255 ;;
 esac
 `,
   )

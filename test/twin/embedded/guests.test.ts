@@ -51,7 +51,7 @@ test('what Proxmox VE refuses is refused in its words, and changes nothing', () 
       'qm set 201 --display spice': 'Unknown option: display\n400 unable to parse option',
       'pct set 110 --vga qxl': 'Unknown option: vga\n400 unable to parse option',
       'pct set 110 --onboot 1': 'CT is locked (backup)',
-      'qm set 201 --onboot 1 --digest 0123': 'detected modified configuration',
+      'qm set 201 --onboot 1 --digest 0123': 'checksum mismatch',
       'pct set 110 --delete memory': 'unable to delete required option',
     }
     for (const [words, why] of Object.entries(refused)) {
@@ -69,7 +69,7 @@ test('of a running VM only what can be changed at once is changed; the rest wait
     assert.is(read('qemu-server/201.conf'), `vga: qxl\n${snapshot}`)
     runs()
     assert.is(tell('qm set 201 --usb0 spice --audio0 device=AC97,driver=spice --delete vga'), '0')
-    const waits = '[PENDING]\ndelete: vga\naudio0: device=AC97,driver=spice\n'
+    const waits = '[PENDING]\naudio0: device=AC97,driver=spice\ndelete: vga\n'
     assert.is(read('qemu-server/201.conf'), `usb0: spice\nvga: qxl\n\n${waits}${snapshot}`)
     assert.is(tell('qm set 201 --vga qxl --delete audio0'), '0')
     assert.is(read('qemu-server/201.conf'), `usb0: spice\nvga: qxl\n${snapshot}`)

@@ -34,9 +34,9 @@ test('all that speaks against joining is said at once, and the program ends with
     writeFileSync(file('pve2', 'etc/pve/nodes/pve2/lxc/100.conf'), '')
     writeFileSync(file('pve2', 'etc/pve/corosync.conf'), 'totem {\n}\n')
     await ask('pve2', 'mkdir -p /etc/corosync; echo key >/etc/corosync/authkey')
-    const { code, stderr } = await on('pve2', add('pve1', '--link0 198.51.100.99'))
+    const { code, stdout, stderr } = await on('pve2', add('pve1', '--link0 198.51.100.99'))
     assert.is(code, 0)
-    assert.equal(stderr.split('\n'), [
+    assert.equal((stdout + stderr).split('\n'), [
       'detected the following error(s):',
       "* authentication key '/etc/corosync/authkey' already exists",
       "* cluster config '/etc/pve/corosync.conf' already exists",
@@ -45,7 +45,7 @@ test('all that speaks against joining is said at once, and the program ends with
       'Check if node may join a cluster failed!',
       '',
     ])
-    assert.match((await on('pve1', add('pve2'))).stderr, '* corosync is already running')
+    assert.match((await on('pve1', add('pve2'))).stdout, '* corosync is already running')
     const second = await on('pve1', 'pvecm create other')
     assert.is(second.code, 255)
     assert.match(second.stderr, "cluster config '/etc/pve/corosync.conf' already exists")
@@ -131,7 +131,7 @@ test('a join that is stopped while it waits leaves its node in the cluster, with
       await lab.clock.sleep(500)
     await ask('pve2', 'systemctl stop joining')
     assert.is(await ask('pve2', `${facts}; ls /etc/corosync`), '1\nNo\n1\nauthkey\ncorosync.conf\n')
-    assert.match((await on('pve2', add('pve1'))).stderr, 'corosync is already running')
+    assert.match((await on('pve2', add('pve1'))).stdout, 'corosync is already running')
   }))
 
 test('two nodes of one number: pvecm takes them, and corosync does not', () =>

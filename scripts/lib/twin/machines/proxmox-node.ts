@@ -3,6 +3,9 @@ import type { BareFile } from './as-installed.ts'
 import clusterSetup from '../proxmox/cluster_setup.py'
 import corosyncConf from '../proxmox/corosync_conf.py'
 import group from '../proxmox/group.py'
+import apiGet from '../embedded/bin/api-get.sh'
+import pveam from '../embedded/bin/pveam.sh'
+import containerNic from '../embedded/bin/container-nic.sh'
 import guests from '../embedded/bin/guests.sh'
 import newGuests from '../embedded/bin/new-guests.sh'
 import replication from '../embedded/bin/replication.sh'
@@ -56,33 +59,29 @@ case \${1-} in set) script=guests.sh ;; *) script=new-guests.sh ;; esac
 guest_program=${name} exec /bin/sh ${folder}/$script "$@"
 `
 
-/** What is asked of all nodes' guests goes to the node of each, which a twin need not do. */
+/** A rehearsal asks each node about its own storages and guests, so no call is passed on to another node. */
 const api = `#!/bin/sh
-case "\${1-} \${2-}" in *' /cluster/replication'*) exec /bin/sh ${folder}/replication.sh "$@" ;; 'get /nodes/'*/storage*) exec echo '[]' ;; esac
-echo 'a twin has no such part of the API' >&2
-exit 255
-`
-
-/** There is one template, and nothing to fetch it from. */
-const templates = `#!/bin/sh
-case \${1-} in
-list) set -- /var/lib/vz/template/cache/* && [ ! -f "$1" ] || for file; do echo "local:vztmpl/\${file##*/} 1.00MB"; done ;;
-available) arch=$(dpkg --print-architecture); for name in 13-standard_13.1-2 12-standard_12.12-1; do echo "system debian-\${name}_$arch.tar.zst $arch"; done ;;
-download) mkdir -p /var/lib/vz/template/cache && : >"/var/lib/vz/template/cache/$3" ;;
+case "\${1-} \${2-}" in
+*' /cluster/replication'*) exec /bin/sh ${folder}/replication.sh "$@" ;;
+'get /nodes/'*/storage*) shift && exec /bin/sh ${folder}/api-get.sh "$@" ;;
 esac
+echo "pvesh \${1-} \${2-} is not implemented by this test double" >&2
+exit 255
 `
 
 /** Goes on top of a bare node's files; it has no key of corosync's. */
 export const proxmoxFiles: readonly BareFile[] = [
   ...Object.entries(modules).map(([name, { text }]) => ({ path: `${folder}/${name}`, mode: 0o644, content: text })),
   { path: '/usr/bin/pvecm', mode: 0o755, content: pvecm.text },
+  { path: `${folder}/api-get.sh`, mode: 0o644, content: apiGet.text },
+  { path: `${folder}/container-nic.sh`, mode: 0o644, content: containerNic.text },
   { path: `${folder}/guests.sh`, mode: 0o644, content: guests.text },
   { path: `${folder}/new-guests.sh`, mode: 0o644, content: newGuests.text },
   { path: `${folder}/replication.sh`, mode: 0o644, content: replication.text },
   { path: '/usr/bin/pvesh', mode: 0o755, content: api },
   { path: '/usr/sbin/qm', mode: 0o755, content: guestTool('qm') },
   { path: '/usr/sbin/pct', mode: 0o755, content: guestTool('pct') },
-  { path: '/usr/bin/pveam', mode: 0o755, content: templates },
+  { path: '/usr/bin/pveam', mode: 0o755, content: pveam.text },
   { path: '/etc/systemd/system/pve-cluster.service', mode: 0o644, content: cluster },
   { path: '/etc/systemd/system/twin-first-start.service', mode: 0o644, content: firstStart },
   {

@@ -157,9 +157,9 @@ def need_joinable(address, links, is_forced):
     ]
     faults = [f'* {why}\n' for is_wrong, why in checks if is_wrong]
     if faults:
-        print('detected the following error(s):\n' + ''.join(faults), file=sys.stderr)
+        print('detected the following error(s):\n' + ''.join(faults))
         refuse_if(not is_forced, 'Check if node may join a cluster failed!')
-        print('\nWARNING : detected error but forced to continue!\n', file=sys.stderr)
+        print('\nWARNING : detected error but forced to continue!\n')
 
 
 def add(words):

@@ -90,6 +90,7 @@ def resource(vmid, path):
     status = state["status"].get(vmid, "stopped")
     ha = {"hastate": "error" if status == "error" else "started"} if vmid in sections("ha/resources.cfg") else {}
     said = {key: value for key, value in config(read(path)).items() if key in ("tags", "lock")}
+    said["maxmem"] = int(config(read(path)).get("memory", 512)) * 2**20
     return {"vmid": int(vmid), "type": "lxc" if "/lxc/" in path else "qemu", "node": node_of(vmid), "status": status, **ha, **said}
 
 
@@ -103,27 +104,47 @@ def get(path):
             return list(sections("jobs.cfg").values())
         case ["cluster", "options"]:
             return config(read("datacenter.cfg"))
-        case ["nodes", _, "tasks"]:
-            return []
         case ["nodes", _, "status"]:
             return {"memory": {"total": 2**34, "used": 2**32}}
         case ["nodes", _, "storage"]:
-            room = {"avail": 2**36, "total": 2**37}
-            return [{"storage": "tank", "type": "zfspool", "content": "rootdir,images", **room}, {"storage": "safe", "content": "backup", "shared": 1}]
-        case ["nodes", _, "storage", _, "content"]:
+            room = {"active": 1, "avail": 2**36, "shared": 0, "total": 2**37}
+            return [{"storage": "tank", "type": "zfspool", "content": "rootdir,images", **room}, {"storage": "safe", "active": 1, "content": "backup", "shared": 1}]
+        case ["nodes", _, "storage", storage, "content"]:
+            need_storage(storage)
             return [each for each in state["backups"].values() if options.get("vmid") in (None, str(each["vmid"]))]
         case ["nodes", _, _, vmid, "config"]:
             return config(read(guests()[vmid]))
         case ["nodes", node, "replication"]:
             own = [(vmid, key, job) for vmid in guests() if node_of(vmid) == node for key, job in jobs(vmid).items()]
             return [{**job, "id": key, "guest": int(vmid), "fail_count": 0, "last_sync": state["synced"].get(f"{job['target']} {vmid}", 0)} for vmid, key, job in own]
-    sys.exit(f"No 'get' handler defined for '{path}'")
+    not_implemented()
+
+
+def not_implemented():
+    sys.exit(f"{os.path.basename(sys.argv[0])} {' '.join(words)} is not implemented by this test double")
+
+
+def need_storage(name):
+    if name not in ("tank", "safe", *sections("storage.cfg")):
+        sys.exit(f"storage '{name}' does not exist")
+
+
+def kind(vmid):
+    return "CT" if "/lxc/" in guests()[vmid] else "VM"
+
+
+def is_running(vmid):
+    return state["status"].get(vmid) == "running"
 
 
 def restore(folder, vmid, volume):
     if vmid in guests():
-        sys.exit(f"{vmid} already exists")
+        sys.exit(f"{kind(vmid)} {vmid} already exists on node '{node_of(vmid)}'")
     backup = state["backups"][volume]
+    if backup.get("broken"):
+        if folder == "qemu-server":
+            write(f"nodes/{HERE}/{folder}/{vmid}.conf", "")
+        sys.exit(f"unable to restore {vmid}: the archive is damaged")
     lines = config(backup["config"].replace(f"-{backup['vmid']}-", f"-{vmid}-"))
     given = {key: value for key, value in options.items() if re.match("net|onboot|protection|tags", key)}
     if folder == "lxc" and "unique" in options:
@@ -150,10 +171,13 @@ match [os.path.basename(sys.argv[0]), *words]:
     case ["ha-manager", "round", *gone]:
         ha_round(gone)
     case ["ha-manager", "crm-command", "node-maintenance", how, name]:
+        if name not in os.listdir(PVE + "nodes"):
+            sys.exit(f"no such cluster node '{name}'")
         state["maintenance"] = {name: True} if how == "enable" else {}
         ha_round([])
     case ["vzdump", number, *_]:
         if node_of(number) == HERE:
+            need_storage(options["storage"])
             name = f"{options['storage']}:backup/{number}-{len(state['backups'])}"
             state["backups"][name] = {"volid": name, "vmid": int(number), "ctime": time.time(), "config": read(guests()[number])}
             print(f"INFO: Finished Backup of VM {number} (00:00:01)")
@@ -169,23 +193,36 @@ match [os.path.basename(sys.argv[0]), *words]:
         copy(number, name)
         move(number, name)
     case [_, "start", number]:
+        if is_running(number):
+            sys.exit(f"{kind(number)} {number} already running")
         state["status"][number], state["started"][number] = "running", read(guests()[number])
-    case [_, "stop", number]:
+    case [program, "stop", number]:
+        if program == "pct" and not is_running(number):
+            sys.exit(f"CT {number} not running")
         state["status"][number] = "stopped"
-    case [_, "destroy", number]:
-        if state["status"].get(number) == "running" or jobs(number) or "protection: 1" in read(guests()[number]):
+    case [program, "destroy", number]:
+        if is_running(number):
+            sys.exit(f"unable to destroy CT {number} - container is running" if program == "pct" else f"VM {number} is running - destroy failed")
+        if jobs(number) or "protection: 1" in read(guests()[number]):
             sys.exit(f"unable to destroy {number}")
         os.remove(PVE + guests()[number])
     case ["pct", "exec", number, "--", "write", line]:
         state["disks"][f"{HERE} {number}"] = line
     case ["pct", "exec", number, "--", "read"]:
         print(state["disks"][f"{HERE} {number}"])
-    case ["pct", "exec", number, *more] | ["qm", "agent", number, *more]:
-        sys.exit(state["status"].get(number) != "running" or "false" in more)
+    case ["pct", "exec", number, *_] if not is_running(number):
+        sys.exit(f"container '{number}' not running!")
+    case ["qm", "agent", number, *_] | ["qm", "guest", "exec", number, *_] if not is_running(number):
+        sys.exit(f"VM {number} is not running")
+    case ["pct", "exec", _, *more] | ["qm", "agent", _, *more]:
+        sys.exit("false" in more)
     case ["qm", "guest", "exec", _, *more]:
         print(json.dumps({"exited": 1, "exitcode": int("false" in more)}))
     case [program, *_]:
         # What a twin has by itself.
-        os.execv(f"/usr/{'bin' if program == 'pvesh' else 'sbin'}/{program}.twin", sys.argv)
+        twins = f"/usr/{'bin' if program == 'pvesh' else 'sbin'}/{program}.twin"
+        if not os.path.exists(twins):
+            not_implemented()
+        os.execv(twins, sys.argv)
 if json.dumps(state) != kept:
     write("stand-in.json", json.dumps(state))

@@ -4,6 +4,8 @@
 # A guest runs while run/guests/VMID is there. What cannot be changed of a running one waits below [PENDING], or [pve:pending] for a container.
 # The old ipconfigN of a running VM is kept below [special:cloudinit]. With run/sim/fails-to-hotplug a new mount point stays pending, and the call fails.
 set -fu
+# shellcheck source=container-nic.sh
+. "${0%/*}/container-nic.sh"
 R=${QUORATE_ROOT-}
 NL='
 '
@@ -41,7 +43,7 @@ check() {
   *:description | *:tags | *:memory | *:cores | qm:name | pct:hostname | pct:swap) ;;
   pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   *:startup) case $2 in order=[0-9]*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
-  pct:net[0-9]) case $2 in name=*,bridge=*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac ;;
+  pct:net[0-9]) case ,$2 in *,name=*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac ;;
   qm:net[0-9]) case $2 in virtio*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) refuse_value "$1" 'invalid format - format error' ;; esac ;;
   pct:mp[0-9]) case $2 in *:*,mp=/*) ;; *) refuse_value "$1" "invalid format - format error${NL}$1.mp: property is missing and it is not optional" ;; esac ;;
@@ -87,6 +89,7 @@ while [ $# -gt 0 ]; do
   else
     check "$key" "$2"
     value=$2
+    case $program:$key in pct:net*) value=$(container_nic "$vmid" "$key" "$2") ;; esac
     # "STORE:GIB" stands for a new volume.
     case $program:$key:${2%%,*} in pct:mp*:*:*[!0-9]*) ;; pct:mp*)
       [ -e "$R/run/sim/fails-to-hotplug" ] || new_volume "$2"
@@ -98,7 +101,10 @@ while [ $# -gt 0 ]; do
 done
 case $program:,$gone, in pct:*,memory,* | pct:*,rootfs,* | pct:*,ostype,* | *:*,unprivileged,*) refuse "unable to delete required option '$gone'" ;; esac
 [ -n "$changes$gone$reverted" ] || refuse 'no options specified'
-[ -z "$digest" ] || [ "$digest  -" = "$(sha1sum <"$conf")" ] || refuse 'detected modified configuration - file changed by other user? Try again.'
+[ -z "$digest" ] || [ "$digest  -" = "$(sha1sum <"$conf")" ] || case $program in
+pct) refuse 'detected modified configuration - file changed by other user? Try again.' ;;
+*) refuse 'checksum mismatch (file change by other user?)' ;;
+esac
 locked=$(sed -n '/^\[/q;s/^lock: *//p' "$conf")
 [ -z "$locked" ] || refuse "$what is locked ($locked)"
 if [ -e "$R/run/guests/$vmid" ]; then runs=1; else runs=0; fi
@@ -167,10 +173,10 @@ text=$(printf '%s' "$changes" | awk -v "runs=$runs" -v "gone=$gone" -v "reverted
     split("", names)
     count = sorted(leaves, names)
     for (i = 1; i <= count; i++) list = list (i > 1 ? "," : "") names[i]
+    if (list != "") waits["delete"] = list
     split("", names)
     count = sorted(waits, names)
-    if (count > 0 || list != "") print (program == "pct" ? "\n[pve:pending]" : "\n[PENDING]")
-    if (list != "") print "delete: " list
+    if (count > 0) print (program == "pct" ? "\n[pve:pending]" : "\n[PENDING]")
     for (i = 1; i <= count; i++) print names[i] ": " waits[names[i]]
     split("", names)
     count = sorted(added, names)

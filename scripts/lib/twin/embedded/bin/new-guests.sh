@@ -4,6 +4,8 @@
 #
 # A twin's nodes have it, too; their guests are machines that run from the beginning. A guest runs while run/guests/VMID is there on its node. A volume is a file in run/volumes with a random word in it, so that a test can tell whether it is the same.
 set -u
+# shellcheck source=container-nic.sh
+. "${0%/*}/container-nic.sh"
 R=${QUORATE_ROOT-}
 SIM=$R/run/sim
 NL='
@@ -28,6 +30,8 @@ fail_task() {
   printf '%s\n' "$1" >&2
   exit 0
 }
+
+not_implemented() { die "$program $* is not implemented by this test double"; }
 
 # $1 key, $2 why.
 wrong() { die "400 Parameter verification failed.$NL$1: $2"; }
@@ -58,7 +62,7 @@ allocate() {
   while [ -e "$R/run/volumes/$storage.vm-$vmid-disk-$number" ]; do number=$((number + 1)); done
   mkdir -p "$R/run/volumes"
   tr -d '\n' </proc/sys/kernel/random/uuid >"$R/run/volumes/$storage.vm-$vmid-disk-$number"
-  case $more in *import-from=*) size=3 more= ;; esac
+  case $more in *import-from=*) size=1 more= ;; esac
   volume=$storage:vm-$vmid-disk-$number$more,size=${size}G
 }
 
@@ -74,8 +78,8 @@ take() {
   *:tags) case ";$2" in *';'[!a-z0-9_]* | *[!a-z0-9_+.\;-]*) wrong "$1" 'invalid format - invalid characters in tag' ;; esac ;;
   pct:features) case ,$2 in ,nesting=[01]* | ,keyctl=[01]* | ,fuse=[01]*) ;; *) wrong "$1" 'invalid format - format error' ;; esac ;;
   pct:net[0-9])
-    case $2 in name=*) ;; *) wrong "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac
-    value=$2,hwaddr=BC:24:11:00:0${1#net}:$(printf %02X $((vmid % 256))),type=veth
+    case ,$2 in *,name=*) ;; *) wrong "$1" "invalid format - format error${NL}$1.name: property is missing and it is not optional" ;; esac
+    value=$(container_nic "$vmid" "$1" "$2")
     ;;
   pct:ssh-public-keys | qm:sshkeys)
     [ -f "$2" ] || wrong "$1" "unable to open file '$2'"
@@ -91,9 +95,10 @@ take() {
     allocate "$2" "$1"
     value=$volume
     ;;
-  qm:ide2) case $2 in *:cloudinit) ;; *) wrong "$1" 'invalid format' ;; esac ;;
+  qm:ide2) case $2 in *:cloudinit) value=${2%%:*}:vm-$vmid-cloudinit,media=cdrom ;; *) wrong "$1" 'invalid format' ;; esac ;;
   qm:net[0-9]) value=virtio=BC:24:11:00:0${1#net}:$(printf %02X $((vmid % 256)))${2#virtio} ;;
   qm:ipconfig[0-9]) case ,$2 in *,ip=*/* | *,ip6=*/*) ;; *) wrong "$1" 'invalid format' ;; esac ;;
+  qm:archive) not_implemented create --archive ;;
   qm:ostype | qm:cpu | qm:scsihw | qm:boot | qm:serial0 | qm:vga | qm:ciuser) ;;
   *) die "Unknown option: $1${NL}400 unable to parse option" ;;
   esac
@@ -118,7 +123,7 @@ create() {
     shift
   fi
   keys='' lines='' name=''
-  case $program:$(umask) in pct:*[1357]) die "tar: /var/lib/lxc/$vmid/rootfs: Cannot open: Permission denied" ;; esac
+  case $program:$(umask) in pct:*[1357]) die "unable to create CT $vmid - tar: /var/lib/lxc/$vmid/rootfs: Cannot open: Permission denied" ;; esac
   [ ! -e "$SIM/fails-to-create" ] || die "unable to create CT $vmid - $(cat "$SIM/fails-to-create")"
   while [ $# -gt 0 ]; do
     case $1 in --?*) key=${1#--} ;; *) die '400 too many arguments' ;; esac
@@ -167,6 +172,26 @@ apply_pending() {
     }' "$conf" >"$conf.tmp" && mv -f "$conf.tmp" "$conf"
 }
 
+need_agent() {
+  need_conf
+  [ -e "$runs" ] || die "VM $vmid is not running"
+  [ ! -e "$SIM/no-agent" ] || die 'QEMU guest agent is not running'
+}
+
+# $1 … a command for the guest. A simulated guest has no MTU to set.
+run_inside() {
+  case $* in
+  true | 'sh -ec file=/etc/network/interfaces'*) ;;
+  false) return 1 ;;
+  'sh -c cat /etc/ssh/ssh_host_*_key.pub')
+    name=$(sed -n 's/^\(host\)*name: *//p' "$conf" | head -n 1)
+    set +f
+    cat "$lab/$name/etc/ssh/"ssh_host_*_key.pub 2>/dev/null
+    ;;
+  *) not_implemented exec "$1" ;;
+  esac
+}
+
 # Each start is another one.
 switch_on() { mkdir -p "${runs%/*}" && tr -d '\n' </proc/sys/kernel/random/uuid >"$runs"; }
 
@@ -189,20 +214,32 @@ case $program:$command in
   ;;
 *:stop | *:shutdown)
   need_conf
+  [ "$program" = qm ] || [ -e "$runs" ] || die "CT $vmid not running"
   rm -f "$runs"
   ;;
 *:status)
   need_conf
   if [ -e "$runs" ]; then echo 'status: running'; else echo 'status: stopped'; fi
   ;;
-pct:exec | qm:guest)
+pct:exec)
   need_conf
-  [ -e "$runs" ] || die "$what $vmid not running"
-  [ "$program" = pct ] || [ ! -e "$SIM/no-agent" ] || die 'QEMU guest agent is not running'
-  name=$(sed -n 's/^\(host\)*name: *//p' "$conf" | head -n 1)
-  set +f
-  said=$(cat "$lab/$name/etc/ssh/"ssh_host_*_key.pub 2>/dev/null)
-  if [ "$program" = pct ]; then printf '%s\n' "$said"; else printf '{\n   "exitcode" : 0,\n   "out-data" : "%s"\n}\n' "$(printf '%s' "$said" | awk '{ printf "%s\\n", $0 }')"; fi
+  [ -e "$runs" ] || die "container '$vmid' not running!"
+  shift 3
+  run_inside "$@"
+  ;;
+qm:agent)
+  need_agent
+  [ "${3-}" = ping ] || not_implemented "$@"
+  ;;
+qm:guest)
+  need_agent
+  shift 4
+  said=$(run_inside "$@")
+  code=$?
+  [ "$code" != 255 ] || exit 255
+  printf '{\n   "exitcode" : %s,\n   "exited" : 1' "$code"
+  [ -z "$said" ] || printf ',\n   "out-data" : "%s"' "$(printf '%s' "$said" | awk '{ printf "%s\\n", $0 }')"
+  printf '\n}\n'
   ;;
 pct:resize | qm:disk)
   need_conf
@@ -210,7 +247,9 @@ pct:resize | qm:disk)
   disk=$3 size=$4
   grep -q "^$disk: " "$conf" || die "disk '$disk' does not exist"
   old=$(sed -n "/^\\[/q;s/^$disk: .*size=\\([0-9]*\\)G.*/\\1/p" "$conf")
-  [ "${size%G}" -ge "${old:-0}" ] || fail_task 'unable to shrink disk size'
+  # pct checks the size before its task begins, and qm in its task.
+  [ "$program" != pct ] || [ "${size%G}" -ge "${old:-0}" ] || die 'unable to shrink disk size'
+  [ "${size%G}" -ge "${old:-0}" ] || fail_task 'shrinking disks is not supported'
   [ ! -e "$SIM/fails-to-resize" ] || fail_task "$(cat "$SIM/fails-to-resize")"
   [ "$program" != pct ] || [ "${size%G}" -ne "${old:-0}" ] || die 'disk is already at specified size'
   # What waits for the next start keeps the size that it was written with.
@@ -222,9 +261,10 @@ pct:resize | qm:disk)
   ;;
 *:destroy)
   need_conf
-  [ ! -e "$runs" ] || die "$what $vmid is running - destroy failed"
+  [ "$program" = qm ] || [ ! -e "$runs" ] || die "unable to destroy CT $vmid - container is running"
+  [ ! -e "$runs" ] || die "VM $vmid is running - destroy failed"
   set +f
   rm -f "$conf" "$R/run/volumes/"*".vm-$vmid-disk-"*
   ;;
-*) die "ERROR: unknown command '$program $command'" ;;
+*) not_implemented "$command" ;;
 esac

@@ -32,9 +32,9 @@ need_joinable() {
   need_own_address "$own" 'local node address'
   for link in $links; do need_own_address "${link#*=}" "link${link%%=*}"; done
   [ -n "$faults" ] || return 0
-  printf 'detected the following error(s):\n%s' "$faults" >&2
+  printf 'detected the following error(s):\n%s' "$faults"
   [ -n "$force" ] || die 'Check if node may join a cluster failed!'
-  printf '\nWARNING : detected error but forced to continue!\n\n' >&2
+  printf '\nWARNING : detected error but forced to continue!\n\n'
 }
 
 join_cluster() {

@@ -10,7 +10,7 @@ refuse() {
   exit 255
 }
 
-call=$1
+case $1 in create | set | delete) call=$1 ;; *) refuse "pvesh $1 $2 is not implemented by this test double" ;; esac
 id=${2#/cluster/replication}
 id=${id#/}
 shift 2
@@ -44,12 +44,18 @@ if [ "$call" = create ]; then
   set -f
   source=
   for file; do
-    [ ! -f "$file" ] || source=${file%/*/*}
+    [ ! -f "$file" ] || guest=$file source=${file%/*/*}
   done
   [ -n "$source" ] || refuse "Guest '${id%-*}' does not exist."
   source=${source##*/}
   [ -d "$R/etc/pve/nodes/$target" ] || refuse "Target '$target' does not exist."
   [ "$target" != "$source" ] || refuse 'Source and target must not be identical'
+  # A storage that storage.cfg does not name may be ZFS.
+  [ ! -f "$R/etc/pve/storage.cfg" ] || local_disk=$(awk '
+    FILENAME ~ /storage.cfg$/ { if (/^[a-z]+:/) id = $2; if (/^(dir|lvm|lvmthin):/) is_local[id] = 1; if ($1 == "shared") is_local[id] = $2 == "0"; next }
+    /^\[/ { exit }
+    /^(rootfs|mp[0-9]+|scsi[0-9]+):/ && !/replicate=0/ { split($2, part, /[:,]/); if (is_local[part[1]]) { print part[1] ":" part[2]; exit } }' "$R/etc/pve/storage.cfg" "$guest")
+  [ -z "${local_disk-}" ] || refuse "missing replicate feature on volume '$local_disk'"
 fi
 
 # shellcheck disable=SC2016 # awk's own variables
@@ -62,7 +68,7 @@ text=$(awk -v "call=$call" -v "id=$id" -v "target=$target" -v "source=${source-}
     for (i = 1; i <= count; i++) {
       known = known || order[i] == id
       if (call == "create" && order[i] != id && has[order[i], "target"] == target && substr(order[i], 1, index(order[i], "-")) == substr(id, 1, index(id, "-")))
-        die("replication job for guest to target \x27local/" target "\x27 already exists")
+        die("replication job for guest \x27" substr(id, 1, index(id, "-") - 1) "\x27 to target \x27local/" target "\x27 already exists")
     }
     if (call == "create" && known) die("replication job \x27" id "\x27 already exists")
     if (call != "create" && !known) die("no such job \x27" id "\x27")

@@ -1,0 +1,104 @@
+#!/bin/sh
+# pvesh get PATH [--OPTION VALUE …], answered from /etc/pve and from what the test doubles of pct and qm have created. test/proxmox/contract has the real answers.
+# $1 is the path. node_root is the folder of the node that the path names.
+set -u
+pve=${QUORATE_ROOT-}/etc/pve
+root=${node_root-}
+path=$1 vmid='' content=''
+shift
+while [ $# -ge 2 ]; do
+  case $1 in --vmid) vmid=$2 ;; --content) content=$2 ;; esac
+  shift 2
+done
+node=${path#/nodes/}
+node=${node%%/*}
+
+die() {
+  printf '%s\n' "$1" >&2
+  exit 255
+}
+
+# Joins the lines of its input.
+json_list() { awk '{ all = all (NR > 1 ? "," : "") $0 } END { print "[" all "]" }'; }
+
+# $1 a file below /etc/pve, which need not exist.
+show() { [ ! -f "$pve/$1" ] || cat "$pve/$1"; }
+
+# One line for each storage of the node: ID, type, content, shared. Every node has the two of the installer.
+storages() {
+  show storage.cfg | awk -v "node=$node" '
+    BEGIN { type["local"] = "dir"; has["local"] = "backup,iso,vztmpl"; type["local-lvm"] = "lvmthin"; has["local-lvm"] = "images,rootdir" }
+    /^[a-z]+:/ { id = $2; type[id] = substr($1, 1, length($1) - 1); shared[id] = $1 ~ /^(nfs|cifs|pbs|rbd|cephfs|iscsi):/ }
+    $1 == "content" { has[id] = $2 }
+    $1 == "shared" { shared[id] = $2 != "0" }
+    $1 == "disable" && $2 != "0" || $1 == "nodes" && index("," $2 ",", "," node ",") == 0 { absent[id] }
+    END { for (id in type) if (!(id in absent)) print id, type[id], (id in has ? has[id] : "images"), shared[id] + 0 }' | sort
+}
+
+list_storages() {
+  storages | while read -r id type has shared; do
+    case $has in *"$content"*)
+      printf '{"active":1,"avail":68719476736,"content":"%s","enabled":1,"shared":%s,"storage":"%s","total":137438953472,"type":"%s"}\n' "$has" "$shared" "$id" "$type"
+      ;;
+    esac
+  done
+}
+
+# $1 storage. Images to import are listed for every VMID.
+list_content() {
+  [ "$content" != backup ] || return 0
+  for file in "$root/run/volumes/$1.vm-${vmid:+$vmid-}"*; do
+    owner=${file##*.vm-}
+    [ ! -f "$file" ] || printf '{"content":"images","vmid":%s,"volid":"%s:vm-%s"}\n' "${owner%%-*}" "$1" "$owner"
+  done
+  [ "$1" != local ] || for file in "$root"/var/lib/vz/import/*; do
+    [ ! -f "$file" ] || printf '{"content":"import","volid":"local:import/%s"}\n' "${file##*/}"
+  done
+}
+
+# $1 the folder of a node, $2 VMID.
+status_of() { if [ -e "$1/run/guests/$2" ]; then status=running; else status=stopped; fi; }
+
+list_guests() {
+  for file in "$pve"/nodes/*/lxc/*.conf "$pve"/nodes/*/qemu-server/*.conf; do
+    [ -f "$file" ] || continue
+    home=${file%/*/*} id=${file##*/}
+    case $file in */lxc/*) type=lxc ;; *) type=qemu ;; esac
+    status_of "${root%/*}/${home##*/}" "${id%.conf}"
+    awk -v "fields=\"node\":\"${home##*/}\",\"status\":\"$status\",\"type\":\"$type\",\"vmid\":${id%.conf}" '
+      BEGIN { memory = 512 }
+      /^\[/ { exit }
+      $1 == "memory:" { memory = $2 }
+      $1 == "lock:" || $1 == "tags:" { fields = fields ",\"" substr($1, 1, 4) "\":\"" $2 "\"" }
+      END { printf "{\"maxmem\":%.0f,%s}\n", memory * 1048576, fields }' "$file"
+  done
+}
+
+# No job has ever run.
+list_jobs() {
+  show replication.cfg | awk '/^[a-z]+:/ { id = $2 } $1 == "target" { print id, $2 }' | while read -r id target; do
+    [ -f "$pve/nodes/$node/lxc/${id%-*}.conf" ] || [ -f "$pve/nodes/$node/qemu-server/${id%-*}.conf" ] || continue
+    printf '{"fail_count":0,"guest":%s,"id":"%s","last_sync":0,"target":"%s"}\n' "${id%-*}" "$id" "$target"
+  done
+}
+
+case $path in
+/nodes/*/storage) list_storages | json_list ;;
+/nodes/*/storage/*/content)
+  storage=${path%/content}
+  storage=${storage##*/}
+  storages | grep -q "^$storage " || die "storage '$storage' does not exist"
+  list_content "$storage" | json_list
+  ;;
+# Every image exists, and is as small as a disk can be.
+/nodes/*/storage/*/content/*:import/*) echo '{"size":1073741824}' ;;
+/nodes/*/status/current)
+  id=${path%/status/current}
+  status_of "$root" "${id##*/}"
+  printf '{"mem":0,"status":"%s"}\n' "$status"
+  ;;
+/nodes/*/replication) list_jobs | json_list ;;
+/cluster/resources) list_guests | json_list ;;
+/cluster/options) printf '{%s}\n' "$(show datacenter.cfg | sed -n 's/^bwlimit: *\(.*\)/"bwlimit":"\1"/p')" ;;
+*) die "pvesh get $path is not implemented by this test double" ;;
+esac

@@ -1,0 +1,10 @@
+#!/bin/sh
+# Shared by guests.sh and new-guests.sh. It is read with ".", never run.
+
+# $1 VMID, $2 netN, $3 its properties. Prints them as Proxmox VE stores them: the name first and the others sorted, with a MAC address and a type.
+container_nic() {
+  nic=$3
+  case ,$nic in *,hwaddr=*) ;; *) nic=$nic,hwaddr=BC:24:11:00:0${2#net}:$(printf %02X $(($1 % 256))) ;; esac
+  case ,$nic in *,type=*) ;; *) nic=$nic,type=veth ;; esac
+  printf '%s\n' "$nic" | tr , '\n' | sed 's/^name=/ &/' | LC_ALL=C sort -t = -k 1,1 | paste -s -d , | cut -c 2-
+}
