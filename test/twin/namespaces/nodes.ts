@@ -1,5 +1,5 @@
 /** Three Proxmox nodes in namespaces of their own, with the real corosync and the twin's stand-ins: what takes minutes with machines takes seconds. */
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -21,16 +21,28 @@ export const nodes: typeof test = Object.assign(
  * of the nodes is left.
  */
 export function onNodes(commands: string): readonly string[] {
-  const words = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc', '--propagation', 'private']
-  const script = join(top, 'test/twin/namespaces/nodes.sh')
   // A folder in which theirs are made: what is mounted there ends with them, and the folder stays.
   const folder = mkdtempSync(join(tmpdir(), 'quorate-nodes-'))
-  const { status, stdout, stderr } = spawnSync(
-    'unshare',
-    [...words, 'sh', script, join(top, 'scripts/lib/twin/proxmox'), commands],
-    { encoding: 'utf8', timeout: 120_000, killSignal: 'SIGKILL', env: { ...process.env, TMPDIR: folder } },
-  )
+  const { status, stdout, stderr } = spawnSync('unshare', unshareWords(commands), {
+    encoding: 'utf8',
+    timeout: 120_000,
+    killSignal: 'SIGKILL',
+    env: { ...process.env, TMPDIR: folder },
+  })
   rmSync(folder, { recursive: true, force: true })
   if (status !== 0) throw new Error(`ended with ${status}:\n${stdout}${stderr.slice(-6000)}`)
   return stdout.split('\n').filter(Boolean)
+}
+
+/** As `onNodes`, for commands that read their standard input. */
+export function startNodes(commands: string) {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-nodes-'))
+  const env = { ...process.env, TMPDIR: folder }
+  const child = spawn('unshare', unshareWords(commands), { env, stdio: ['pipe', 'pipe', 'ignore'] })
+  return child.once('close', () => rmSync(folder, { recursive: true, force: true }))
+}
+
+function unshareWords(commands: string): readonly string[] {
+  const words = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc', '--propagation', 'private']
+  return [...words, 'sh', join(top, 'test/twin/namespaces/nodes.sh'), join(top, 'scripts/lib/twin/proxmox'), commands]
 }

@@ -1,0 +1,15 @@
+/** Calls and files that quorate uses, and that have no row because no node of the test bed can have them. Each with the reason. */
+const noBootLoader = 'the nodes have no kernel and no boot loader'
+
+export const callsNotCovered: Readonly<Record<string, string>> = {
+  'proxmox-boot-tool kernel pin': noBootLoader,
+  'proxmox-boot-tool kernel unpin': noBootLoader,
+  'proxmox-boot-tool refresh': noBootLoader,
+}
+
+export const filesNotCovered: Readonly<Record<string, string>> = {
+  'ceph.conf': 'the nodes have no Ceph',
+  'ha/groups.cfg': 'only Proxmox VE 8 writes it',
+  'priv/known_hosts': 'only Proxmox VE before 8.2 writes it',
+  'sdn/fabrics.cfg': 'the nodes have no SDN',
+}

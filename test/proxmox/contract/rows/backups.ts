@@ -1,0 +1,149 @@
+import { shipped, shippedAndGuests, type Section } from '../row.ts'
+
+const json = '--output-format json'
+const offline = 'dir: away\\n\\tpath /mnt/away\\n\\tcontent backup\\n\\tis_mountpoint yes'
+const isolated = '--onboot 0 --protection 0 --tags restored --bwlimit 1024000'
+
+export const storage: Section = {
+  name: 'storage',
+  nodes: 'one',
+  given: `storages '${offline}'; vm 301`,
+  rows: [
+    {
+      title: 'the list of storages has their type, content and space',
+      call: `pvesh get /nodes/pve1/storage --enabled 1 ${json}`,
+      json: { storage: /./, type: /./, content: /rootdir/, active: 1, shared: 0, avail: Number, total: Number },
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'an offline storage is listed as enabled, but not active',
+      call: `pvesh get /nodes/pve1/storage --content backup --enabled 1 ${json}`,
+      json: { storage: 'away', enabled: 1, active: 0 },
+      doubles: [],
+      except: {
+        simulated: 'tests supply this answer',
+        rehearsal: 'all are online',
+        guests: 'tests supply this answer',
+      },
+    },
+    {
+      title: 'the content of an offline storage is an error, not an empty list',
+      call: `pvesh get /nodes/pve1/storage/away/content ${json}`,
+      exit: 'nonzero',
+      stdout: /^$/,
+      stderr: /unable to activate storage 'away'/,
+      doubles: [],
+      except: { simulated: 'tests supply this answer', rehearsal: 'all are online', guests: 'all are online' },
+    },
+    {
+      title: 'the content of an unknown storage is an error',
+      call: `pvesh get /nodes/pve1/storage/nowhere/content ${json}`,
+      exit: 'nonzero',
+      stderr: /storage 'nowhere' does not exist/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'the content for a VMID has its disks',
+      call: `pvesh get /nodes/pve1/storage/disks/content --vmid 301 ${json}`,
+      json: { volid: /^disks:\S*vm-301-disk-0/, vmid: 301, content: 'images' },
+      doubles: shipped,
+      except: { guests: 'it has backups only' },
+    },
+    {
+      title: 'the content for any VMID has the images to import, without a VMID',
+      call: `pvesh get /nodes/pve1/storage/local/content --vmid 399 ${json}`,
+      json: { volid: /^local:import\//, content: 'import', vmid: undefined },
+      doubles: shipped,
+      except: { guests: 'it has backups only' },
+    },
+    {
+      title: 'an image has its virtual size in bytes',
+      call: `pvesh get "/nodes/pve1/storage/local/content/$image" ${json}`,
+      json: { size: Number },
+      doubles: shipped,
+    },
+  ],
+}
+
+export const backups: Section = {
+  name: 'backups',
+  nodes: 'one',
+  given: 'storages; container 310; vm 311',
+  rows: [
+    {
+      title: 'backup jobs have their storage, and their VMIDs as text',
+      given: `printf 'vzdump: quorate-daily\\n\\tenabled 0\\n\\tschedule 02:30\\n\\tstorage local\\n\\tvmid 310,311\\n' | write "$pve/jobs.cfg"`,
+      call: `pvesh get /cluster/backup ${json}`,
+      json: { storage: 'local', vmid: '310,311' },
+      doubles: ['guests'],
+    },
+    {
+      title: 'vzdump says that it has finished',
+      call: 'vzdump 310 --storage local --mode snapshot --remove 0 --bwlimit 1024000',
+      stdout: /^INFO: Finished Backup of VM 310 \(/m,
+      doubles: ['guests'],
+    },
+    {
+      title: 'vzdump fails if its task does',
+      call: 'vzdump 310 --storage nowhere --mode snapshot --remove 0',
+      exit: 'nonzero',
+      stderr: /storage 'nowhere' does not exist/,
+      doubles: ['guests'],
+    },
+    {
+      title: 'backups have their VMID and time',
+      call: `pvesh get /nodes/pve1/storage/local/content --content backup --vmid 310 ${json}`,
+      json: { volid: /^local:backup\/[\w.-]+$/, vmid: 310, ctime: Number },
+      doubles: ['guests'],
+      except: { simulated: 'tests supply this answer', rehearsal: 'it has no backups' },
+    },
+    {
+      title: 'pvesm extractconfig prints the configuration in a backup',
+      call: 'pvesm extractconfig "$(backup_of 310)"',
+      stdout: /^hostname: guest310\n[^]*^rootfs: disks:\S+,size=1G$/m,
+      doubles: ['guests'],
+    },
+    {
+      title: 'pct restore refuses a VMID that is taken',
+      call: 'pct restore 310 "$(backup_of 310)" --rootfs disks:1',
+      exit: 'nonzero',
+      stderr: /CT 310 already exists on node 'pve1'/,
+      doubles: ['guests'],
+    },
+    {
+      title: 'pct restore prefers the given options to those in the backup',
+      call: `pct restore 312 "$(backup_of 310)" --rootfs disks:1 --net0 name=eth0,bridge=vmbr0,link_down=1 ${isolated}`,
+      effect: [
+        'conf 312',
+        /^(?=[^]*\nnet0: .*link_down=1)(?=[^]*\ntags: restored\n)[^]*\nrootfs: disks:\S*vm-312-disk-0/,
+      ],
+      doubles: ['guests'],
+    },
+    {
+      title: 'qm create --archive prefers the given options to those in the backup',
+      given: 'vzdump 311 --storage local',
+      call: `qm create 313 --archive "$(backup_of 311)" --storage disks --unique 1 --net0 virtio,bridge=vmbr0,link_down=1 ${isolated}`,
+      effect: [
+        'conf 313',
+        /^(?=[^]*\nnet0: .*link_down=1)(?=[^]*\ntags: restored\n)[^]*\nscsi0: disks:\S*vm-313-disk-0/,
+      ],
+      doubles: ['guests'],
+    },
+    {
+      title: 'a failed pct restore leaves no configuration',
+      given: 'break_backup 310',
+      call: 'pct restore 314 "$(backup_of 310)" --rootfs disks:1',
+      exit: 'nonzero',
+      effect: ['conf 314', /^absent$/m],
+      doubles: ['guests'],
+    },
+    {
+      title: 'a failed qm create --archive leaves a configuration without disks or tags',
+      given: 'break_backup 311',
+      call: 'qm create 315 --archive "$(backup_of 311)" --storage disks --unique 1 --tags restored',
+      exit: 'nonzero',
+      effect: ['conf 315', /^(?:lock: create\n|memory: 128\n)*\n*$/],
+      doubles: ['guests'],
+    },
+  ],
+}

@@ -1,0 +1,285 @@
+import { shipped, shippedAndGuests, type Section } from '../row.ts'
+
+const small = '--rootfs disks:1 --unprivileged 1'
+const noProcesses = 'its guests run no programs'
+
+export const containerCreation: Section = {
+  name: 'container-creation',
+  nodes: 'one',
+  given: 'storages; provide_images',
+  rows: [
+    {
+      title: 'pct create writes volumes with their size, sorts properties and leaves no lock',
+      call: `pct create 101 "$template" --hostname wiki --rootfs disks:1 --mp0 disks:1,mp=/srv,backup=1 \
+        --net0 name=eth0,bridge=vmbr0,mtu=1400,ip=192.0.2.101/24,gw=192.0.2.1 --swap 0 --features nesting=1 --unprivileged 1 \
+        --ssh-public-keys "$keys" --memory 256 --cores 1 --onboot 0 --startup order=2 --tags 'a;b'`,
+      effect: [
+        'conf 101',
+        /^hostname: wiki\nmemory: 256\nmp0: disks:\S*vm-101-disk-1\S*,mp=\/srv,backup=1,size=1G\nnet0: name=eth0,bridge=vmbr0,gw=192.0.2.1,hwaddr=[\dA-F:]{17},ip=192.0.2.101\/24,mtu=1400,type=veth\nonboot: 0\n(?:ostype: debian\n)?rootfs: disks:\S*vm-101-disk-0\S*,size=1G\nstartup: order=2\nswap: 0\ntags: a;b\nunprivileged: 1\n$/m,
+      ],
+      doubles: shipped,
+    },
+    {
+      title: '.vmlist names the node and the type of each guest',
+      file: '.vmlist',
+      call: 'cat "$pve/.vmlist"',
+      json: { ids: { 101: { node: 'pve1', type: 'lxc' } } },
+      doubles: shipped,
+    },
+    {
+      title: 'pct create refuses a VMID that is taken',
+      call: `pct create 101 "$template" ${small}`,
+      exit: 'nonzero',
+      stderr: /CT 101 already exists on node 'pve1'/,
+      doubles: shipped,
+    },
+    {
+      title: 'pct create fails under umask 077, and leaves no configuration',
+      umask: '077',
+      call: `pct create 102 "$template" ${small}`,
+      exit: 'nonzero',
+      stderr: /unable to create CT 102 - /,
+      effect: ['conf 102', /^absent$/m],
+      doubles: shipped,
+    },
+    {
+      title: 'pct create fails without its template',
+      call: `pct create 103 local:vztmpl/nothing_1_amd64.tar.zst ${small}`,
+      exit: 'nonzero',
+      stderr: /volume 'local:vztmpl\/nothing_1_amd64.tar.zst' does not exist/,
+      effect: ['conf 103', /^absent$/m],
+      doubles: shipped,
+    },
+    {
+      title: 'pct create fails for an unknown storage',
+      call: 'pct create 103 "$template" --rootfs nowhere:1',
+      exit: 'nonzero',
+      stderr: /storage 'nowhere' does not exist/,
+      effect: ['conf 103', /^absent$/m],
+      doubles: shipped,
+    },
+  ],
+}
+
+export const containerPower: Section = {
+  name: 'container-power',
+  nodes: 'one',
+  given: 'storages; debian_container 110',
+  rows: [
+    {
+      title: 'pct status of a stopped container',
+      call: 'pct status 110',
+      stdout: /^status: stopped\n$/,
+      doubles: shipped,
+    },
+    {
+      title: 'pct status fails for a container that this node does not have',
+      call: 'pct status 119',
+      exit: 'nonzero',
+      stderr: /^Configuration file 'nodes\/pve1\/lxc\/119.conf' does not exist$/m,
+      doubles: shipped,
+    },
+    {
+      title: 'pct exec fails for a stopped container',
+      call: 'pct exec 110 -- true',
+      exit: 'nonzero',
+      stderr: /container '110' not running!/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'pct stop fails for a stopped container',
+      call: 'pct stop 110',
+      exit: 'nonzero',
+      stderr: /CT 110 not running/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'pct shutdown fails for a stopped container',
+      call: 'pct shutdown 110 --timeout 60 --forceStop 1',
+      exit: 'nonzero',
+      stderr: /CT 110 not running/,
+      doubles: shipped,
+    },
+    {
+      title: 'pct reboot fails for a stopped container',
+      call: 'pct reboot 110 --timeout 60',
+      exit: 'nonzero',
+      stderr: /VM 110 not running/,
+      doubles: shipped,
+    },
+    {
+      title: 'pct start fails if its task does',
+      given: 'break_start 110',
+      call: 'pct start 110',
+      exit: 'nonzero',
+      stderr: /startup for container '110' failed/,
+      doubles: shipped,
+      except: { guests: 'every start succeeds' },
+    },
+    {
+      title: 'pct start',
+      given: 'repair_start 110',
+      call: 'pct start 110',
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'pct status of a running container',
+      call: 'pct status 110',
+      stdout: /^status: running\n$/,
+      doubles: shipped,
+    },
+    {
+      title: 'pct start fails for a running container',
+      call: 'pct start 110',
+      exit: 'nonzero',
+      stderr: /CT 110 already running/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'pct exec exits 0 as its command does',
+      call: 'pct exec 110 -- true',
+      stdout: /^$/,
+      doubles: shippedAndGuests,
+    },
+    { title: 'pct exec passes on an exit code', call: 'pct exec 110 -- false', exit: 1, doubles: shippedAndGuests },
+    {
+      title: 'pct exec passes on the output: a new container has host keys',
+      given: 'give_host_keys 110',
+      call: `pct exec 110 -- sh -c 'cat /etc/ssh/ssh_host_*_key.pub'`,
+      stdout: /^(?:(?:ssh|ecdsa)-\S+ \S+.*\n)+$/,
+      doubles: ['simulated'],
+      except: { rehearsal: 'its guests are separate machines, whose keys are pinned', guests: noProcesses },
+    },
+    {
+      title: 'the status in the API has the memory in use',
+      call: 'pvesh get /nodes/pve1/lxc/110/status/current --output-format json',
+      json: { status: 'running', mem: Number },
+      doubles: ['simulated'],
+    },
+    {
+      title: 'pct destroy refuses a running container',
+      call: 'pct destroy 110',
+      exit: 'nonzero',
+      stderr: /unable to destroy CT 110 - container is running/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'pct shutdown returns when the container has stopped',
+      given: 'wait_for_container 110',
+      call: 'pct shutdown 110 --timeout 60 --forceStop 1',
+      effect: ['pct status 110 && pct start 110', /^status: stopped$/m],
+      doubles: shipped,
+    },
+    { title: 'pct stop', call: 'pct stop 110', doubles: shippedAndGuests },
+    { title: 'pct destroy', call: 'pct destroy 110', effect: ['conf 110', /^absent$/m], doubles: shippedAndGuests },
+  ],
+}
+
+export const containerChanges: Section = {
+  name: 'container-changes',
+  nodes: 'one',
+  given: 'storages; container 120; pct start 120',
+  cleanUp: 'pct stop 120',
+  rows: [
+    {
+      title: 'pct set changes memory, cores and options of a running container at once',
+      call: 'pct set 120 --memory 384 --swap 64 --cores 2 --onboot 1 --startup order=3 --tags b --protection 0 --digest "$(digest 120)"',
+      effect: ['conf 120', /^(?![^]*pending)[^]*cores: 2\n[^]*memory: 384\n[^]*onboot: 1\n[^]*swap: 64\n/],
+      doubles: shipped,
+    },
+    {
+      title: 'pct set --delete removes options',
+      call: 'pct set 120 --delete startup,tags,onboot',
+      effect: ['conf 120', /^(?![^]*(?:startup|tags|onboot))/],
+      doubles: shipped,
+    },
+    {
+      title: 'pct set takes the properties of a NIC in any order, and applies them at once',
+      call: 'pct set 120 --net1 ip=198.51.100.120/24,bridge=vmbr0,name=eth1',
+      effect: [
+        'conf 120',
+        /^(?![^]*pending)[^]*\nnet1: name=eth1,bridge=vmbr0,hwaddr=\S{17},ip=198.51.100.120\/24,type=veth\n/,
+      ],
+      doubles: shipped,
+    },
+    {
+      title: 'pct set adds a mount point to a running container at once',
+      call: 'pct set 120 --mp0 disks:1,mp=/srv,backup=1',
+      effect: ['conf 120', /^(?![^]*pending)[^]*\nmp0: disks:\S*vm-120-disk-1\S*,mp=\/srv,backup=1,size=1G\n/],
+      doubles: shipped,
+    },
+    {
+      title: 'pct set refuses a stale digest',
+      call: `pct set 120 --cores 1 --digest ${'0'.repeat(40)}`,
+      exit: 'nonzero',
+      stderr: /detected modified configuration/,
+      doubles: shipped,
+    },
+    {
+      title: 'pct set refuses an unknown option',
+      call: 'pct set 120 --colour red',
+      exit: 'nonzero',
+      stderr: /^Unknown option: colour\n400 unable to parse option$/m,
+      doubles: shipped,
+    },
+    {
+      title: 'pct resize grows a disk',
+      call: 'pct resize 120 mp0 2G',
+      effect: ['conf 120', /^mp0: .*,size=2G$/m],
+      doubles: shipped,
+    },
+    {
+      title: 'pct resize exits 0 if its task fails',
+      given: 'break_resize',
+      call: 'pct resize 120 mp0 9000000000G',
+      stderr: /qemu-img/,
+      effect: ['repair_resize; conf 120', /^mp0: .*,size=2G$/m],
+      doubles: shipped,
+    },
+    {
+      title: 'pct resize refuses a smaller size before its task begins',
+      call: 'pct resize 120 mp0 1G',
+      exit: 'nonzero',
+      stderr: /unable to shrink disk size/,
+      doubles: shipped,
+    },
+    {
+      title: 'pct resize refuses the current size',
+      call: 'pct resize 120 mp0 2G',
+      exit: 'nonzero',
+      stderr: /disk is already at specified size/,
+      doubles: shipped,
+    },
+    {
+      title: 'pending changes of a container are in [pve:pending], before its snapshots',
+      given: `printf '\\n[before]\\nmemory: 128\\nsnaptime: 1\\n' | append "$(conf_of 120)"; pct set 120 --features nesting=1,keyctl=1`,
+      file: 'nodes/*/lxc/*.conf',
+      call: 'conf 120',
+      stdout:
+        /^features: nesting=1\n[^]*\n\n\[pve:pending\]\nfeatures: nesting=1,keyctl=1\n\n\[before\]\nmemory: 128\n/m,
+      doubles: shipped,
+    },
+    {
+      title: 'pct set --revert removes a pending change',
+      call: 'pct set 120 --revert features',
+      effect: ['conf 120', /^(?![^]*(?:pending|keyctl))[^]*features: nesting=1\n/],
+      doubles: shipped,
+    },
+    {
+      title: 'pct reboot applies pending changes, and returns when the container runs',
+      given: 'pct set 120 --features nesting=1,keyctl=1',
+      call: 'pct reboot 120 --timeout 60',
+      effect: ['conf 120; pct status 120', /^(?![^]*pending)[^]*features: nesting=1,keyctl=1\n[^]*status: running\n$/],
+      doubles: shipped,
+    },
+    {
+      title: 'pct set refuses a locked container',
+      given: `edit_conf 120 '1i lock: backup'`,
+      call: 'pct set 120 --cores 1',
+      exit: 'nonzero',
+      stderr: /CT is locked \(backup\)/,
+      effect: [`edit_conf 120 '/^lock:/d'; conf 120`, /^cores: 2$/m],
+      doubles: shipped,
+    },
+  ],
+}

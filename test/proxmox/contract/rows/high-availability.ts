@@ -1,0 +1,107 @@
+import type { Section } from '../row.ts'
+
+const time = String.raw`\w{3} \w{3} [ \d]\d [\d:]{8} \d{4}`
+const lines = (...patterns: readonly string[]) =>
+  new RegExp(patterns.map((pattern) => `(?=[^]*^${pattern}$)`).join(''), 'm')
+const until = (pattern: string) => `wait_for prints '${pattern}' ha-manager status`
+
+export const highAvailability: Section = {
+  name: 'high-availability',
+  nodes: 'cluster',
+  given: 'storages; ha_guest 701',
+  cleanUp: `ha-manager remove ct:701; pct stop 701 || :; ha-manager crm-command disarm-ha freeze; ${until('^fencing disarmed')}`,
+  rows: [
+    {
+      title: 'resources.cfg has a section for each guest',
+      file: 'ha/resources.cfg',
+      call: 'cat "$pve/ha/resources.cfg"',
+      stdout: /^ct: 701\n\tmax_relocate 2\n\tstate started\n/m,
+      doubles: [],
+    },
+    {
+      title: 'rules.cfg has a section for each rule',
+      given: 'ha-manager rules add node-affinity both --resources ct:701 --nodes pve1,pve2 --strict 1',
+      file: 'ha/rules.cfg',
+      call: 'cat "$pve/ha/rules.cfg"',
+      stdout: /^node-affinity: both\n\tnodes pve1,pve2\n\tresources ct:701\n\tstrict 1\n/m,
+      doubles: [],
+    },
+    {
+      title: 'ha-manager status starts with the quorum, and says which watchdogs are active',
+      given: until('^lrm pve1 .active'),
+      call: 'ha-manager status',
+      stdout: lines(
+        '(?<![^])quorum OK',
+        String.raw`fencing armed \(CRM watchdog active\)`,
+        String.raw`lrm pve1 \(active, watchdog active, ${time}\)`,
+      ),
+      doubles: ['fencing'],
+    },
+    {
+      title: 'lrm_status has a timestamp, in one line without a line break',
+      file: 'nodes/*/lrm_status',
+      call: 'cat "$pve/nodes/pve1/lrm_status"',
+      stdout: /^\{.*"timestamp":\d+[,}].*$/,
+      doubles: [],
+    },
+    {
+      title: 'manager_status is written once HA has a guest',
+      file: 'ha/manager_status',
+      call: 'cat "$pve/ha/manager_status"',
+      json: { master_node: /^pve/ },
+      doubles: [],
+    },
+    {
+      title: 'an active LRM holds a lock that is named after its node',
+      file: 'priv/lock/ha_agent_*_lock',
+      call: 'test -d "$pve/priv/lock/ha_agent_pve1_lock"',
+      doubles: [],
+    },
+    {
+      title: 'the list of guests has their HA state',
+      given: 'wait_for is_listed 701 running started',
+      call: 'pvesh get /cluster/resources --type vm --output-format json',
+      json: { vmid: 701, status: 'running', hastate: 'started' },
+      doubles: ['guests'],
+      except: { simulated: 'it has no HA' },
+    },
+    {
+      title: 'node-maintenance fails for an unknown node',
+      call: 'ha-manager crm-command node-maintenance enable pve9',
+      exit: 'nonzero',
+      stderr: /no such cluster node 'pve9'/,
+      doubles: ['guests'],
+    },
+    {
+      title: 'node-maintenance enable moves the guests of HA away, after the command has returned',
+      call: 'ha-manager crm-command node-maintenance enable pve1',
+      effect: ['wait_for is_listed 701 pve2 running started && echo moved', /moved/],
+      doubles: ['guests'],
+    },
+    {
+      title: 'node-maintenance disable moves them back',
+      call: 'ha-manager crm-command node-maintenance disable pve1',
+      effect: ['wait_for is_listed 701 pve1 started && echo moved', /moved/],
+      doubles: ['guests'],
+    },
+    {
+      title: 'disarm-ha releases all watchdogs, after the command has returned',
+      call: 'ha-manager crm-command disarm-ha freeze',
+      effect: [
+        `${until('^fencing disarmed')}; ha-manager status`,
+        lines(
+          String.raw`fencing disarmed, resource mode: freeze \(CRM watchdog released\)`,
+          String.raw`lrm pve1 \(disarm mode, watchdog released, ${time}\)`,
+        ),
+      ],
+      doubles: ['fencing'],
+    },
+    {
+      title: 'arm-ha',
+      call: 'ha-manager crm-command arm-ha',
+      effect: [`${until('^fencing armed')} && echo armed`, /armed/],
+      doubles: ['fencing'],
+    },
+    { title: 'arm-ha exits 0 if HA is armed', call: 'ha-manager crm-command arm-ha', doubles: ['fencing'] },
+  ],
+}

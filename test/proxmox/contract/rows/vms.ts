@@ -1,0 +1,172 @@
+import { shipped, shippedAndGuests, type Section } from '../row.ts'
+
+export const vmCreation: Section = {
+  name: 'vm-creation',
+  nodes: 'one',
+  given: 'storages; provide_images',
+  rows: [
+    {
+      title: 'qm create imports the image, and takes the gateway before the address',
+      call: `qm create 201 --name apps --ostype l26 --cpu x86-64-v2-AES --agent 1 --scsihw virtio-scsi-single \
+        --scsi0 "disks:0,import-from=$image" --boot order=scsi0 --ide2 disks:cloudinit --serial0 socket --vga serial0 \
+        --net0 virtio,bridge=vmbr0,mtu=1400 --ipconfig0 gw=192.0.2.1,ip=192.0.2.201/24 --ciuser root --ciupgrade 0 --sshkeys "$keys" \
+        --memory 512 --cores 1 --onboot 0 --startup order=2 --tags 'a;b'`,
+      effect: [
+        'conf 201',
+        /^ide2: disks:\S*vm-201-cloudinit\S*,media=cdrom\nipconfig0: gw=192.0.2.1,ip=192.0.2.201\/24\nmemory: 512\n[^]*^name: apps\nnet0: virtio=[\dA-F:]{17},bridge=vmbr0,mtu=1400\n[^]*^scsi0: disks:\S*vm-201-disk-0\S*,size=\d+[MG]$/m,
+      ],
+      doubles: shipped,
+    },
+    {
+      title: 'qm create refuses a VMID that is taken',
+      call: 'qm create 201 --name other',
+      exit: 'nonzero',
+      stderr: /VM 201 already exists on node 'pve1'/,
+      doubles: shipped,
+    },
+    {
+      title: 'qm disk resize grows a disk',
+      call: 'qm disk resize 201 scsi0 8G',
+      effect: ['conf 201', /^scsi0: .*,size=8G$/m],
+      doubles: shipped,
+    },
+    { title: 'qm disk resize exits 0 for the current size', call: 'qm disk resize 201 scsi0 8G', doubles: shipped },
+    {
+      title: 'qm disk resize exits 0 if its task fails',
+      call: 'qm disk resize 201 scsi0 4G',
+      stderr: /shrinking disks is not supported/,
+      effect: ['conf 201', /^scsi0: .*,size=8G$/m],
+      doubles: shipped,
+    },
+    {
+      title: 'qm set changes a stopped VM at once',
+      call: `qm set 201 --memory 768 --cores 2 --vga qxl --audio0 device=ich9-intel-hda,driver=spice --usb0 spice \
+        --spice_enhancements foldersharing=1 --delete startup --digest "$(digest 201)"`,
+      effect: ['conf 201', /^(?![^]*(?:PENDING|startup))[^]*\ncores: 2\n[^]*\nmemory: 768\n/],
+      doubles: shipped,
+    },
+    {
+      title: 'qm set refuses a stale digest, in other words than pct',
+      call: `qm set 201 --cores 1 --digest ${'0'.repeat(40)}`,
+      exit: 'nonzero',
+      stderr: /checksum mismatch \(file change by other user\?\)/,
+      doubles: shipped,
+    },
+    { title: 'qm status of a stopped VM', call: 'qm status 201', stdout: /^status: stopped\n$/, doubles: shipped },
+    {
+      title: 'qm stop exits 0 for a stopped VM',
+      call: 'qm stop 201',
+      doubles: shipped,
+      except: { guests: 'it did not create the VM' },
+    },
+    {
+      title: 'qm shutdown exits 0 for a stopped VM',
+      call: 'qm shutdown 201 --timeout 60 --forceStop 1',
+      doubles: shipped,
+    },
+    {
+      title: 'qm reboot fails for a stopped VM',
+      call: 'qm reboot 201 --timeout 60',
+      exit: 'nonzero',
+      stderr: /VM 201 not running/,
+      doubles: shipped,
+    },
+  ],
+}
+
+export const runningVm: Section = {
+  name: 'running-vm',
+  nodes: 'one',
+  given: 'storages; vm 210 --agent 1 --serial0 socket --ide2 disks:cloudinit --ipconfig0 ip=192.0.2.209/24',
+  rows: [
+    {
+      title: 'qm agent ping fails for a stopped VM',
+      call: 'qm agent 210 ping',
+      exit: 'nonzero',
+      stderr: /VM 210 is not running/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'qm guest exec fails for a stopped VM',
+      call: 'qm guest exec 210 -- true',
+      exit: 'nonzero',
+      stderr: /VM 210 is not running/,
+      doubles: shippedAndGuests,
+    },
+    { title: 'qm start', call: 'qm start 210', doubles: shippedAndGuests },
+    { title: 'qm status of a running VM', call: 'qm status 210', stdout: /^status: running\n$/, doubles: shipped },
+    {
+      title: 'qm start fails for a running VM',
+      call: 'qm start 210',
+      exit: 'nonzero',
+      stderr: /VM 210 already running/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'qm destroy refuses a running VM',
+      call: 'qm destroy 210',
+      exit: 'nonzero',
+      stderr: /VM 210 is running - destroy failed/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'qm set writes a new address at once, and keeps the old one in [special:cloudinit] until the next start',
+      call: 'qm set 210 --ipconfig0 gw=192.0.2.1,ip=192.0.2.210/24',
+      effect: [
+        'conf 210',
+        /^(?![^]*PENDING)[^]*\nipconfig0: gw=192.0.2.1,ip=192.0.2.210\/24\n[^]*\n\[special:cloudinit\]\nipconfig0: ip=192.0.2.209\/24\n/,
+      ],
+      doubles: shipped,
+    },
+    {
+      title: 'pending changes of a VM are in [PENDING], with removed keys after "delete:"',
+      given: 'qm set 210 --cores 2 --delete serial0',
+      file: 'nodes/*/qemu-server/*.conf',
+      call: 'conf 210',
+      stdout: /\nserial0: socket\n[^]*\n\[PENDING\]\ncores: 2\ndelete: serial0\n\n\[special/,
+      doubles: shipped,
+    },
+    {
+      title: 'qm set --revert removes a pending change',
+      given: 'qm set 210 --vga qxl',
+      call: 'qm set 210 --revert vga',
+      effect: ['conf 210', /^(?![^]*vga)[^]*\[PENDING\]\ncores: 2\n/],
+      doubles: shipped,
+    },
+    {
+      title: 'qm agent ping prints nothing',
+      given: 'start_agent 210',
+      call: 'qm agent 210 ping',
+      stdout: /^$/,
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'qm guest exec exits 0 if its command fails, and has the exit code in JSON',
+      call: 'qm guest exec 210 -- false',
+      json: { exitcode: 1, exited: 1 },
+      doubles: shippedAndGuests,
+    },
+    {
+      title: 'qm guest exec has the output in one line of JSON',
+      given: 'give_host_keys 210',
+      call: `qm guest exec 210 -- sh -c 'cat /etc/ssh/ssh_host_*_key.pub'`,
+      stdout: /^ *"out-data" *: *"(?:ssh|ecdsa)-[^"]*\\n",?$/m,
+      doubles: ['simulated'],
+      except: {
+        rehearsal: 'its guests are separate machines, whose keys are pinned',
+        guests: 'its guests run no programs',
+      },
+    },
+    {
+      title: 'qm reboot applies pending changes, possibly after it has returned',
+      call: 'qm reboot 210 --timeout 60',
+      effect: [
+        'wait_for prints running qm status 210; conf 210',
+        /^(?![^]*(?:PENDING|serial0|special))[^]*\ncores: 2\n/,
+      ],
+      doubles: shipped,
+    },
+    { title: 'qm stop', call: 'qm stop 210', doubles: shippedAndGuests },
+    { title: 'qm destroy', call: 'qm destroy 210', effect: ['conf 210', /^absent$/m], doubles: shippedAndGuests },
+  ],
+}
