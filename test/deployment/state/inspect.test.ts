@@ -127,6 +127,17 @@ test('if ha-manager does not answer, a cluster that never had an HA resource has
   assert.is((await look(host)).ha, 'unknown')
 })
 
+test('ha-manager is not started on a node whose LRM is idle, unless the cluster has had a resource', async ({
+  host,
+}) => {
+  host.replace('ha-manager', 'echo "quorum OK"; echo "fencing armed (CRM watchdog active)"')
+  host.write('/etc/pve/.version', '{}')
+  host.write('/etc/pve/local/lrm_status', '{"state":"wait_for_agent_lock"}')
+  assert.is((await look(host)).ha, 'none')
+  host.write('/etc/pve/ha/manager_status', '{"master_node":"n1"}')
+  assert.is((await look(host)).ha, 'armed')
+})
+
 test('a resource manager that fails is unknown', async ({ host }) => {
   host.replace('ha-manager', 'echo "quorum OK"; exit 1')
   assert.is((await look(host)).ha, 'unknown')

@@ -20,7 +20,6 @@ export interface Making {
   readonly keepLease: () => Promise<void>
 }
 
-const pauseMs = 2000
 /** A template of some hundred MiB comes over a slow line. */
 const patienceMs = 1_800_000
 /** Until a new guest's sshd answers: it makes its keys at the first start. */
@@ -67,18 +66,18 @@ function plan(host: string, { tool, template, commands, settings }: NewGuest): r
 
 async function ended({ session, clock, keepLease }: Making, host: string, guest: NewGuest): Promise<void> {
   const { node, vmid } = guest
-  const until = clock.now() + patienceMs
+  const began = clock.now()
   for (;;) {
     const { records } = await session.write(node, 'made', [String(vmid)], [], 30_000)
     const [, how = '', said] = records.find(([kind]) => kind === 'making') ?? []
     if (how === '0') return
     if (how !== 'running') throw notMade(host, guest, text(said).trim(), records)
-    if (clock.now() > until) {
+    if (clock.now() > began + patienceMs) {
       const next = `see on ${node}: cat /var/lib/quorate/making/${vmid}.log; then deploy again: it waits for the end`
       throw failure(host, `${node} is still making ${host} after half an hour`, `it goes on there by itself`, next)
     }
     await keepLease()
-    await clock.sleep(pauseMs)
+    await clock.sleep(pauseAfter(clock.now() - began))
   }
 }
 
@@ -128,14 +127,14 @@ async function refuseLeftOver(commands: Commands, host: string, guest: NewGuest)
 
 /** Its sshd makes its keys at the first start. */
 async function reached({ session, clock, keepLease }: Making, host: string, guest: NewGuest): Promise<void> {
-  const until = clock.now() + bootMs
+  const began = clock.now()
   for (;;) {
     try {
       await runOn(host, session, [['true']])
       return
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
-      if (clock.now() > until) {
+      if (clock.now() > began + bootMs) {
         const now = `${kindOf(guest)} is running on ${guest.node}`
         const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
         const next = `see on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again`
@@ -143,9 +142,14 @@ async function reached({ session, clock, keepLease }: Making, host: string, gues
       }
     }
     await keepLease()
-    await clock.sleep(pauseMs)
+    await clock.sleep(pauseAfter(clock.now() - began))
     session.renew(host)
   }
+}
+
+/** A container is there within seconds, and a download takes minutes. Milliseconds. */
+function pauseAfter(waitedMs: number): number {
+  return Math.min(2000, 200 + waitedMs / 20)
 }
 
 function failure(host: string, what: string, now: string, next: string): FailureError {

@@ -3,12 +3,12 @@
 # Proxmox VE sets the MTU on the NIC, but writes none into the container's /etc/network/interfaces. Debian's template has ifupdown2, which then resets it to 1500 at
 # every start, and large packets are lost without an error. Proxmox VE keeps the lines of a stanza that it does not write itself (pve-container 6.1.10, Setup/Debian.pm).
 
-# $1 VMID of a container on this node, $2 its configuration file. Does nothing for a container that is stopped.
+# $1 VMID of a container on this node, $2 its configuration file, $3 "running" if that is known. Does nothing for a container that is stopped.
 sync_container_mtu() {
   container_mtus=$(awk "$guest_properties"'/^\[/ { exit }
     sub(/^net[0-9]+: */, "") && property($0, "mtu") != "" { printf "%s=%s ", property($0, "name"), property($0, "mtu") }' "$2") || return 1
   [ -n "$container_mtus" ] || return 0
-  case $(run_pve 60 pct status "$1" </dev/null) in *stopped*) return 0 ;; esac
+  case ${3:-$(run_pve 60 pct status "$1" </dev/null)} in *stopped*) return 0 ;; esac
   # shellcheck disable=SC2016,SC2086 # the container's shell gets one word for each NIC
   run_pve 120 pct exec "$1" -- sh -ec 'file=/etc/network/interfaces
     for nic; do

@@ -58,7 +58,7 @@ show_deployed() {
 
 # Only how HA is: that is asked before every step that could cost the quorum.
 verb_fencing() {
-  ha_state
+  if is_ha_unused; then ha_is=none; else ha_state; fi
   record ha "$ha_is"
   if [ "$ha_is" = armed ] && can_disarm; then record disarms; fi
 }
@@ -335,6 +335,12 @@ LINES
 has_never_had_ha() {
   # shellcheck disable=SC2016 # the inner shell's
   timeout -k 1 3 sh -c '[ -e "$1/.version" ] && ! grep -qs "[[:alnum:]]" "$1/ha/resources.cfg" "$1/ha/manager_status"' sh "$R/etc/pve" </dev/null
+}
+
+# Saves the second that ha-manager needs to start: this node's LRM holds no lock, and there has never been anything to manage.
+is_ha_unused() {
+  command -v ha-manager >/dev/null 2>&1 || return 1
+  timeout -k 1 3 grep -qs wait_for_agent_lock "$R/etc/pve/local/lrm_status" </dev/null && has_never_had_ha
 }
 
 # Whether the node of "lrm NODE (…)" may have its watchdog open. Read in pve-ha-manager 5.2.0:

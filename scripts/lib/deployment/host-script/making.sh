@@ -120,13 +120,16 @@ make_guest() {
     }
   fi
   while IFS= read -r make_line; do with_fields "$make_line" make_part || return; done <"$S/making/$make_id.plan"
-  case $("$make_tool" status "$make_id") in
+  # Each call of pct or qm takes a second, and a guest that was just created does not run.
+  make_status=stopped
+  [ "$make_done" = no ] || make_status=$("$make_tool" status "$make_id")
+  case $make_status in
   *running*) ;;
   *) "$make_tool" start "$make_id" || return ;;
   esac
   if [ "$make_tool" = pct ]; then
     find_definition "$make_id"
-    sync_container_mtu "$make_id" "$guest_at" || return
+    sync_container_mtu "$make_id" "$guest_at" running || return
   else
     hear_keys "$make_id"
   fi
