@@ -213,6 +213,10 @@ def parse_properties(assignments):
 
 @cache
 def disk_usage(path):
+    if not path.startswith(HOME) and not os.path.basename(path).startswith(("subvol-", "basevol-", "quorate-")):
+        # pvestatd asks for a pool every ten seconds, and du of all its guests would keep a processor busy.
+        disk = os.statvfs(path)
+        return (disk.f_blocks - disk.f_bfree) * disk.f_frsize
     reader, writer = os.pipe()
     # du exits with 1 if a file is removed meanwhile.
     wait_for(spawn(["du", "-sB1", path], stdout=writer), (0, 1))
