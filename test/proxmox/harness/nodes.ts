@@ -80,15 +80,20 @@ export async function bootLab(labFolder: string): Promise<Nodes> {
 /** pve1 at 192.0.2.11/24, pve2 at 192.0.2.12 and so on, on vmbr0 of one LAN. They are not a cluster, and do not know each other's keys. */
 export async function bootNodes(count: number): Promise<Nodes> {
   const lab = join(await scratchFolder('nodes'), 'lab')
+  writeLab(lab, lanLab(count))
+  return await bootLab(lab)
+}
+
+/** The files of a lab with these nodes and no service. */
+export function lanLab(count: number): Readonly<Record<string, string>> {
   const numbers = Array.from({ length: count }, (_, index) => index + 1)
   const node = (id: number) =>
     `id: ${id}\naddresses:\n  lan: { port: eno1, address: 192.0.2.${10 + id}/24, gateway: 192.0.2.1 }\n`
-  writeLab(lab, {
-    'lab.yaml': 'name: bed\nplatform: proxmox\ndebian: 13\nmanagement: { network: lan }\n',
+  return {
+    'lab.yaml': 'name: bed\nplatform: proxmox\ndebian: 13\npackages: install\nmanagement: { network: lan }\n',
     'networks.yaml': 'lan: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }\n',
     ...Object.fromEntries(numbers.map((id) => [`nodes/pve${id}.yaml`, node(id)])),
-  })
-  return await bootLab(lab)
+  }
 }
 
 /** `files`: their text, by their path in the lab. */

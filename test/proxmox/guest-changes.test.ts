@@ -1,0 +1,180 @@
+/** The table of guest changes in docs/hosts.md, row by row, on one real node. The rows that need a cluster or a VM are in cluster.test.ts. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import * as assert from 'uvu/assert'
+import { bootLab, lanLab, templateVolume, writeLab, type Nodes } from './harness/nodes.ts'
+import { story } from './harness/story.ts'
+import { newUser, type User } from './harness/user.ts'
+import { webServer } from './harness/web-server.ts'
+
+const test = story('guest changes')
+let user: User
+let nodes: Nodes
+
+const sh = (script: string) => nodes.sh('pve1', script)
+const config = (vmid = 110) => sh(`cat /etc/pve/lxc/${vmid}.conf`)
+/** It changes when the container restarts. */
+const initPid = () => sh('lxc-info --name 110 --pid')
+
+const guest = (keys: object, create: object = {}) =>
+  JSON.stringify({ type: 'lxc', node: 'pve1', ...keys, create: { storage: 'local-zfs', ...create } })
+let wiki: { keys: object; create: object } = { keys: { vmid: 110, addresses: { lan: '192.0.2.110' } }, create: {} }
+function changeWiki(keys: object, create: object = {}) {
+  wiki = { keys: { ...wiki.keys, ...keys }, create: { ...wiki.create, ...create } }
+  user.commit({ 'guests/wiki.yaml': guest(wiki.keys, wiki.create) })
+}
+
+/** The deployment fails with this message and leaves the container as it is. Then the lab is as before. */
+async function assertRefused(keys: object, create: object, message: RegExp) {
+  const [before, configBefore] = [wiki, await config()]
+  changeWiki(keys, create)
+  const { exit, output } = await user.quorate('deploy --apply', null)
+  assert.is.not(exit, 0)
+  assert.match(output.replaceAll(/\s+/g, ' '), message)
+  assert.is(await config(), configBefore)
+  wiki = before
+  changeWiki({})
+}
+
+const webFiles = (host: string, address: string, command?: string) => {
+  const { service, files } = webServer(host, address, command)
+  return { 'services/custom.yaml': service, ...files }
+}
+
+test('a killed run is continued by the next one, and the guest is created once', async () => {
+  user = await newUser(null)
+  writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': 'version: 9\n' })
+  nodes = await bootLab(user.lab)
+  await user.trust(nodes)
+  user.commit(webFiles('wiki', '192.0.2.110'))
+  changeWiki({})
+  const creating = nodes.until('pve1', 'test -e /etc/pve/lxc/110.conf', 120)
+  await user.quorate('deploy --apply', null, creating)
+  while ((await user.quorate('deploy --apply', null)).exit === 5) await sleep(15_000)
+  await user.deploy()
+  assert.is(await sh('grep -c :vzcreate:110: /var/log/pve/tasks/index'), '1')
+  assert.is(await sh('curl -sS 192.0.2.110:3000'), 'hello from wiki')
+})
+
+test('cores, memory, tags and a larger disk change at once', async () => {
+  const before = await initPid()
+  changeWiki({ memory: '1GiB', tags: ['web'] }, { cores: 1, disk: '9GiB', mounts: { '/data': { disk: '1GiB' } } })
+  await user.deploy()
+  const lines = [/^cores: 1$/m, /^memory: 1024$/m, /^tags: web$/m, /^rootfs: .*size=9G/m, /^mp0: .*mp=\/data/m]
+  for (const line of lines) assert.match(await config(), line)
+  assert.not.match(await config(), '[pve:pending]')
+  assert.is(await initPid(), before)
+})
+
+test('an address changes at once, before the service that binds it, and a NIC in a VLAN stays as it is', async () => {
+  const before = await initPid()
+  const nic = 'net1: name=eth1,bridge=vmbr0,hwaddr=BC:24:11:00:00:01,ip=10.20.0.5/24,tag=20,type=veth'
+  // Not by "pct set", which needs VLAN support in the kernel.
+  await sh(`echo ${nic} >>/etc/pve/lxc/110.conf`)
+  user.commit(webFiles('wiki', '192.0.2.111'))
+  changeWiki({ addresses: { lan: '192.0.2.111' } })
+  await user.deploy()
+  assert.is(await sh('curl -sS 192.0.2.111:3000'), 'hello from wiki')
+  assert.match(await config(), nic)
+  assert.is(await initPid(), before)
+  await sh('grep -v ^net1: /etc/pve/lxc/110.conf >/tmp/110.conf; cat /tmp/110.conf >/etc/pve/lxc/110.conf')
+})
+
+test('less memory than the container uses is refused', async () => {
+  await sh(`pct exec 110 -- systemd-run --unit hog perl -e 'push @all, "x" x 2e8; sleep 600'`)
+  await nodes.until('pve1', 'pct status 110 --verbose | grep -E "^mem: [0-9]{9}"', 60)
+  await assertRefused({ memory: '128MiB' }, {}, /container 110 uses \d+ MiB now, and would have 128 MiB/)
+  await sh('pct exec 110 -- systemctl stop hog')
+})
+
+test('a smaller disk, another VMID and another type are refused', async () => {
+  await assertRefused({}, { disk: '4GiB' }, /disks only grow/)
+  await assertRefused({ vmid: 120 }, {}, /cannot turn into container 120/)
+  const vm = { image: 'local:import/debian-13-genericcloud-amd64.qcow2', mounts: undefined }
+  await assertRefused({ type: 'vm' }, vm, /cannot turn into VM 110/)
+})
+
+test('a disk that backups leave out waits for the next start, and deploy and status name the command', async () => {
+  const before = await initPid()
+  changeWiki({}, { mounts: { '/data': { disk: '1GiB', backup: false } } })
+  assert.match((await user.deploy()).output, 'pct reboot 110')
+  assert.match((await user.quorate('status', null)).output, 'pct reboot 110')
+  assert.is(await initPid(), before)
+})
+
+test('other features restart the container', async () => {
+  const before = await initPid()
+  changeWiki({}, { features: ['keyctl', 'nesting'] })
+  await user.deploy()
+  assert.is.not(await initPid(), before)
+  assert.match(await config(), /^features: keyctl=1,nesting=1$/m)
+  assert.not.match(await config(), '[pve:pending]')
+  assert.is(await sh('curl -sS 192.0.2.111:3000'), 'hello from wiki')
+})
+
+test('a setting or a disk that is no longer named stays, and tags go', async () => {
+  changeWiki({ tags: undefined }, { cores: undefined, mounts: undefined })
+  await user.deploy()
+  assert.match(await config(), /^cores: 1$[^]*^mp0: .*mp=\/data/m)
+  assert.not.match(await config(), /^tags: web/m)
+})
+
+test('a guest that is gone is not created again, and the printed command restores it', async () => {
+  await sh('pct stop 110; vzdump 110 --storage local --compress zstd; pct destroy 110')
+  const { output } = await user.quorate('deploy --apply', 4)
+  const [command] = /pct restore 110 \S+ --storage [\w-]+/.exec(output.replaceAll(/\s+/g, ' ')) ?? ['false']
+  assert.is(await sh('ls /etc/pve/lxc'), '')
+  await sh(`${command}; pct start 110`)
+  assert.is(await nodes.until('pve1', 'curl -sS 192.0.2.111:3000', 60), 'hello from wiki')
+  await user.deploy()
+})
+
+test('a VMID stops the run if another guest has it, or has left a backup', async () => {
+  await sh(`pct create 130 ${templateVolume} --hostname other --rootfs local-zfs:1 --unprivileged 1`)
+  user.commit({ 'guests/blog.yaml': guest({ vmid: 130, addresses: { lan: '192.0.2.130' } }) })
+  assert.match((await user.quorate('deploy --apply', 4)).output, '"other"')
+  await sh('vzdump 130 --storage local --compress zstd; pct destroy 130')
+  assert.match((await user.quorate('deploy --apply', 4)).output, 'local:backup/vzdump-lxc-130-')
+  assert.is(await sh('ls /etc/pve/lxc'), '110.conf')
+})
+
+test('a guest whose file leaves the lab loses its services, keeps running, and status names it', async () => {
+  const gone = Object.keys(webFiles('wiki', '')).map((path) => [path, null])
+  user.commit({ ...Object.fromEntries(gone), 'guests/wiki.yaml': null, 'guests/blog.yaml': null })
+  await user.deploy()
+  assert.is(await sh('pct status 110'), 'status: running')
+  assert.is.not((await nodes.run('pve1', 'curl -sS 192.0.2.111:3000')).exit, 0)
+  assert.match((await user.quorate('status', null)).output, /\bwiki\b/)
+})
+
+test('a new guest on which everything is rolled back is stopped, and the next run starts it', async () => {
+  const blog = guest({ vmid: 131, addresses: { lan: '192.0.2.131' } })
+  user.commit({ 'guests/blog.yaml': blog, ...webFiles('blog', '192.0.2.131', '/usr/bin/false') })
+  await user.quorate('deploy --apply', 3)
+  assert.is(await sh('pct status 131'), 'status: stopped')
+  user.commit(webFiles('blog', '192.0.2.131'))
+  await user.deploy()
+  assert.is(await sh('curl -sS 192.0.2.131:3000'), 'hello from blog')
+  assert.is(await sh('grep -c :vzcreate:131: /var/log/pve/tasks/index'), '1')
+})
+
+// It asserts no time, because tests are not timed.
+test('a container is created beside one by hand, and both times are printed', async () => {
+  const seconds = async (work: () => Promise<unknown>) => {
+    const began = performance.now()
+    await work()
+    return (performance.now() - began) / 1000
+  }
+  const options =
+    '--rootfs local-zfs:8 --unprivileged 1 --features nesting=1 --ssh-public-keys /root/.ssh/authorized_keys'
+  const nic = '--net0 name=eth0,bridge=vmbr0,ip=192.0.2.140/24'
+  const byHand = await seconds(() => sh(`pct create 140 ${templateVolume} ${options} ${nic}; pct start 140`))
+  user.commit({ 'guests/shop.yaml': guest({ vmid: 141, addresses: { lan: '192.0.2.141' } }) })
+  const deployed = await seconds(() => user.quorate('deploy --apply'))
+  assert.is(await sh('pct status 141'), 'status: running')
+  const ratio = (deployed / byHand).toFixed(2)
+  process.stdout.write(
+    `pct create and pct start: ${byHand.toFixed(1)} s; deploy --apply: ${deployed.toFixed(1)} s; ratio ${ratio}\n`,
+  )
+})
+
+test.run(() => nodes.twin.close())

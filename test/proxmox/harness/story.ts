@@ -1,0 +1,41 @@
+/** A suite whose tests build on each other. After a failure the rest fail at once, instead of waiting minutes for what cannot happen. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { suite } from 'uvu'
+
+export interface Story {
+  (name: string, run: () => Promise<void>): void
+  /** `close` runs after the last test. */
+  run(close: () => Promise<void>): void
+}
+
+export function story(title: string): Story {
+  const tests = suite(title)
+  let failed: string | null = null
+  const add = (name: string, run: () => Promise<void>) =>
+    tests(name, async () => {
+      if (failed !== null) throw new Error(`not run, because "${failed}" failed`)
+      const began = Date.now()
+      process.stderr.write(`\n## ${name}\n`)
+      try {
+        await run()
+      } catch (error) {
+        failed = name
+        await keepNodes(error)
+        throw error
+      }
+      process.stderr.write(`## passed in ${Math.round((Date.now() - began) / 1000)} s\n`)
+    })
+  return Object.assign(add, {
+    run(close: () => Promise<void>) {
+      tests.after(close)
+      tests.run()
+    },
+  })
+}
+
+/** With QUORATE_PVE_KEEP=1 the nodes keep running until Ctrl-C. */
+async function keepNodes(error: unknown): Promise<void> {
+  if (process.env['QUORATE_PVE_KEEP'] !== '1') return
+  process.stderr.write(`## failed: ${String(error)}\nquorate rehearse --lab test/proxmox --shell NODE opens a shell\n`)
+  await sleep(2 ** 31 - 1)
+}
