@@ -75,7 +75,7 @@ export const backups: Section = {
       given: `printf 'vzdump: quorate-daily\\n\\tenabled 0\\n\\tschedule 02:30\\n\\tstorage local\\n\\tvmid 310,311\\n' | write "$pve/jobs.cfg"`,
       call: `pvesh get /cluster/backup ${json}`,
       json: { storage: 'local', vmid: '310,311' },
-      doubles: ['guests'],
+      doubles: ['simulated', 'guests'],
     },
     {
       title: 'vzdump says that it has finished',

@@ -82,6 +82,14 @@ list_jobs() {
   done
 }
 
+list_backup_jobs() {
+  show jobs.cfg | awk '
+    function end_job() { if (job != "") print "{" job "}"; job = "" }
+    /^[a-z]/ { end_job(); if ($1 == "vzdump:") job = "\"id\":\"" $2 "\"" }
+    job != "" && $1 ~ /^(all|exclude|storage|vmid)$/ { job = job ",\"" $1 "\":" ($1 == "all" ? $2 : "\"" $2 "\"") }
+    END { end_job() }'
+}
+
 case $path in
 /nodes/*/storage) list_storages | json_list ;;
 /nodes/*/storage/*/content)
@@ -98,6 +106,7 @@ case $path in
   printf '{"mem":0,"status":"%s"}\n' "$status"
   ;;
 /nodes/*/replication) list_jobs | json_list ;;
+/cluster/backup) list_backup_jobs | json_list ;;
 /cluster/resources) list_guests | json_list ;;
 /cluster/options) printf '{%s}\n' "$(show datacenter.cfg | sed -n 's/^bwlimit: *\(.*\)/"bwlimit":"\1"/p')" ;;
 *) die "pvesh get $path is not implemented by this test double" ;;
