@@ -120,6 +120,14 @@ export const files: Section = {
       doubles: ['rehearsal'],
     },
     {
+      title: 'the LRM of a node that never had an HA guest waits for its lock',
+      given: 'wait_for test -s "$pve/local/lrm_status"',
+      file: 'local/lrm_status',
+      call: 'cat "$pve/local/lrm_status"',
+      json: { state: 'wait_for_agent_lock' },
+      doubles: [],
+    },
+    {
       title: 'the authorized keys of root are in /etc/pve',
       file: 'priv/authorized_keys',
       call: 'readlink "$R/root/.ssh/authorized_keys"; cat "$pve/priv/authorized_keys"',
