@@ -18,7 +18,8 @@ export function isChecked(request: DeployRequest): boolean {
 
 /** Throws if the deployment would take the lease, or fails. It writes nothing, and reports no events. */
 export async function assertNothingToDo(request: DeployRequest): Promise<void> {
-  const again = { ...request, reviewed: null, override: [], report: () => {} }
+  // These options are errors once they have been used.
+  const again = { ...request, reviewed: null, override: [], acceptKey: [], report: () => {} }
   try {
     const { exit, failure } = await deploy({ ...again, begins: () => Promise.reject(new WouldWrite()) })
     if (exit !== 0) throw new Error(`after exit 0, a second run ends with ${exit}: ${JSON.stringify(failure)}`)
