@@ -238,7 +238,7 @@ test('a guest that existed and is gone is never made anew and empty', () =>
     const named = await bench.deploy(lab)
     assert.match(
       named.failure?.next ?? '',
-      /on pve1: pct restore 110 local:backup\/vzdump-lxc-110-2026_12_24-01_00_02\.tar\.zst --storage local-lvm;/,
+      /on pve1: pct restore 110 local:backup\/vzdump-lxc-110-2026_12_24-01_00_02\.tar\.zst --storage local-lvm && pct start 110;/,
     )
     const onServer = 'safe:backup/ct/110/2026-12-25T02:30:00Z'
     write(

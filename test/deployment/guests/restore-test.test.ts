@@ -89,7 +89,11 @@ withCluster(
     const run: Cluster['commands']['run'] = (host, words) => {
       if (!words.includes('--archive')) return cluster.commands.run(host, words)
       cluster.write('etc/pve/nodes/pve3/qemu-server/900000000.conf', 'memory: 128\n')
-      return Promise.resolve({ exit: 255, stdout: 'vma: restore failed - short read', stderr: '' })
+      return Promise.resolve({
+        exit: 255,
+        stdout: "disk image 'vm-900000000-disk-0' already exists; short read",
+        stderr: '',
+      })
     }
     assert.match((await tried(cluster, { commands: { ...cluster.commands, run } })).failure?.what ?? '', 'short read')
     assert.equal(guestsIn(cluster, 'qemu-server'), ['101.conf'])
@@ -115,6 +119,21 @@ withCluster(
     assert.match((await withConsole('Press Enter for maintenance')).failure?.what ?? '', 'agent is not running')
   },
 )
+
+withCluster("the restored VM's cloud-init drive is deleted by qm, which frees its volume", async (cluster) => {
+  await backedUp(cluster, 'qemu-server', originals['qemu-server'])
+  const conf = 'etc/pve/nodes/pve3/qemu-server/900000000.conf'
+  const sets: string[] = []
+  const run: Cluster['commands']['run'] = async (host, words) => {
+    if (words[1] === 'set') sets.push(words.join(' '))
+    const answer = await cluster.commands.run(host, words[1] === 'set' ? ['true'] : words)
+    if (words.includes('--archive'))
+      cluster.write(conf, `ide2: tank:vm-900000000-cloudinit,media=cdrom\n${cluster.read(conf)}`)
+    return answer
+  }
+  const { failure } = await tried(cluster, { commands: { ...cluster.commands, run } })
+  assert.equal([failure, sets], [null, ['qm set 900000000 --delete ide2']])
+})
 
 withCluster('an unrelated storage that is offline is named, and does not fail the test', async (cluster) => {
   await backedUp(cluster)

@@ -142,7 +142,7 @@ function restoring({ tool, vmid, node, storage }: NewGuest, { newest, silent }: 
     return `restore its newest backup; none was found${unasked}: pvesm list STORAGE --vmid ${vmid}`
   const command = tool === 'pct' ? `pct restore ${vmid} ${backup.volume}` : `qmrestore ${backup.volume} ${vmid}`
   const target = storage === undefined ? '' : ` --storage ${storage}`
-  return `restore its newest backup${unasked}: on ${backup.on ?? node}: ${command}${target}`
+  return `restore its newest backup${unasked}: on ${backup.on ?? node}: ${command}${target} && ${tool} start ${vmid}`
 }
 
 /** Guests that a node has and that need not be created or started, whether or not they hold files of the lab. */

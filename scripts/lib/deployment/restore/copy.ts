@@ -2,7 +2,7 @@
 import { FailureError } from '../../failure.ts'
 import { bandwidthLimit, type LiveGuest } from '../guests/api.ts'
 import { printed, type Commands } from '../host/commands.ts'
-import { configIn, reachingOut } from './copy-config.ts'
+import { configIn, reachingOut, type Config } from './copy-config.ts'
 import type { Backup } from './find-backup.ts'
 
 export interface Copy extends Pick<LiveGuest, 'node' | 'type' | 'vmid'> {
@@ -45,14 +45,15 @@ export async function restore(commands: Commands, copy: Copy, backup: Backup): P
     ...(await bandwidthLimit(commands, node)),
   ]
   const answer = await commands.run(node, words)
-  if (answer.exit !== 0 && !answer.stdout.includes('already exists')) await removeEmpty(commands, copy)
+  if (answer.exit !== 0 && !answer.stdout.includes(`${vmid} already exists`)) await removeEmpty(commands, copy)
   printed(node, `the restore of ${volume}`, answer)
 }
 
 /** A failed restore of a VM leaves a configuration file that is empty or has only "memory: 128", and so lacks this run's mark (qemu-server 9.2.6). It names no disk. */
 async function removeEmpty(commands: Commands, copy: Copy): Promise<void> {
   const { exit, stdout } = await commands.ask(copy.node, ['cat', fileOf(copy)])
-  if (exit !== 0 || configIn(stdout).some(([key, value]) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128')) return
+  if (exit !== 0 || configIn(stdout).some(([key, value]) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128'))
+    return
   await commands.run(copy.node, ['rm', '-f', fileOf(copy)])
 }
 
@@ -62,12 +63,23 @@ const dropLines = String.raw`sed -E -e '/^\[/,$d' -e "/$2/d" "$1" >"$1.tmp.quora
 /** It starts only once its file was read again, and has nothing left by which it could reach the node or a network. */
 export async function startAlone(commands: Commands, copy: Copy): Promise<void> {
   const { node, vmid } = copy
-  const keys = reachingOut(configIn(await markedFile(commands, copy)), vmid)
+  const config = configIn(await markedFile(commands, copy))
+  await deleteCloudInitDrive(commands, copy, config)
+  const keys = reachingOut(config, vmid)
   const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
   printed(node, 'isolating the copy', await commands.run(node, ['sh', '-c', dropLines, 'sh', fileOf(copy), pattern]))
   const left = reachingOut(configIn(await markedFile(commands, copy)), vmid)
   if (left.length > 0) throw stopped(copy, `the copy still has ${left.join(', ')}`, 'it was not started')
   printed(node, 'the start of the copy', await commands.run(node, [toolOf(copy), 'start', String(vmid)]))
+}
+
+/** By qm, which also frees the volume. Otherwise it would outlast the restored VM, and the next restore with this VMID would fail. */
+async function deleteCloudInitDrive(commands: Commands, { node, vmid }: Copy, config: Config): Promise<void> {
+  const [drive] =
+    config.find(([key, value]) => /^(ide|sata|scsi)\d+$/.test(key) && value.includes(`vm-${vmid}-cloudinit`)) ?? []
+  if (drive === undefined) return
+  const words = ['qm', 'set', String(vmid), '--delete', drive]
+  printed(node, words.join(' '), await commands.run(node, words))
 }
 
 export async function remove(commands: Commands, copy: Copy): Promise<void> {
