@@ -32,7 +32,8 @@ export function progress(world: World, all: readonly Draft[], done: ReadonlySet<
   const toCome = moved.size === 0 ? [] : all.filter((draft) => !done.has(draft))
   const stale = staleMembers(world, moved, toCome)
   const isThere = (id: Id) => {
-    if (world.gone.has(id) || stale.has(id)) return false
+    if (world.gone.has(id)) return false
+    if (stale.has(id)) return false
     const [was, willBe] = [world.before.inPlace.has(id), world.after.inPlace.has(id)]
     if (was && willBe) return true
     return was ? open.has(id) && !begun.has(id) : willBe && begun.has(id) && !open.has(id)
