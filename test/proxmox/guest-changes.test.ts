@@ -27,7 +27,8 @@ function changeWiki(keys: object, create: object = {}) {
 async function assertRefused(keys: object, create: object, message: RegExp) {
   const [before, configBefore] = [wiki, await config()]
   changeWiki(keys, create)
-  const { exit, output } = await user.quorate('deploy --apply', null)
+  // Without --at, the failed deployment before this one would hold it.
+  const { exit, output } = await user.quorate('deploy --apply --at HEAD', null)
   assert.is.not(exit, 0)
   assert.match(output.replaceAll(/\s+/g, ' '), message)
   assert.is(await config(), configBefore)
@@ -93,10 +94,19 @@ test('a smaller disk, another VMID and another type are refused', async () => {
   await assertRefused({ type: 'vm' }, vm, /cannot turn into VM 110/)
 })
 
+test('a change that Proxmox VE cannot apply fails with its error, and does not stay pending', async () => {
+  // A file is in the way of this mount point.
+  changeWiki({}, { mounts: { '/data': { disk: '1GiB' }, '/srv/index.html': { disk: '1GiB' } } })
+  const { output } = await user.quorate('deploy --apply --at HEAD', 3)
+  assert.match(output, 'unable to hotplug mp1')
+  assert.not.match(output, 'somebody else')
+  assert.not.match(await config(), /^\[pve:pending\]|^mp1:/m)
+})
+
 test('a disk that backups leave out waits for the next start, and deploy and status name the command', async () => {
   const before = await initPid()
   changeWiki({}, { mounts: { '/data': { disk: '1GiB', backup: false } } })
-  assert.match((await user.deploy()).output, 'pct reboot 110')
+  assert.match((await user.deploy('--at HEAD')).output, 'pct reboot 110')
   assert.match((await user.quorate('status', null)).output, 'pct reboot 110')
   assert.is(await initPid(), before)
 })
@@ -137,10 +147,16 @@ test('a VMID stops the run if another guest has it, or has left a backup', async
   assert.is(await sh('ls /etc/pve/lxc'), '110.conf')
 })
 
+test("if creating fails, the run stops with Proxmox VE's error and says that the guest does not exist", async () => {
+  user.commit({ 'guests/blog.yaml': guest({ vmid: 132, addresses: { lan: '192.0.2.132' } }, { storage: 'absent' }) })
+  const { output } = await user.quorate('deploy --apply --at HEAD', 4)
+  assert.match(output.replaceAll(/\s+/g, ' '), /storage 'absent' does not exist.*container 132 does not exist/)
+})
+
 test('a guest whose file leaves the lab loses its services, keeps running, and status names it', async () => {
   const gone = Object.keys(webFiles('wiki', '')).map((path) => [path, null])
   user.commit({ ...Object.fromEntries(gone), 'guests/wiki.yaml': null, 'guests/blog.yaml': null })
-  await user.deploy()
+  await user.deploy('--at HEAD')
   assert.is(await sh('pct status 110'), 'status: running')
   assert.is.not((await nodes.run('pve1', 'curl -sS 192.0.2.111:3000')).exit, 0)
   assert.match((await user.quorate('status', null)).output, /\bwiki\b/)
@@ -152,7 +168,7 @@ test('a new guest on which everything is rolled back is stopped, and the next ru
   await user.quorate('deploy --apply', 3)
   assert.is(await sh('pct status 131'), 'status: stopped')
   user.commit(webFiles('blog', '192.0.2.131'))
-  await user.deploy()
+  await user.deploy('--at HEAD')
   assert.is(await sh('curl -sS 192.0.2.131:3000'), 'hello from blog')
   assert.is(await sh('grep -c :vzcreate:131: /var/log/pve/tasks/index'), '1')
 })
