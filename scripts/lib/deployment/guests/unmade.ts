@@ -35,7 +35,7 @@ export function withUnmade(seen: Survey, asked: Asked): Survey {
     ({ host, guest, fact }) => fact === null && seen.facts.has(guest.node) && !seen.facts.has(host),
   )
   if (unseen.length > 0) throw notSeen(unseen)
-  const changed = known.filter((each) => isAnother(each, asked.former))
+  const changed = known.filter((each) => isAnother(each, seen, asked))
   if (changed.length > 0) throw another(changed, asked.former)
   const lost = known.filter((each) => isLost(each, asked.former))
   if (lost.length > 0) throw gone(lost, asked.backups ?? { newest: new Map(), silent: [] })
@@ -84,10 +84,17 @@ function isLost({ host, fact }: Known, former: PerHost<Way>): boolean {
 }
 
 /** It had another number, or is to turn from a container into a VM: that would be another guest, beside the old one. */
-function isAnother({ host, guest, fact }: Known, former: PerHost<Way>): boolean {
+function isAnother({ host, guest, fact }: Known, seen: Survey, { former, without }: Asked): boolean {
   const was = former[host]?.guest
-  const isOther = was !== undefined && (was.vmid !== guest.vmid || was.tool !== guest.tool)
+  const differs = was !== undefined && (was.vmid !== guest.vmid || was.tool !== guest.tool)
+  const isOther = differs && (without.length > 0 || !wasNeverCreated(host, was, seen))
   return isOther || (fact?.tool != null && fact.note !== null && fact.tool !== guest.tool)
+}
+
+/** An earlier run was refused before it created the guest, so the lab may still choose another VMID for it. */
+function wasNeverCreated(host: string, { vmid, node }: NewGuest, { facts }: Survey): boolean {
+  const guests = [...facts.values()].flatMap((each) => each.guests ?? [])
+  return facts.has(node) && !facts.has(host) && !guests.some((fact) => fact.vmid === vmid && fact.note !== null)
 }
 
 function another(changed: readonly Known[], former: PerHost<Way>): FailureError {
