@@ -26,15 +26,26 @@ export function viewOfGuest(text: string): string {
 
 const ofCards = ['gw', 'gw6', 'ip', 'ip6'] as const
 
+function part(from: string, name: string): string | undefined {
+  return from
+    .split(',')
+    .find((each) => each.startsWith(`${name}=`))
+    ?.slice(name.length + 1)
+}
+
+/** The key of the lab's NIC on a bridge: the first without a VLAN tag, or else the first. */
+function chooseNic(bridge: string, values: ReadonlyMap<string, string>): string | undefined {
+  const rank = ([key, value]: readonly [string, string]) =>
+    Number(key.slice('net'.length)) + (part(value, 'tag') === undefined ? 0 : 1000)
+  const nics = [...values].filter(([key, value]) => /^net\d+$/.test(key) && part(value, 'bridge') === bridge)
+  return nics.toSorted((one, other) => rank(one) - rank(other))[0]?.[0]
+}
+
 function derivedOf(key: string, value: string, values: ReadonlyMap<string, string>): readonly string[] {
-  const part = (from: string, name: string) =>
-    from
-      .split(',')
-      .find((each) => each.startsWith(`${name}=`))
-      ?.slice(name.length + 1)
   const [, kind, number] = /^([a-z]+)(\d*)$/.exec(key) ?? []
   const bridge = part(value, 'bridge')
   if (kind === 'net' && bridge !== undefined) {
+    if (chooseNic(bridge, values) !== key) return []
     const said = values.get(`ipconfig${number}`) ?? value
     const all = [...ofCards.map((name) => [name, part(said, name)] as const), ['mtu', part(value, 'mtu')] as const]
     return [`card/${bridge}: ${all.flatMap(([name, is]) => (is === undefined ? [] : [`${name}=${is}`])).join(',')}`]

@@ -261,6 +261,11 @@ set_guest() {
   case $guest_tool:$guest_node:$guest_words in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
 }
 
+# Whether pct or qm refused a change because the file had changed since it was read.
+is_digest_error() {
+  grep -q -e 'detected modified configuration' -e 'checksum mismatch' "$T/err"
+}
+
 # The keys in the pending section of the file guest_at, on one line.
 pending_keys() {
   awk '/^\[/ { is_pending = $0 ~ /^\[(PENDING|pve:pending)\]/ }
@@ -276,7 +281,7 @@ revert_pending() {
     case " $revert_words" in *" --$revert_key "* | *" --delete"*" $revert_key "*) revert_keys=$revert_keys,$revert_key ;; esac
   done
   [ -n "$revert_keys" ] || return 0
-  ! grep -q 'detected modified configuration' "$T/err" || return 0
+  ! is_digest_error || return 0
   revert_said=$(cat "$T/err")
   tell_guest set config --revert "${revert_keys#,}"
   printf '%s\n' "$revert_said" >"$T/err"
@@ -371,7 +376,12 @@ has_room() {
   case " $guest_sizes" in *' memory='*) ;; *) return 0 ;; esac
   guest_least=${guest_sizes##*memory=}
   guest_least=${guest_least%% *}
-  guest_used=$(timeout -k 2 20 pvesh get "/nodes/$guest_node/lxc/$guest_id/status/current" --output-format json 2>/dev/null </dev/null | sed -n 's/.*"mem" *: *\([0-9]*\).*/\1/p')
+  guest_used=$(run_pve 30 pvesh get "/nodes/$guest_node/lxc/$guest_id/status/current" --output-format json 2>"$T/err" </dev/null) || {
+    printf 'the memory use of container %s is unknown: %s\n' "$guest_id" "$(excerpt "$T/err")" >"$T/unknown"
+    mv "$T/unknown" "$T/err"
+    return 1
+  }
+  guest_used=$(printf '%s' "$guest_used" | sed -n 's/.*"mem" *: *\([0-9]*\).*/\1/p')
   [ "${guest_used:-0}" -gt $((guest_least * 943718)) ] || return 0
   echo "container $guest_id uses $((guest_used / 1048576)) MiB now, and would have $guest_least MiB: stop it first (pct shutdown $guest_id), and start it again afterwards" >"$T/err"
   return 1
@@ -465,7 +475,7 @@ put_guest() {
   [ "$f_op" = put ] || return 0
   { sync "$G/journal" && set_guest "$G/old/$f_index" "$G/new/$f_index" forth; } || {
     # Then the step is carried out again, with what is there now.
-    ! grep -q 'detected modified configuration' "$T/err" || overtaken=yes
+    ! is_digest_error || overtaken=yes
     return 1
   }
   [ "$guest_theirs" = theirs: ] || refuse_written "$f_path" staged

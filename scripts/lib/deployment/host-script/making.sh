@@ -257,7 +257,8 @@ verb_stop() {
   scratch
   IFS=$TAB read -r _ stop_name
   case $1 in pct | qm) ;; *) refuse input 'this is no tool for guests' ;; esac
-  run_pve 100 "$1" shutdown "$2" --timeout 60 --forceStop 1 >"$T/err" 2>&1 </dev/null || refuse guests "$1 shutdown $2: $(excerpt "$T/err")"
+  run_pve 100 "$1" shutdown "$2" --timeout 60 --forceStop 1 >"$T/err" 2>&1 </dev/null || grep -q 'not running' "$T/err" ||
+    refuse guests "$1 shutdown $2: $(excerpt "$T/err")"
   note_guest "$2" stopped "$stop_name" || refuse pmxcfs '/etc/pve takes no change'
   record stopped
 }

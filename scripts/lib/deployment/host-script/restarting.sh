@@ -34,7 +34,8 @@ restart_back() {
   find_definition "$1"
   [ -n "$guest_at" ] || return 0
   if ! guest_runs "$1"; then
-    tell_power 100 "$1" start
+    # pvesh exits 0 if the start fails.
+    tell_power 100 "$1" start && guest_runs "$1"
   elif guest_waits; then
     uptime_seconds
     restart_until=$((up_seconds + 100))
