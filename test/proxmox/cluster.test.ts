@@ -164,4 +164,5 @@ test('upkeep moves the guest away, updates and reboots its node', async () => {
   await user.quorate('drift')
 })
 
-test.run(() => nodes.twin.close())
+test.after(() => nodes.twin.close())
+test.run()

@@ -193,4 +193,5 @@ test('a container is created beside one by hand, and both times are printed', as
   )
 })
 
-test.run(() => nodes.twin.close())
+test.after(() => nodes.twin.close())
+test.run()

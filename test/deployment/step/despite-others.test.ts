@@ -29,11 +29,11 @@ async function tried(end: (before: number) => StepEnd): Promise<readonly [number
 
 test('it is tried again until it goes through', async () => {
   const end = (before: number): StepEnd => (before < 2 ? undone() : { kind: 'confirmed', generation: 'g' })
-  assert.equal(await tried(end), [3, 28, 'confirmed'])
+  assert.equal(await tried(end), [3, 30, 'confirmed'])
 })
 
 test('no longer than anybody can keep a lock of Proxmox VE', async () => {
-  assert.equal(await tried(() => undone()), [14, 138, 'undone'])
+  assert.equal(await tried(() => undone()), [7, 158, 'undone'])
 })
 
 test('never where it failed of something else, or where a host may still hold a part of it', async () => {

@@ -4,8 +4,8 @@ import { suite } from 'uvu'
 
 export interface Story {
   (name: string, run: () => Promise<void>): void
-  /** `close` runs after the last test. */
-  run(close: () => Promise<void>): void
+  after(close: () => Promise<void>): void
+  run(): void
 }
 
 export function story(title: string): Story {
@@ -26,10 +26,8 @@ export function story(title: string): Story {
       process.stderr.write(`## passed in ${Math.round((Date.now() - began) / 1000)} s\n`)
     })
   return Object.assign(add, {
-    run(close: () => Promise<void>) {
-      tests.after(close)
-      tests.run()
-    },
+    after: (close: () => Promise<void>) => tests.after(close),
+    run: () => tests.run(),
   })
 }
 
