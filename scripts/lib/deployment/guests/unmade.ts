@@ -87,14 +87,14 @@ function isLost({ host, fact }: Known, former: PerHost<Way>): boolean {
 function isAnother({ host, guest, fact }: Known, seen: Survey, { former, without }: Asked): boolean {
   const was = former[host]?.guest
   const differs = was !== undefined && (was.vmid !== guest.vmid || was.tool !== guest.tool)
-  const isOther = differs && (without.length > 0 || !wasNeverCreated(host, was, seen))
+  const isOther = differs && (without.length > 0 || !wasNeverCreated(host, was.vmid, seen))
   return isOther || (fact?.tool != null && fact.note !== null && fact.tool !== guest.tool)
 }
 
 /** An earlier run was refused before it created the guest, so the lab may still choose another VMID for it. */
-function wasNeverCreated(host: string, { vmid, node }: NewGuest, { facts }: Survey): boolean {
+function wasNeverCreated(host: string, vmid: number, { facts }: Survey): boolean {
   const guests = [...facts.values()].flatMap((each) => each.guests ?? [])
-  return facts.has(node) && !facts.has(host) && !guests.some((fact) => fact.vmid === vmid && fact.note !== null)
+  return !facts.has(host) && !guests.some((fact) => fact.vmid === vmid && fact.note !== null)
 }
 
 function another(changed: readonly Known[], former: PerHost<Way>): FailureError {
