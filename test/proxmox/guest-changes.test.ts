@@ -153,12 +153,12 @@ test("if creating fails, the run stops with Proxmox VE's error and says that the
   assert.match(output.replaceAll(/\s+/g, ' '), /storage 'absent' does not exist.*container 132 does not exist/)
 })
 
-test('a guest whose file leaves the lab loses its services, keeps running, and status names it', async () => {
+test('a guest whose file leaves the lab keeps running with its services, and status names it', async () => {
   const gone = Object.keys(webFiles('wiki', '')).map((path) => [path, null])
   user.commit({ ...Object.fromEntries(gone), 'guests/wiki.yaml': null, 'guests/blog.yaml': null })
   await user.deploy('--at HEAD')
   assert.is(await sh('pct status 110'), 'status: running')
-  assert.is.not((await nodes.run('pve1', 'curl -sS 192.0.2.111:3000')).exit, 0)
+  assert.is(await sh('curl -sS 192.0.2.111:3000'), 'hello from wiki')
   assert.match((await user.quorate('status', null)).output, /\bwiki\b/)
 })
 
