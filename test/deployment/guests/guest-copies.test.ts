@@ -68,11 +68,21 @@ test('HA is not turned on in a cluster that cannot show 14 quiet days', async ({
 test('every other node gets a copy, and HA may use only nodes that have one', async ({ bench }) => {
   await reaches(bench, living)
   assert.equal(jobs(bench), ['110-0 pve2 */6', '110-1 pve3 */6'])
-  assert.match(text(bench, 'ha/resources.cfg'), /^ct: 110\n\tstate started$/m)
+  assert.match(text(bench, 'ha/resources.cfg'), /^ct: 110\n\n/m)
   assert.match(
     text(bench, 'ha/rules.cfg'),
     /^node-affinity: survives-wiki\n\tnodes pve1,pve2,pve3\n\tresources ct:110\n\tstrict 1$/m,
   )
+})
+
+test('a job that a failover has not turned round yet is no drift', async ({ bench }) => {
+  const [at, jobs] = [(node: string) => shared(bench, `nodes/${node}/lxc`), text(bench, 'replication.cfg')]
+  assert.match(jobs, 'source pve1')
+  mkdirSync(at('pve2'), { recursive: true })
+  renameSync(join(at('pve1'), '110.conf'), join(at('pve2'), '110.conf'))
+  const { hosts } = await stateOfLab(living, ['pve1'], bench.connect)
+  renameSync(join(at('pve2'), '110.conf'), join(at('pve1'), '110.conf'))
+  assert.not.match(JSON.stringify(hosts['pve1']), '110.conf')
 })
 
 test('a guest that moved has its copies on the others, and nothing has to be done', async ({ bench }) => {

@@ -113,14 +113,17 @@ function job_done() {
     if (job in said && said[job] != terms) terms = "differing"
     said[job] = terms
     targets[job] = targets[job] "," target
+    if (source != "") sources[job, target] = source
   }
-  target = leaves = ""
+  target = source = leaves = ""
 }
 function copies(  all, count, i, j, text) {
   text = at
   sub(/\/[^\/]*\/[^\/]*$/, "", text)
   sub(/.*\//, "", text)
   count = split(text targets[id], all, ",")
+  # After a failover, the job to the new node is only turned round at its next run (pve-guest-common, ReplicationState.pm).
+  for (i = 2; i <= count; i++) if (all[i] == text && (id, text) in sources) all[i] = sources[id, text]
   for (i = 2; i <= count; i++) {
     text = all[i]
     for (j = i; j > 1 && all[j - 1] > text; j--) all[j] = all[j - 1]
@@ -139,6 +142,7 @@ FILENAME ~ /\/replication\.cfg$/ {
     schedule = "*/15"
   }
   if ($1 == "target") target = $2
+  else if ($1 == "source") source = $2
   else if ($1 == "rate") rate = $2
   else if ($1 == "remove_job") leaves = 1
   else if ($1 == "schedule") { schedule = $0; sub(/^[ \t]*schedule[ \t]+/, "", schedule) }
@@ -326,9 +330,10 @@ set_copies() {
   copy_schedule=$(printf '%s' "${1#*schedule=}" | tr '~' ' ')
   copy_number=0
   guest_jobs=
-  [ ! -f "$R/etc/pve/replication.cfg" ] || guest_jobs=$(awk -v "guest=$guest_id" '
-    function told() { if (index(id, guest "-") == 1 && target != "") print id, target, off }
-    /^[a-z]+:/ { told(); id = $2; target = ""; off = 0 }
+  [ ! -f "$R/etc/pve/replication.cfg" ] || guest_jobs=$(awk -v "guest=$guest_id" -v "node=$guest_node" '
+    function told() { if (index(id, guest "-") == 1 && target != "") print id, (target == node && source != "" ? source : target), off }
+    /^[a-z]+:/ { told(); id = $2; target = source = ""; off = 0 }
+    $1 == "source" { source = $2 }
     $1 == "target" { target = $2 }
     $1 == "disable" { off = $2 == "0" ? 0 : 1 }
     END { told() }' "$R/etc/pve/replication.cfg" 2>"$T/err") || return 1
