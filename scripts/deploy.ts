@@ -43,6 +43,7 @@ export interface DeployOptions extends HostOptions {
   readonly adopt: boolean
   readonly override: readonly string[]
   readonly acceptOutage: readonly string[]
+  readonly acceptLoss?: readonly string[]
   readonly acceptKey: readonly string[]
   /** No guest is started anew now. Absent: as the plan says. */
   readonly postponeRestarts?: boolean

@@ -14,7 +14,8 @@ import { replacementDocument, replacementText } from './lib/review/text/replacem
 import { overSsh, type Reach } from './cli/reach.ts'
 import type { Terminal } from './cli/terminal.ts'
 
-type Shared = 'lab' | 'apply' | 'at' | 'without' | 'adopt' | 'acceptOutage' | 'identity' | 'knownHosts' | 'json'
+type Shared =
+  'lab' | 'apply' | 'at' | 'without' | 'adopt' | 'acceptOutage' | 'acceptLoss' | 'identity' | 'knownHosts' | 'json'
 
 export interface ReplaceOptions extends Pick<DeployOptions, Shared> {
   /** The old server never starts again with its old disks. */

@@ -3,11 +3,12 @@ import type { Cluster } from './settings.ts'
 
 /**
  * Whether a running corosync has exactly these nodes, with their ids, votes and addresses, and this quorum device or none. What corosync-cmapctl
- * 3.1.7 prints: "nodelist.node.0.name (str) = pve1", one key a line.
+ * 3.1.7 prints: "nodelist.node.0.name (str) = pve1", one key a line. `optional`: nodes that it need not have.
  */
-export function loaded({ nodes, numbers, device }: Cluster): Probe {
+export function loaded({ nodes, numbers, device }: Cluster, optional: readonly string[] = []): Probe {
   const has = (line: string) => `(?=[^]*^${line}$)`
   const rows = nodes.flatMap(({ name, id, votes, addresses, written = addresses }, index) => {
+    if (optional.includes(name)) return []
     const at = String.raw`nodelist\.node\.\k<n${index}>`
     return [
       has(String.raw`nodelist\.node\.(?<n${index}>\d+)\.name \(str\) = ${escaped(name)}`),

@@ -24,16 +24,25 @@ export function transition(held: PerHost<CorosyncSettings>, after: PerHost<Coros
   }
   const isProxmox = Object.values({ ...before, ...after }).some(({ platform }) => platform === 'proxmox')
   // Some hosts may have the new one already: an earlier run did not get through.
+  const replaced = replacedNodes(held, after)
+  const others = withoutNodes(after, replaced)
   const refusals = Object.values(before).flatMap((each) =>
-    [...keyChanges(each, after, isProxmox), membership(each.cluster, now.cluster, isProxmox) ?? []].flat(),
+    [
+      // The number of votes stays when a server is replaced, so a quorum device can stay too.
+      ...keyChanges(each, each.cluster.device === null ? after : others, isProxmox),
+      membership(each.cluster, now.cluster, isProxmox) ?? [],
+    ].flat(),
   )
   const [refusal] = refusals.toSorted((a, b) => Number(a.byHand !== undefined) - Number(b.byHand !== undefined))
   if (refusal === undefined) {
     const moved = isProxmox ? comingAndGoing(old.cluster, now.cluster) : null
     return { kind: 'rolling', ...(moved === null ? {} : { first: `${moved} right before (pvecm)` }) }
   }
-  const { why, manual, byHand: rest } = refusal
-  return rest === undefined ? refuse(refusal) : { kind: 'by-hand', why, manual, done: loaded(now.cluster), rest }
+  const { why, byHand: rest } = refusal
+  if (rest === undefined) return refuse(refusal)
+  const isDeviceGone = old.cluster.device !== null && now.cluster.device === null
+  const manual = isDeviceGone && replaced.length > 0 ? removeDeviceWithout(replaced) : refusal.manual
+  return { kind: 'by-hand', why, manual, done: loaded(now.cluster, replaced), rest }
 }
 
 /**
@@ -41,15 +50,34 @@ export function transition(held: PerHost<CorosyncSettings>, after: PerHost<Coros
  * joined with its own addresses by the time the file is written.
  */
 function withoutComing(held: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): PerHost<CorosyncSettings> {
-  const coming = Object.values(after).flatMap(({ node, platform }) =>
+  return withoutNodes(held, comingNodes(held, after))
+}
+
+function comingNodes(held: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): readonly string[] {
+  return Object.values(after).flatMap(({ node, platform }) =>
     platform === 'proxmox' && held[node] === undefined ? [node] : [],
   )
-  if (coming.length === 0) return held
-  const all = Object.entries(held).map(([host, mine]) => {
-    const nodes = mine.cluster.nodes.filter(({ name }) => !coming.includes(name))
+}
+
+/** New servers in the place of nodes that the others already list. */
+function replacedNodes(held: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): readonly string[] {
+  const listed = Object.values(held).flatMap(({ cluster }) => cluster.nodes.map(({ name }) => name))
+  return comingNodes(held, after).filter((node) => listed.includes(node))
+}
+
+function withoutNodes(settings: PerHost<CorosyncSettings>, names: readonly string[]): PerHost<CorosyncSettings> {
+  if (names.length === 0) return settings
+  const all = Object.entries(settings).map(([host, mine]) => {
+    const nodes = mine.cluster.nodes.filter(({ name }) => !names.includes(name))
     return [host, { ...mine, cluster: { ...mine.cluster, nodes } }] as const
   })
   return Object.fromEntries(all)
+}
+
+/** pvecm refuses to remove the device while a node is offline. */
+function removeDeviceWithout(dead: readonly string[]): string {
+  const forget = dead.map((node) => `pvecm delnode ${node}; `).join('')
+  return `Keep "device:" in services/corosync.yaml until the server is replaced. Or, on a running node: ${forget}pvecm qdevice remove. Then run the same command again.`
 }
 
 /** No corosync runs yet: the file alone tells nobody; the unit's own part starts it host by host. */

@@ -1,5 +1,6 @@
 import { bondsOf } from './bonds.ts'
 import { doubt, hostPlace, isAsFound, isMeant, type Finding, type Host, type Lab } from '../renderer.ts'
+import { ownLines } from './own-lines.ts'
 
 /**
  * Ports that are no hardware, by their names, and what of ifupdown2's makes them (ifupdown-addons-interfaces(5)). A VLAN named like eno1.100 needs no word.
@@ -34,8 +35,12 @@ export function madePorts(lab: Lab, host: Host): readonly Finding[] {
   })
 }
 
+/** Options that create an interface. */
+const creates = /^(?:ovs[_-]type|vlan[_-]raw[_-]device|bond[_-]slaves|slaves|link[_-]type|pre-up) /
+
 /** ifupdown2 puts together what all files say of an interface. */
 function isDescribed(lab: Lab, host: Host, port: string): boolean {
+  if ((ownLines(lab, host.name)?.[port] ?? []).some((line) => creates.test(line))) return true
   const stanza = new RegExp(String.raw`^\s*iface\s+${port.replaceAll('.', String.raw`\.`)}\s`, 'm')
   return Object.entries(lab.files).some(([path, text]) => {
     const [whose = '', ...rest] = path.split('/')

@@ -126,9 +126,14 @@ function besides(text: string, written: string): Readonly<Record<string, readonl
     const more = lines.filter((line) => usual.get(name)?.includes(line) !== true)
     return more.includes(notAtBoot) || more.includes(byDhcp) || (more.length === 0 && usual.has(name))
       ? []
-      : [[name, more]]
+      : [[name, more.map(spelledForProxmox)]]
   })
   return Object.fromEntries(found)
+}
+
+/** ifupdown2 accepts "ovs-type", but Proxmox VE's own parser only knows "ovs_type" (pve-common, Network/Interfaces.pm). */
+function spelledForProxmox(line: string): string {
+  return line.replace(/^ovs-\S+/, (key) => key.replaceAll('-', '_'))
 }
 
 interface Unknown {

@@ -2,7 +2,6 @@ import type { ProxmoxService } from './schema.ts'
 
 export type Datacenter = NonNullable<ProxmoxService['datacenter']>
 
-/** One of the four kinds. */
 export type Storage = NonNullable<ProxmoxService['storage']>[string]
 
 export type Realm = NonNullable<ProxmoxService['realms']>[string]

@@ -22,7 +22,7 @@ const userRecords: Own = {
 
 /** Who may do what, and where guests and their disks are. */
 export function sharedFiles(settings: ProxmoxSettings): readonly File[] {
-  const { datacenter, storage, realms, passwords, locked, encrypted = [], backups, users } = settings
+  const { datacenter, storage, realms, passwords, locked, encrypted = [], credentials = [], backups, users } = settings
   return [
     ...lineFile('datacenter.cfg', { by: 'keys' }, datacenter, ['datacenter']),
     ...sectionFile('domains.cfg', realms, ['realms']),
@@ -34,6 +34,7 @@ export function sharedFiles(settings: ProxmoxSettings): readonly File[] {
       stays: true,
     })),
     ...locked.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id])),
+    ...credentials.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id], 'password=')),
     ...sectionFile('storage.cfg', storage, ['storage']),
     ...lineFile('user.cfg', userRecords, users, ['access', 'groups', 'pools', 'roles']),
   ]
@@ -83,13 +84,13 @@ function lineFile(name: string, own: Own, all: readonly string[], from: readonly
   return all.length === 0 ? [] : [{ ...file(name, from), own, text: template(lines, { lines: all }) }]
 }
 
-/** A single raw line, of which the first is read (pve-access-control, Auth/LDAP.pm; pve-storage, PBSPlugin.pm). */
-function secretFile(name: string, secret: string, from: readonly string[]): File {
+/** A single raw line, of which the first is read (pve-access-control, Auth/LDAP.pm; pve-storage, PBSPlugin.pm and CIFSPlugin.pm). */
+function secretFile(name: string, secret: string, from: readonly string[], prefix = ''): File {
   const value = { secret: `proxmox.${secret}`, kind: 'text', half: 'whole' } as const
   return {
     ...file(`priv/${name}`, from),
     mode: '0600',
-    text: template(lines, { lines: [value] }),
+    text: [...(prefix === '' ? [] : [prefix]), ...template(lines, { lines: [value] })],
   }
 }
 

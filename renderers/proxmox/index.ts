@@ -22,6 +22,7 @@ import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { settings, type ProxmoxSettings } from './settings.ts'
 import { survivorProblems } from './ha/survivor-problems.ts'
+import { storageTransition } from './storage-transition.ts'
 import { users } from './users.ts'
 import { watchParts } from './watch.ts'
 import { watchdog } from './ha/watchdog.ts'
@@ -49,7 +50,7 @@ export const proxmox: Renderer<ProxmoxSettings> = {
     ...(mine.promises === undefined ? [] : watchParts(host, mine.promises)),
   ],
   groups,
-  transition: guestTransition,
+  transition: (before, after) => storageTransition(before, after) ?? guestTransition(before, after),
   rollback: guestRollback,
   failover,
   checks: { users },

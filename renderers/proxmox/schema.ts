@@ -15,9 +15,19 @@ export type ProxmoxService = {
     readonly [name: string]: {
       readonly dir?: string
       readonly shared?: boolean
+      readonly btrfs?: string
+      readonly lvm?: string
       readonly lvmthin?: string
       readonly zfspool?: string
-      readonly nfs?: { readonly network: string; readonly server: string; readonly export: string }
+      readonly sparse?: boolean
+      readonly nfs?: { readonly network?: string; readonly server: string; readonly export: string }
+      readonly cifs?: {
+        readonly server: string
+        readonly share: string
+        readonly subdir?: string
+        readonly username?: string
+        readonly domain?: string
+      }
       readonly pbs?: {
         readonly server: string
         readonly datastore: string
@@ -26,7 +36,8 @@ export type ProxmoxService = {
         readonly encrypted?: boolean
         readonly fingerprint?: string
       }
-      readonly content: readonly ('images' | 'rootdir' | 'vztmpl' | 'iso' | 'backup' | 'snippets')[]
+      readonly existing?: string
+      readonly content: readonly ('images' | 'rootdir' | 'vztmpl' | 'iso' | 'backup' | 'snippets' | 'import')[]
       readonly nodes?: readonly string[]
     }
   }
@@ -65,7 +76,12 @@ export type ProxmoxService = {
   readonly backups?: {
     readonly storage: string
     readonly at?: string
-    readonly keep?: { readonly days?: number; readonly weeks?: number; readonly months?: number }
+    readonly keep?: {
+      readonly days?: number
+      readonly weeks?: number
+      readonly months?: number
+      readonly years?: number
+    }
   }
   readonly ha?: {
     readonly resources: {

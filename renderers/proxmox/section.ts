@@ -16,3 +16,8 @@ export function section(
   const given = Object.entries(properties).flatMap(([key, value]) => (value === null ? [] : [`${key} ${value}`]))
   return { type, id, properties: given }
 }
+
+/** A flag that the lab does not name is not written, so it keeps the value that it has on the nodes. */
+export function flag(value: boolean | undefined): number | null {
+  return value === undefined ? null : Number(value)
+}

@@ -1,11 +1,11 @@
 import { serviceOf, type Lab, type PerHost } from '../renderer.ts'
 import { backupJobs } from './ha/backups.ts'
-import type { Access, Datacenter, Realm } from './definition.ts'
+import type { Access, Datacenter, Realm, Storage } from './definition.ts'
 import { guestSettings, type GuestSettings } from './guests/guests.ts'
 import { guestsOf } from './guests/guests-of.ts'
 import { haSettings, type HaSettings } from './ha/ha.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { section, type Section } from './section.ts'
+import { flag, section, type Section } from './section.ts'
 import { storageSection } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
 import { survivors, withSurvivors } from './ha/survivors.ts'
@@ -28,6 +28,10 @@ export type ProxmoxSettings = {
   readonly guests: readonly GuestSettings[]
   /** Storages whose backups are encrypted. Absent where there is none. */
   readonly encrypted?: readonly string[]
+  /** CIFS shares that are mounted with a password. Absent if there is none. */
+  readonly credentials?: readonly string[]
+  /** Storages that the lab refers to and does not write. Absent if there is none. */
+  readonly existing?: readonly string[]
   /** A guest's own file asks for HA. */
   readonly survivors?: true
   readonly promises?: Promises
@@ -39,20 +43,24 @@ export function settings(lab: Lab): PerHost<ProxmoxSettings> {
   const { ha } = withSurvivors(lab, service)
   const realms = Object.entries(service.realms ?? {})
   const promises = promisesOf(lab, service)
-  const encrypted = Object.entries(service.storage ?? {}).flatMap(([id, { pbs }]) =>
-    pbs?.encrypted === true ? [id] : [],
-  )
+  const storages = Object.entries(service.storage ?? {})
+  const ids = (has: (storage: Storage) => boolean) => storages.flatMap(([id, storage]) => (has(storage) ? [id] : []))
+  const encrypted = ids(({ pbs }) => pbs?.encrypted === true)
+  const credentials = ids(({ cifs }) => cifs?.username !== undefined)
+  const existing = ids((storage) => storage.existing !== undefined)
   const mine: ProxmoxSettings = {
     datacenter: service.datacenter === undefined ? [] : datacenterLines(lab, service.datacenter),
-    storage: Object.entries(service.storage ?? {}).map(([id, storage]) => storageSection(lab, id, storage)),
+    storage: storages.flatMap(([id, storage]) => storageSection(lab, id, storage) ?? []),
     realms: realms.map(([name, realm]) => realmSection(name, realm)),
     passwords: realms.filter(([, { bindDn }]) => bindDn !== undefined).map(([name]) => name),
-    locked: Object.entries(service.storage ?? {}).flatMap(([id, { pbs }]) => (pbs === undefined ? [] : [id])),
+    locked: ids(({ pbs }) => pbs !== undefined),
     backups: backupJobs(lab, service),
     users: userLines(lab, service),
     ha: ha === undefined ? null : haSettings(lab, ha, service.version),
     guests: guestSettings(lab, service),
     ...(encrypted.length === 0 ? {} : { encrypted }),
+    ...(credentials.length === 0 ? {} : { credentials }),
+    ...(existing.length === 0 ? {} : { existing }),
     ...(survivors(lab).length === 0 ? {} : { survivors: true }),
     ...(promises === null ? {} : { promises }),
   }
@@ -84,13 +92,13 @@ function realmSection(name: string, realm: Realm): Section {
     server1: servers[0] ?? '',
     user_attr: realm.userAttribute,
     bind_dn: realm.bindDn ?? null,
-    default: realm.default === true ? 1 : null,
+    default: flag(realm.default),
     filter: realm.filter ?? null,
     group_dn: realm.groupDn ?? null,
     mode,
     port: realm.port ?? null,
     server2: servers[1] ?? null,
-    verify: verify ? 1 : null,
+    verify: flag(verify),
   })
 }
 

@@ -4,10 +4,9 @@ import { isAddress, subnetOf } from '../shared/network/subnet.ts'
 import { unknownNetwork } from '../shared/unknown-name.ts'
 import type { Storage } from './definition.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { addressesOf } from './storage.ts'
+import { addressesOf, storageKinds as kinds } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
 
-const kinds = ['dir', 'lvmthin', 'zfspool', 'nfs', 'pbs'] as const
 /** Disks, and no files: read in pve-storage 9.1.7, LvmThinPlugin.pm and ZFSPoolPlugin.pm plugindata. */
 const ofDisks = ['images', 'rootdir']
 
@@ -19,6 +18,7 @@ export function storageProblems(lab: Lab, { storage = {} }: ProxmoxService): rea
       ...contentOf(id, each),
       ...nodesOf(lab, id, each),
       ...shareOf(lab, id, each),
+      ...serverOf(lab, id, each),
       ...local(id, each),
     ]),
     ...twice(all),
@@ -32,14 +32,18 @@ function kindOf(id: string, storage: Storage): readonly Finding[] {
     const message = `the storage "${id}" ${given.length === 0 ? 'does not say where it is' : `is ${given.join(' and ')} at once`}`
     return [mistake('storage-of-one-kind', at, message, `give it exactly one of ${kinds.join(', ')}`)]
   }
-  if (storage.shared === undefined || storage.dir !== undefined) return []
+  if (storage.sparse !== undefined && storage.zfspool === undefined) {
+    const message = `"sparse" is an option of zfspool, and the storage "${id}" is ${given[0]}`
+    return [mistake('sparse-without-zfs', servicePlace('proxmox', 'storage', id, 'sparse'), message, 'remove "sparse"')]
+  }
+  if (storage.shared === undefined || (storage.dir ?? storage.lvm ?? storage.existing) !== undefined) return []
   const message = `the storage "${id}" is not a folder, and Proxmox VE knows from its kind whether it is shared`
   return [mistake('shared-by-kind', servicePlace('proxmox', 'storage', id, 'shared'), message, 'remove "shared"')]
 }
 
 /** What a kind of storage cannot hold is left out when the file is read (Plugin.pm decode_value). */
-function contentOf(id: string, { dir, nfs, pbs, content }: Storage): readonly Finding[] {
-  if (dir !== undefined || nfs !== undefined) return []
+function contentOf(id: string, { dir, btrfs, nfs, cifs, existing, pbs, content }: Storage): readonly Finding[] {
+  if ((dir ?? btrfs ?? nfs ?? cifs ?? existing) !== undefined) return []
   if (pbs !== undefined) {
     const other = content.findIndex((each) => each !== 'backup')
     if (other === -1) return []
@@ -65,40 +69,60 @@ function nodesOf(lab: Lab, id: string, { nodes = [] }: Storage): readonly Findin
 }
 
 function shareOf(lab: Lab, id: string, { nfs, nodes }: Storage): readonly Finding[] {
-  if (nfs === undefined) return []
+  if (nfs?.network === undefined) return []
+  const { network: name } = nfs
   const place = (key: string) => servicePlace('proxmox', 'storage', id, 'nfs', key)
-  const network = lab.networks[nfs.network]
-  if (network === undefined) return [unknownNetwork(lab, nfs.network, place('network'))]
+  const network = lab.networks[name]
+  if (network === undefined) return [unknownNetwork(lab, name, place('network'))]
   const isThere =
     addressesOf(lab, nfs).length > 0 || (isAddress(nfs.server) && subnetOf(nfs.server, network.subnets) !== null)
   if (!isThere) {
-    const message = `"${nfs.server}" is not a host with an address in "${nfs.network}", and not an address in its subnets`
+    const message = `"${nfs.server}" is not a host with an address in "${name}", and not an address in its subnets`
     const help = remedyForName(
       nfs.server,
       Object.values(lab.hosts)
-        .filter(({ addresses }) => addresses[nfs.network] !== undefined)
-        .map(({ name }) => name),
+        .filter(({ addresses }) => addresses[name] !== undefined)
+        .map((host) => host.name),
       'host there',
     )
     return [mistake('share-not-in-network', place('server'), message, help)]
   }
-  const users = proxmoxNodes(lab).filter(({ name }) => nodes === undefined || nodes.includes(name))
-  const without = users.filter(({ addresses }) => addresses[nfs.network] === undefined).map(({ name }) => name)
+  const users = proxmoxNodes(lab).filter((node) => nodes === undefined || nodes.includes(node.name))
+  const without = users.filter(({ addresses }) => addresses[name] === undefined).map((host) => host.name)
   if (without.length === 0) return []
-  const message = `${without.join(', ')} ${without.length === 1 ? 'uses' : 'use'} the storage "${id}" and ${without.length === 1 ? 'has' : 'have'} no address in "${nfs.network}", where it is`
+  const message = `${without.join(', ')} ${without.length === 1 ? 'uses' : 'use'} the storage "${id}" and ${without.length === 1 ? 'has' : 'have'} no address in "${name}", where it is`
   return [
     mistake(
       'share-out-of-reach',
       place('network'),
       message,
-      `add an address in "${nfs.network}", or list the nodes that have it under "nodes"`,
+      `add an address in "${name}", or list the nodes that have it under "nodes"`,
     ),
   ]
 }
 
+const dnsName = /^(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)*[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i
+
+/** Proxmox VE skips a storage whose server is neither an address nor a DNS name (pve-storage, Plugin.pm verify_server). */
+function serverOf(lab: Lab, id: string, storage: Storage): readonly Finding[] {
+  return (['nfs', 'cifs', 'pbs'] as const).flatMap((kind) => {
+    const server = storage[kind]?.server
+    if (server === undefined || isAddress(server) || storage.nfs?.network !== undefined) return []
+    const at = servicePlace('proxmox', 'storage', id, kind, 'server')
+    if (!dnsName.test(server)) {
+      const message = `"${server}" is neither an address nor a DNS name, so Proxmox VE would ignore the storage "${id}"`
+      return [mistake('storage-server', at, message, 'write the name or address without a port: nas.example.org')]
+    }
+    if (kind !== 'nfs' || !Object.hasOwn(lab.hosts, server)) return []
+    const message = `${server} is a host of the lab, and without "network" the nodes have to resolve its name`
+    const help = `add  network: ${Object.keys(lab.hosts[server]?.addresses ?? {})[0]}`
+    return [doubt('share-without-network', at, message, help)]
+  })
+}
+
 /** pve-storage, Plugin.pm parse_config: any other is replaced when the file is read. */
-function local(id: string, { dir, nodes }: Storage): readonly Finding[] {
-  if (id !== 'local' || (dir === '/var/lib/vz' && nodes === undefined)) return []
+function local(id: string, { dir, existing, nodes }: Storage): readonly Finding[] {
+  if (id !== 'local' || ((dir === '/var/lib/vz' || existing === 'dir') && nodes === undefined)) return []
   const message = 'Proxmox VE uses "local" for the folder /var/lib/vz on all nodes, whatever the lab says'
   return [
     mistake(
@@ -113,10 +137,11 @@ function local(id: string, { dir, nodes }: Storage): readonly Finding[] {
 /** Two ids for one place see, and remove, each other's disks. */
 function twice(all: readonly (readonly [string, Storage])[]): readonly Finding[] {
   const places = new Map<string, string>()
-  return all.flatMap(([id, { dir, lvmthin, zfspool, nfs, pbs, nodes = ['all nodes'] }]) => {
+  return all.flatMap(([id, { dir, btrfs, lvm, lvmthin, zfspool, nfs, cifs, pbs, nodes = ['all nodes'] }]) => {
     const share = nfs === undefined ? undefined : `${nfs.server}:${nfs.export}`
     const store = pbs === undefined ? undefined : `${pbs.server}:${pbs.datastore}/${pbs.namespace ?? ''}`
-    const what = dir ?? lvmthin ?? zfspool ?? share ?? store ?? id
+    const smb = cifs === undefined ? undefined : `//${cifs.server}/${cifs.share}${cifs.subdir ?? ''}`
+    const what = dir ?? btrfs ?? lvm ?? lvmthin ?? zfspool ?? share ?? smb ?? store ?? id
     const other = nodes.map((node) => places.get(`${node} ${what}`)).find((each) => each !== undefined)
     for (const node of nodes) places.set(`${node} ${what}`, id)
     if (other === undefined) return []

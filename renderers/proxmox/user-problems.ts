@@ -18,7 +18,14 @@ const ownRoles = [
 const ownRealms = ['pve', 'pam']
 
 export function userProblems(lab: Lab, service: ProxmoxService): readonly Finding[] {
-  return [...realms(service), ...roles(service), ...groups(service), ...pools(lab, service), ...access(service)]
+  return [
+    ...realms(service),
+    ...roles(service),
+    ...groups(service),
+    ...poolNames(service),
+    ...pools(lab, service),
+    ...access(service),
+  ]
 }
 
 function realms({ realms: all = {} }: ProxmoxService): readonly Finding[] {
@@ -101,6 +108,16 @@ function unknownRealms(users: readonly string[], own: object, at: (index: number
       mistake('unknown-realm', at(index), `the realm of ${user} does not exist`, remedyForName(realm, known, 'realm')),
     ]
   })
+}
+
+/** The file's reader still accepts such a name, so a deployed pool keeps working (pve-manager 9, API2/Pool.pm). */
+function poolNames({ pools: all = {} }: ProxmoxService): readonly Finding[] {
+  return Object.keys(all)
+    .filter((name) => !/^[A-Za-z]/.test(name))
+    .map((name) => {
+      const message = `Proxmox VE no longer creates pools whose name does not start with a letter, such as "${name}"`
+      return doubt('pool-name', servicePlace('proxmox', 'pools', name), message, `call it pool-${name}`)
+    })
 }
 
 /** Only the first pool keeps a guest (parse_user_config). */

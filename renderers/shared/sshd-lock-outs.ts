@@ -1,6 +1,7 @@
-/** What sshd is told that leaves the deployer no way in. */
+/** Settings of sshd that lock out the deployer, or the other nodes of a cluster. */
 import type { Host, Lab } from '../renderer.ts'
 import { allOf, firstOf, listenAddress, meansUser, type SshdLine } from './formats/sshd-lines.ts'
+import { nodeToNodeLockOuts } from './node-to-node-ssh.ts'
 
 export interface LockOut {
   readonly rule: string
@@ -9,11 +10,14 @@ export interface LockOut {
   /** What sshd does then, after "sshd on pve1". */
   readonly what: string
   readonly help: string
+  /** The network in which sshd has to listen as well. */
+  readonly network?: string
 }
 
 /** `lines`: what holds for everybody on the host, in the order in which sshd reads it. */
 export function sshdLockOuts(lab: Lab, host: Host, lines: readonly SshdLine[]): readonly LockOut[] {
-  return [...ports(lab, lines), ...addresses(lab, host, lines), ...users(lab, lines)]
+  const ofDeployer = [...ports(lab, lines), ...addresses(lab, host, lines), ...users(lab, lines)]
+  return ofDeployer.length > 0 ? ofDeployer : nodeToNodeLockOuts(lab, host, lines)
 }
 
 /** Port holds for what names no port of its own; where none is told, somebody else's file or the default of 22 decides. */

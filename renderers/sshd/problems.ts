@@ -57,7 +57,8 @@ function lockOuts(lab: Lab, service: SshdService, host: Host): readonly Finding[
 }
 
 /** Where the lab says what a line of sshd's says. */
-function remedy(lab: Lab, { line, help }: LockOut): { readonly at: Place; readonly help: string } {
+function remedy(lab: Lab, { line, help, network: missing }: LockOut): { readonly at: Place; readonly help: string } {
+  if (missing !== undefined) return { at: servicePlace('sshd', 'listen'), help: `add ${missing}` }
   const { user, network } = lab.management
   switch (line.keyword) {
     case 'listenaddress':

@@ -43,7 +43,9 @@ for (const name of ['example', 'duo', 'pair'] as const) {
     const platform = Object.values(lab.hosts).find(({ kind }) => kind === 'node')?.platform
     const { definition, files, left, remarks, disagreements } = imported(filesOf(lab), platform)
     assert.equal(definition.problems, [])
-    assert.equal([left, remarks, disagreements], [[], [], []])
+    // These containers have no disks.
+    const said = remarks.filter(({ message }) => !message.includes('has no "create"'))
+    assert.equal([left, said, disagreements], [[], [], []])
     const changed = files.filter(({ same, notes }) => same !== 'bytes' || notes.length > 0)
     assert.equal([...new Set(changed.map(({ path }) => path))], others[name])
     assert.ok(files.length > 5)

@@ -18,12 +18,14 @@ function withFiles(texts: Readonly<Record<string, string>>) {
   const shared = compared.filter(({ service, host }) => service === 'proxmox' && host === 'pve1')
   return {
     service: sources.find(({ path }) => path === 'services/proxmox.yaml')?.text ?? '',
-    remarks: remarks.map(({ at, message }) => `${at.path}:${at.line} ${message.split(':')[0]}`),
+    remarks: remarks
+      .filter(({ at }) => !at.path.includes('/lxc/'))
+      .map(({ at, message }) => `${at.path}:${at.line} ${message.split(':')[0]}`),
     same: Object.fromEntries(shared.map(({ path, same }) => [path.replace('/etc/pve/', ''), same])),
   }
 }
 
-test('storage comes with its kind, and one with a word of its own stays as it is', () => {
+test('storage comes with its kind and its options', () => {
   const { service, remarks, same } = withFiles({
     'storage.cfg': `# by hand
 dir: local
@@ -43,7 +45,7 @@ nfs: share
 	content backup
 `,
   })
-  assert.match(service, `storage:\n  local:\n    dir: /var/lib/vz\n    content: [vztmpl, iso, backup]\n  share:\n`)
+  assert.match(service, `storage:\n  local:\n    dir: /var/lib/vz\n    content: [vztmpl, iso, backup]\n`)
   assert.match(
     service,
     'nfs:\n        network: services\n        server: 10.0.1.60\n        export: /srv/vz'.replaceAll(
@@ -51,8 +53,8 @@ nfs: share
       '      ',
     ),
   )
-  assert.not.match(service, 'tank')
-  assert.equal(remarks, ['/etc/pve/storage.cfg:6 the storage "tank" stays as it is'])
+  assert.match(service, /tank:\n +zfspool: tank\/vms\n +sparse: true/)
+  assert.equal(remarks, [])
   assert.equal(same, { 'storage.cfg': 'bytes' })
 })
 
@@ -80,14 +82,15 @@ pool:gone::999::
   assert.equal(same, { 'user.cfg': 'bytes' })
 })
 
-test('realms come where nobody is asked with a password', () => {
+test('realms come without their bind DN, whose password is not read', () => {
   const ldap = (name: string, more = '') =>
     `ldap: ${name}\n\tbase_dn dc=example,dc=lab\n\tserver1 10.0.1.55\n\tuser_attr uid\n\tmode ldaps\n\tverify 1\n${more}\n`
   const { service, remarks, same } = withFiles({
     'domains.cfg': `pam: pam\n\tcomment Linux PAM standard authentication\n\n${ldap('open')}${ldap('closed', '\tbind_dn cn=x,dc=lab\n')}`,
   })
-  assert.match(service, 'realms:\n  open:')
-  assert.equal(remarks, ['/etc/pve/domains.cfg:11 the realm "closed" stays as it is'])
+  assert.match(service, /realms:\n  open:[^]*closed:/)
+  assert.not.match(service, 'bindDn')
+  assert.equal(remarks, [])
   assert.equal(same, { 'domains.cfg': 'bytes' })
 })
 

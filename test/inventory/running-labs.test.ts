@@ -155,6 +155,7 @@ const cases: readonly Case[] = [
         ),
       },
     },
+    remarks: [/"web" \(101\) has no "create": its root disk/],
     says: {
       'networks.yaml': ['bridge: vmbr9'],
       'nodes/a1.yaml': ['port: vmbr9'],

@@ -10,6 +10,10 @@ guests/wiki.yaml:
 guests/shop.yaml: { create: { image: 'local:import/other.qcow2' }, survives: { node: 2h } }
 services/proxmox.yaml:
   storage:
+    big: { lvm: vg1 }
+    butter: { btrfs: /srv/btrfs }
+    ceph: { existing: iscsi }
+    smb: { cifs: { server: 192.0.2.8, share: vms, subdir: /pve, username: lab, domain: OFFICE } }
     safe:
       pbs:
         server: 192.0.2.9
@@ -17,4 +21,4 @@ services/proxmox.yaml:
         namespace: lab/vms
         username: pve@pbs!lab
         fingerprint: 01:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff:00:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff
-  backups: { storage: share, at: '02:15', keep: { days: 4, weeks: 3, months: 2 } }
+  backups: { storage: share, at: '02:15', keep: { days: 4, weeks: 3, months: 2, years: 2 } }

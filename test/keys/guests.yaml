@@ -31,7 +31,7 @@ services/interfaces.yaml: { hosts: [nodes] }
 services/proxmox.yaml:
   version: 9
   storage:
-    tank: { zfspool: tank/vm, content: [images] }
+    tank: { zfspool: tank/vm, sparse: true, content: [images] }
     safe:
       pbs:
         server: backup.example.com
@@ -41,6 +41,12 @@ services/proxmox.yaml:
         encrypted: true
         fingerprint: 00:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff:00:11:22:33:44:55:66:77:88:99:aa:bb:cc:dd:ee:ff
       content: [backup]
+    big: { lvm: vg0, content: [rootdir] }
+    butter: { btrfs: /srv/butter, content: [iso, import] }
+    ceph: { existing: rbd, content: [rootdir] }
+    smb:
+      cifs: { server: nas.example.com, share: pve, subdir: /lab, username: pve, domain: HOME }
+      content: [iso]
     share: { dir: /mnt/share, shared: true, content: [backup] }
   watch: true
-  backups: { storage: safe, at: '01:15', keep: { days: 3, weeks: 2, months: 1 } }
+  backups: { storage: safe, at: '01:15', keep: { days: 3, weeks: 2, months: 1, years: 1 } }

@@ -57,6 +57,7 @@ type Planted = readonly [
   message: RegExp,
 ]
 
+const nfsAt = (server: string) => ({ nfs: { server, export: '/vz' }, content: ['iso'] })
 const madeOf = (guest: string, ...path: readonly string[]) => ['hosts', guest, 'guest', 'create', ...path]
 /** With a container that a deployment makes. */
 const making = changed(office, madeOf('files1'), {})
@@ -970,6 +971,11 @@ const planted: readonly Planted[] = [
     'fast',
     /only from ZFS/,
   ],
+  ['survives-on-unknown-storage', 'proxmox', livingDesk, madeOf('desk1'), { storage: 'local-zfs' }, /not in services/],
+  ['sparse-without-zfs', 'proxmox', office, pve('storage', 'fast', 'sparse'), true, /option of zfspool/],
+  ['storage-server', 'proxmox', office, pve('storage', 'nas'), nfsAt('nas.example.org:2049'), /neither an address/],
+  ['share-without-network', 'proxmox', office, pve('storage', 'nas'), nfsAt('desk1'), /is a host of the lab/],
+  ['pool-name', 'proxmox', office, pve('pools', '1st'), {}, /start with a letter/],
   ['survives-nowhere', 'proxmox', livingDesk, pve('ha', 'resources', 'desk1', 'storage'), 'tank', /only rack2 has/],
   [
     'survives-without-memory',
@@ -1049,6 +1055,23 @@ test('every rule of the renderers has a mistake planted for it', () => {
     rules.filter((rule) => !found.has(rule)),
     [],
   )
+})
+
+test('sshd has to listen where the nodes of Proxmox VE connect to each other', () => {
+  const { hosts: _, ...others } = example.services
+  const lab = { ...example, services: { ...others, sshd: { hosts: ['nodes'], listen: ['public'] } } }
+  assert.equal(findings('sshd', lab), [])
+  const settings = {
+    hosts: { network: 'cluster' },
+    proxmox: { version: 9, datacenter: { migration: { network: 'cluster' } } },
+  }
+  for (const [service, value] of Object.entries(settings)) {
+    const found = findings('sshd', changed(lab, services(service), value))
+    assert.equal(
+      found.map(({ rule, help }) => [rule, help]),
+      [['sshd-between-nodes', 'add cluster']],
+    )
+  }
 })
 
 test('a name that is nearly right is suggested', () => {

@@ -12,7 +12,7 @@ import {
 import { remedyForName } from '../../shared/nearest.ts'
 import { guestsOf } from '../guests/guests-of.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { isOnAll } from './survivors.ts'
+import { isSharedStorage } from '../storage.ts'
 
 export function backupProblems(lab: Lab): readonly Finding[] {
   const service = serviceOf<ProxmoxService>(lab, 'proxmox')
@@ -32,7 +32,7 @@ export function backupProblems(lab: Lab): readonly Finding[] {
     const message = `there is no storage "${backups.storage}" that holds backups`
     return [mistake('backups-nowhere', at, message, remedyForName(backups.storage, fitting, 'storage for backups'))]
   }
-  if (known.pbs !== undefined || isOnAll(known)) return []
+  if (isSharedStorage(known)) return []
   const message = `each node keeps the backups of its guests itself, on "${backups.storage}", and takes them along when it dies`
   return [doubt('backups-on-the-node', at, message, 'use a storage on another machine:  pbs:  or  nfs:')]
 }

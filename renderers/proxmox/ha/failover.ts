@@ -12,7 +12,8 @@ import { madeGuests, shapeOf } from '../guests/guest-shape.ts'
 import { resourceId } from './ha.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
-import { copiesOf, isOnAll, survivors, withSurvivors, type Survivor } from './survivors.ts'
+import { isSharedStorage } from '../storage.ts'
+import { copiesOf, survivors, withSurvivors, type Survivor } from './survivors.ts'
 
 /** For Proxmox VE alone, without its guests (pve-docs, "System Requirements"). */
 export const ownMemoryMiB = 2048
@@ -57,7 +58,7 @@ function refugee(
   return {
     guest,
     ranks: ranksOf(guest, nodes, ha?.placement),
-    disks: held === undefined ? null : isOnAll(held) ? (held.nodes ?? nodes) : [home],
+    disks: held === undefined ? null : isSharedStorage(held) ? (held.nodes ?? nodes) : [home],
     at,
     disksAt: { ...at, path: [...at.path, 'storage'] },
   }

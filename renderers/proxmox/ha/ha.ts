@@ -1,6 +1,6 @@
 import type { Lab } from '../../renderer.ts'
 import type { Ha, Placement } from '../definition.ts'
-import { section, type Section } from '../section.ts'
+import { flag, section, type Section } from '../section.ts'
 import type { ProxmoxService } from '../schema.ts'
 
 export type HaSettings = {
@@ -19,7 +19,7 @@ export function haSettings(
   const groupOf = (name: string) => places.find(([, { guests }]) => guests.includes(name))?.[0] ?? null
   return {
     version,
-    resources: Object.entries(resources).map(([name, { state = 'started', restarts, relocations }]) => {
+    resources: Object.entries(resources).map(([name, { state = null, restarts, relocations }]) => {
       const [type = '', id = ''] = resourceId(lab, name).split(':')
       return section(type, id, {
         group: version === 8 ? groupOf(name) : null,
@@ -32,16 +32,16 @@ export function haSettings(
   }
 }
 
-function group(name: string, { nodes, only = false }: Placement): Section {
-  return section('group', name, { nodes: priorities(nodes), restricted: only ? 1 : null })
+function group(name: string, { nodes, only }: Placement): Section {
+  return section('group', name, { nodes: priorities(nodes), restricted: flag(only) })
 }
 
-function rule(lab: Lab, name: string, { guests, nodes, only = false }: Placement): Section {
+function rule(lab: Lab, name: string, { guests, nodes, only }: Placement): Section {
   const resources = guests.map((guest) => resourceId(lab, guest)).toSorted()
   return section('node-affinity', name, {
     nodes: priorities(nodes),
     resources: resources.join(','),
-    strict: only ? 1 : null,
+    strict: flag(only),
   })
 }
 

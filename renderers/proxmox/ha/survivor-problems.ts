@@ -3,6 +3,7 @@ import { doubt, hostPlace, mistake, mistakenKey, serviceOf, type Finding, type L
 import { ownMemoryMiB } from './failover.ts'
 import { guestsOf } from '../guests/guests-of.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { storageType } from '../storage.ts'
 import { copiesOf, placementOf, survivors, type Survivor } from './survivors.ts'
 
 const second = 'or run a second guest beside it, for what copies its data itself (DNS, LDAP, etcd, a database)'
@@ -31,8 +32,12 @@ function problemOf(survivor: Survivor, { ha, storage = {} }: ProxmoxService): re
     return [mistake('survives-anywhere', at, message, 'add  only: true  to its placement in services/proxmox.yaml')]
   }
   const where = survivor.storage === null ? undefined : storage[survivor.storage]
-  // What an installed Proxmox VE has by itself is on LVM, or a folder.
-  const isCopied = isShared || survivor.storage === null || where?.zfspool !== undefined
+  if (survivor.storage !== null && where === undefined) {
+    const message = `the disks of ${host.name} are on "${survivor.storage}", which is not in services/proxmox.yaml, so quorate cannot tell whether they need replication`
+    const help = `add it under "storage" with its type, for example  ${survivor.storage}: { existing: zfspool, content: [images, rootdir] }`
+    return [mistake('survives-on-unknown-storage', at, message, help)]
+  }
+  const isCopied = isShared || where === undefined || storageType(where) === 'zfspool'
   if (!isCopied) {
     const message = `the disks of ${host.name} are on "${survivor.storage}", and Proxmox VE copies disks to other nodes only from ZFS to ZFS`
     const help = `put them on a storage with  zfspool:  or on one that all nodes share, ${second}`

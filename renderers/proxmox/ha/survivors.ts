@@ -1,10 +1,11 @@
 /** Guests that are to live on when their node dies: who may start them, and what HA and the copies of their disks have to be for that. */
 import { serviceOf, type Lab } from '../../renderer.ts'
-import type { Ha, Storage } from '../definition.ts'
+import type { Ha } from '../definition.ts'
 import { shapeOf, type MadeGuest } from '../guests/guest-shape.ts'
 import { guestsOf, type Guest } from '../guests/guests-of.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
+import { isSharedStorage } from '../storage.ts'
 
 export interface Survivor {
   readonly host: Guest
@@ -41,7 +42,7 @@ export function survivors(lab: Lab): readonly Survivor[] {
     )
     const names = nodes.map(({ name }) => name).toSorted()
     const rate = service.datacenter?.bandwidth ?? unsaidBandwidth
-    return [{ host, lossMinutes, rate, storage, nodes: names, isShared: known !== undefined && isOnAll(known) }]
+    return [{ host, lossMinutes, rate, storage, nodes: names, isShared: known !== undefined && isSharedStorage(known) }]
   })
 }
 
@@ -77,10 +78,6 @@ export function copiesOf({ nodes, isShared, lossMinutes, rate }: Survivor): stri
 
 export function placementOf(guest: string, ha: Ha | undefined) {
   return Object.values(ha?.placement ?? {}).find(({ guests }) => guests.includes(guest))
-}
-
-export function isOnAll({ nfs, shared = false }: Storage): boolean {
-  return nfs !== undefined || shared
 }
 
 function storageOf(lab: Lab, host: Guest, { ha }: ProxmoxService): string | null {

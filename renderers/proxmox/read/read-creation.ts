@@ -3,20 +3,27 @@ import type { Creation } from '../../renderer.ts'
 
 const features: readonly string[] = ['fuse', 'keyctl', 'nesting']
 
-/** `values`: of its definition, by key. Null where it has a disk, or a feature, that the lab has no word for. */
-export function creationOf(values: ReadonlyMap<string, string>): Creation | null {
+/** `values`: of its definition, by key. Returns the reason if the lab cannot describe one of its disks. Features that it cannot describe are left unnamed. */
+export function creationOf(values: ReadonlyMap<string, string>): Creation | string {
   const rootfs = partsOf(values.get('rootfs') ?? '')
   const diskGiB = gibibytes(rootfs.get('size'))
   const [volume = ''] = rootfs.keys()
   const storage = /^([A-Za-z][A-Za-z0-9._-]*):/.exec(volume)?.[1]
-  const own = [...partsOf(values.get('features') ?? '')].filter(([, value]) => value === '1').map(([name]) => name)
+  const own = [...partsOf(values.get('features') ?? '')]
+    .filter(([name, value]) => value === '1' && features.includes(name))
+    .map(([name]) => name)
   const mounts = [...values].flatMap(([key, value]) => (/^mp\d+$/.test(key) ? [partsOf(value)] : []))
   const more = mounts.map((mount) => [mount.get('mp') ?? '', mount, gibibytes(mount.get('size'))] as const)
-  if (diskGiB === null || storage === undefined || own.some((name) => !features.includes(name))) return null
-  if (more.some(([folder, , size]) => size === null || !/^(\/[A-Za-z0-9][A-Za-z0-9._-]*)+$/.test(folder))) return null
+  if (storage === undefined) return 'its root disk is not on a storage'
+  if (diskGiB === null) return 'the size of its root disk is not a whole number of GiB'
+  for (const [folder, mount, size] of more) {
+    if ([...mount.keys()][0]?.startsWith('/') === true) return `${folder} is a bind mount or a device`
+    if (size === null) return `the size of ${folder} is not a whole number of GiB`
+    if (!/^(\/[A-Za-z0-9][A-Za-z0-9._-]*)+$/.test(folder)) return `a lab cannot name the mount point "${folder}"`
+  }
   const number = (key: string) => (/^\d+$/.test(values.get(key) ?? '') ? Number(values.get(key)) : undefined)
   const [cores, swapMiB] = [number('cores'), number('swap')]
-  const order = /^order=(\d+)$/.exec(values.get('startup') ?? '')?.[1]
+  const order = /(?:^|order=)(\d+)(?:,|$)/.exec(values.get('startup') ?? '')?.[1]
   return {
     storage,
     diskGiB,

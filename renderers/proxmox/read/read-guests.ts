@@ -42,7 +42,7 @@ function guestOf(text: string, type: 'lxc' | 'vm', vmid: number, node: string): 
     ]
   })
   const memory = /^\d+$/.exec(values.get('memory') ?? '')?.[0]
-  const create = type === 'lxc' ? creationOf(values) : null
+  const create = type === 'lxc' ? creationOf(values) : undefined
   return {
     kind: 'guest',
     name,
@@ -50,7 +50,8 @@ function guestOf(text: string, type: 'lxc' | 'vm', vmid: number, node: string): 
     vmid,
     node,
     feet,
-    ...(create === null ? {} : { create }),
-    ...(create === null || memory === undefined ? {} : { memoryMiB: Number(memory) }),
+    ...(values.get('template') === '1' ? { isTemplate: true } : {}),
+    ...(typeof create === 'string' ? { whyNoCreate: create } : {}),
+    ...(typeof create === 'object' ? { create, ...(memory === undefined ? {} : { memoryMiB: Number(memory) }) } : {}),
   }
 }

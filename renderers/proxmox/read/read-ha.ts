@@ -1,7 +1,7 @@
 /** ha/*.cfg → the guests that another node starts, and where they are to run. */
 import type { Lab } from '../../renderer.ts'
 import type { Ha, Placement, Resource } from '../definition.ts'
-import { itemsOf, sectionMeaning } from './read-meaning.ts'
+import { itemsOf } from './read-meaning.ts'
 import { sectionsIn, type FoundSection, type TextFile } from './read-sections.ts'
 import { guestOf } from './read-users.ts'
 import type { Found } from './read.ts'
@@ -16,7 +16,7 @@ export function foundHa(resources: TextFile, places: readonly TextFile[], lab: L
     path: resources.path,
     line: first.line,
     what: 'what HA manages',
-    means: [...guarded, ...placed].map(sectionMeaning),
+    sections: [...guarded, ...placed],
     into: (service) => {
       const ha = haOf(guarded, placed, lab)
       return ha === null ? null : { ...service, ha }
@@ -50,7 +50,7 @@ function resourceOf({ value }: FoundSection): Resource {
 }
 
 /** "pve1:2,pve2:1,pve3": no number is the lowest. */
-function placementOf({ value }: FoundSection, guests: readonly (string | null)[]): Placement {
+function placementOf({ value, isSet }: FoundSection, guests: readonly (string | null)[]): Placement {
   const nodes = itemsOf(value('nodes')).map((node) => {
     const [name = '', priority = '0'] = node.split(':')
     return [name, Number(priority)] as const
@@ -58,6 +58,6 @@ function placementOf({ value }: FoundSection, guests: readonly (string | null)[]
   return {
     guests: guests.flatMap((guest) => guest ?? []),
     nodes: Object.fromEntries(nodes),
-    ...(value('restricted') === '1' || value('strict') === '1' ? { only: true } : {}),
+    ...(isSet('restricted') || isSet('strict') ? { only: true } : {}),
   }
 }

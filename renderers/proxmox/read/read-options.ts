@@ -1,7 +1,7 @@
 /** datacenter.cfg → the options of the datacenter. */
 import type { Lab } from '../../renderer.ts'
 import type { Datacenter } from '../definition.ts'
-import { recordMeaning } from './read-meaning.ts'
+import { partsOf } from './read-creation.ts'
 import type { TextFile } from './read-sections.ts'
 import type { Found } from './read.ts'
 
@@ -13,7 +13,7 @@ export function foundOptions({ path, text }: TextFile, lab: Lab): readonly Found
       const option = optionOf(key, value, lab)
       return option === null ? null : { ...service, datacenter: { ...service.datacenter, ...option } }
     }
-    return [{ path, line: index + 1, what: `the option "${key}" of the datacenter`, means: [recordMeaning(raw)], into }]
+    return [{ path, line: index + 1, what: `the option "${key}" of the datacenter`, option: raw, into }]
   })
 }
 
@@ -27,10 +27,13 @@ function optionOf(key: string, value: string, lab: Lab): Datacenter | null {
     mac_prefix: 'macPrefix',
   } as const
   if (Object.hasOwn(names, key)) return { [names[key as keyof typeof names]]: value }
-  if (key === 'ha') return { shutdown: value.replace('shutdown_policy=', '') as NonNullable<Datacenter['shutdown']> }
+  const options = partsOf(value)
+  const shutdown = options.get('shutdown_policy') as Datacenter['shutdown']
+  if (key === 'ha') return shutdown === undefined ? null : { shutdown }
   if (key !== 'migration') return null
-  const [type, subnet = ''] = value.split(',network=')
+  const isInsecure = options.has('insecure') || options.get('type') === 'insecure'
+  const subnet = options.get('network')
   const network = Object.values(lab.networks).find(({ subnets }) => subnets[0] === subnet)
   if (network === undefined) return null
-  return { migration: { network: network.name, ...(type === 'insecure' ? { encrypted: false } : {}) } }
+  return { migration: { network: network.name, ...(isInsecure ? { encrypted: false } : {}) } }
 }

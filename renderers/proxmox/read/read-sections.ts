@@ -1,8 +1,5 @@
-/** storage.cfg and domains.cfg → storage and realms. */
-import type { Lab } from '../../renderer.ts'
-import { subnetOf } from '../../shared/network/subnet.ts'
-import type { Realm, Storage } from '../definition.ts'
-import { itemsOf, sectionMeaning } from './read-meaning.ts'
+/** Section files, and domains.cfg → realms. */
+import type { Realm } from '../definition.ts'
 import type { Found } from './read.ts'
 import type { Section } from '../section.ts'
 
@@ -16,6 +13,8 @@ export interface FoundSection extends Section {
   readonly line: number
   /** Empty for a flag, and for what is not there. */
   readonly value: (key: string) => string
+  /** Whether a flag is on. */
+  readonly isSet: (key: string) => boolean
 }
 
 /** A section ends with an empty line (pve-common, SectionConfig.pm). */
@@ -26,39 +25,13 @@ export function sectionsIn(text: string): readonly FoundSection[] {
     if (type !== undefined && id !== undefined) {
       const properties: string[] = []
       const value = (key: string) => properties.find((one) => one.startsWith(`${key} `))?.slice(key.length + 1) ?? ''
-      sections.push({ type, id, properties, line: index + 1, value })
+      const isSet = (key: string) => properties.includes(key) || value(key) === '1'
+      sections.push({ type, id, properties, line: index + 1, value, isSet })
     } else if (/^\s+[^\s#]/.test(line)) {
       sections.at(-1)?.properties.push(line.trim().replace(/\s+/, ' '))
     }
   }
   return sections
-}
-
-export function foundStorage({ path, text }: TextFile, lab: Lab): readonly Found[] {
-  return sectionsIn(text).map((section) => ({
-    path,
-    line: section.line,
-    what: `the storage "${section.id}"`,
-    means: [sectionMeaning(section)],
-    into: (service) => {
-      const storage = storageOf(section, lab)
-      return storage === null ? null : { ...service, storage: { ...service.storage, [section.id]: storage } }
-    },
-  }))
-}
-
-function storageOf({ type, value }: FoundSection, lab: Lab): Storage | null {
-  const nodes = itemsOf(value('nodes'))
-  // What the schema refuses is taken into no lab: inventory.ts sees to it.
-  const content = itemsOf(value('content')) as Storage['content']
-  const common = { content, ...(nodes.length === 0 ? {} : { nodes }) }
-  if (type === 'dir') return { dir: value('path'), ...(value('shared') === '1' ? { shared: true } : {}), ...common }
-  if (type === 'lvmthin') return { lvmthin: `${value('vgname')}/${value('thinpool')}`, ...common }
-  if (type === 'zfspool') return { zfspool: value('pool'), ...common }
-  const server = value('server')
-  const network = Object.values(lab.networks).find(({ subnets }) => subnetOf(server, subnets) !== null)
-  if (type !== 'nfs' || network === undefined) return null
-  return { nfs: { network: network.name, server, export: value('export') }, ...common }
 }
 
 /** Proxmox VE's own realms, "pam" and "pve", are there by themselves. */
@@ -69,7 +42,7 @@ export function foundRealms({ path, text }: TextFile): readonly Found[] {
       path,
       line: section.line,
       what: `the realm "${section.id}"`,
-      means: [sectionMeaning(section)],
+      sections: [section],
       into: (service) => {
         const realm = realmOf(section)
         return realm === null ? null : { ...service, realms: { ...service.realms, [section.id]: realm } }
@@ -77,17 +50,17 @@ export function foundRealms({ path, text }: TextFile): readonly Found[] {
     }))
 }
 
-/** Null for one that is asked with a password: that was set by hand, and stays with it. */
-function realmOf({ type, value }: FoundSection): Realm | null {
-  if (type !== 'ldap' || value('bind_dn') !== '') return null
+/** Passwords are not read, so the bind DN is left unnamed and stays. */
+function realmOf({ type, value, isSet }: FoundSection): Realm | null {
+  if (type !== 'ldap') return null
   const texts = { comment: value('comment'), filter: value('filter'), groupDn: value('group_dn') }
   return {
     servers: [value('server1'), value('server2')].filter((server) => server !== ''),
     baseDn: value('base_dn'),
     userAttribute: value('user_attr'),
     mode: value('mode') as NonNullable<Realm['mode']>,
-    ...(value('verify') === '1' ? {} : { verify: false }),
-    ...(value('default') === '1' ? { default: true } : {}),
+    ...(isSet('verify') ? {} : { verify: false }),
+    ...(isSet('default') ? { default: true } : {}),
     ...(value('port') === '' ? {} : { port: Number(value('port')) }),
     ...Object.fromEntries(Object.entries(texts).filter(([, one]) => one !== '')),
   }

@@ -1,7 +1,7 @@
 /** user.cfg → groups, roles, pools and who may do what. The people themselves, and their tokens, stay as they are. */
 import type { Lab } from '../../renderer.ts'
 import type { Access } from '../definition.ts'
-import { itemsOf, recordMeaning } from './read-meaning.ts'
+import { itemsOf } from './read-meaning.ts'
 import type { TextFile } from './read-sections.ts'
 import type { Found } from './read.ts'
 import type { ProxmoxService } from '../schema.ts'
@@ -16,7 +16,7 @@ export function foundUsers({ path, text }: TextFile, lab: Lab): readonly Found[]
       if (kind !== name) return []
       const fields = raw.split(':').map((field) => field.trim())
       const { what, add } = read(fields.slice(1), lab)
-      return [{ path, line, what, means: [recordMeaning(raw)], into: add }]
+      return [{ path, line, what, record: raw, into: add }]
     }),
   )
 }

@@ -1,13 +1,15 @@
-/** What the nodes of Proxmox VE share → lab/services/proxmox.yaml. Taken is what the lab would write the very same way; all else stays as it is. */
-import type { Disagreement, Json, Lab, PerHost, Reader, ReadService, Remark, RunningHost } from '../../renderer.ts'
+/** What the nodes of Proxmox VE share → lab/services/proxmox.yaml. An entry is imported if deploying it would change nothing. */
+import type { Disagreement, Json, Lab, Reader, ReadService, Remark, RunningHost } from '../../renderer.ts'
 import { problems } from '../problems.ts'
 import { guestFacts } from './read-guests.ts'
 import { foundHa } from './read-ha.ts'
-import { recordMeaning, sectionMeaning } from './read-meaning.ts'
+import { hasOptions, hasSection, recordMeaning } from './read-meaning.ts'
 import { foundOptions } from './read-options.ts'
-import { foundRealms, foundStorage } from './read-sections.ts'
+import { foundRealms } from './read-sections.ts'
+import { foundStorage } from './read-storage.ts'
 import { foundUsers } from './read-users.ts'
-import { settings, type ProxmoxSettings } from '../settings.ts'
+import type { Section } from '../section.ts'
+import { settings } from '../settings.ts'
 import type { ProxmoxService } from '../schema.ts'
 
 /** One thing that was found, and the word that the lab has for it. */
@@ -16,8 +18,12 @@ export interface Found {
   readonly line: number
   /** "the storage "nas"". */
   readonly what: string
-  /** What the files have to say afterwards. */
-  readonly means: readonly string[]
+  /** What was found: sections, a line of datacenter.cfg, or a line of user.cfg. */
+  readonly sections?: readonly Section[]
+  readonly option?: string
+  readonly record?: string
+  /** What the lab says instead if it cannot write this. */
+  readonly otherwise?: Found
   /** The service with it; null where the lab has no word for it. */
   readonly into: (service: ProxmoxService) => ProxmoxService | null
 }
@@ -44,13 +50,17 @@ function service(hosts: readonly RunningHost[], lab: Lab, isLegal: (service: Jso
   if (node === undefined || version === undefined) return { service: null }
   const remarks: Remark[] = []
   let taken: ProxmoxService = { version }
+  const add = (found: Found | undefined): boolean => {
+    const next = found?.into(taken) ?? null
+    if (found === undefined || next === null || !isLegal(next) || !saysIt(lab, next, found)) return false
+    taken = next
+    return true
+  }
   for (const found of foundOn(node, lab)) {
-    const next = found.into(taken)
-    if (next !== null && isLegal(next) && saysIt(lab, next, found)) taken = next
-    else {
-      const message = `${found.what} stays as it is: a lab cannot describe all of it`
-      remarks.push({ at: { host: node.name, path: found.path, line: found.line }, message })
-    }
+    if (add(found)) continue
+    const why = add(found.otherwise) ? 'the lab lists it as "existing"' : 'a lab cannot describe all of it'
+    const at = { host: node.name, path: found.path, line: found.line }
+    remarks.push({ at, message: `${found.what} stays as it is: ${why}` })
   }
   // Guests that say how they are made are this service's, too.
   const isNeeded =
@@ -95,17 +105,16 @@ function foundOn({ files }: RunningHost, lab: Lab): readonly Found[] {
 }
 
 /** Whether the lab is without a mistake then, and would write what was found. */
-function saysIt(lab: Lab, proxmox: ProxmoxService, { means }: Found): boolean {
+function saysIt(lab: Lab, proxmox: ProxmoxService, { sections = [], option, record }: Found): boolean {
   const whole: Lab = { ...lab, services: { proxmox } }
   if (problems(whole).some(({ severity }) => severity === 'error')) return false
-  const said = meaningsOf(settings(whole))
-  return means.every((one) => said.has(one))
-}
-
-function meaningsOf(all: PerHost<ProxmoxSettings>): ReadonlySet<string> {
-  const [mine] = Object.values(all)
-  if (mine === undefined) return new Set()
+  const [mine] = Object.values(settings(whole))
+  if (mine === undefined) return false
   const { datacenter, storage, realms, users, ha } = mine
-  const sections = [...storage, ...realms, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
-  return new Set([...[...datacenter, ...users].map(recordMeaning), ...sections.map(sectionMeaning)])
+  const written = [...storage, ...realms, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
+  return (
+    sections.every((found) => written.some((section) => hasSection(found, section))) &&
+    (option === undefined || datacenter.some((line) => hasOptions(option, line))) &&
+    (record === undefined || users.map(recordMeaning).includes(recordMeaning(record)))
+  )
 }

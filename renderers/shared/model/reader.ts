@@ -119,6 +119,9 @@ export interface GuestFact {
   readonly memoryMiB?: number
   /** What the lab would say of how it is made; absent where it has no word for that. */
   readonly create?: Creation
+  /** Why a container has no `create`. */
+  readonly whyNoCreate?: string
+  readonly isTemplate?: true
 }
 
 /** An interface of the host that the fact is from. */

@@ -28,7 +28,12 @@ export function addHostVerbs(add: Add, onDeploy: () => void): void {
     .option('--override <host:path...>', 'overwrite these files, even though somebody has edited them', [])
     .option(
       '--accept-outage <group...>',
-      'let these groups fall below their minimum; with way@HOST, let the SSH access to HOST change in a single step; with ports@HOST, close ports of HOST that are in use; with pve-firewall@HOST, add flows that the Proxmox VE firewall drops there',
+      'let these groups fall below their minimum; with way@HOST, let the SSH access to HOST change in a single step; with ports@HOST, close ports of HOST that are in use; with pve-firewall@HOST, add flows that the Proxmox VE firewall drops there; with address@NODE, give its name another address in /etc/hosts',
+      [],
+    )
+    .option(
+      '--accept-loss <what...>',
+      'with backups@VMID, let the new retention prune existing backups; with storage@ID, remove or move a storage that is in use; with settings@NODE, let a joining node lose its users and keys',
       [],
     )
     .option(
@@ -147,6 +152,7 @@ function addReplace(add: Add, onDeploy: () => void): void {
     .option('--without <host...>', 'treat these hosts as down, too', [])
     .option('--adopt', 'replace files that exist on the new server already and were not written by quorate', false)
     .option('--accept-outage <group...>', 'let these groups fall below their minimum', [])
+    .option('--accept-loss <what...>', 'accept these losses, as in deploy', [])
 }
 
 const trustExample = 'trust pve1 --fingerprint SHA256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU'

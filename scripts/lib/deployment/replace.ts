@@ -1,7 +1,7 @@
 /** A server that is gone for good is taken out of its cluster, so that a new one can join under its name. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { refusedRun, FailureError } from '../failure.ts'
-import { inspect, lookAt, type Facts } from './state/inspect.ts'
+import { inspect, type Facts } from './state/inspect.ts'
 import { noExceptions, type DeployRequest } from './request.ts'
 import type { Session } from './host/session.ts'
 import { otherKeysOf } from './step/files/made-keys.ts'
@@ -9,6 +9,7 @@ import { openRun, type Run } from './run/run.ts'
 import { firstLook, start } from './run/start.ts'
 import { survey } from './state/survey.ts'
 import { forgetDead } from './cluster/leave.ts'
+import { readMembersFile } from './cluster/members-file.ts'
 import { leftBy, rescue, type Left } from './cluster/rescue.ts'
 import { refuseRunning } from './cluster/still-runs.ts'
 import { vacancyOf, type Vacancy } from './cluster/vacancy.ts'
@@ -62,6 +63,7 @@ export async function makeWay(request: ReplaceRequest, { vacancy: found, without
       // Until the lease was held somebody else may have been at work.
       const { vacancy, guests } = await look(session, request.node, begun.facts, request)
       if (vacancy.place === 'joined') return
+      await copyDeviceCertificates(session, vacancy)
       await rescue(session, vacancy, guests)
       if (vacancy.place !== 'taken') return
       const detail = `${vacancy.living[0]} takes the old ${vacancy.node} out of the cluster`
@@ -76,7 +78,22 @@ export async function makeWay(request: ReplaceRequest, { vacancy: found, without
 }
 
 function runFor(request: ReplaceRequest, without: readonly string[]): Run {
-  return openRun({ ...noExceptions, ...request, without, secrets: null, commit: null, last: [] })
+  return openRun({
+    ...noExceptions,
+    ...request,
+    without,
+    secrets: null,
+    commit: null,
+    last: [],
+    replacing: request.node,
+  })
+}
+
+/** With them the quorum device stays in the cluster, and the others keep their quorum while the new server joins. */
+async function copyDeviceCertificates(session: Session, { node, living }: Vacancy): Promise<void> {
+  const { records } = await session.write(living[0] ?? '', 'cluster-certificates', [], [], 30_000)
+  const archive = records.find(([kind]) => kind === 'certificates')
+  if (archive !== undefined) await session.write(node, 'cluster-certify', [], [archive], 30_000)
 }
 
 async function forget(run: Run, { node, living }: Vacancy): Promise<void> {
@@ -103,17 +120,13 @@ async function look(
   { target }: Pick<ReplaceRequest, 'target'>,
 ) {
   const nodes = [...facts.values()].filter(({ pve }) => pve !== null).map(({ host }) => host)
-  const texts = await Promise.all(
-    nodes.map(async (host) => [host, (await lookAt(host, session, [], [members])).texts[members] ?? ''] as const),
-  )
+  const texts = await Promise.all(nodes.map(async (host) => [host, await readMembersFile(session, host)] as const))
   const peer = [...facts.values()].find(({ host, pve }) => host !== node && (pve?.cluster ?? null) !== null)
   const aside = peer === undefined ? [] : await asideOn(session, peer.host)
   const vacancy = vacancyOf(node, { facts, members: new Map(texts), isMarked: aside.includes(node) })
   if (vacancy.place === 'taken') await refuseRunning(session, vacancy, target.hosts[node]?.way.addresses ?? [])
   return { vacancy, ...(await leftBy(session, vacancy, aside)) }
 }
-
-const members = '/etc/pve/.members'
 
 /** What is in /etc/pve/replaced. */
 async function asideOn(session: Session, host: string): Promise<readonly string[]> {

@@ -25,6 +25,8 @@ export interface DeployRequest {
   /** "host:path" of files that somebody edited, and that may be overwritten. */
   readonly override: readonly string[]
   readonly acceptOutage: readonly Id[]
+  /** Losses that are accepted: "backups@110", "storage@tank", "settings@pve4". "all" is for rehearsal hosts. */
+  readonly acceptLoss?: readonly string[] | 'all'
   /** No guest is started anew now; what waits for that is said. Absent: they are, where a change asks for it. */
   readonly postponeRestarts?: boolean
   /** Guests whose disks change are backed up before the first step. */
@@ -35,6 +37,8 @@ export interface DeployRequest {
   readonly keep: boolean
   /** A node that the others count on until right before this is carried out; only for a run that looks. */
   readonly gone?: string
+  /** A new server that is about to get the quorum device's certificates from the other nodes. `gone` is one too. */
+  readonly replacing?: string
   /** Digest of the rollout that was reviewed; any other is refused. Null: none was. */
   readonly reviewed: string | null
   /** How the hosts were reached until now; needed where an address of theirs is about to change. */

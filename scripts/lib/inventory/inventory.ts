@@ -92,7 +92,7 @@ export function inventoryOf(
     ...rest,
   ])
   const hidden = read.flatMap(({ secrets = [] }) => secrets)
-  const kept = asTheyAre(whole, drafted(whole, renderers, place).rendering, hosts)
+  const kept = asTheyAre(whole, drafted(whole, renderers, place).rendering, hosts, remarks)
   const own = drafted(kept, renderers, place)
   const secrets = Object.keys(own.rendering.secrets).flatMap((id) => hidden.find((secret) => secret.id === id) ?? [])
   const compared = comparedFiles(own.rendering, hosts, secrets)
@@ -132,14 +132,20 @@ export function inventoryOf(
 }
 
 /** Guests of which the lab would change something by saying how they are made do not say it. */
-function asTheyAre(draft: Draft, rendering: Rendering, hosts: readonly FoundHost[]): Draft {
+function asTheyAre(draft: Draft, rendering: Rendering, hosts: readonly FoundHost[], remarks: Remark[]): Draft {
   const other = comparedFiles(rendering, hosts, []).filter(
     ({ path, same }) => fileId(path) !== path && same === 'other',
   )
-  const guests = Object.values(draft.lab.hosts).filter(({ guest }) =>
-    other.some(({ path }) => guest !== null && path.endsWith(`/${guest.vmid}.conf`)),
-  )
-  return { ...draft, lab: guests.reduce((lab, { name }) => withoutCreation(lab, name), draft.lab) }
+  let { lab } = draft
+  for (const { name, guest } of Object.values(draft.lab.hosts)) {
+    const file = other.find(({ path }) => guest !== null && path.endsWith(`/${guest.vmid}.conf`))
+    if (file === undefined || guest?.create === undefined) continue
+    lab = withoutCreation(lab, name)
+    const changes = file.changes?.join(' ').replaceAll('card/', 'NIC on ') ?? ''
+    const message = `the guest "${name}" (${guest.vmid}) has no "create": a deployment would change it (${changes})`
+    remarks.push({ at: { host: file.host, path: file.path, line: 0 }, message })
+  }
+  return { ...draft, lab }
 }
 
 interface ReadBack {

@@ -23,7 +23,11 @@ export function mergedLab(hosts: readonly RunningHost[], facts: readonly Fact[],
   const disagreements: Disagreement[] = []
   const remarks: Remark[] = []
   const guests = factsOf(facts, 'guest')
-  const nodes = hosts.filter(({ name }) => !guests.some((guest) => guest.name === name))
+  // A guest may have the name of a node, and a template that of a guest.
+  const isGuest = (name: string) =>
+    guests.some((guest) => guest.name === name && guest.isTemplate !== true) &&
+    !guests.some(({ node }) => node === name)
+  const nodes = hosts.filter(({ name }) => !isGuest(name))
   const found = nodes.map((host) => attachmentsOf(host, facts, reachedBy(ways[host.name]), remarks))
   const carried = found.flatMap((each) => each.carried)
   const named = namedAttachments(

@@ -112,6 +112,7 @@ export async function followOrder(
     last: order.last,
     // Copies have no past to show.
     acceptOutage: [...order.acceptOutage, ...risksOf(target).map(({ id }) => id)],
+    acceptLoss: 'all',
     connect,
     clock: soaks.clock,
     report: (event) => {

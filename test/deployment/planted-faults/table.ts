@@ -18,6 +18,12 @@ export const table: Table = {
   'cluster/backups.ts': [
     ['runningOn', 'deployment/refusals/cluster', 'a list of guests that is cut off'],
   ],
+  'cluster/config/parser-check.ts': [
+    ['checkWithParsers', 'deployment/refusals/identity', 'parsers cannot be loaded'],
+  ],
+  'cluster/config/storage-loss.ts': [
+    ['listGuestVolumes', 'deployment/refusals/identity', 'volumes cannot be listed'],
+  ],
   'cluster/finish-moves.ts': [
     ['finish', 'deployment/refusals/cluster', 'a join of an earlier run that'],
   ],
@@ -82,7 +88,7 @@ export const table: Table = {
     ['refuseLockedOut: refuseShut', 'deployment/refusals/step', 'a new management address does not answer'],
     ['deployRun: refuseClosingStep', 'deployment/traffic/deploy', 'a connection that appears during the run'],
   ],
-  'guests/api.ts': [
+  'cluster/api.ts': [
     ['rowsIn', 'deployment/refusals/answers', 'output of pvesh that is not JSON'],
     ['liveGuests', 'deployment/refusals/answers', 'a guest without a node is refused'],
   ],
@@ -159,7 +165,24 @@ export const table: Table = {
   'host-script/boot-guard.sh': [
     ['restore_etc', 'deployment/host-script/refusals/confirm', 'the boot guard restores no file if'],
   ],
+  'host-script/cluster-config.sh': [
+    ['verb_volumes', 'deployment/refusals/identity', 'volumes cannot be listed'],
+    ['verb_parse', 'deployment/refusals/identity', 'parsers cannot be loaded'],
+  ],
+  'host-script/cluster-settings.sh': [
+    ['cluster_save: cannot save', 'deployment/host-script/refusals/cluster-settings', 'if /etc/pve cannot be saved'],
+    ['cluster_save: this is not the ID', 'deployment/host-script/refusals/cluster-settings', 'whose ID is a path'],
+    ['cluster_save: cannot note the storage', 'deployment/host-script/refusals/cluster-settings', 'a storage cannot be noted'],
+    ['cluster_save: cannot write in', 'deployment/host-script/refusals/cluster-settings', 'the saved folder cannot be noted'],
+    ['carry_storages', 'deployment/host-script/refusals/cluster-settings', 'storage.cfg is not replaced'],
+    ['restore_after_leave', 'deployment/host-script/refusals/cluster-settings', 'cannot restore its storage'],
+    ['cluster_revoke', 'deployment/host-script/refusals/cluster-settings', 'a key is not revoked'],
+    ['cluster_certificates', 'deployment/host-script/refusals/cluster-settings', 'certificates cannot be read'],
+    ['cluster_certify', 'deployment/host-script/refusals/cluster-settings', 'certificates cannot be written'],
+  ],
   'host-script/cluster.sh': [
+    ['cluster_leave: cannot save /etc/pve', 'deployment/host-script/refusals/cluster-settings', 'does not leave if it cannot save'],
+    ['cluster_leave: HA has not released', 'deployment/host-script/refusals/cluster-settings', 'while HA holds its watchdog'],
     ['show_cluster', 'deployment/host-script/refusals/cluster', 'a node whose corosync key cannot be'],
     ['cluster_move: a node is joining', 'deployment/host-script/refusals/cluster', 'a node does not start a second'],
     ['cluster_move: cannot write in /var/lib/quorate', 'deployment/host-script/refusals/cluster', 'a join does not start without the'],
@@ -464,6 +487,8 @@ export const table: Table = {
     ['agree: refuseUnreviewed', 'deployment/deploy', 'another rollout than the reviewed one is'],
     ['agree: refuseDisabled', 'deployment/state/equal-meaning', 'a unit that runs and that the'],
     ['agree: refuseWithoutKey', 'deployment/step/last-key', 'it goes only when another file lets'],
+    ['agree: refuseOtherHostName', 'deployment/refusals/identity', 'another host name'],
+    ['agree: refuseOtherNodeAddress', 'deployment/refusals/identity', 'another of its addresses'],
     ['agree: refuseRisks', 'deployment/guests/guest-copies', 'HA is not turned on in a'],
     ['planned', 'deployment/state/adopting', 'one that has failed already does not'],
     ['refuseUnreviewed', 'deployment/deploy', 'another rollout than the reviewed one is'],
@@ -505,6 +530,13 @@ export const table: Table = {
   ],
   'run/refusals/refuse-newer.ts': [
     ['refuseNewer', 'deployment/refusals/run', 'a deployment is refused if a newer'],
+  ],
+  'run/refusals/refuse-damage.ts': [
+    ['refuseDamage', 'deployment/cluster/existing-data', 'backups that no job created'],
+  ],
+  'run/refusals/refuse-wrong-identity.ts': [
+    ['refuseOtherHostName', 'deployment/refusals/identity', 'another host name'],
+    ['refuseOtherNodeAddress', 'deployment/refusals/identity', 'another of its addresses'],
   ],
   'run/refusals/refuse-risks.ts': [
     ['refuseRisks', 'deployment/guests/guest-copies', 'HA is not turned on in a'],

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
-import { liveGuests, rowsIn } from '../../../scripts/lib/deployment/guests/api.ts'
+import { liveGuests, rowsIn } from '../../../scripts/lib/deployment/cluster/api.ts'
 import { commandsOver, printed } from '../../../scripts/lib/deployment/host/commands.ts'
 import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'

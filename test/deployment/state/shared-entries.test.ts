@@ -54,7 +54,7 @@ test('what somebody adds between two rollouts survives; what we do not name any 
 test('an edit of our own entry blocks and is shown, without the lines of others', async ({ bench }) => {
   const name = 'edited.cfg'
   await deployed(bench, { name, text: ours() })
-  const edited = ours('\n\tpassword abc\n\tdisable') + theirs
+  const edited = ours('/other\n\tpassword abc') + theirs
   write(bench, name, edited)
   const wanted = { name, text: ours('2') }
   const refused = await bench.deploy(rendering(wanted), { apply: false })
@@ -62,18 +62,18 @@ test('an edit of our own entry blocks and is shown, without the lines of others'
   assert.match(refused.failure?.what ?? '', 'changed on the hosts since they were deployed: n1:/etc/pve/edited.cfg')
   assert.is(
     refused.edits?.[0]?.hunks,
-    '@@ -1,4 +1,6 @@\n nfs: shared\n \tserver 10.0.0.1\n \texport /srv\n+\tpassword <not shown>\n+\tdisable\n \n',
+    '@@ -1,5 +1,5 @@\n nfs: shared\n \tserver 10.0.0.1\n-\texport /srv\n+\texport /srv/other\n \tpassword <not shown>\n \n',
   )
   assert.is(refused.edits?.length, 1, 'all nodes have the same file')
   // Each node may be named for it.
   await deployed(bench, wanted, { override: [`n2:/etc/pve/${name}`] })
-  assert.is(read(bench, name), ours('2') + theirs)
+  assert.is(read(bench, name), ours('2\n\tpassword abc') + theirs)
 })
 
 test('an edit of our own entry between planning and staging stops the step, and stays', async ({ bench }) => {
   const name = 'overtaken.cfg'
   await deployed(bench, { name, text: ours() })
-  const edited = ours('\n\tdisable')
+  const edited = ours('/other')
   const report = ({ kind }: Event) => {
     if (kind === 'planned') write(bench, name, edited)
   }

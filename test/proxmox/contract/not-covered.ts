@@ -5,6 +5,7 @@ export const callsNotCovered: Readonly<Record<string, string>> = {
   'proxmox-boot-tool kernel pin': noBootLoader,
   'proxmox-boot-tool kernel unpin': noBootLoader,
   'proxmox-boot-tool refresh': noBootLoader,
+  'pvesh get /cluster/ha/groups': 'only Proxmox VE 8 answers it',
 }
 
 export const filesNotCovered: Readonly<Record<string, string>> = {

@@ -2,6 +2,7 @@
 import type { Section } from './row.ts'
 import { backups, storage } from './rows/backups.ts'
 import { forming, leaving } from './rows/cluster.ts'
+import { configuration } from './rows/configuration.ts'
 import { containerChanges, containerCreation, containerPower } from './rows/containers.ts'
 import { highAvailability } from './rows/high-availability.ts'
 import { files, node } from './rows/node.ts'
@@ -22,6 +23,7 @@ export const table: readonly Section[] = [
   storage,
   backups,
   node,
+  configuration,
   forming,
   otherNode,
   replication,

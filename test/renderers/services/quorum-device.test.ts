@@ -40,6 +40,15 @@ test('the device is a voter on no host of the lab, which needs a way from every 
   assert.equal([three?.minimum, three?.members.at(-1)?.votes], [3, 2], 'as DOMAIN §2.4 counts it')
 })
 
+test('a new server takes the place of a node while the device stays, and a device that is gone is seen without that server', () => {
+  const lab = onProxmox(duo)
+  const { right: _, ...held } = corosync.settings(lab)
+  assert.is(corosync.transition(held, corosync.settings(lab)).kind, 'rolling')
+  const way = corosync.transition(held, corosync.settings(changed(lab, device, undefined)))
+  assert.ok(way.kind === 'by-hand' && way.manual.includes('pvecm delnode right; pvecm qdevice remove'))
+  assert.not.match(way.kind === 'by-hand' ? (way.done.stdout ?? '') : '= right', '= right')
+})
+
 test('a device on a host of the lab is lost with that host', () => {
   const { right, ...rest } = duo.hosts
   const witness = { ...rest['left']!, name: 'witness', id: 3, addresses: { lan: rest['left']!.addresses['lan']! } }

@@ -41,12 +41,12 @@ export const indirect: Readonly<Record<string, Readonly<Record<string, Resolve>>
     'pvecm *': (code) =>
       [...code.matchAll(/\btell\(tools, \w+, \[(?:'(\w+)')?/g)].map(([, word = '*']) => ['pvecm', word]),
   },
-  'guests/api.ts': { 'pvesh get *': none },
+  'cluster/api.ts': { 'pvesh get *': none },
   'guests/volumes.ts': {
     'pvesh get /nodes/*/storage/*/content/*': () => [['pvesh', 'get', '/nodes/*/storage/*/content/*']],
   },
   // cluster_tell, which only cluster/leave.ts uses.
-  'host-script/cluster.sh': { 'pvecm *': none, pvecm: none },
+  'host-script/cluster.sh': { 'pvecm *': none, pvecm: none, pveproxy: none },
   'host-script/guests.sh': {
     'pvesh set /nodes/*/*/*/*': guestChanges,
     'pvesh * /cluster/replication*': (code) =>
@@ -83,7 +83,7 @@ export const advice: Readonly<Record<string, readonly string[]>> = {
   'cluster/form.ts': ['pvecm says', 'pvecm status'],
   'cluster/join.ts': ['pvecm says'],
   'corosync/device-change.ts': ['pvecm qdevice remove', 'pvecm qdevice setup'],
-  'corosync/transition.ts': ['pvecm'],
+  'corosync/transition.ts': ['pvecm', 'pvecm qdevice remove.'],
   'corosync/witness-part.ts': ['pvecm qdevice setup'],
   'guests/make.ts': ['pvesm free'],
   'guests/unmade.ts': ['pvesm list', 'qmrestore', 'tool unlock'],
@@ -103,6 +103,6 @@ export const advice: Readonly<Record<string, readonly string[]>> = {
 /** Its paths are examples of permissions, and not calls. */
 export const withoutApiCalls = 'renderers/proxmox/path-problems.ts'
 
-/** Below /etc/pve: folders, patterns, and files that only quorate writes. */
+/** Below /etc/pve: folders, patterns, files that only quorate writes, and files of which only the existence matters. */
 export const notProxmoxFiles =
-  /^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|(?:quorate|replaced)(?:\/.*)?)$/
+  /^(?:\*|\*\.cfg|ha\/\*\.cfg|priv|nodes(?:\/(?:\*+|NODE|lxc|qemu-server)){0,2}|nodes\/-\/.*|storage\.cfg\.new|notifications\.cfg|nodes\/\*\/pveproxy-ssl\.pem|(?:quorate|replaced)(?:\/.*)?)$/

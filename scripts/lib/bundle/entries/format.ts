@@ -1,6 +1,7 @@
 /** Files that others write too, read so that whatever is not understood stays as it is, byte by byte. */
 import type { Own } from '../../../../renderers/renderer.ts'
 import { keys } from './keys.ts'
+import type { Layout } from './layout.ts'
 import { records } from './records.ts'
 import { sections } from './sections.ts'
 
@@ -21,6 +22,11 @@ export interface Format {
   print(entries: readonly Entry[]): string
   /** An entry's text in normal form: equal for two that mean the same. */
   meaning(text: string): string
+  /** An entry's fields by key. */
+  fields(text: string): ReadonlyMap<string, string>
+  /** The entry with these fields set, or removed if undefined. The rest of its text is unchanged. */
+  withFields(text: string, changes: ReadonlyMap<string, string | undefined>): string
+  layout(key: string): Layout
   /** Whether a new entry has its place behind this one. */
   follows(name: string, other: string): boolean
 }

@@ -1,9 +1,28 @@
 /** "key: value" lines (datacenter.cfg, a guest's .conf). What stands behind the first "[snapshot]" is nobody's but Proxmox VE's. */
 import type { Format, Piece } from './format.ts'
 import { inAnyOrder } from './in-any-order.ts'
+import { scalar, type Layout } from './layout.ts'
 import { linesOf } from './lines-of.ts'
 
 const pair = /^[ \t]*([^ \t\r\n:#[][^ \t\r\n:]*)[ \t]*:[ \t]*([^\n]*?)[ \t\r]*\n?$/
+
+const options = { kind: 'list', assign: '=', outlivesOurs: true } as const
+
+/** By key, without its number or what follows a slash. From pve-cluster (DataCenterConfig.pm), qemu-server and pve-container. */
+const layouts = new Map<string, Layout>([
+  ['audio', { kind: 'list', assign: '=' }],
+  ['bwlimit', options],
+  ['card', { kind: 'list', assign: '=' }],
+  ['features', { ...options, implied: 'fuse=1,keyctl=1,nesting=1' }],
+  ['ha', options],
+  ['memory', { ...options, defaultKey: 'current' }],
+  ['migration', { ...options, defaultKey: 'type' }],
+  ['spice_enhancements', options],
+  ['startup', { ...options, defaultKey: 'order' }],
+  ['tags', { kind: 'list', separator: ';', outlivesOurs: true }],
+  ['usb', { kind: 'list', assign: '=', defaultKey: 'host' }],
+  ['vga', { ...options, defaultKey: 'type' }],
+])
 
 export const keys: Format = {
   pieces(text) {
@@ -18,6 +37,12 @@ export const keys: Format = {
     const [, key, value = ''] = pair.exec(text) ?? []
     return `${key}: ${inAnyOrder(value)}`
   },
+  fields(text) {
+    const [, key = '', value = ''] = pair.exec(text) ?? []
+    return new Map([[key, value]])
+  },
+  withFields: (_text, changes) => [...changes].map(([key, value = '']) => `${key}: ${value}\n`).join(''),
+  layout: (key) => layouts.get(key.replace(/\d*$|\/.*/, '')) ?? scalar,
   // Proxmox VE writes them sorted.
   follows: (name, other) => other < name,
 }

@@ -1,23 +1,29 @@
 /** Puts our entries into a file that others write too. */
-import type { Entry, Format, Piece } from './format.ts'
+import { entriesIn, type Entry, type Format, type Piece } from './format.ts'
+import { mergeEntry } from './merge-entry.ts'
+
+/** By name, the versions of each entry that quorate has deployed. Nodes may have recorded different ones. */
+export type Versions = ReadonlyMap<string, readonly string[]>
 
 /**
- * The text with `ours` in it, and without the other entries that `names` names. Everything else stays in its place, byte by byte; so does an entry of ours
- * that says what it should in another way. One character per byte.
+ * The text with `ours` merged into it, and without the other entries that `names` names. `previous` says which of their settings were ours. Everything
+ * else stays in its place, byte by byte, and so does a setting of ours that is spelled differently. One character per byte.
  */
 export function merged(
   format: Format,
   text: string,
   names: ReadonlySet<string>,
   ours: ReadonlyMap<string, string>,
+  previous: Versions = new Map(),
 ): string {
   const placed = new Set<string>()
   const settle = ([name, is]: Entry): readonly Entry[] => {
     const wanted = ours.get(name)
-    if (wanted === undefined) return names.has(name) ? [] : [[name, is]]
+    if (wanted === undefined && !names.has(name)) return [[name, is]]
     if (placed.has(name)) return []
     placed.add(name)
-    return [[name, format.meaning(is) === format.meaning(wanted) ? is : wanted]]
+    const result = mergeEntry(format, is, previous.get(name) ?? [], wanted)
+    return result === undefined ? [] : [[name, result]]
   }
   const pieces = format.pieces(text).map((piece): Piece => {
     const entries = piece.entries.flatMap(settle)
@@ -26,6 +32,15 @@ export function merged(
   })
   const fresh = [...ours].filter(([name]) => !placed.has(name))
   return withFresh(format, pieces, fresh)
+}
+
+/** Undoes in `text` what turned `before` into `after`. Changes that others have made to other entries since then stay. */
+export function reverted(format: Format, text: string, before: string, after: string): string {
+  if (text === after) return before
+  const [old, written] = [entriesIn(format, before), entriesIn(format, after)]
+  const changed = new Set([...old.keys(), ...written.keys()].filter((name) => old.get(name) !== written.get(name)))
+  const restored = new Map([...old].filter(([name]) => changed.has(name)))
+  return merged(format, text, changed, restored, new Map([...written].map(([name, entry]) => [name, [entry]])))
 }
 
 function withFresh(format: Format, pieces: readonly Piece[], fresh: readonly Entry[]): string {

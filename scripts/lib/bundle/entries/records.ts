@@ -4,10 +4,13 @@
  */
 import type { RecordKind } from '../../../../renderers/renderer.ts'
 import type { Entry, Format } from './format.ts'
+import { scalar } from './layout.ts'
 import { linesOf } from './lines-of.ts'
 
 type Kinds = Readonly<Record<string, RecordKind>>
 type Fields = readonly string[]
+
+const privileges = 'role.2'
 
 /** `kinds`: in the order in which they have to stand, what is named before what names it. */
 export function records(kinds: Kinds): Format {
@@ -27,6 +30,17 @@ export function records(kinds: Kinds): Format {
         .map((field) => itemsOf(field).toSorted().join(','))
         .join(':')
         .replace(/:+$/, ''),
+    // "group.3" is the fourth field of a group. An empty field is not set.
+    fields(text) {
+      const all = fieldsOf(text)
+      return new Map(all.flatMap((value, index) => (value === '' ? [] : [[`${all[0]}.${index}`, value] as const])))
+    },
+    withFields(text, changes) {
+      const all = [...fieldsOf(text)]
+      for (const [key, value = ''] of changes) all[Number(key.slice(key.lastIndexOf('.') + 1))] = value
+      return lineOf(all.at(-1) === '' ? all : [...all, ''])
+    },
+    layout: (key) => (key === privileges ? { kind: 'list' } : scalar),
     follows: (name, other) => rank(other) <= rank(name),
   }
 }

@@ -4,11 +4,27 @@
  */
 import type { Format, Piece } from './format.ts'
 import { inAnyOrder } from './in-any-order.ts'
+import { flag, scalar, type Layout } from './layout.ts'
 import { linesOf } from './lines-of.ts'
+import { typeField } from './merge-entry.ts'
 
 // Perl's \s and \S on bytes.
 const header = /^([^ \t\r\f\v\n]+):[ \t\r\f\v]*([^ \t\r\f\v\n]+)[ \t\r\f\v]*\n?$/
 const property = /^[ \t\r\f\v]+([^ \t\r\f\v\n]+)(?:[ \t\r\f\v]+([^\n]*[^ \t\r\f\v\n]))?[ \t\r\f\v]*\n?$/
+
+const flags = ['default', 'disable', 'restricted', 'shared', 'sparse', 'strict', 'verify']
+
+const layouts = new Map<string, Layout>([
+  ...flags.map((key) => [key, flag] as const),
+  ['content', { kind: 'list' }],
+  ['mountpoint', { kind: 'scalar', derivedFrom: 'pool' }],
+  // A storage without this list is on all nodes, so another writer's item must not be left alone in it.
+  ['nodes', { kind: 'list', assign: ':' }],
+  ['prune-backups', { kind: 'list', assign: '=' }],
+  ['resources', { kind: 'list', outlivesOurs: true }],
+  ['state', { kind: 'scalar', default: 'started' }],
+  ['vmid', { kind: 'list', outlivesOurs: true }],
+])
 
 export const sections: Format = {
   pieces(text) {
@@ -40,6 +56,25 @@ export const sections: Format = {
     const [, type, id] = header.exec(first) ?? []
     return [`${type}: ${id}`, ...properties.toSorted()].join('\n')
   },
+  fields(text) {
+    const [first = '', ...rest] = linesOf(text)
+    const properties = rest.flatMap((line) => {
+      const [, key, value = ''] = isComment(line) ? [] : (property.exec(line) ?? [])
+      return key === undefined ? [] : [[key, value] as const]
+    })
+    return new Map([[typeField, header.exec(first)?.[1] ?? ''], ...properties])
+  },
+  withFields(text, changes) {
+    const lineOf = (key: string) => (changes.get(key) === undefined ? '' : `\t${key} ${changes.get(key)}\n`)
+    const unplaced = new Set(changes.keys())
+    const lines = linesOf(text).map((line) => {
+      const key = property.exec(line)?.[1] ?? ''
+      if (!changes.has(key)) return line
+      return unplaced.delete(key) ? lineOf(key) : ''
+    })
+    return [...lines, ...[...unplaced].map(lineOf)].join('')
+  },
+  layout: (key) => layouts.get(key) ?? scalar,
   // The web interface puts new sections at the end: what is at the beginning can be told from them.
   follows: () => false,
 }

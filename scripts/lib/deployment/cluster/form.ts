@@ -5,6 +5,7 @@ import type { Report } from '../event.ts'
 import { inspect } from '../state/inspect.ts'
 import type { Formation } from './formation.ts'
 import { join, wordsFor, type Joining } from './join.ts'
+import { saveBeforeJoin } from './join-losses.ts'
 import { leaveCluster } from './leave.ts'
 import { beginMove, ended, settleMove } from './move.ts'
 import { readOnlyOn } from './read-only.ts'
@@ -33,6 +34,7 @@ export async function form(
   const others = cluster.nodes.length - joins.length - members.length
   for (const node of joins) {
     report({ kind: 'waiting', detail: `${node.host} joins ${members.join(', ')} in the cluster "${cluster.name}"` })
+    if (formation.joinPlan !== undefined) await saveBeforeJoin(session, node.host, formation.joinPlan)
     await join(tools, node, peer, members)
     members.push(node.host)
     await voting(tools, members, Math.max(0, others))

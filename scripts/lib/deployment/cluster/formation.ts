@@ -4,6 +4,7 @@ import type { Rendering } from '../../bundle/rendering.ts'
 import { refusedRun, FailureError } from '../../failure.ts'
 import type { Facts } from '../state/inspect.ts'
 import type { PveFacts } from '../state/pve-facts.ts'
+import type { JoinPlan } from './join-losses.ts'
 
 export interface Formation {
   /** Whose files say who is in the cluster. */
@@ -19,6 +20,8 @@ export interface Formation {
   readonly joins: readonly ClusterMember[]
   /** Hosts that are in it, and that the lab has there no more; one after the other. */
   readonly leaves: readonly string[]
+  /** What the joining nodes carry over. Absent until their settings have been read. */
+  readonly joinPlan?: JoinPlan
 }
 
 /** A node with what it says of itself. */

@@ -2,7 +2,7 @@
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import { text } from '../host/host-side.ts'
-import { inspect } from '../state/inspect.ts'
+import { inspect, lookAt } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
 import { settleMove } from './move.ts'
 
@@ -28,11 +28,12 @@ export async function leaveCluster(tools: Leaving, node: string, { peer, inside,
   const { session } = tools
   const { pve } = await inspect(node, session)
   if (pve === null || pve.cluster !== null || pve.nodes.length > 0 || !pve.isMounted)
-    await session.write(node, 'cluster-leave', [], [[as === 'joined' ? 'joined' : 'node', node]], 240_000)
+    await session.write(node, 'cluster-leave', [], [[as === 'joined' ? 'joined' : 'node', node]], 600_000)
   if (peer !== null && (await isListed(session, peer, node))) {
     const now = `${node} is in no cluster, its corosync is stopped, and ${peer} still counts on it`
     // Of two votes one is there, and nothing could be written. With more members than one that would make two clusters of a divided one.
     if (inside.length === 1) await tell(tools, peer, ['expected', '1'], now)
+    await revokeKey(session, node, peer)
     await remove(tools, peer, node, now)
   }
   await settleMove(session, node)
@@ -41,6 +42,15 @@ export async function leaveCluster(tools: Leaving, node: string, { peer, inside,
 /** The others forget a node that is off for good; a person has said so, for nobody can ask it. They have their quorum without it. */
 export async function forgetDead(tools: Leaving, node: string, peer: string): Promise<void> {
   await remove(tools, peer, node, `the cluster of ${peer} runs on as before, and still counts on ${node}`)
+}
+
+/** Before the node is deleted, so that a run that is killed in between still finds it, and repeats this. */
+async function revokeKey(session: Session, node: string, peer: string): Promise<void> {
+  const path = '/root/.ssh/id_rsa.pub'
+  const key = (await lookAt(node, session, [], [path])).texts[path]?.split(/\s+/)[1] ?? ''
+  const own = (await session.ownKeys(peer)).map((each) => ['own', each])
+  const input = [['server', node], ...own, ...(/^[A-Za-z0-9+/=]+$/.test(key) ? [['key', key]] : [])]
+  await session.write(peer, 'cluster-revoke', [], input, 120_000)
 }
 
 async function isListed(session: Session, peer: string, node: string): Promise<boolean> {

@@ -50,5 +50,5 @@ export async function ended(
 
 /** Nothing is left to be done about it, and corosync.conf is as quorate had it made. */
 export async function settleMove(session: Session, host: string): Promise<void> {
-  await session.write(host, 'cluster-settled', [], [], 30_000)
+  await session.write(host, 'cluster-settled', [], [], 120_000)
 }

@@ -39,3 +39,17 @@ export function withoutMember(facts: ReadonlyMap<string, Facts>, gone: string): 
   })
   return new Map(all)
 }
+
+/** The new server does not lack the quorum device's certificates if a member has them, because `replace` copies them. */
+export function withCopiedCertificates(
+  facts: ReadonlyMap<string, Facts>,
+  node: string | undefined,
+): ReadonlyMap<string, Facts> {
+  const own = facts.get(node ?? '')
+  const isCertificate = (path: string) => path.startsWith('/etc/corosync/qdevice/net/nssdb/')
+  const hasSource = [...facts.values()].some(
+    ({ host, pve, missing }) => host !== node && (pve?.cluster ?? null) !== null && !missing.some(isCertificate),
+  )
+  if (own === undefined || !hasSource) return facts
+  return new Map(facts).set(own.host, { ...own, missing: own.missing.filter((path) => !isCertificate(path)) })
+}

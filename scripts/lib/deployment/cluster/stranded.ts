@@ -1,6 +1,7 @@
 /** What becomes of the guests of a node that is gone for good: told by what all nodes share. Pure. */
 import { entriesIn } from '../../bundle/entries/format.ts'
 import { sections } from '../../bundle/entries/sections.ts'
+import { isSharedStorage, parseStorages } from './config/storages.ts'
 
 export interface Stranded {
   /** Its VMID. */
@@ -59,8 +60,9 @@ function fateOf(
     const [volume = '', ...options] = value.split(',')
     return !drives[kind].test(key) || volume === 'none' || options.includes('media=cdrom') ? [] : [{ volume, options }]
   })
-  const storages = entriesIn(sections, shared.storages)
-  const local = disks.filter(({ volume }) => !isShared(storages.get(storageOf(volume) ?? '')))
+  const storages = parseStorages(shared.storages)
+  const isShared = (id: string | null) => [storages.get(id ?? '') ?? []].flat().some(isSharedStorage)
+  const local = disks.filter(({ volume }) => !isShared(storageOf(volume)))
   if (local.length === 0) return { kind: 'whole' }
   const copy = local.some(({ options }) => options.includes('replicate=0')) ? null : copyOf(id, shared.jobs, living)
   return copy === null ? { kind: 'lost', storage: storageOf(local[0]?.volume ?? '') } : { kind: 'copied', node: copy }
@@ -69,14 +71,6 @@ function fateOf(
 /** Null for a path of the node's own. */
 function storageOf(volume: string): string | null {
   return /^([A-Za-z][\w.-]*):/.exec(volume)?.[1] ?? null
-}
-
-/** pve-storage 9.1, Plugin.pm: what is on the network by its kind. */
-const onNetwork = ['iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'iscsidirect', 'zfs', 'drbd', 'pbs']
-
-function isShared(storage: string | undefined): boolean {
-  if (storage === undefined) return false
-  return onNetwork.includes(storage.slice(0, storage.indexOf(':'))) || propertyOf(storage, 'shared') === '1'
 }
 
 /** The first living node that the guest was copied to. A job that is being removed takes its copies away. */

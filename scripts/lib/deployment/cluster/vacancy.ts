@@ -1,6 +1,7 @@
 /** The place of a node that is gone for good, and the server that is to take it. Pure. */
 import { refusedRun } from '../../failure.ts'
 import type { Facts } from '../state/inspect.ts'
+import { parseMembers } from './members-file.ts'
 
 export interface Vacancy {
   readonly node: string
@@ -36,7 +37,7 @@ export function vacancyOf(node: string, { facts, members, isMarked }: Seen): Vac
       names,
       'keep one cluster, and install the nodes of the other one anew',
     )
-  const views = living.map((host) => viewIn(members.get(host)))
+  const views = living.map((host) => parseMembers(members.get(host)))
   if (!views.every(({ isQuorate }) => isQuorate))
     throw refusedRun(
       `${names} ${living.length === 1 ? 'has' : 'have'} no quorum`,
@@ -58,7 +59,7 @@ export function vacancyOf(node: string, { facts, members, isMarked }: Seen): Vac
     const next = `switch the old server off for good, where it is rented or stands, and run again`
     throw refusedRun(`the old ${node} still runs: ${names} hear its corosync`, node, next)
   }
-  const { name } = viewIn(members.get(node))
+  const { name } = parseMembers(members.get(node))
   if (name !== node) {
     const next = `install it anew with the host name ${node}: Proxmox VE cannot change the name of a node`
     throw refusedRun(
@@ -88,25 +89,4 @@ function refuseThin(node: string, living: readonly string[], listed: number): vo
     names,
     `bring the others back first: ${needed} have to be there`,
   )
-}
-
-interface View {
-  readonly name: string
-  readonly isQuorate: boolean
-  readonly online: readonly string[]
-}
-
-/** What pmxcfs 9.1.6 writes there (status.c). What cannot be read is no quorum. */
-function viewIn(text = ''): View {
-  try {
-    const { nodename, cluster, nodelist } = JSON.parse(text) as {
-      readonly nodename?: unknown
-      readonly cluster?: { readonly quorate?: unknown }
-      readonly nodelist?: Readonly<Record<string, { readonly online?: unknown } | null>>
-    }
-    const online = Object.entries(nodelist ?? {}).flatMap(([name, node]) => (node?.online === 1 ? [name] : []))
-    return { name: typeof nodename === 'string' ? nodename : '', isQuorate: cluster?.quorate === 1, online }
-  } catch {
-    return { name: '', isQuorate: false, online: [] }
-  }
 }

@@ -1,7 +1,7 @@
 /** A backup of a guest, now, before something is done to it that cannot be taken back. */
 import { FailureError } from '../../failure.ts'
 import { printed, type Commands } from '../host/commands.ts'
-import { apiRows, bandwidthLimit, liveGuests, textOf, type Row } from './api.ts'
+import { apiRows, bandwidthLimit, liveGuests, textOf, type Row } from '../cluster/api.ts'
 
 /** It goes where the guest's regular ones go, and displaces none of them. `node`: any of its cluster. */
 export async function backUp(commands: Commands, node: string, vmid: number): Promise<void> {

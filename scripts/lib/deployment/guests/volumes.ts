@@ -2,7 +2,7 @@
 import pLimit from 'p-limit'
 import { allOf } from '../all-of.ts'
 import type { Commands } from '../host/commands.ts'
-import { apiRows, textOf } from './api.ts'
+import { apiRows, textOf } from '../cluster/api.ts'
 
 /** The disks and backups of a VMID on the storages that are online, as volume IDs: "local:backup/vzdump-lxc-110-2026_12_24-01_00_02.tar.zst". */
 export async function volumesOf(commands: Commands, node: string, vmid: number): Promise<readonly string[]> {

@@ -115,6 +115,7 @@ cluster_moved() {
 
 # It is over, and somebody has seen to what it left. corosync.conf as it is now was written for us: nobody is asked before it is written anew.
 cluster_settled() {
+  carry_storages
   if [ -f "$R/etc/pve/corosync.conf" ]; then
     { settled_sum=$(sha256sum <"$R/etc/pve/corosync.conf") && durable_line "$S/formed" "${settled_sum%% *}"; } ||
       refuse state 'cannot write in /var/lib/quorate'
@@ -241,7 +242,8 @@ cluster_rescue() {
     tell_pmxcfs mv -f "$R/etc/pve/$rescue_from" "$R/etc/pve/$rescue_to"
   done
   [ ! -s "$T/left" ] || list_left
-  shut_out "$rescue_name"
+  shut_keys=
+  shut_out "$rescue_name" "$R/etc/pve/replaced/$rescue_name/authorized_keys"
   record rescued
 }
 
@@ -251,22 +253,22 @@ list_left() {
   : >"$T/left"
 }
 
-# The disks of the server $1 have the key by which its root logs in to all others. What the deployer itself may come in by stays, whatever it is called.
+# Removes the key by which root of the server $1 logs in to all others, and keeps it in the file $2. That is the key in shut_keys, and any with that server's
+# name. The deployer's keys, in rescue_keys, stay whatever they are called.
 shut_out() {
   shut_file=$R/etc/pve/priv/authorized_keys
   [ -f "$shut_file" ] || return 0
   : >"$T/shut"
   while IFS= read -r shut_line || [ -n "$shut_line" ]; do
     shut_to=stays
-    case $shut_line in *" root@$1")
-      shut_key=${shut_line% *}
-      case $rescue_keys in *" ${shut_key##* } "*) ;; *) shut_to=shut ;; esac
-      ;;
-    esac
+    case "$shut_line " in *" root@$1 " | *" ${shut_keys:-root@$1} "*) shut_to=shut ;; esac
+    for shut_key in $rescue_keys; do
+      case " $shut_line " in *" $shut_key "*) shut_to=stays ;; esac
+    done
     printf '%s\n' "$shut_line" >>"$T/$shut_to"
   done <"$shut_file"
   [ -s "$T/shut" ] || return 0
-  tell_pmxcfs cp "$T/shut" "$R/etc/pve/replaced/$1/authorized_keys"
+  tell_pmxcfs cp "$T/shut" "$2"
   : >>"$T/stays"
   tell_pmxcfs cp "$T/stays" "$shut_file.new"
   tell_pmxcfs mv -f "$shut_file.new" "$shut_file"
@@ -293,17 +295,34 @@ cluster_leave() {
   # shellcheck disable=SC2154 # set by read_fence
   leave_to=$S/adopted/left-cluster.$fence_number
   mkdir -p "$leave_to" || refuse state 'cannot keep what it had of the cluster'
+  scratch
+  leave_nodes=
+  if [ "$leave_as" = node ] && pmxcfs_there 2>/dev/null; then
+    copy_pve_files "$leave_to/pve" 2>"$T/err" || refuse state "cannot save /etc/pve before it leaves: $(excerpt "$T/err")"
+    leave_nodes=$(sed -n 's/^[[:space:]]*name:[[:space:]]*//p' "$R/etc/pve/corosync.conf" 2>/dev/null | tr '\n' ,)
+  fi
+  release_watchdog || {
+    start_ha_again
+    refuse state 'HA has not released its watchdog, which would reset the node without a quorum; the node is as before'
+  }
   leave_ran=no
   ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || leave_ran=yes
   systemctl stop corosync >/dev/null 2>&1 </dev/null
-  ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || refuse state 'its corosync does not stop'
+  ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || {
+    start_ha_again
+    refuse state 'its corosync does not stop'
+  }
   systemctl stop pve-cluster >/dev/null 2>&1 </dev/null
   for leave_file in $leave_files; do
     [ ! -f "$R/$leave_file" ] || mv -f "$R/$leave_file" "$leave_to/" || stay_in "cannot move /$leave_file away"
   done
   sync "$leave_to" "$R/etc/corosync" || stay_in "cannot write $leave_to"
   systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'pve-cluster does not start'
+  if [ "$leave_as" = node ]; then restore_after_leave "$leave_to/pve" "$leave_name" "$leave_nodes"; else restore_before_join; fi
   run_pve 100 pvecm updatecerts --silent 1 >/dev/null 2>&1 </dev/null
+  # It still serves the cluster's certificate.
+  ! systemctl is-active pveproxy >/dev/null 2>&1 </dev/null || systemctl --no-block restart pveproxy >/dev/null 2>&1 </dev/null
+  start_ha_again
   record left
 }
 
@@ -316,6 +335,7 @@ stay_in() {
   [ "$stay_well" = yes ] || refuse state "$1; what it had of the cluster is in $leave_to, and pve-cluster is stopped"
   systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but pve-cluster does not start"
   [ "$leave_ran" = no ] || systemctl start corosync >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but corosync does not start"
+  start_ha_again
   refuse state "$1; the node is as before"
 }
 

@@ -4,7 +4,9 @@ import arm from './arm.sh'
 import base from './base.sh'
 import bootGuard from './boot-guard.sh'
 import cluster from './cluster.sh'
+import clusterConfig from './cluster-config.sh'
 import clusterCopies from './cluster-copies.sh'
+import clusterSettings from './cluster-settings.sh'
 import confirm from './confirm.sh'
 import containerMtu from './container-mtu.sh'
 import generations from './generations.sh'
@@ -39,6 +41,8 @@ const tools = [
   generations,
   inspect,
   cluster,
+  clusterConfig,
+  clusterSettings,
   sharedLock,
   guests,
   containerMtu,

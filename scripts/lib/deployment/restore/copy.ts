@@ -1,6 +1,6 @@
 /** A guest's copy, from its restore to its removal: the only guest that quorate ever destroys. */
 import { FailureError } from '../../failure.ts'
-import { bandwidthLimit, type LiveGuest } from '../guests/api.ts'
+import { bandwidthLimit, type LiveGuest } from '../cluster/api.ts'
 import { printed, type Commands } from '../host/commands.ts'
 import { configIn, reachingOut, type Config } from './copy-config.ts'
 import type { Backup } from './find-backup.ts'

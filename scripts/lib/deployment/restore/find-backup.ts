@@ -1,6 +1,6 @@
 /** The newest backup of a guest, and whether its node has room for a copy of it. Changes nothing. */
 import { FailureError } from '../../failure.ts'
-import { apiRows, spareMemory, textOf, type LiveGuest, type Row } from '../guests/api.ts'
+import { apiRows, spareMemory, textOf, type LiveGuest, type Row } from '../cluster/api.ts'
 import { printed, type Commands } from '../host/commands.ts'
 import { configIn, needsOf, type Config } from './copy-config.ts'
 

@@ -2,7 +2,7 @@
 import type { Host, Probe } from '../../../../renderers/renderer.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { rowsIn, textOf } from '../guests/api.ts'
+import { rowsIn, textOf } from '../cluster/api.ts'
 import { fault, type Answered } from '../host/probe-fault.ts'
 import { untilClear } from '../host/until.ts'
 import type { Workplace } from '../run/lease/locked.ts'

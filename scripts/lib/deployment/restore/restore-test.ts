@@ -2,7 +2,7 @@
 import type { Host } from '../../../../renderers/renderer.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
 import { FailureError, type Failure } from '../../failure.ts'
-import { liveGuests, type LiveGuest } from '../guests/api.ts'
+import { liveGuests, type LiveGuest } from '../cluster/api.ts'
 import type { Workplace } from '../run/lease/locked.ts'
 import { markPrefix, remove, restore, startAlone, toolOf } from './copy.ts'
 import { findBackup } from './find-backup.ts'

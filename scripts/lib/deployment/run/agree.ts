@@ -20,6 +20,8 @@ import { heldRendering } from '../state/held.ts'
 import { markedAnew } from '../state/marked-anew.ts'
 import type { Facts } from '../state/inspect.ts'
 import { refuseBlockedTraffic } from './refusals/refuse-blocked-traffic.ts'
+import { refuseDamage } from './refusals/refuse-damage.ts'
+import { refuseOtherHostName, refuseOtherNodeAddress } from './refusals/refuse-wrong-identity.ts'
 import { refuseRisks } from './refusals/refuse-risks.ts'
 import { refuseWithoutKey } from './refusals/refuse-without-key.ts'
 import { assumed, withDone, withKept } from '../state/assumed-state.ts'
@@ -41,6 +43,7 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   const before = markedAnew(written, target, renderers)
   const formation = formationOf(before, target, renderers, said)
   refuseHalf(formation, run.only)
+  await refuseOtherHostName(run, formation)
   const facts = asJoined(said, formation)
   refuseOutside(run)
   const paths = serialPaths(target)
@@ -57,7 +60,7 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   // A run that was killed on the way has changed its file already.
   const touched = formation === null ? settled : [...settled, formation.service]
   const ours = withoutLeft(withoutSettled(found, target, touched), all)
-  await refuseUnmanaged(run, { facts, target, found: ours })
+  await refuseUnmanaged(run, { facts, target, found: ours, isForming: formation !== null })
   const running = await runningParts(session, facts, run.target)
   const side = (held: Rendering) => assumed(held, run.target, running, without)
   const sides = { before: withDone(side(before), run.target, settled), after: side(target) }
@@ -93,9 +96,11 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
     commit: later.length > 0 ? null : run.commit,
     at: new Date(run.clock.now()).toISOString(),
   }
-  await refuseBlockedTraffic(run, course)
+  await refuseOtherNodeAddress(run, course)
+  const checked = await refuseDamage(run, course)
+  await refuseBlockedTraffic(run, checked)
   progress.rollout = rollout
-  return course
+  return checked
 }
 
 /** What a person did by hand, as they were told, is no drift: the file is about to be written anew. */

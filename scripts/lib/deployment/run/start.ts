@@ -5,7 +5,7 @@ import { FailureError } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
 import { driftOf } from '../state/assess.ts'
 import { finishMoves } from '../cluster/finish-moves.ts'
-import { withoutMember } from '../cluster/newcomer.ts'
+import { withCopiedCertificates, withoutMember } from '../cluster/newcomer.ts'
 import { eachOnce } from '../state/stores.ts'
 import type { Facts } from '../state/inspect.ts'
 import { keepLease } from './lease/keep-lease.ts'
@@ -101,8 +101,9 @@ async function look(run: Run, again: 'again' | null = null): Promise<ReadonlyMap
   progress.facts = seen.facts
   if (again === null || isNews)
     report({ kind: 'inspected', hosts: [...seen.facts.keys()], away: [...seen.away.keys()], drifted })
-  refuseUnfit(seen, target, without)
-  return seen.facts
+  const facts = withCopiedCertificates(seen.facts, run.replacing ?? run.gone)
+  refuseUnfit({ ...seen, facts }, target, without)
+  return facts
 }
 
 /** Every node is asked, because a guest may have been backed up on another node's own storage. */

@@ -4,7 +4,7 @@ import type { Secrets } from '../../bundle/fill.ts'
 import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
 import { secretsOf, shownText } from '../../bundle/text.ts'
 import { FailureError } from '../../failure.ts'
-import { isSharedFile, namesOf, ownText, shownAmong } from './shared-entries.ts'
+import { filledAmong, isSharedFile, liveOn, namesOf, shownAmong } from './shared-entries.ts'
 import type { Drift } from './assess.ts'
 import { fileIn } from './file-in.ts'
 import { text } from '../host/host-side.ts'
@@ -62,7 +62,7 @@ export async function editsOf(
     )
     return own.map(({ file, sides: whole }): Edit => {
       const there = bytes.get(file.path) ?? { live: null, written: null }
-      const { sides, answer } = oursAmong(facts.get(host)?.texts[file.path], whole, there)
+      const { sides, answer } = oursAmong(facts, file, whole, there)
       const why = file.why ?? unseen(file, sides, answer, known)
       if (why !== null) return { ...file, from: null, hunks: null, why }
       return { ...file, ...linesOf(sides, answer, known ?? []) }
@@ -89,20 +89,26 @@ function sidesOf(fact: Facts | undefined, target: Rendering, { host, path }: Pic
   return { deployed, wanted, wantedText, deployedText: deployed?.content === wanted?.content ? wantedText : null }
 }
 
-/** Of a file that others write too only our entries are anybody's concern. `there`: the file as it stands on the host. */
+/** Of a shared file only our entries are shown, each with the settings of others that it would keep. */
 function oursAmong(
-  there: string | undefined,
+  facts: ReadonlyMap<string, Facts>,
+  { host, path, kind }: Unmanaged,
   sides: Sides,
   answer: Bytes,
 ): { readonly sides: Sides; readonly answer: Bytes } {
   const files = [sides.deployed, sides.wanted].filter((file) => file !== null).filter(isSharedFile)
   const own = files[0]?.own
+  const there = facts.get(host)?.texts[path]
   if (own === undefined || there === undefined) return { sides, answer }
   const names = new Set(files.flatMap(namesOf))
   const said = (file: FileManifest | null) =>
-    file !== null && isSharedFile(file) ? shownAmong(own, ownText(file), names) : null
+    file !== null && isSharedFile(file)
+      ? shownAmong(own, filledAmong(file, liveOn(facts, host, file)).toString('latin1'), names)
+      : null
   const live = { mode: '', owner: '', ...answer.live, text: shownAmong(own, there, names) }
-  return { sides: { ...sides, wantedText: said(sides.wanted) }, answer: { live, written: said(sides.deployed) } }
+  // A foreign entry was never deployed, even if other entries of its file were.
+  const written = kind === 'foreign' ? null : said(sides.deployed)
+  return { sides: { ...sides, deployedText: null, wantedText: said(sides.wanted) }, answer: { live, written } }
 }
 
 /** Why no line of the file is shown; null where they are. */

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto'
 import type { Own } from '../../../../renderers/renderer.ts'
 import { entriesIn, formatOf } from '../../bundle/entries/format.ts'
 import { isSameFile } from '../../bundle/guest-file.ts'
-import { merged } from '../../bundle/entries/merged.ts'
+import { agreeOn } from '../../bundle/entries/merge-entry.ts'
+import { merged, type Versions } from '../../bundle/entries/merged.ts'
 import type { Bundle, FileManifest } from '../../bundle/rendering.ts'
 import { sharing } from './stores.ts'
 import { fileIn } from './file-in.ts'
@@ -16,6 +17,8 @@ export interface Live {
   readonly text: string
   /** Entries that hosts were given there before. */
   readonly names: ReadonlySet<string>
+  /** What these entries said. */
+  readonly previous?: Versions
 }
 
 export type SharedManifest = FileManifest & { readonly own: Own }
@@ -33,7 +36,8 @@ export function waits(file: FileManifest | null): boolean {
 export function filledAmong(file: SharedManifest, live: Live, leaves: 'leaves' | null = null): Buffer {
   const ours = leaves === null ? entriesOf(file) : new Map<string, string>()
   const names = new Set([...live.names, ...(leaves === null ? namesOf(file) : entriesOf(file).keys())])
-  return Buffer.from(merged(formatOf(file.own), live.text, names, ours), 'latin1')
+  const previous = leaves === null ? live.previous : ownVersions(file, live)
+  return Buffer.from(merged(formatOf(file.own), live.text, names, ours, previous), 'latin1')
 }
 
 export function liveOn(facts: ReadonlyMap<string, Facts>, host: string, file: FileManifest): Live {
@@ -44,11 +48,21 @@ export function liveOn(facts: ReadonlyMap<string, Facts>, host: string, file: Fi
   const asked = store === 'pmxcfs' ? sharing(facts, host) : [facts.get(host)]
   const written = asked.filter((fact) => fact?.managed.some((each) => isSameFile(each.path, path)))
   const files = written.flatMap((fact) => filesOf(fact?.manifest, path))
-  const names = files.flatMap((each) => [...entriesOf(each).keys()])
-  return {
-    text: facts.get(host)?.texts[path] ?? '',
-    names: new Set(names.filter(isOurs)),
-  }
+  const previous = versionsIn(files, isOurs)
+  return { text: facts.get(host)?.texts[path] ?? '', names: new Set(previous.keys()), previous }
+}
+
+function versionsIn(files: readonly FileManifest[], isOurs: (name: string) => boolean = () => true): Versions {
+  const versions = new Map<string, readonly string[]>()
+  for (const [name, text] of files.flatMap((file) => [...entriesOf(file)]))
+    if (isOurs(name)) versions.set(name, [...new Set([...(versions.get(name) ?? []), text])])
+  return versions
+}
+
+/** Our entries as they were deployed, and as `file` has them. */
+export function ownVersions(file: FileManifest, { previous = new Map() }: Pick<Live, 'previous'>): Versions {
+  const own = [...entriesOf(file)].map(([name, text]) => [name, [...(previous.get(name) ?? []), text]] as const)
+  return new Map([...previous, ...own])
 }
 
 /** Of our entries, and of those that go when ours come. */
@@ -56,14 +70,14 @@ export function namesOf(file: SharedManifest): readonly string[] {
   return [...entriesOf(file).keys(), ...Object.keys(replacedBy(file.own))]
 }
 
-/** Entries that somebody else has put there under a name of ours, and that say something else; and those that ours would replace, and that say more. */
+/** Entries that somebody else has put there under a name of ours, and in which a setting of ours differs; and those that ours would replace, and that say more. */
 export function claimedBy(file: SharedManifest, { text, names }: Live): readonly string[] {
   if (file.own.by === 'keys' && file.own.goes !== undefined) return []
   const format = formatOf(file.own)
   const [ours, there] = [entriesOf(file), entriesIn(format, text)]
   const claimed = [...ours].flatMap(([name, wanted]) => {
     const is = there.get(name)
-    return is === undefined || names.has(name) || format.meaning(is) === format.meaning(wanted) ? [] : [name]
+    return is === undefined || names.has(name) || agreeOn(format, is, wanted, [wanted]) ? [] : [name]
   })
   const richer = Object.entries(replacedBy(file.own)).filter(([name, property]) => {
     const said = new Set([...ours.values()].flatMap((section) => itemsOf(section, property)))
@@ -88,12 +102,15 @@ function itemsOf(section: string, property: string): readonly string[] {
     .filter((item) => item !== '')
 }
 
-/** Whether two texts of the file say the same of these entries. */
-export function isSameAmong(own: Own, one: string, other: string, names: Iterable<string>): boolean {
+/** Whether two texts of the file agree on these entries. Of an entry in `ours`, only the settings that it has there count. */
+export function isSameAmong(own: Own, one: string, other: string, names: Iterable<string>, ours: Versions): boolean {
   const format = formatOf(own)
   const [a, b] = [entriesIn(format, one), entriesIn(format, other)]
-  const says = (is: string | undefined) => (is === undefined ? null : format.meaning(is))
-  return [...names].every((name) => says(a.get(name)) === says(b.get(name)))
+  return [...names].every((name) => {
+    const [first, second] = [a.get(name), b.get(name)]
+    if (first === undefined || second === undefined) return first === second
+    return agreeOn(format, first, second, ours.get(name) ?? [first, second])
+  })
 }
 
 /** Our entries, as a text of the file's own form. */
@@ -134,7 +151,7 @@ export async function judged(session: Session, facts: Facts): Promise<Facts> {
   const isIntact = (each: Managed) => {
     const file = fileOf(each)
     if (file === undefined || each.intact !== 'edited') return false
-    return isSameAmong(file.own, texts[each.path] ?? '', ownText(file), entriesOf(file).keys())
+    return isSameAmong(file.own, texts[each.path] ?? '', ownText(file), entriesOf(file).keys(), versionsIn([file]))
   }
   return { ...facts, texts, managed: managed.map((each) => (isIntact(each) ? { ...each, intact: 'yes' } : each)) }
 }

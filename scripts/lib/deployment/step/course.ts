@@ -2,6 +2,7 @@
 import type { Joint } from '../../rollout/steps/joint.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import type { Strand } from '../../rollout/ordering/strands.ts'
+import type { ReadBack } from '../cluster/config/read-back.ts'
 import type { Formation } from '../cluster/formation.ts'
 import type { PerHost, Id } from '../../../../renderers/shared/model/lab.ts'
 import type { Bundle, Rendering, Way } from '../../bundle/rendering.ts'
@@ -10,6 +11,7 @@ import type { Secrets } from '../../bundle/fill.ts'
 import type { Serial, WantedFile } from '../state/wanted.ts'
 import type { Facts } from '../state/inspect.ts'
 import type { World } from '../groups/groups.ts'
+import type { SharedFile } from './files/shared-files.ts'
 import { isOwn } from '../state/member-between.ts'
 
 export interface Course {
@@ -37,6 +39,10 @@ export interface Course {
   readonly lost: ReadonlySet<string>
   /** Taking back: where on its host the old bytes of "host:path" are kept. Null forward. */
   readonly oldBytes: ReadonlyMap<string, string> | null
+  /** In a rollback: what the confirmed steps wrote into shared files, in their order. */
+  readonly sharedWrites?: readonly SharedFile[]
+  /** What is checked through Proxmox VE's API after a step has written one of its files. */
+  readonly readBacks?: readonly ReadBack[]
   readonly commit: string | null
   readonly done: Done
   /** ISO 8601. */

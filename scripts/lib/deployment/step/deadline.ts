@@ -31,7 +31,7 @@ export interface DeadlineOptions {
   readonly fencing: readonly string[]
   /** How fast the clock runs. */
   readonly pace: number
-  /** What Proxmox VE may need for the step's guests. */
+  /** What Proxmox VE may need for the step's guests, and to read its files back. */
   readonly guestSeconds?: number
 }
 

@@ -3,7 +3,8 @@ import type { Id, Probe } from '../../../../renderers/renderer.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import type { Joint } from '../../rollout/steps/joint.ts'
 import type { Write } from '../../rollout/rollout.ts'
-import { isSharedFile, liveOn, namesOf } from '../state/shared-entries.ts'
+import { isSharedFile, liveOn, namesOf, ownVersions } from '../state/shared-entries.ts'
+import type { ReadBack } from '../cluster/config/read-back.ts'
 import { nodesOf } from '../cluster/read-only.ts'
 import type { SharedFile } from './files/shared-files.ts'
 import {
@@ -51,6 +52,7 @@ export interface Job {
   readonly managers: readonly string[]
   /** What it writes below /etc/pve among the entries of others. */
   readonly shared: readonly SharedFile[]
+  readonly readBacks: readonly (ReadBack & { readonly host: string })[]
   /** Nodes that get what it writes below /etc/pve. */
   readonly nodes: readonly string[]
   readonly guests: readonly ChangedGuest[]
@@ -96,6 +98,12 @@ export async function jobOf(session: Session, course: Course, step: Joint, befor
     lost,
     managers: [...course.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),
     shared,
+    readBacks: shared.flatMap(({ host, path }) =>
+      (course.readBacks ?? [])
+        .filter(({ file }) => path === `/etc/pve/${file}`)
+        .slice(0, 1)
+        .map((each) => ({ ...each, host })),
+    ),
     guests: changedGuests(course, step),
     reconfiguredVms: reconfiguredVms(course, shared),
     nodes: nodesOf(
@@ -130,8 +138,9 @@ function sharedIn(course: Course, { host, changes }: Write, { files }: Stage): r
     const staged = files.find(({ path }) => path === change.path)
     if (!isSharedFile(file) || file.store !== 'pmxcfs' || staged === undefined) return []
     const text = staged.op === 'put' && typeof staged.source !== 'string' ? staged.source.toString('latin1') : ''
-    const names = [...liveOn(course.facts, host, file).names, ...namesOf(file)]
-    return [{ host, path: file.path, own: file.own, names, text }]
+    const live = liveOn(course.facts, host, file)
+    const [names, ours] = [[...live.names, ...namesOf(file)], ownVersions(file, live)]
+    return [{ host, path: file.path, own: file.own, names, ours, before: staged.before ?? '', text }]
   })
 }
 

@@ -1,12 +1,13 @@
 /** How a step ended. */
 import type { Exit } from '../../failure.ts'
 import type { Reverted } from './take-back.ts'
+import type { SharedFile } from './files/shared-files.ts'
 import type { HaEnd } from './ha/disarm-ha.ts'
 
 export type StepEnd =
   /** `generation`: the name under which its hosts keep what was there before. */
   (
-    | { readonly kind: 'confirmed'; readonly generation: string }
+    | { readonly kind: 'confirmed'; readonly generation: string; readonly shared?: readonly SharedFile[] }
     /** Nothing was put in place anywhere. */
     | {
         readonly kind: 'not-started'

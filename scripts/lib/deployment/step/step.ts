@@ -2,6 +2,7 @@
 import type { Entry } from '../../bundle/entry.ts'
 import { FailureError } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
+import { readBack } from '../cluster/config/read-back.ts'
 import { preserveHostKeys, restartFailedUnits, stoppedGuests } from './changed-guests.ts'
 import { waitingIn } from '../state/guest-options.ts'
 import { isDisturbance, overwritten } from './files/shared-files.ts'
@@ -83,6 +84,8 @@ async function throughAll(tools: Tools, job: Job, ha: HaWindow): Promise<StepEnd
     if (unwell !== null) return undo(unwell.text, unwell.faults)
     const lost = await overwritten(session, job.shared)
     if (lost !== null) return undo(lost, [lost], true)
+    const refused = (await allOf(job.readBacks, (each) => readBack(session, each.host, each, clock.now()))).flat()
+    if (refused.length > 0) return undo(refused.join('; '), refused)
     tell(tools, job, 'probed', job.whole.length === 0 ? 'probes ok' : `probes ok, ${namesOf(job.whole)} healthy`)
     try {
       if (lockstep !== undefined) await confirmInTurn(tools, turnOf(job, lockstep))
@@ -92,7 +95,7 @@ async function throughAll(tools: Tools, job: Job, ha: HaWindow): Promise<StepEnd
       return undo(`it could not be confirmed: ${error.failure.what}`)
     }
     tell(tools, job, 'confirmed', '')
-    return { kind: 'confirmed', generation: job.stages[0]?.generation ?? '' }
+    return { kind: 'confirmed', generation: job.stages[0]?.generation ?? '', shared: job.shared }
   }
 }
 

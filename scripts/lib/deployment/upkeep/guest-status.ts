@@ -1,6 +1,6 @@
 /** What the list of guests does not say: whether its statuses are known, and why a guest did not start, stop or move. */
 import { FailureError } from '../../failure.ts'
-import { apiRows, textOf, type LiveGuest } from '../guests/api.ts'
+import { apiRows, textOf, type LiveGuest } from '../cluster/api.ts'
 import { clipped } from '../host/clip.ts'
 import { demand } from './gate.ts'
 import type { UpkeepRequest } from './request.ts'

@@ -1,5 +1,5 @@
 /** A node's guests leave it for its turn, and come back. Each of these may be done twice. */
-import { apiRows, bandwidthLimit, liveGuests, spareMemory, textOf, type LiveGuest } from '../guests/api.ts'
+import { apiRows, bandwidthLimit, liveGuests, spareMemory, textOf, type LiveGuest } from '../cluster/api.ts'
 import { printed } from '../host/commands.ts'
 import { untilClear } from '../host/until.ts'
 import { demand, stopped } from './gate.ts'

@@ -2,7 +2,7 @@
 import pLimit from 'p-limit'
 import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import { allOf } from '../all-of.ts'
-import { liveGuests } from '../guests/api.ts'
+import { liveGuests } from '../cluster/api.ts'
 import { printed } from '../host/commands.ts'
 import { conditionOf, doOn, pendingOn, writeNote, type Condition } from './condition.ts'
 import { nothingPending, type Pending } from './pending.ts'

@@ -130,6 +130,10 @@ async function backCourse(run: Run, course: Course, confirmed: readonly Step[]):
     kept: {},
     done: new Map(),
     oldBytes: oldBytes(course.rollout, run.progress.ends),
+    sharedWrites: [...new Set(run.progress.ends.values())].flatMap((end) =>
+      end.kind === 'confirmed' ? (end.shared ?? []) : [],
+    ),
+    readBacks: [],
     commit: null,
   }
 }

@@ -5,6 +5,7 @@ import type { Course } from '../../step/course.ts'
 import { checkClosedPorts, type PortCheck } from '../../traffic/check-closed-ports.ts'
 import type { Findings } from '../../traffic/findings.ts'
 import { checkPveFirewall } from '../../traffic/pve/check-pve-firewall.ts'
+import { reportWarnings } from '../report-warnings.ts'
 import type { Run } from '../run.ts'
 
 const portChecks = new WeakMap<Course, PortCheck>()
@@ -42,12 +43,10 @@ function refuseFindings(run: Run, all: readonly Findings[], exit: Exit): void {
   throw new FailureError(failure, exit)
 }
 
-/** A run checks more than once, and reports each notice once. */
-function recordNotices({ progress, report }: Run, findings: Findings): void {
-  const { warnings: reported = [], snippets: known = [] } = progress.notices ?? {}
-  const fresh = findings.warnings.filter((warning) => !reported.includes(warning))
-  for (const detail of fresh) report({ kind: 'warning', detail })
-  const warnings = [...reported, ...fresh]
+function recordNotices(run: Run, findings: Findings): void {
+  const { progress } = run
+  reportWarnings(run, findings.warnings)
+  const known = progress.notices?.snippets ?? []
   const snippets = [...new Map([...known, ...findings.snippets].map((snippet) => [snippet.file, snippet])).values()]
-  progress.notices = { ...(warnings.length === 0 ? {} : { warnings }), ...(snippets.length === 0 ? {} : { snippets }) }
+  if (snippets.length > 0) progress.notices = { ...progress.notices, snippets }
 }

@@ -2,7 +2,8 @@
 import type { Rendering } from '../../../bundle/rendering.ts'
 import { FailureError } from '../../../failure.ts'
 import type { Assessment } from '../../state/assess.ts'
-import { eachOnce, sharedId } from '../../state/stores.ts'
+import { isShared } from '../../cluster/as-joined.ts'
+import { eachOnce, sharedId, sharing } from '../../state/stores.ts'
 import { editsOf, type Edit, type Unmanaged } from '../../state/edits.ts'
 import type { Facts } from '../../state/inspect.ts'
 import type { Run } from '../run.ts'
@@ -16,6 +17,8 @@ interface Found {
   readonly facts: ReadonlyMap<string, Facts>
   readonly target: Rendering
   readonly found: Assessment
+  /** Nodes join or leave the cluster, which --only cannot do in part. */
+  readonly isForming: boolean
 }
 
 const untouched = 'nothing was changed on any host'
@@ -27,12 +30,13 @@ const keptIn = '/var/lib/quorate/adopted/'
  * Throws a FailureError where a host that would be written on holds files that somebody edited since we wrote them, or that we never wrote, and
  * notes in the run's progress what they hold. With --only the other hosts' files are nobody's concern.
  */
-export async function refuseUnmanaged(run: Run, { facts, target, found }: Found): Promise<void> {
+export async function refuseUnmanaged(run: Run, all: Found): Promise<void> {
+  const { facts, target, found } = all
   refuseStray(found, run)
   const unmanaged = eachOnce(facts, blocking(facts, found, run))
   if (unmanaged.length === 0) return
   run.progress.edits = await editsOf(run.session, facts, target, unmanaged, run.secrets)
-  throw refusalOf(unmanaged, await others(run, { facts, target }, unmanaged))
+  throw refusalOf(unmanaged, await others(run, all, unmanaged))
 }
 
 /** Throws a FailureError (exit 2) where a file is to be overwritten on a host that is left out. */
@@ -88,15 +92,28 @@ function refuseStray({ drifted, foreign }: Assessment, { override }: Run): void 
 /** What the hosts that have nothing in the way do. */
 async function others(
   run: Run,
-  { facts, target }: Omit<Found, 'found'>,
+  { facts, target, found, isForming }: Found,
   unmanaged: readonly Unmanaged[],
 ): Promise<string> {
-  const blocked = new Set(unmanaged.map(({ host }) => host))
+  // Edits are reported first, but foreign files would stop the next run. A file below /etc/pve blocks every node that shares it.
+  const files = [...unmanaged, ...blocking(facts, found, run), ...(run.adopt ? [] : found.foreign.map(placeOf))]
+  const blocked = new Set(
+    files.flatMap(({ host, path }) => (isShared(path) ? sharing(facts, host).map((each) => each.host) : [host])),
+  )
   const asked = [...facts.keys()].filter((host) => isAsked(run, host))
   const free = asked.filter((host) => !blocked.has(host))
   const idle = await idleOf(run.session, new Map([...facts].filter(([host]) => blocked.has(host))), target)
   const groups = free.flatMap((host) => target.hosts[host]?.groups ?? [])
-  if (free.length === 0 || groups.some(({ members }) => members.some(({ host }) => idle.includes(host))))
+  // A guest that does not exist yet is created by its node.
+  const needsBlocked = free.some(
+    (host) => facts.get(host)?.unmade === true && blocked.has(target.guests?.[host]?.node ?? ''),
+  )
+  if (
+    free.length === 0 ||
+    isForming ||
+    needsBlocked ||
+    groups.some(({ members }) => members.some(({ host }) => idle.includes(host)))
+  )
     return untouched
   const names = [...blocked].toSorted().join(', ')
   return `${untouched}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, and --only ${free.join(' ')} goes on without`

@@ -1,5 +1,6 @@
 /** Files below /etc/pve that others write at any moment, and what becomes of a step that met them there. */
 import type { Own } from '../../../../../renderers/renderer.ts'
+import type { Versions } from '../../../bundle/entries/merged.ts'
 import { allOf } from '../../all-of.ts'
 import { isSameAmong } from '../../state/shared-entries.ts'
 import { lookAt } from '../../state/inspect.ts'
@@ -14,6 +15,9 @@ export interface SharedFile {
   readonly own: Own
   /** Of the entries that the step sets or takes out. */
   readonly names: readonly string[]
+  readonly ours: Versions
+  /** The whole file, as the step found it. */
+  readonly before: string
   /** The whole file, as the step writes it. */
   readonly text: string
 }
@@ -58,10 +62,10 @@ export async function overwritten(session: Session, files: readonly SharedFile[]
     const own = files.filter((file) => file.host === host)
     const paths = own.map(({ path }) => path)
     const { texts } = await lookAt(host, session, [], paths)
-    return own.filter(({ path, own: format, names, text }) => {
+    return own.filter(({ path, own: format, names, ours, text }) => {
       const is = texts[path] ?? ''
       const isGone = is === '' && format.by === 'keys' && format.waits === true
-      return !isGone && !isSameAmong(format, is, text, names)
+      return !isGone && !isSameAmong(format, is, text, names, ours)
     })
   })
   const paths = lost.flat().map(({ path }) => path)

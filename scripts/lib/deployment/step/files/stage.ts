@@ -51,6 +51,8 @@ export type StagedFile = {
   readonly expect: string
   /** Others write in it too: what they have written since stays when it is taken back. */
   readonly amongOthers?: true
+  /** The text of such a file before the step. */
+  readonly before?: string
 } & (
   | {
       readonly op: 'put'

@@ -9,6 +9,7 @@ import {
   liveOn,
   type SharedManifest,
   ownText,
+  ownVersions,
   isSameAmong,
   filledAmong,
   sha256Of,
@@ -18,6 +19,8 @@ import { lookAt, type Look } from '../../state/inspect.ts'
 import { bundleBetween } from '../../state/held.ts'
 import { driftOf, isForeign } from '../../state/assess.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
+import { formatOf } from '../../../bundle/entries/format.ts'
+import { reverted } from '../../../bundle/entries/merged.ts'
 import type { Change } from '../../../bundle/change.ts'
 import { wantedFile, type WantedFile } from '../../state/wanted.ts'
 import type { FileManifest } from '../../../bundle/rendering.ts'
@@ -122,20 +125,39 @@ function stagedAmong(
   file: SharedManifest,
   fresh: Look,
 ): StagedFile {
-  const { names } = liveOn(course.facts, host, file)
   const text = fresh.texts[path] ?? ''
+  const live = { ...liveOn(course.facts, host, file), text }
   const leaves = kind === 'removed' ? 'leaves' : null
   const planned = course.facts.get(host)?.texts[path] ?? (isFound(course, host, path) ? ownText(file) : '')
-  const ours = [...names, ...Object.keys(file.entries ?? {})]
+  const ours = ownVersions(file, live)
   const isLeft = stays === true && course.oldBytes === null
-  if (!isLeft && !isSameAmong(file.own, planned, text, ours)) throw overtaken(host, path)
-  const bytes = isLeft ? Buffer.from(text, 'latin1') : filledAmong(file, { text, names }, leaves)
+  if (!isLeft && !isSameAmong(file.own, planned, text, ours.keys(), ours)) throw overtaken(host, path)
+  const unmerged = isLeft ? text : rolledBack(course, host, file, text)
+  const bytes = unmerged === null ? filledAmong(file, live, leaves) : Buffer.from(unmerged, 'latin1')
   const is = fresh.paths[path]?.kind ?? 'absent'
   const expect = is === 'file' ? sha256Of(Buffer.from(text, 'latin1')) : is
-  const place = { path, mode: file.mode, owner: file.owner, store: file.store, expect, amongOthers: true } as const
+  const place = {
+    path,
+    mode: file.mode,
+    owner: file.owner,
+    store: file.store,
+    expect,
+    amongOthers: true,
+    before: text,
+  } as const
   if (bytes.length === 0 && (is === 'absent' || !waits(file))) return { ...place, op: 'remove' }
   const renderHash = leaves === null ? file.renderHash : '-'
   return { ...place, op: 'put', hash: sha256Of(bytes), renderHash, source: bytes, serial: null }
+}
+
+/**
+ * In a rollback, the text without what the run wrote: a removed storage gets back the keys that the lab never named, and an entry that was there before
+ * the lab named it stays. Null going forward, and for a guest, whose disks cannot shrink.
+ */
+function rolledBack({ sharedWrites = [] }: Course, host: string, file: SharedManifest, text: string): string | null {
+  const writes = sharedWrites.filter((write) => write.host === host && write.path === file.path)
+  if (writes.length === 0 || waits(file)) return null
+  return writes.reduceRight((now, write) => reverted(formatOf(file.own), now, write.before, write.text), text)
 }
 
 /** Whether the file was there when the rollout was planned: that of a guest is not before somebody makes the guest, nor after it is destroyed. */

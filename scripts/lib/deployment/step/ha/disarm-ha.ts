@@ -3,6 +3,7 @@ import { FailureError, type Failure } from '../../../failure.ts'
 import type { Joint } from '../../../rollout/steps/joint.ts'
 import { allOf } from '../../all-of.ts'
 import { armAgain, stillDisarmed } from './arm-ha-again.ts'
+import { secondsToReadBack } from '../../cluster/config/read-back.ts'
 import { secondsForGuests } from '../../state/guest-options.ts'
 import { deadlineOf, isAtRisk, type Deadline } from '../deadline.ts'
 import { fencing, haNow, type HaFact } from './ha-now.ts'
@@ -59,7 +60,7 @@ export async function timeFor({ session, clock }: Tools, job: Job, ha: HaWindow)
   const options = {
     views: [...job.own, ...job.whole],
     pace: clock.pace ?? 1,
-    guestSeconds: secondsForGuests(job.shared),
+    guestSeconds: secondsForGuests(job.shared) + secondsToReadBack(job.readBacks),
   }
   const deadline = deadlineOf(job.step, { ...options, fencing: fencing(facts) })
   if (deadline.kind === 'armed') return deadline

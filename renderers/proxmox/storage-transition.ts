@@ -1,0 +1,19 @@
+import type { PerHost, Transition } from '../renderer.ts'
+import type { ProxmoxSettings } from './settings.ts'
+
+/** Refuses to turn a storage that the lab writes into an `existing` one, because its entry would be removed. Null if none does. */
+export function storageTransition(
+  before: PerHost<ProxmoxSettings>,
+  after: PerHost<ProxmoxSettings>,
+): Transition | null {
+  const existing = Object.values(after)[0]?.existing ?? []
+  const written = Object.values(before)
+    .flatMap(({ storage }) => storage)
+    .find(({ id }) => existing.includes(id))
+  if (written === undefined) return null
+  return {
+    kind: 'refuse',
+    why: `the lab has written the storage "${written.id}", and "existing" would remove its entry from storage.cfg`,
+    manual: `Keep "${written.type}:" for it in services/proxmox.yaml. Options that the lab does not name are left alone.`,
+  }
+}

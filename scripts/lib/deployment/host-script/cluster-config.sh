@@ -1,0 +1,64 @@
+# What is checked before Proxmox VE's cluster-wide files are written. Nothing here changes anything.
+
+# One record for each volume that a guest or one of its snapshots refers to: node, folder, VMID, volume.
+verb_volumes() {
+  set +f
+  set --
+  for volumes_file in "$R"/etc/pve/nodes/*/lxc/*.conf "$R"/etc/pve/nodes/*/qemu-server/*.conf; do
+    [ ! -f "$volumes_file" ] || set -- "$@" "$volumes_file"
+  done
+  set -f
+  [ $# -gt 0 ] || return 0
+  awk '/^(rootfs|vmstate|(mp|unused|ide|sata|scsi|virtio|efidisk|tpmstate)[0-9]+):/ {
+      depth = split(FILENAME, path, "/")
+      count = split($2, items, ",")
+      for (i = 1; i <= count; i++) {
+        sub(/^(file|volume)=/, "", items[i])
+        if (items[i] ~ /^[A-Za-z][A-Za-z0-9_.-]*:/) print "volume\t" path[depth - 2] "\t" path[depth - 1] "\t" (path[depth] + 0) "\t" items[i]
+      }
+    }' "$@" || refuse state "the guests' configuration cannot be read"
+}
+
+# $1 … the nodes of the cluster. Input: file NAME BEFORE AFTER, the texts in base64. Records what the parsers say of AFTER and not of BEFORE. The texts go
+# through standard input, because domains.cfg may hold a secret.
+verb_parse() {
+  [ -d "$R/usr/share/perl5/PVE" ] || return 0
+  scratch
+  # shellcheck disable=SC2016 # Perl's own variables
+  timeout -k 2 120 perl -e '
+    use strict;
+    use MIME::Base64;
+    my @nodes = @ARGV;
+    my %readers = (
+      "datacenter.cfg" => ["PVE::DataCenterConfig", sub { PVE::DataCenterConfig::parse_datacenter_config(@_) }],
+      "domains.cfg" => ["PVE::AccessControl", sub { PVE::Auth::Plugin->parse_config(@_) }],
+      "ha/groups.cfg" => ["PVE::HA::Env::PVE2", sub { PVE::HA::Groups->parse_config(@_) }],
+      "ha/resources.cfg" => ["PVE::HA::Env::PVE2", sub { PVE::HA::Resources->parse_config(@_) }],
+      "ha/rules.cfg" => ["PVE::HA::Env::PVE2", sub {
+        die "this version has no HA rules\n" if !PVE::HA::Rules->can("check_feasibility");
+        my $rules = PVE::HA::Rules->parse_config(@_);
+        PVE::HA::Rules->set_rule_defaults($_) for values $rules->{ids}->%*;
+        my $errors = PVE::HA::Rules->check_feasibility($rules, \@nodes);
+        for my $rule (sort keys %$errors) {
+          warn "rule \"$rule\": $_\n" for sort map { @$_ } values $errors->{$rule}->%*;
+        } }],
+      "jobs.cfg" => ["PVE::Jobs", sub { PVE::Job::Registry->parse_config(@_) }],
+      "storage.cfg" => ["PVE::Storage", sub { PVE::Storage::Plugin->parse_config(@_) }],
+      "user.cfg" => ["PVE::AccessControl", sub { PVE::AccessControl::parse_user_config(@_) }],
+    );
+    while (my $line = <STDIN>) {
+      chomp $line;
+      my (undef, $name, @texts) = split /\t/, $line;
+      my ($module, $read) = $readers{$name}->@*;
+      require(($module =~ s{::}{/}gr) . ".pm");
+      my ($before, $after) = map {
+        my @said;
+        local $SIG{__WARN__} = sub { push @said, $_[0] };
+        push @said, $@ if !eval { $read->($name, decode_base64($_)); 1 };
+        [map { s/^file \S+ line \d+ (?:- )?//r } @said];
+      } @texts;
+      my %known = map { $_ => 1 } @$before;
+      print "complaint\t$name\t", encode_base64($_, ""), "\n" for grep { !$known{$_}++ } @$after;
+    }' -- "$@" 2>"$T/err" || refuse state "they failed: $(excerpt "$T/err")"
+  record parsed
+}

@@ -1,0 +1,145 @@
+# What a node keeps of its /etc/pve when it joins or leaves a cluster. Passwords and keys of storages never leave the node.
+
+# $1 folder: copies /etc/pve there, without its status files and links.
+copy_pve_files() {
+  mkdir -p "$1" && (cd "$R/etc/pve" && find . -type f ! -name '.*' -exec cp --parents -t "$1" {} +) && sync -f "$1"
+}
+
+# Before a join. Input: carry ID SECTION, in base64, for each storage that the node adds to the cluster. $S/joining lasts until the join is settled.
+cluster_save() {
+  scratch
+  read_fence
+  # shellcheck disable=SC2154 # set by read_fence
+  save_to=$S/adopted/before-join.$fence_number
+  { copy_pve_files "$save_to" && rm -rf "$S/joining" && mkdir -p "$S/joining/storages"; } 2>"$T/err" ||
+    refuse state "cannot save /etc/pve before the join: $(excerpt "$T/err")"
+  while IFS=$TAB read -r _ save_id save_section; do
+    case $save_id in '' | .* | *[!A-Za-z0-9._-]*) refuse input 'this is not the ID of a storage' ;; esac
+    printf '%s' "$save_section" | base64 -d | durable "$S/joining/storages/$save_id" || refuse state "cannot note the storage $save_id in /var/lib/quorate"
+  done
+  durable_line "$S/joining/saved" "$save_to" || refuse state 'cannot write in /var/lib/quorate'
+}
+
+# After a join: adds the node's storages to the cluster, unless their IDs are in use by now. It can be repeated.
+carry_storages() {
+  [ -f "$S/joining/saved" ] || return 0
+  scratch
+  IFS= read -r carry_from <"$S/joining/saved"
+  set +f
+  set -- "$S"/joining/storages/*
+  set -f
+  if [ -f "$1" ] && [ -f "$R/etc/pve/corosync.conf" ]; then
+    need_shared_lock /etc/pve/storage.cfg
+    { [ ! -f "$R/etc/pve/storage.cfg" ] || cat "$R/etc/pve/storage.cfg"; } >"$T/storage.cfg" || refuse pmxcfs 'cannot read /etc/pve/storage.cfg'
+    for carry_file; do
+      ! list_storage_ids "$T/storage.cfg" | grep -qxF -e "${carry_file##*/}" || continue
+      copy_credentials "$carry_from" "${carry_file##*/}"
+      { echo && cat "$carry_file" && echo; } >>"$T/storage.cfg"
+    done
+    tell_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg.new"
+    tell_pmxcfs mv -f "$R/etc/pve/storage.cfg.new" "$R/etc/pve/storage.cfg"
+    drop_shared_lock
+  fi
+  rm -rf "$S/joining"
+}
+
+# $1 a storage.cfg.
+list_storage_ids() {
+  sed -n 's/^[a-z0-9]*:[[:space:]]*\([^[:space:]]*\).*/\1/p' "$1"
+}
+
+# $1 a saved /etc/pve, $2 the ID of a storage.
+copy_credentials() {
+  for credential in "storage/$2.pw" "storage/$2.enc" "storage/$2.master.pem" "ceph/$2.keyring" "ceph/$2.secret" "ceph/$2.conf"; do
+    { [ -f "$1/priv/$credential" ] && [ ! -e "$R/etc/pve/priv/$credential" ]; } || continue
+    tell_pmxcfs mkdir -p "$R/etc/pve/priv/${credential%/*}"
+    tell_pmxcfs cp "$1/priv/$credential" "$R/etc/pve/priv/$credential"
+  done
+}
+
+# After a join that failed: the node gets its own /etc/pve back.
+restore_before_join() {
+  [ -f "$S/joining/saved" ] || return 0
+  IFS= read -r restore_from <"$S/joining/saved"
+  tell_pmxcfs cp -R "$restore_from/." "$R/etc/pve/"
+  rm -rf "$S/joining"
+}
+
+# $1 the cluster's /etc/pve as it was saved, $2 this node, which has left, $3 all nodes, with commas. It keeps its storages, and the SSH keys that are not those of other nodes. A
+# shared storage that other nodes use is left out, because two clusters would overwrite each other's disks there.
+restore_after_leave() {
+  if [ -f "$1/storage.cfg" ]; then
+    awk -v "node=$2" '
+      function end_section() {
+        is_own = nodes == node || (!is_shared && (nodes == "" || index("," nodes ",", "," node ",") > 0))
+        if (text != "" && is_own) print text
+        text = nodes = ""
+      }
+      /^[a-z0-9]+:/ { end_section(); is_shared = $1 ~ /^(iscsi|nfs|cifs|rbd|cephfs|iscsidirect|zfs|drbd|pbs):$/ }
+      $1 == "shared" && $2 != "0" { is_shared = 1 }
+      $1 == "nodes" { nodes = $2; next }
+      NF > 0 && !/^#/ { text = text $0 "\n" }
+      END { end_section() }' "$1/storage.cfg" >"$T/storage.cfg" || refuse state "cannot read $1/storage.cfg"
+    for restore_id in $(list_storage_ids "$T/storage.cfg"); do copy_credentials "$1" "$restore_id"; done
+    tell_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg"
+  fi
+  [ -f "$1/priv/authorized_keys" ] || return 0
+  awk -v "nodes=,$3," '!($NF ~ /^root@/ && index(nodes, "," substr($NF, 6) ",") > 0)' "$1/priv/authorized_keys" >"$T/keys"
+  tell_pmxcfs mkdir -p "$R/etc/pve/priv"
+  tell_pmxcfs cp "$T/keys" "$R/etc/pve/priv/authorized_keys"
+}
+
+ha_units='pve-ha-lrm pve-ha-crm'
+
+# Stops HA's services, which hold the watchdog for minutes after the last guest has gone. Without a quorum it would reset the node. watchdog-mux has the folder
+# for as long as it has a client (pve-ha-manager 5.2.0, watchdog-mux.c).
+release_watchdog() {
+  ha_stopped=
+  for ha_unit in $ha_units; do
+    systemctl is-active "$ha_unit" >/dev/null 2>&1 </dev/null || continue
+    ha_stopped="$ha_stopped $ha_unit"
+    timeout -k 2 120 systemctl stop "$ha_unit" >/dev/null 2>&1 </dev/null
+  done
+  watchdog_polls=0
+  while [ -e "$R/run/watchdog-mux.active" ]; do
+    watchdog_polls=$((watchdog_polls + 1))
+    [ "$watchdog_polls" -le 60 ] || return 1
+    sleep 1
+  done
+}
+
+start_ha_again() {
+  for ha_unit in $ha_stopped; do systemctl --no-block start "$ha_unit" >/dev/null 2>&1 </dev/null; done
+  return 0
+}
+ha_stopped=
+
+# On a member. Input: server NAME; own KEY, for each key of the deployer; key KEY, root's key on that server. Removes that server's access to the cluster.
+cluster_revoke() {
+  scratch
+  IFS=$TAB read -r _ revoke_name
+  rescue_keys='' shut_keys=''
+  while IFS=$TAB read -r revoke_what revoke_key; do
+    case $revoke_what in own) rescue_keys="$rescue_keys $revoke_key " ;; key) shut_keys=$revoke_key ;; esac
+  done
+  mkdir -p "$S/adopted" || refuse state 'cannot write in /var/lib/quorate'
+  shut_out "$revoke_name" "$S/adopted/authorized_keys.$revoke_name"
+}
+
+qdevice_folder=etc/corosync/qdevice/net
+
+# All nodes have the same certificate for the quorum device (corosync-qdevice-net-certutil(8)), so a new server can get it from a member.
+cluster_certificates() {
+  [ -d "$R/$qdevice_folder/nssdb" ] || return 0
+  scratch
+  tar -C "$R/$qdevice_folder" -czf "$T/nssdb.tgz" nssdb 2>"$T/err" || refuse state "cannot read the quorum device's certificates: $(excerpt "$T/err")"
+  record certificates "$(base64 -w0 <"$T/nssdb.tgz")"
+}
+
+# Input: certificates ARCHIVE, in base64. A node that has some keeps them.
+cluster_certify() {
+  [ ! -f "$R/$qdevice_folder/nssdb/cert9.db" ] || return 0
+  scratch
+  { (umask 022 && mkdir -p "$R/$qdevice_folder") && printf '%s' "${input##*"$TAB"}" | base64 -d | tar -C "$R/$qdevice_folder" -xzpf -; } 2>"$T/err" ||
+    refuse state "cannot write the quorum device's certificates: $(excerpt "$T/err")"
+}

@@ -1,0 +1,136 @@
+/** What the lab does not name survives in every entry that quorate writes: keys, options in a property string, and items of a list. */
+import fc from 'fast-check'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { entriesIn, formatOf } from '../../scripts/lib/bundle/entries/format.ts'
+import { merged, reverted } from '../../scripts/lib/bundle/entries/merged.ts'
+import { sections } from '../../scripts/lib/bundle/entries/sections.ts'
+import { keys } from '../../scripts/lib/bundle/entries/keys.ts'
+import { isSameAmong, isSharedFile } from '../../scripts/lib/deployment/state/shared-entries.ts'
+import { courseOf, settings } from '../keys/courses.ts'
+import type { LabFiles } from '../keys/lab-files.ts'
+import { renderingOf } from '../keys/state.ts'
+
+const sharedFilesOf = (lab: LabFiles) =>
+  Object.values(renderingOf(lab).hosts).flatMap(({ parts }) => parts.flatMap(({ files }) => files.filter(isSharedFile)))
+
+/** Each entry before and after each change of a key of Proxmox VE or of a guest. */
+const changes = settings()
+  .filter(({ asked }) => /^(proxmox|guests)\./.test(asked.key))
+  .map(courseOf)
+  .flatMap(({ set, changed, without }) =>
+    [changed, without].flatMap((other) => (other === null ? [] : [[set, other] as const])),
+  )
+  .flatMap(([from, to]) => {
+    const after = sharedFilesOf(to)
+    return sharedFilesOf(from).flatMap(({ path, own, entries = {} }) =>
+      Object.entries(entries).flatMap(([name, old]) => {
+        const wanted = after.find((file) => file.path === path)?.entries?.[name]
+        return wanted === undefined ? [] : [JSON.stringify({ own, name, old, wanted })]
+      }),
+    )
+  })
+
+/** Written from Proxmox VE's schemas, not from the product's table: where others can add something, and how. */
+const additions: readonly (readonly [where: RegExp, add: string])[] = [
+  [/^\t(?:content|resources|vmid) .*/m, '$&,WORD'],
+  [/^\tnodes .*/m, '$&,WORD'],
+  [/^\tprune-backups .*/m, '$&,WORD=3'],
+  [/^\w[\w-]*: \S+\n(?=\t|$)/, '$&\tWORD 1\n'],
+]
+const keyAdditions: typeof additions = [
+  [/^(?:bwlimit|ha|migration|startup|features|vga|audio0|spice_enhancements|usb\d|card\/\w+): .*/, '$&,WORD=1'],
+  [/^tags: .*/, '$&;WORD'],
+]
+const recordAdditions: typeof additions = [
+  [/^(role:[^:]+:[^:]+)/, '$1,WORD'],
+  [/^(group:[^:]+::):/, '$1WORD:'],
+  [/^(pool:[^:]+:):/, '$1WORD:'],
+]
+const byFormat = { sections: additions, keys: keyAdditions, records: recordAdditions }
+
+test('foreign keys, options and items are found again after every change of every entry', () => {
+  const kinds = new Set<string>()
+  for (const json of new Set(changes)) {
+    const { own, name, old, wanted } = JSON.parse(json)
+    const format = formatOf(own)
+    const fitting = byFormat[own.by as keyof typeof byFormat].filter(([where]) => where.test(old) && where.test(wanted))
+    // An entry of another type is another entry.
+    if (fitting.length === 0 || old.split(':')[0] !== wanted.split(':')[0]) continue
+    kinds.add(old.split(/[:\d/]/)[0])
+    const property = fc.property(
+      fc.subarray(fitting, { minLength: 1 }),
+      fc.stringMatching(/^x[a-z]{5}$/),
+      (chosen, word) => {
+        const edited = chosen.reduce(
+          (text, [where, add], at) => text.replace(where, add.replace('WORD', `${word}${at}`)),
+          old,
+        )
+        const ours = (text: string) => new Map([[name, [text]]])
+        assert.ok(isSameAmong(own, edited, old, [name], ours(old)), `drift in ${edited}`)
+        const result = merged(format, edited, new Set([name]), new Map([[name, wanted]]), ours(old))
+        for (const at of chosen.keys()) assert.ok(result.includes(`${word}${at}`), `${edited} became ${result}`)
+        const rest = result.replaceAll(new RegExp(`\t${word}\\d 1\n|[,;]?${word}\\d(=\\d)?`, 'g'), '')
+        const meaning = (text: string) =>
+          format.meaning(entriesIn(format, text).get(name) ?? '').replace('\nstate started', '')
+        // A flag that is off, and "state started", mean the same as no line.
+        assert.is(meaning(rest).replaceAll(/\n\w+ 0$/gm, ''), meaning(wanted).replaceAll(/\n\w+ 0$/gm, ''))
+      },
+    )
+    fc.assert(property, { seed: 49, numRuns: 5, includeErrorInReport: true })
+  }
+  const expected =
+    'dir zfspool nfs cifs lvm pbs ldap vzdump ct node-affinity role bwlimit ha migration startup features card'
+  assert.equal(
+    expected.split(' ').filter((kind) => !kinds.has(kind)),
+    [],
+  )
+})
+
+const merge = (format: typeof keys, current: string, old: string, wanted: string) => {
+  const previous = entriesIn(format, old)
+  const versions = new Map([...previous].map(([name, text]) => [name, [text]]))
+  return merged(format, current, new Set(previous.keys()), entriesIn(format, wanted), versions)
+}
+
+test('a storage that is no longer restricted is on all nodes, not only on one that somebody added', () => {
+  assert.is(
+    merge(sections, 'dir: a\n\tpath /a\n\tnodes n1,n2\n', 'dir: a\n\tpath /a\n\tnodes n1\n', 'dir: a\n\tpath /a\n'),
+    'dir: a\n\tpath /a\n\n',
+  )
+})
+
+test('a backup job that leaves the lab stays for a guest that somebody added', () => {
+  const job = (vmids: string) => `vzdump: j\n\tschedule 02:30\n\tvmid ${vmids}\n\n`
+  assert.is(merge(sections, job('110,300'), job('110'), ''), job('300'))
+  assert.is(merge(sections, job('110'), job('110'), ''), '')
+})
+
+test('the mount point of another pool, and the options of another type, do not stay', () => {
+  const zfs = (pool: string, more = '') => `zfspool: a\n\tpool ${pool}\n${more}\n`
+  assert.is(
+    merge(sections, zfs('old', '\tmountpoint /old\n\tsparse\n'), zfs('old'), zfs('new')),
+    zfs('new', '\tsparse\n'),
+  )
+  assert.is(merge(sections, zfs('old', '\tsparse\n'), zfs('old'), 'dir: a\n\tpath /a\n'), 'dir: a\n\tpath /a\n\n')
+})
+
+test('an option that leaves the lab leaves the other options of its line', () => {
+  assert.is(merge(keys, 'bwlimit: default=5,restore=9\n', 'bwlimit: default=5\n', ''), 'bwlimit: restore=9\n')
+  assert.is(merge(keys, 'startup: 2,up=30\n', '', 'startup: order=5\n'), 'startup: order=5,up=30\n')
+})
+
+test('a state that an earlier release wrote by default is neither removed nor enforced', () => {
+  for (const state of ['started', 'stopped'])
+    assert.is(
+      merge(sections, `ct: 110\n\tstate ${state}\n`, 'ct: 110\n\tstate started\n', 'ct: 110\n'),
+      `ct: 110\n\tstate ${state}\n`,
+    )
+})
+
+test('a rollback restores a removed storage with its foreign keys, and keeps what was added since', () => {
+  const [old, fresh, later] = ['zfspool: a\n\tpool a\n\tsparse\n\n', 'dir: b\n\tpath /b\n\n', 'dir: c\n\tpath /c\n\n']
+  assert.is(reverted(sections, fresh + later, old, fresh), old + later)
+})
+
+test.run()

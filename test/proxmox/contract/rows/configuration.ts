@@ -1,0 +1,56 @@
+import type { Section } from '../row.ts'
+
+const json = '--output-format json'
+const rule = (id: string) => `node-affinity: ${id}\\n\\tnodes pve1\\n\\tresources vm:501\\n\\n`
+
+/** What a step reads back. Test doubles are never asked, because they have no parsers. */
+export const configuration: Section = {
+  name: 'configuration',
+  nodes: 'one',
+  given: 'storages',
+  cleanUp: 'rm -f "$pve/ha/rules.cfg" "$pve/ha/resources.cfg" "$pve/user.cfg"',
+  rows: [
+    { title: 'storages are listed by ID', call: `pvesh get /storage ${json}`, json: { storage: 'disks' }, doubles: [] },
+    {
+      title: 'realms are listed by name',
+      call: `pvesh get /access/domains ${json}`,
+      json: { realm: 'pam' },
+      doubles: [],
+    },
+    {
+      title: 'groups are listed by name',
+      given: String.raw`printf 'group:ops:::\npool:shop::::\nrole:Watcher:VM.Audit:\n' | write "$pve/user.cfg"`,
+      call: `pvesh get /access/groups ${json}`,
+      json: { groupid: 'ops' },
+      doubles: [],
+    },
+    {
+      title: 'roles are listed by name',
+      call: `pvesh get /access/roles ${json}`,
+      json: { roleid: 'Watcher' },
+      doubles: [],
+    },
+    { title: 'pools are listed by name', call: `pvesh get /pools ${json}`, json: { poolid: 'shop' }, doubles: [] },
+    {
+      title: 'HA resources are listed with their type',
+      given: String.raw`printf 'vm: 501\n\tstate ignored\n' | write "$pve/ha/resources.cfg"`,
+      call: `pvesh get /cluster/ha/resources ${json}`,
+      json: { sid: 'vm:501' },
+      doubles: [],
+    },
+    {
+      title: 'an HA rule that is in use has no errors',
+      given: `printf '${rule('one')}' | write "$pve/ha/rules.cfg"`,
+      call: `pvesh get /cluster/ha/rules ${json}`,
+      json: { rule: 'one', errors: undefined },
+      doubles: [],
+    },
+    {
+      title: 'an HA rule that is ignored has errors',
+      given: `printf '${rule('one')}${rule('two')}' | write "$pve/ha/rules.cfg"`,
+      call: `pvesh get /cluster/ha/rules ${json}`,
+      stdout: /"errors":\{"resources":.*already used in another node affinity rule/,
+      doubles: [],
+    },
+  ],
+}
