@@ -20,13 +20,15 @@ export interface User {
   quorate(line: string, exit?: number | null, killAt?: Promise<unknown>): Promise<Result>
   /** Writes files of the lab, or removes those that are null, and commits. */
   commit(files?: Readonly<Record<string, string | null>>): void
+  /** Takes the SSH key that the nodes accept. */
+  useKeyOf(nodes: Nodes): void
   /** Pins the keys that the nodes' consoles show, and takes the SSH key that they accept. */
   trust(nodes: Nodes): Promise<void>
   /** `deploy --apply`, which has to succeed; a second run then has to have nothing to do. */
   deploy(options?: string): Promise<Result>
 }
 
-const verbsThatLogIn = ['deploy', 'drift', 'import', 'restore-test', 'status', 'upkeep']
+const verbsThatLogIn = ['deploy', 'drift', 'import', 'replace', 'restore-test', 'status', 'upkeep']
 
 /** `init`: the options of "quorate init". Null starts with an empty repository. */
 export async function newUser(init: string | null): Promise<User> {
@@ -58,6 +60,7 @@ export async function newUser(init: string | null): Promise<User> {
     return { exit, output, stdout }
   }
 
+  const useKeyOf = (nodes: Nodes) => writeFileSync(identity, nodes.twin.privateKey, { mode: 0o600 })
   if (init === null) execFileSync('git', ['init', '--quiet', repository], { env })
   else await quorate(`init my-lab ${init}`)
   return {
@@ -71,8 +74,9 @@ export async function newUser(init: string | null): Promise<User> {
       git('add', '--all')
       git('commit', '--allow-empty', '--message', 'Change the lab')
     },
+    useKeyOf,
     async trust(nodes) {
-      writeFileSync(identity, nodes.twin.privateKey, { mode: 0o600 })
+      useKeyOf(nodes)
       const pin = async (node: string) =>
         `${node}=${(await nodes.sh(node, 'ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')).split(' ')[1]}`
       await quorate(`trust ${(await Promise.all(nodes.names.map(pin))).join(' ')}`)
