@@ -1,4 +1,5 @@
 /** check: everything that is wrong with a lab, at once. */
+import { existsSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { adviceOn } from './lib/analysis/advice.ts'
 import { evaluate, requirementFindings } from './lib/analysis/evaluate.ts'
@@ -57,12 +58,23 @@ async function checked(
   if (definition.lab === null || rendering === null) return { definition, requirements: null, advice: [] }
   const evaluated = evaluate(definition.requirements, definition.lab, rendering, renderers)
   const reports = requirementReports(evaluated, definition.located)
-  const findings = [...requirementFindings(evaluated), ...(await refusals(definition.lab, rendering, options))]
+  const findings = [
+    ...requirementFindings(evaluated),
+    ...(await scheduleProblems(definition.lab, repoRoot)),
+    ...(await refusals(definition.lab, rendering, options)),
+  ]
   const { lab } = definition
   // What is wrong comes first.
   const isSound = !findings.some(({ severity }) => severity === 'error')
   const advice = isSound ? adviceOn(lab, definition.requirements, renderers).map(definition.located) : []
   return { definition: definition.withFindings(findings), requirements: reports, advice }
+}
+
+async function scheduleProblems({ upkeep }: Lab, repoRoot: string): Promise<readonly Finding[]> {
+  if (upkeep?.window === undefined) return []
+  const { findScheduleProblems, upkeepWorkflow } = await import('./lib/repository/upkeep-schedule.ts')
+  const path = resolve(repoRoot, upkeepWorkflow)
+  return findScheduleProblems(upkeep.window, existsSync(path) ? readFileSync(path, 'utf8') : null)
 }
 
 /** What the daemons' checkers find. */

@@ -12,6 +12,7 @@ import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { releaseText } from './lib/review/text/release-text.ts'
 import { repoRootOf } from './lib/roots.ts'
+import { historyOf } from './cli/history.ts'
 import type { Terminal } from './cli/terminal.ts'
 import type { HostOptions } from './cli/options.ts'
 
@@ -31,7 +32,14 @@ export async function release(options: ReleaseOptions, terminal: Terminal): Prom
   const connect = await access(waysTo(rendering, {}), { ...options, lab }, process.env['SSH_AUTH_SOCK'])
   const owner = `${userInfo().username}@${hostname()}`
   const who = { owner, run: 'quorate release', token: randomBytes(8).toString('hex') }
-  const outcome = await releaseHosts({ rendering, hosts: options.words, apply: options.apply, connect, ...who })
+  const outcome = await releaseHosts({
+    rendering,
+    hosts: options.words,
+    apply: options.apply,
+    connect,
+    ...who,
+    ...(await historyOf(lab)),
+  })
   const nodes = options.words.filter((host) => rendering.hosts[host]?.kind === 'node')
   const document = releaseDocument(rendering.lab, outcome)
   terminal.out(options.json ? `${JSON.stringify(sortedKeys(document), null, 2)}\n` : releaseText(outcome, nodes))

@@ -11,6 +11,7 @@ import { waysTo } from './lib/deployment/ssh/addresses.ts'
 import type { Exit } from './lib/failure.ts'
 import { deploymentLines } from './lib/review/text/deployment-text.ts'
 import { replacementDocument, replacementText } from './lib/review/text/replacement-text.ts'
+import { historyOf } from './cli/history.ts'
 import { overSsh, type Reach } from './cli/reach.ts'
 import type { Terminal } from './cli/terminal.ts'
 
@@ -38,6 +39,7 @@ export async function replace(options: ReplaceOptions, terminal: Terminal, reach
     without: options.without,
     target,
     renderers,
+    ...(options.at === undefined ? await historyOf(lab) : {}),
     connect: await reach.connect(waysTo(target, {}), { ...options, lab }),
     clock: reach.clock,
     report: (event: Parameters<typeof lines.lines>[0]) => note(lines.lines(event)),

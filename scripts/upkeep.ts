@@ -3,7 +3,7 @@ import { atWork, type WorkOptions } from './cli/at-work.ts'
 import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
 import { healthBy } from './lib/deployment/upkeep/gate.ts'
 import type { UpkeepRequest } from './lib/deployment/upkeep/request.ts'
-import { upkeep } from './lib/deployment/upkeep/upkeep.ts'
+import { upkeep, type UpkeepOutcome } from './lib/deployment/upkeep/upkeep.ts'
 import { isInWindow } from './lib/deployment/upkeep/window.ts'
 import { FailureError, type Exit } from './lib/failure.ts'
 import { upkeepText } from './lib/review/text/upkeep-text.ts'
@@ -11,7 +11,15 @@ import { hostsBeneath, overSsh } from './cli/reach.ts'
 import type { Terminal } from './cli/terminal.ts'
 
 type Choices =
-  'only' | 'without' | 'acceptOutage' | 'fresh' | 'unattended' | 'postponeRestarts' | 'powerSwitchTried' | 'backupFirst'
+  | 'only'
+  | 'without'
+  | 'acceptOutage'
+  | 'fresh'
+  | 'unattended'
+  | 'postponeRestarts'
+  | 'powerSwitchTried'
+  | 'backupFirst'
+  | 'retryKernel'
 export type UpkeepOptions = WorkOptions & Pick<UpkeepRequest, Choices>
 
 export async function keepUp(options: UpkeepOptions, terminal: Terminal, reach = overSsh): Promise<Exit> {
@@ -36,7 +44,11 @@ export async function keepUp(options: UpkeepOptions, terminal: Terminal, reach =
   const request = { ...options, lab, target, programs, tell, own: hostsBeneath(target) }
   const outcome = await onHosts((place, session) =>
     upkeep({ ...request, ...place, unhealthy: healthBy(session, place.clock) }),
-  )
+  ).catch((error: unknown): UpkeepOutcome => {
+    // The workflow reports the document, also of a run that met the lock.
+    if (!(error instanceof FailureError)) throw error
+    return { format: 1, lab: lab.name, hosts: [], failure: error.failure, exit: error.exit }
+  })
   terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : upkeepText(outcome))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0

@@ -8,9 +8,11 @@ on:
 
 permissions: {}
 
+# quorate has one lock. In the queue of deployments, a merge waits for this run and is deployed afterwards.
 concurrency:
-  group: restore-test
+  group: deploy
   cancel-in-progress: false
+  queue: max
 
 jobs:
   restore-test:
@@ -23,6 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
+          fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
 

@@ -4,19 +4,20 @@ name: upkeep
 on:
   schedule:
     - cron: '37 6 * * 1'
-    # Outside the window such a run ends at once. To save minutes, narrow it to the window's day and hours, and keep the minute.
-    - cron: '7 * * * *'
+    # The runs for the window in lab.yaml follow. "npx quorate upgrade" writes them.
   workflow_dispatch:
 
 permissions: {}
 
+# quorate has one lock. In the queue of deployments, a merge waits for this run and is deployed afterwards.
 concurrency:
-  group: upkeep
+  group: deploy
   cancel-in-progress: false
+  queue: max
 
 jobs:
   upkeep:
-    if: vars.QUORATE_UPKEEP == 'true' || (vars.QUORATE_UPKEEP == 'report' && !startsWith(github.event.schedule, '7 '))
+    if: vars.QUORATE_UPKEEP == 'true' || (vars.QUORATE_UPKEEP == 'report' && (github.event_name != 'schedule' || github.event.schedule == '37 6 * * 1'))
     runs-on: ${{ vars.QUORATE_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 350
     environment: upkeep
@@ -25,6 +26,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
+          fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
 
@@ -42,10 +44,10 @@ jobs:
 
       - name: Look, or update
         env:
-          HOURLY: ${{ startsWith(github.event.schedule, '7 ') }}
+          IN_WINDOW: ${{ github.event_name == 'schedule' && github.event.schedule != '37 6 * * 1' }}
         run: |
           how=()
-          [ "$HOURLY" = false ] || how=(--apply --unattended)
+          [ "$IN_WINDOW" = false ] || how=(--apply --unattended)
           node_modules/.bin/quorate upkeep "${how[@]}" --identity "$RUNNER_TEMP/identity" --json >"$RUNNER_TEMP/upkeep.json"
 
       - name: Forget the key

@@ -2,6 +2,7 @@
 import {
   clusterFilesId,
   quiet,
+  serviceOf,
   type File,
   type Finding,
   type Group,
@@ -18,8 +19,10 @@ import { guestRollback } from './guests/guest-rollback.ts'
 import { guestTransition } from './guests/guest-transition.ts'
 import { making } from './guests/making.ts'
 import { makingProblems } from './guests/making-problems.ts'
+import { proxmoxNodes } from './nodes.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
+import type { ProxmoxService } from './schema.ts'
 import { settings, type ProxmoxSettings } from './settings.ts'
 import { survivorProblems } from './ha/survivor-problems.ts'
 import { storageTransition } from './storage-transition.ts'
@@ -35,8 +38,10 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   advice: backupAdvice,
   missed: problemsOfGuests,
   // New labs begin with Debian 13.
-  hosting: (platform) => (platform === 'proxmox' ? { version: 9 } : null),
+  hosting: (platform, repository) =>
+    platform === 'proxmox' ? { version: 9, ...(repository === undefined ? {} : { repository }) } : null,
   making,
+  repositories,
   settings,
   parts: (host, mine) => [
     ...part('proxmox', 'cluster', sharedFiles(mine)),
@@ -55,6 +60,11 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   failover,
   checks: { users },
   reader: async () => (await import('./read/read.ts')).reader,
+}
+
+function repositories(lab: Lab): PerHost<string> {
+  const repository = serviceOf<ProxmoxService>(lab, 'proxmox')?.repository
+  return repository === undefined ? {} : Object.fromEntries(proxmoxNodes(lab).map(({ name }) => [name, repository]))
 }
 
 /** What their own files ask of Proxmox VE. */

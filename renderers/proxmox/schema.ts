@@ -1,6 +1,7 @@
 /** What lab/services/proxmox.yaml holds, by schema.json beside this file; written by npm run schema. */
 export type ProxmoxService = {
   readonly version: 8 | 9
+  readonly repository?: 'no-subscription' | 'enterprise'
   readonly datacenter?: {
     readonly keyboard?: string
     readonly language?: string

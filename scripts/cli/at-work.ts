@@ -3,18 +3,23 @@ import { resolve } from 'node:path'
 import { requireLab } from '../lib/bundle/lab-rendering.ts'
 import { loadRenderers } from '../lib/definition/registry.ts'
 import { harmless } from '../lib/definition/shown.ts'
+import type { Event } from '../lib/deployment/event.ts'
 import { commandsOver } from '../lib/deployment/host/commands.ts'
 import { openSession, type Session } from '../lib/deployment/host/session.ts'
 import { withLock, type Workplace } from '../lib/deployment/run/lease/locked.ts'
+import { refuseForeignHosts } from '../lib/deployment/run/refusals/refuse-foreign-hosts.ts'
+import { hostsToAsk, survey } from '../lib/deployment/state/survey.ts'
 import { waysTo } from '../lib/deployment/ssh/addresses.ts'
 import type { AccessOptions } from '../lib/deployment/trust/access.ts'
 import { repoRootOf } from '../lib/roots.ts'
+import { historyOf } from './history.ts'
 import { thisRun, type Reach } from './reach.ts'
 import type { Terminal } from './terminal.ts'
 
 export interface WorkOptions extends AccessOptions {
   readonly apply: boolean
   readonly json: boolean
+  readonly without?: readonly string[]
 }
 
 /** Reads the lab. No host is contacted before `onHosts`. */
@@ -31,6 +36,12 @@ export async function atWork(options: WorkOptions, terminal: Terminal, { connect
     const ways = waysTo(target, {})
     const session = openSession(await connect(ways, { ...options, lab: folder }), ways, holder.token, clock)
     try {
+      // A host that does not answer is not changed either.
+      const hosts = hostsToAsk(target).filter((host) => options.without?.includes(host) !== true)
+      const { facts } = await survey(session, { ...target, hosts: {} }, hosts)
+      const warn = (event: Event) => terminal.note('detail' in event ? `${harmless(event.detail)}\n` : '')
+      const ownership = { target, apply: options.apply, report: warn, ...(await historyOf(folder)) }
+      await refuseForeignHosts(facts, ownership, '"git pull", then run again')
       if (options.apply) return await withLock({ session, clock, target, holder }, (place) => work(place, session))
       return await work({ commands: commandsOver(session, clock, () => Promise.resolve()), clock }, session)
     } finally {

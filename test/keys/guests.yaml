@@ -30,6 +30,7 @@ guests/shop.yaml:
 services/interfaces.yaml: { hosts: [nodes] }
 services/proxmox.yaml:
   version: 9
+  repository: no-subscription
   storage:
     tank: { zfspool: tank/vm, sparse: true, content: [images] }
     safe:

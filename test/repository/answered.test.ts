@@ -101,7 +101,7 @@ test('what the rules of a lab refuse is refused at once, with the option and the
 test('a private key that somebody names by mistake is not shown', async () => {
   const wrong = 'AGE-SECRET-KEY-1POISON'
   const { asked } = await fromPerson(['', '', '', '', trio[0]!, '', wrong, ''])
-  assert.match(asked.at(-1) ?? '', 'a private key is not a public age key')
+  assert.match(asked.at(-2) ?? '', 'a private key is not a public age key')
   assert.not.match(asked.join(), 'POISON')
 })
 
@@ -147,13 +147,19 @@ test('a person is asked for everything, and again, with the reason, for what is 
 test('a vote from elsewhere is asked for where the nodes are an even number, and no other', async () => {
   const asksFor = async (nodes: readonly string[]) => {
     const { asked } = await fromPerson(['', '', '', '', ...nodes, '', '', '', '', '', ''])
-    return asked.at(-1)?.startsWith('address of a machine elsewhere')
+    return asked.at(-2)?.startsWith('address of a machine elsewhere')
   }
   assert.equal(await Promise.all([1, 2, 3].map(async (count) => await asksFor(trio.slice(0, count)))), [
     false,
     true,
     false,
   ])
+})
+
+test('the package repository is asked for last, and has no default', async () => {
+  const lines = ['', '', '', '', trio[0]!, '', '']
+  const chosen = async (...more: readonly string[]) => (await fromPerson([...lines, ...more])).answers.repository
+  assert.equal([await chosen('free', 'no-subscription'), await chosen('')], ['no-subscription', undefined])
 })
 
 test('a person is not asked for what an option says, and for nothing where nodes are named', async () => {

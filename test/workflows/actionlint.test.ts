@@ -25,8 +25,8 @@ test('the workflows pass actionlint', () => {
   const cwd = mkdtempSync(join(folder, 'lint-'))
   cpSync(join(top, '.github'), join(cwd, '.github'), { recursive: true })
   // actionlint does not know this key, which GitHub has had since May 2026. What it has to say is in the test of deployments that wait.
-  const deploy = join(cwd, '.github/workflows/deploy.yml')
-  writeFileSync(deploy, readFileSync(deploy, 'utf8').replace('\n  queue: max\n', '\n'))
+  for (const path of ['deploy', 'restore-test', 'upkeep'].map((name) => join(cwd, `.github/workflows/${name}.yml`)))
+    writeFileSync(path, readFileSync(path, 'utf8').replace('\n  queue: max\n', '\n'))
   const { status, words } = actionlint(cwd)
   assert.match(words, `Checking ${workflows.length} workflow file(s)`)
   assert.is(status, 0, words)

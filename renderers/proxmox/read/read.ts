@@ -5,6 +5,7 @@ import { guestFacts } from './read-guests.ts'
 import { foundHa } from './read-ha.ts'
 import { hasOptions, hasSection, recordMeaning } from './read-meaning.ts'
 import { foundOptions } from './read-options.ts'
+import { chooseRepository, findRepositories, sourcePaths } from './read-repository.ts'
 import { foundRealms } from './read-sections.ts'
 import { foundStorage } from './read-storage.ts'
 import { foundUsers } from './read-users.ts'
@@ -30,6 +31,7 @@ export interface Found {
 
 export const reader: Reader = {
   paths: [
+    ...sourcePaths,
     '/etc/pve/*.cfg',
     '/etc/pve/firewall/*.fw',
     '/etc/pve/ha/*.cfg',
@@ -49,7 +51,13 @@ function service(hosts: readonly RunningHost[], lab: Lab, isLegal: (service: Jso
   const version = versions[node?.debian.split('.')[0] ?? '']
   if (node === undefined || version === undefined) return { service: null }
   const remarks: Remark[] = []
-  let taken: ProxmoxService = { version }
+  const sources = nodes.map(findRepositories)
+  const repository = chooseRepository(sources)
+  let taken: ProxmoxService = { version, ...(repository === null ? {} : { repository }) }
+  for (const { host, path, repository: kind } of repository === null ? sources.flat() : []) {
+    const message = `this ${kind} repository stays as it is: the lab has no "repository", because the nodes' sources differ`
+    remarks.push({ at: { host, path, line: 0 }, message })
+  }
   const add = (found: Found | undefined): boolean => {
     const next = found?.into(taken) ?? null
     if (found === undefined || next === null || !isLegal(next) || !saysIt(lab, next, found)) return false

@@ -28,7 +28,9 @@ export interface SpecialServices<S extends Json> {
     detours?: boolean,
   ): { readonly service: Json; readonly files?: Readonly<Record<string, string>> }
   /** What its file says in a new lab with guests, so that the lab can say how they are made; null where it is not for the nodes' platform. */
-  hosting?(platform: Platform): Json | null
+  hosting?(platform: Platform, repository?: string): Json | null
+  /** By node, which of Proxmox's package repositories a deployment switches on: "enterprise" or "no-subscription". */
+  repositories?(lab: Lab): PerHost<string>
   /** Of a service that turns connections away: on which hosts, and what it lets in besides what the other services need. */
   filtering?(lab: Lab): { readonly hosts: readonly string[]; readonly flows: readonly Flow[] } | null
   /** Of the same service: the flows that the user has listed in its file. */

@@ -47,6 +47,10 @@ function addInit(add: Add): void {
     .option('--name <name>', "the lab's name (default: the folder's)")
     .option('--domain <domain>', "the domain of the lab's own names (default: NAME.internal)")
     .option('--platform <platform>', 'what the nodes run: proxmox or debian (default: proxmox)')
+    .option(
+      '--repository <name>',
+      "Proxmox's package repository: no-subscription or enterprise (default: left as it is)",
+    )
     .option('--port <interface>', 'the network interface of the nodes (default: eno1)')
     .option(
       '--vpn <subnet>',

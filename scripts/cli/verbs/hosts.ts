@@ -123,6 +123,7 @@ function addUpkeep(add: Add): void {
       'boot a new kernel even where a power cycle would not bring the old one back',
       false,
     )
+    .option('--retry-kernel', 'try a kernel again that did not boot', false)
     .option('--backup-first', 'back up each guest that has "backup" in its file, before its turn', false)
     .option('--unattended', 'nobody is watching: keep to what lab.yaml says under "upkeep"', false)
 }

@@ -63,6 +63,7 @@ export function renderLab(
   })
   const { contents, secrets, findings: clashing } = held.all()
   findings.push(...clashing, ...found.findings())
+  const repositories = rendered.flatMap(({ renderer }) => Object.entries(renderer.repositories?.(sorted) ?? {}))
   const traffic = labTraffic(
     sorted,
     rendered.map(({ renderer }) => renderer),
@@ -72,6 +73,7 @@ export function renderLab(
       format: 1,
       lab: sorted.name,
       ...(sorted.packages === undefined ? {} : { packages: sorted.packages }),
+      ...(repositories.length === 0 ? {} : { repositories: Object.fromEntries(repositories) }),
       hosts: Object.fromEntries(bundles.map((bundle) => [bundle.host, bundle])),
       contents,
       secrets,

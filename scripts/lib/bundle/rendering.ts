@@ -21,6 +21,8 @@ export interface Rendering {
   readonly lab: string
   /** Deployments install the packages that parts need. Absent: a person does. */
   readonly packages?: 'install'
+  /** By node, which of Proxmox's package repositories it uses. Absent if the lab leaves the sources alone. */
+  readonly repositories?: PerHost<string>
   readonly hosts: PerHost<Bundle>
   /** Equal content is held once. A file names its content by digest. */
   readonly contents: Readonly<Record<Sha256, Text>>

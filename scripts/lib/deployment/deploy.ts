@@ -8,7 +8,7 @@ import { refuseNewcomer } from './cluster/newcomer.ts'
 import { carryOutAll } from './run/waves.ts'
 import { withMadeKeys } from './step/files/made-keys.ts'
 import { refuseClosingStep } from './run/refusals/refuse-blocked-traffic.ts'
-import { refuseNewer } from './run/refusals/refuse-newer.ts'
+import { refuseForeignHosts } from './run/refusals/refuse-foreign-hosts.ts'
 import type { Outcome } from './outcome.ts'
 import { outcomeOf } from './run/outcome.ts'
 import { endHoldingBack } from './run/started-units.ts'
@@ -45,7 +45,7 @@ async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise
   let release = () => Promise.resolve()
   try {
     const seen = await firstLook(run)
-    await refuseNewer(seen, run)
+    await refuseForeignHosts(seen, run)
     const ahead = await aheadOfLease(run, seen)
     if (ahead !== null) {
       await refuseLockedOut(run, ahead)
@@ -56,7 +56,7 @@ async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise
     const begun = await start(run)
     release = begun.release
     // Somebody may have deployed until the lease was taken.
-    await refuseNewer(begun.facts, run)
+    await refuseForeignHosts(begun.facts, run)
     refuseNewcomer(begun.facts, run)
     const facts = await withPackages(begun)
     const course = await agree(await withMadeKeys(run, facts), facts)

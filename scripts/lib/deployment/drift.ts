@@ -72,7 +72,10 @@ function stateOf(host: string, { facts, away }: Survey, drift: HostState['drift'
     const unknown = { commit: null, deployedAt: null, drift: [], pending: [], lease: null, ha: null, generations: [] }
     return { reachable: false, why: away.get(host) ?? 'no answer', ...unknown }
   }
-  const { troubles = [] } = fact
+  const owner = fact.manifest?.lab ?? rendering.lab
+  const foreign =
+    owner === rendering.lab ? [] : [`it belongs to the lab "${owner}", and was compared with what that lab deployed`]
+  const troubles = [...foreign, ...(fact.troubles ?? [])]
   const other = otherRelease(fact, bundle)
   return {
     reachable: true,

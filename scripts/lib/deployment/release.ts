@@ -1,4 +1,6 @@
 /** Lets hosts go as they are: what was deployed stays and runs on, and quorate's own state is removed. */
+import { refuseForeignHosts, type Ownership } from './run/refusals/refuse-foreign-hosts.ts'
+import { newerOf } from './run/refusals/refuse-newer.ts'
 import type { Rendering } from '../bundle/rendering.ts'
 import { FailureError, type Failure, type Exit } from '../failure.ts'
 import { allOf } from './all-of.ts'
@@ -10,7 +12,7 @@ import { openSession, refusal, type Session } from './host/session.ts'
 import { survey } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
 
-export interface ReleaseRequest {
+export interface ReleaseRequest extends Pick<Ownership, 'isInHistory'> {
   readonly rendering: Rendering
   /** Names of hosts in it, at least one. */
   readonly hosts: readonly string[]
@@ -57,6 +59,16 @@ export async function releaseHosts(request: ReleaseRequest): Promise<ReleaseOutc
     const { facts, away } = await survey(session, { ...rendering, hosts: {} }, [...new Set([...hosts, ...nodes])])
     refuseAway(hosts, away)
     refuseUnfinished([...facts.values()])
+    // A lab that was renamed releases its hosts to take them over again. They are at a commit of this repository.
+    const released = [...facts.values()].filter(({ host }) => hosts.includes(host))
+    const commits = released.map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
+    const strangers = await newerOf(commits, request.isInHistory ?? (() => Promise.resolve(true)))
+    const ownership = { ...request, target: rendering, report: () => {} }
+    await refuseForeignHosts(
+      new Map(strangers.map(({ host, fact }) => [host, fact])),
+      ownership,
+      '"git pull", then run again',
+    )
     const found = new Map(await allOf(hosts, async (host) => [host, await look(session, host, facts)] as const))
     const bare = nodes.filter((node) => facts.get(node)?.fence === 0)
     refuseMajority(nodes, bare, hosts)

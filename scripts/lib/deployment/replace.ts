@@ -6,6 +6,7 @@ import { noExceptions, type DeployRequest } from './request.ts'
 import type { Session } from './host/session.ts'
 import { otherKeysOf } from './step/files/made-keys.ts'
 import { openRun, type Run } from './run/run.ts'
+import { refuseForeignHosts } from './run/refusals/refuse-foreign-hosts.ts'
 import { firstLook, start } from './run/start.ts'
 import { survey } from './state/survey.ts'
 import { forgetDead } from './cluster/leave.ts'
@@ -17,7 +18,7 @@ import { untilVoting } from './cluster/until-voting.ts'
 
 type Means = 'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
 
-export interface ReplaceRequest extends Pick<DeployRequest, Means> {
+export interface ReplaceRequest extends Pick<DeployRequest, Means | 'isInHistory'> {
   readonly node: string
   /** A person says that the old server is off, and never starts again with its old disks. */
   readonly isOff: boolean
@@ -41,6 +42,7 @@ export async function findWay(request: ReplaceRequest): Promise<Replaced> {
     await refuseAway(session, node)
     const without = [...new Set([...request.without, ...(await awayWith(session, request))])]
     const facts = await firstLook({ ...run, without })
+    await refuseForeignHosts(facts, request, '"git pull", then run again')
     const found = await look(session, node, facts, request)
     if (apply && found.vacancy.place === 'taken' && !isOff) throw unsaid(node)
     return { ...found, without, otherKeys: otherKeysOf(node, run, facts) }

@@ -74,6 +74,7 @@ async function asked(question: Question, before: Answers, take: Take, ask: Ask):
   let [answers, reason] = [before, '']
   for (;;) {
     const line = await ask(`${reason}${question.text}${usual === null ? '' : ` [${usual}]`}: `)
+    if (line === null && question.isOptional === true && reason === '') return answers
     if (line === null) throw nobody
     const text = line.trim() === '' ? usual : line.trim()
     if (text === null && answers.nodes.length > 0) return answers

@@ -6,6 +6,8 @@ export interface Answers {
   readonly domain: string
   /** Of the nodes; the schema knows which there are. */
   readonly platform: string
+  /** Which of Proxmox's package repositories they use. Absent: their sources stay as they are. */
+  readonly repository?: string
   /** The physical interface of every node, "eno1". */
   readonly port: string
   readonly nodes: readonly NewNode[]

@@ -20,7 +20,7 @@ const [management, between, forGuests] = ['public', 'cluster', 'services']
 export function labFiles(answers: Answers, renderers: readonly Renderer[]): Files<string> {
   const files = { ...baseFiles(answers), ...nodeFiles(answers) }
   const connected = answers.vpn === null ? files : withVpn(files, answers, answers.vpn, renderers)
-  const all = { ...connected, ...clusterFile(answers, renderers) }
+  const all = { ...connected, ...clusterFile(answers, renderers), ...platformFiles(answers, renderers) }
   const definitions = Object.entries(all).map(([path, value]) => [path, written(path, value)] as const)
   return { ...Object.fromEntries(definitions), ...(answers.guests === null ? {} : routerFiles(answers, renderers)) }
 }
@@ -133,12 +133,17 @@ function routerFiles(answers: Answers, renderers: readonly Renderer[]): Files<st
     const path = `services/${service}.yaml`
     return [[path, written(path, content as object)] as const, ...own]
   })
-  const hosts = renderers.flatMap(({ service, hosting }) => {
-    const content = hosting?.(answers.platform as Platform) ?? null
-    const path = `services/${service}.yaml`
-    return content === null ? [] : [[path, written(path, content as object)] as const]
+  return { ...Object.fromEntries(all), [exampleGuest]: guestExample(names[0] ?? '', guests ?? '') }
+}
+
+/** What it takes to create guests, and to choose the nodes' package repository. */
+function platformFiles({ platform, repository, guests }: Answers, renderers: readonly Renderer[]): Files<object> {
+  if (guests === null && repository === undefined) return {}
+  const files = renderers.flatMap(({ service, hosting }) => {
+    const content = hosting?.(platform as Platform, repository) ?? null
+    return content === null ? [] : [[`services/${service}.yaml`, content as object] as const]
   })
-  return { ...Object.fromEntries([...all, ...hosts]), [exampleGuest]: guestExample(names[0] ?? '', guests ?? '') }
+  return Object.fromEntries(files)
 }
 
 const exampleGuest = 'guests/wiki.yaml'

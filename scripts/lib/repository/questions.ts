@@ -7,10 +7,22 @@ import { refusal } from './refusal.ts'
 export interface Question {
   /** The option that answers it. */
   readonly option:
-    'name' | 'domain' | 'platform' | 'port' | 'node' | 'vpn' | 'carrier' | 'guests' | 'recipients' | 'witness'
+    | 'name'
+    | 'domain'
+    | 'platform'
+    | 'port'
+    | 'node'
+    | 'vpn'
+    | 'carrier'
+    | 'guests'
+    | 'recipients'
+    | 'witness'
+    | 'repository'
   readonly text: string
   /** The answer of a person who gives none; null: it is not asked for. */
   readonly usual: (answers: Answers) => string | null
+  /** Input may end before it, as that of scripts for older releases does. */
+  readonly isOptional?: true
   /** What is known with the answer. Throws a FailureError for one that says nothing; the lab's rules hold it against all else. */
   readonly take: (answers: Answers, answer: string) => Answers
 }
@@ -75,7 +87,23 @@ export const questions: readonly Question[] = [
     usual: ({ nodes }) => (isEven(nodes) ? 'none' : null),
     take: (answers, address) => ({ ...answers, witness: address === 'none' ? null : readWitness(address, answers) }),
   },
+  {
+    option: 'repository',
+    text: 'package repository of Proxmox VE: no-subscription, enterprise (needs a subscription), or "none" to leave it as it is',
+    usual: (answers) => (hasRepositories(answers) ? 'none' : null),
+    isOptional: true,
+    take(answers, repository) {
+      if (repository === 'none') return answers
+      if (!hasRepositories(answers))
+        throw refusal('only Proxmox VE has these repositories', 'repository', 'leave it out')
+      return { ...answers, repository }
+    },
+  },
 ]
+
+function hasRepositories({ platform }: Answers): boolean {
+  return platform !== 'debian'
+}
 
 function isEven({ length }: readonly unknown[]): boolean {
   return length > 0 && length % 2 === 0

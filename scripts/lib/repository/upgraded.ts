@@ -2,12 +2,14 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
+import { labFile } from '../../../renderers/renderer.ts'
 import { openGit } from '../bundle/revisions/git.ts'
 import { migrated, migrations, type Migrated, type Migration } from '../definition/format.ts'
 import { readSources } from '../definition/source.ts'
 import { FailureError } from '../failure.ts'
 import { packageRoot } from '../roots.ts'
 import { workflowFiles } from './repository-files.ts'
+import { upkeepWorkflow, withSchedule } from './upkeep-schedule.ts'
 
 export interface Upgraded extends Omit<Migrated, 'sources' | 'unread'> {
   /** All that were written, relative to the repository, sorted. */
@@ -29,7 +31,7 @@ export async function upgradeRepository(
   const lab = relative(repoRoot, labFolder).split(sep).join('/')
   const texts = new Map([
     ...sources.map(({ path, text }) => [lab === '' ? path : `${lab}/${path}`, text] as const),
-    ...(await olderWorkflows(repoRoot)),
+    ...(await olderWorkflows(repoRoot, readWindow(labFolder))),
   ])
   const files = [...texts.keys()].toSorted()
   await requireCommitted(repoRoot, files)
@@ -40,12 +42,26 @@ export async function upgradeRepository(
   return { ...format, files }
 }
 
+/** From the text, because a lab in an older format does not load. */
+function readWindow(labFolder: string): string | undefined {
+  const text = readSources(labFolder).find(({ path }) => path === labFile)?.text ?? ''
+  return /^[^#\n]*\bwindow:\s*['"]?((?:Sun|Mon|Tue|Wed|Thu|Fri|Sat) \d\d:\d\d.\d\d:\d\d)/m.exec(text)?.[1]
+}
+
 /** A workflow that its owner removed stays away. What the others are made of comes with them. */
-async function olderWorkflows(repoRoot: string): Promise<readonly (readonly [string, string])[]> {
+async function olderWorkflows(
+  repoRoot: string,
+  window: string | undefined,
+): Promise<readonly (readonly [string, string])[]> {
   const all = await Promise.all(
     workflowFiles.map(async (path) => {
       const [own, there] = await Promise.all([packageRoot, repoRoot].map((root) => textIn(join(root, path))))
-      return { path, own: own ?? '', there: there ?? null, isWorkflow: path.startsWith('.github/workflows/') }
+      return {
+        path,
+        own: path === upkeepWorkflow ? withSchedule(own ?? '', window) : (own ?? ''),
+        there: there ?? null,
+        isWorkflow: path.startsWith('.github/workflows/'),
+      }
     }),
   )
   if (all.every(({ there }) => there === null)) return []

@@ -76,8 +76,8 @@ test('every other node gets a copy, and HA may use only nodes that have one', as
 })
 
 test('a job that a failover has not turned round yet is no drift', async ({ bench }) => {
-  const [at, jobs] = [(node: string) => shared(bench, `nodes/${node}/lxc`), text(bench, 'replication.cfg')]
-  assert.match(jobs, 'source pve1')
+  const [at, config] = [(node: string) => shared(bench, `nodes/${node}/lxc`), text(bench, 'replication.cfg')]
+  assert.match(config, 'source pve1')
   mkdirSync(at('pve2'), { recursive: true })
   renameSync(join(at('pve1'), '110.conf'), join(at('pve2'), '110.conf'))
   const { hosts } = await stateOfLab(living, ['pve1'], bench.connect)

@@ -78,9 +78,9 @@ export const table: Table = {
     ['refuseThin', 'deployment/cluster/replace-judged', 'a quorum that was given by hand'],
   ],
   'deploy.ts': [
-    ['deployRun: refuseNewer(seen', 'deployment/run/newer', 'takes no host back to yesterday, unless'],
+    ['deployRun: refuseForeignHosts(seen', 'deployment/run/newer', 'takes no host back to yesterday, unless'],
     ['deployRun: refuseLockedOut(run, ahead)', 'deployment/refusals/step', 'a new management address does not answer'],
-    ['deployRun: refuseNewer(begun', 'deployment/refusals/run', 'a deployment is refused if a newer'],
+    ['deployRun: refuseForeignHosts(begun', 'deployment/refusals/run', 'a deployment is refused if a newer'],
     ['deployRun: refuseNewcomer', 'deployment/refusals/run', 'a deployment is refused if a node'],
     ['deployRun: refuseLockedOut(run, course)', 'deployment/step/ways-in', 'a user whom a host does not'],
     ['refuseLockedOut: refuseUnopened', 'deployment/step/ways-in', 'a user whom a host does not'],
@@ -343,6 +343,12 @@ export const table: Table = {
     ['refuse_unless_over: is still', 'deployment/host-script/refusals/confirm', 'a host with an armed step is'],
     ['verb_release: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
   ],
+  'host-script/repository.sh': [
+    ['plan_repository: a repository is', 'deployment/upkeep/repository', 'an unknown repository is refused'],
+    ['plan_repository: cannot be read', 'deployment/upkeep/repository', 'a Debian release that is not known'],
+    ['verb_repository: apt does not accept', 'deployment/upkeep/repository', 'while apt rejects one'],
+    ['verb_repository: cannot write', 'deployment/upkeep/repository', 'if it cannot be saved'],
+  ],
   'host-script/revert.sh': [
     ['revert: turn armed', 'deployment/host-script/refusals/confirm', 'a rollback of an armed step does'],
     ['revert: deployer ]', 'deployment/host-script/refusals/confirm', 'a rollback of a prepared step does'],
@@ -441,6 +447,7 @@ export const table: Table = {
     ['endIn', 'deployment/refusals/packages', 'an installation in an unknown state is'],
   ],
   'release.ts': [
+    ['releaseHosts: refuseForeignHosts', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
     ['releaseHosts: refuseAway', 'deployment/refusals/run', 'a host that does not answer is'],
     ['releaseHosts: refuseUnfinished', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
     ['releaseHosts: refuseMajority', 'deployment/release', 'two of three nodes are not released'],
@@ -452,6 +459,7 @@ export const table: Table = {
     ['refuseMajority', 'deployment/release', 'two of three nodes are not released'],
   ],
   'replace.ts': [
+    ['findWay: refuseForeignHosts', 'deployment/refusals/cluster', 'not replaced from a clone that is behind'],
     ['findWay: refuseAway', 'deployment/refusals/cluster', 'a node is not replaced if the'],
     ['findWay: unsaid', 'deployment/refusals/cluster', 'a node is not replaced without --off-for-good'],
     ['forget', 'deployment/refusals/cluster', 'a replacement stops if the remaining nodes'],
@@ -527,6 +535,9 @@ export const table: Table = {
     ['refuseBlockedTraffic', 'deployment/traffic/deploy', 'a port in use stops the run'],
     ['refuseClosingStep', 'deployment/traffic/deploy', 'a connection that appears during the run'],
     ['refuseFindings', 'deployment/traffic/deploy', 'a port in use stops the run'],
+  ],
+  'run/refusals/refuse-foreign-hosts.ts': [
+    ['refuseForeignHosts', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
   ],
   'run/refusals/refuse-newer.ts': [
     ['refuseNewer', 'deployment/refusals/run', 'a deployment is refused if a newer'],
@@ -747,6 +758,9 @@ export const table: Table = {
     ['textOf', 'deployment/refusals/options', 'a list of fingerprints that does not'],
   ],
   'upkeep/condition.ts': [
+    ['refuseSources', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
+    ['pendingOn', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
+    ['doOn', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
     ['conditionOf', 'deployment/refusals/upkeep', 'a host that does not name its'],
   ],
   'upkeep/gate.ts': [
@@ -767,6 +781,8 @@ export const table: Table = {
     ['closeTurn', 'deployment/upkeep/upkeep', 'a kernel that did not boot leaves'],
   ],
   'upkeep/upkeep.ts': [
+    ['takeTurns', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
+    ['refuseSources', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
     ['refuse', 'deployment/upkeep/upkeep', 'moves without a limit, another release'],
   ],
 }

@@ -112,6 +112,12 @@ function replacing(more: Script = {}) {
 test('a node is not replaced without --off-for-good', () =>
   assertRefused(findWay({ ...replacing().request, isOff: false }), 'nobody has said that the old n2 is off for good'))
 
+test('a node is not replaced from a clone that is behind', () => {
+  const deployed = ['deployed', JSON.stringify({ commit: 'b'.repeat(40) })]
+  const { request } = replacing({ inspect: [['free', '1000000'], pve('n1,n2,n3'), deployed] })
+  return assertRefused(findWay({ ...request, isInHistory: () => Promise.resolve(false) }), 'not in the history')
+})
+
 test('a node is not replaced while the old server answers over SSH', () =>
   assertRefused(
     findWay(replacing({ probe: probing({}) }).request),

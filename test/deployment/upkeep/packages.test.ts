@@ -193,7 +193,10 @@ test('what apt complains of is named, with what to do about it', () =>
     writeFileSync(fileOf(bench, 'n2', 'run/sim/apt-offline'), '')
     const offline = await bench.deploy(one)
     assert.is(offline.exit, 4)
-    assert.match(offline.failure?.what ?? '', 'web cannot be installed on n2: E: Failed to fetch')
+    assert.match(
+      offline.failure?.what ?? '',
+      /web cannot be installed on n2, where "apt-get update" failed: .*Failed to fetch/,
+    )
     rmSync(fileOf(bench, 'n2', 'run/sim/apt-offline'))
     assert.is((await bench.deploy(one)).exit, 0)
   }))

@@ -22,6 +22,8 @@ export function upkeepHosts(archive: Versions) {
         way: 'kexec',
         isPinned: false,
         boots: true,
+        /** What it prints besides, by verb. */
+        says: none(),
         has: none(),
         kept: none(),
       },
@@ -35,17 +37,28 @@ export function upkeepHosts(archive: Versions) {
     status: vmid === 112 ? 'stopped' : 'running',
     hastate: vmid === 110 ? 'started' : '',
   }))
-  const state = { bwlimit: 'migration=50000', writesLeft: Infinity, done: [] as string[] }
+  const replica = { id: '111-0', guest: 111, target: 'pve2', last_sync: 1, fail_count: 0 }
+  const state = {
+    bwlimit: 'migration=50000',
+    writesLeft: Infinity,
+    done: [] as string[],
+    pinnedPorts: [] as string[],
+    jobs: [replica],
+  }
 
   const script = (name: string, [verb, word]: readonly string[]): string => {
     const host = hosts[name]!
     const newest = host.has['linux-image-2'] === undefined ? '1' : '2'
     if (verb === 'look')
-      return `boot ${host.boot}\nkernel ${host.kernel} ${newest} ${host.way}\nnote ${host.note}\ntime ${clock.now() / 1000}`
+      return `pin ${host.isPinned ? 'quorate' : 'nobody'} proxmox\nboot ${host.boot}\nkernel ${host.kernel} ${newest} ${host.way}\nnote ${host.note}\ntime ${clock.now() / 1000}`
     const offered = name.startsWith('pve') ? archive : {}
     if (verb === 'note') host.note = word!
     if (verb === 'fetch' || verb === 'forget') host.kept = verb === 'fetch' ? { ...offered } : {}
     if (verb === 'keep_kernel') host.isPinned = false
+    if (verb === 'pin' && word === undefined) host.isPinned = true
+    if (verb === 'pin' && word !== undefined) state.pinnedPorts.push(`${name} ${word}`)
+    if (verb === 'install' && word === undefined && newest === '1' && 'linux-image-2' in host.kept && !host.isPinned)
+      throw new Error('an untried kernel became the default')
     if (verb === 'install') Object.assign(host.has, word === undefined ? host.kept : { [word]: host.kept[word] })
     if (verb === 'restart') {
       if (guests.some(({ node, status }) => node === name && status === 'running'))
@@ -71,7 +84,7 @@ export function upkeepHosts(archive: Versions) {
         guest.status = path.endsWith('stopall') ? 'stopped' : 'running'
     }
     if (verb === 'migrate') state.done.push(words.join(' '))
-    if (path === '/nodes/pve1/replication') return [{ guest: 111, target: 'pve2', last_sync: 1, fail_count: 0 }]
+    if (path === '/nodes/pve1/replication') return state.jobs
     return path === '/cluster/resources' ? guests : { bwlimit: state.bwlimit, memory: { total: 2 ** 34, used: 0 } }
   }
   const answer = (host: string, words: readonly string[]) => {
@@ -79,8 +92,11 @@ export function upkeepHosts(archive: Versions) {
     if (words[1] !== undefined) state.done.push(`${host} program ${(hosts[host]!.has['program'] = words[1])}`)
     return hosts[host]!.has['program'] ?? '1'
   }
-  const ask = (host: string, words: readonly string[]) =>
-    Promise.resolve({ exit: 0, stdout: answer(host, words), stderr: '' })
+  const ask = (host: string, words: readonly string[]) => {
+    const more = hosts[host]?.says[words[4] ?? '']
+    const stdout = `${answer(host, words)}${more === undefined ? '' : `\n${more}`}`
+    return Promise.resolve({ exit: more?.startsWith('E: ') === true ? 100 : 0, stdout, stderr: '' })
+  }
   const run = (more: Partial<UpkeepRequest> = {}) =>
     upkeep({
       lab: demo.lab,

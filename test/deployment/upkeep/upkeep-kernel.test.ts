@@ -51,6 +51,18 @@ withCluster('GRUB is a way back only where it can write, and a kernel that a per
   assert.match(call('look'), 'kernel 6.9 6.9 none')
 })
 
+withCluster('a pin is recorded as ours, and one that a person has set since is left alone', (cluster) => {
+  const call = hostWith(cluster)
+  const tool = `echo "$*"; [ "$2" != pin ] || echo "$3" >"$QUORATE_ROOT/etc/kernel/proxmox-boot-pin"`
+  cluster.write('bin/proxmox-boot-tool', `#!/bin/sh\n${tool}\n`)
+  cluster.write('etc/kernel/cmdline', '')
+  assert.is(call('pin'), 'kernel pin 6.9\nrefresh\n')
+  assert.match(call('look'), 'pin quorate proxmox')
+  cluster.write('etc/kernel/proxmox-boot-pin', '6.8\n')
+  assert.match(call('look'), 'pin person proxmox')
+  assert.equal([call('pin'), call('keep_kernel')], ['', ''])
+})
+
 withCluster(
   'a disk that asks for a passphrase stands in the way of a restart; one with a key file does not',
   (cluster) => {

@@ -108,6 +108,51 @@ test('a kernel that did not boot leaves the old one pinned, and goes to no other
   assert.match((await run()).failure?.what ?? '', 'pve3 came back with the kernel 1')
   assert.is(states(await run()), 'up-to-date refused refused')
   assert.ok(hosts['pve3']?.isPinned)
+  assert.match(upkeepText(await run({ apply: false })), 'the kernel 2 did not boot: --retry-kernel')
+  hosts['pve3'].boots = true
+  assert.is(states(await run({ retryKernel: true })), 'updated updated updated')
+  assert.equal([hosts['pve3'].kernel, hosts['pve3'].isPinned], ['2', false])
+})
+
+test('a postponed reboot leaves the running kernel and the names of the NICs pinned', async () => {
+  const { run, hosts, state } = upkeepHosts(everything)
+  await run({ postponeRestarts: true, only: ['pve3'] })
+  assert.equal([hosts['pve3']?.isPinned, hosts['pve3']?.boot, state.pinnedPorts.length], [true, 0, 1])
+  await run({ only: ['pve3'] })
+  assert.equal([hosts['pve3']?.isPinned, hosts['pve3']?.kernel], [false, '2'])
+})
+
+test('a source that answers 401 stops the round before any host is updated', async () => {
+  const { run, hosts, state } = upkeepHosts(everything)
+  const refusal = 'E: Failed to fetch https://example.org/InRelease  401  Unauthorized'
+  hosts['pve1']!.says = { fetch: refusal, pending_now: refusal }
+  for (const apply of [false, true]) {
+    const { failure } = await run({ apply })
+    assert.match(JSON.stringify(failure), /"on pve1 a package source answers 401.*repository: no-subscription/)
+  }
+  assert.equal(state.done, [])
+})
+
+test('a held security update, a kept configuration file and a missing Proxmox source are reported', async () => {
+  const { run, hosts } = upkeepHosts({ tinc: '2' })
+  const upgradable = (name: string, suite: string) => `Upgradable ${name}/${suite} 2 all [upgradable from: 1]\n`
+  const pending_kept = `${upgradable('app', 'stable')}${upgradable('openssl', 'stable-security')}Hold openssl`
+  hosts['pve3']!.says = { pending_kept, look: 'conffile /etc/app.conf.dpkg-dist' }
+  hosts['dns1']!.says = { look: 'caveat it has no package source' }
+  const outcome = await run()
+  assertContract('upkeep', outcome)
+  assert.match(
+    upkeepText(outcome),
+    /pve3 +updated, except for 2 packages[^]*\(security\) is held by apt-mark\n +app 1 → 2 is kept back[^]*dpkg kept \/etc\/app\.conf;/,
+  )
+  assert.match(upkeepText(outcome), /dns1 +waiting\n +it has no package source/)
+})
+
+test('an HA guest is not moved while its replication fails', async () => {
+  const { run, state } = upkeepHosts(everything)
+  state.jobs.push({ id: '110-0', guest: 110, target: 'pve3', last_sync: 1, fail_count: 2 })
+  assert.match((await run({ only: ['pve1'] })).failure?.what ?? '', /HA guests of pve1 cannot be moved.*110-0/)
+  assert.equal(state.done, [])
 })
 
 test('no node restarts without a way back from its kernel, nor under the run itself', async () => {

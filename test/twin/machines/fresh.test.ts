@@ -34,6 +34,7 @@ twin(
         deployed: 'ours enabled active',
         left: '/etc/sample.conf.dpkg-dist',
       })
+      assert.equal(found.extra, ['enabled\nsample-extra', 'disabled'])
       assert.equal(found.exits, [4, 0, 0, 0, 0, 0], JSON.stringify(found.why))
       const conf = '/etc/corosync/corosync.conf'
       assert.equal(found.formed, Array(3).fill(`3 writable ${conf}`))

@@ -36,6 +36,7 @@ export interface Git {
    * that came since holds the very same files. False where this repository has no such commit.
    */
   isIn(commit: string, to: string): Promise<boolean>
+  isShallow(): Promise<boolean>
   /** Whether two commits hold the very same files. */
   isSame(one: string, other: string): Promise<boolean>
   /** The commits that `to` has and `from` has not, and that touch the path (relative to the folder). The newest first. */
@@ -114,6 +115,7 @@ export async function openGit(folder: string): Promise<Git | null> {
       if (isHash(to)) histories.set(`${commit} ${to}`, known)
       return known
     },
+    isShallow: async () => (await git.raw('rev-parse', '--is-shallow-repository')).trim() === 'true',
     isSame: async (one, other) => {
       const trees = await Promise.all([one, other].map((commit) => git.raw('rev-parse', `${commit}^{tree}`)))
       return trees[0] === trees[1]

@@ -61,7 +61,7 @@ function fateOf(
     return !drives[kind].test(key) || volume === 'none' || options.includes('media=cdrom') ? [] : [{ volume, options }]
   })
   const storages = parseStorages(shared.storages)
-  const isShared = (id: string | null) => [storages.get(id ?? '') ?? []].flat().some(isSharedStorage)
+  const isShared = (storage: string | null) => [storages.get(storage ?? '') ?? []].flat().some(isSharedStorage)
   const local = disks.filter(({ volume }) => !isShared(storageOf(volume)))
   if (local.length === 0) return { kind: 'whole' }
   const copy = local.some(({ options }) => options.includes('replicate=0')) ? null : copyOf(id, shared.jobs, living)

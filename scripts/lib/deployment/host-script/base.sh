@@ -82,6 +82,12 @@ excerpt() {
 # enter its own root (pve-container 6.1.10).
 run_pve() { (umask 022 && exec timeout -k 2 "$@"); }
 
+# $1 unit. While systemd re-executes itself, as it does in an update of libc6, systemctl only prints an error. Then the unit may still be running.
+may_be_running() {
+  unit_answer=$(systemctl is-active "$1" 2>&1 </dev/null) && return 0
+  case $unit_answer in '' | inactive | failed | unknown) return 1 ;; esac
+}
+
 scratch() {
   [ -z "$T" ] || return 0
   if [ -d "$R/run" ]; then T=$(mktemp -d "$R/run/quorate.XXXXXX"); else T=$(mktemp -d); fi || exit 4

@@ -308,7 +308,7 @@ cluster_leave() {
   leave_ran=no
   ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || leave_ran=yes
   systemctl stop corosync >/dev/null 2>&1 </dev/null
-  ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || {
+  ! may_be_running corosync || {
     start_ha_again
     refuse state 'its corosync does not stop'
   }

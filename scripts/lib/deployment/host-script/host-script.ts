@@ -22,6 +22,7 @@ import packages from './packages.sh'
 import probe from './probe.sh'
 import record from './record.sh'
 import release from './release.sh'
+import repository from './repository.sh'
 import restarting from './restarting.sh'
 import revert from './revert.sh'
 import serials from './serials.sh'
@@ -53,6 +54,7 @@ const tools = [
   takePlace,
   keys,
   packages,
+  repository,
   task,
   traffic,
 ]

@@ -256,6 +256,7 @@ question() {
     ;;
   text) show_text "$2" ;;
   guest) show_guest "$2" ;;
+  repository) show_repository "$2" ;;
   *) refuse input 'the questions are path, text, need, serial, key and guest' ;;
   esac
 }

@@ -3,17 +3,17 @@
 # package with nothing but an init script finds its unit masked (invoke-rc.d passes over such a one), and the step that brings the files enables and starts it.
 #
 # In /var/lib/quorate/packages: wanted (names); begun (an installation that has not come to its end); fresh (what was not here before it: unit NAME, path
-# PATH); plan (what apt would do); running (what of that concerns daemons that are here); room (KiB: what it takes, what is free); log; ended (what was done, its exit code); held (units that no step has enabled).
+# PATH, other NAME for a unit that the lab does not name; and starts NAME for a package whose units may start); plan (what apt would do); running (what of that concerns daemons that are here); room (KiB: what it takes, what is free); log; ended (what was done, its exit code); held (units that no step has enabled).
 
 packages=$S/packages
 preset=$R/etc/systemd/system-preset/00-quorate.preset
 packages_unit=quorate-packages.service
 units_folder=$R/etc/systemd/system
 
-# $1 plan or install. Input: package NAME, unit NAME (the lab tells it something), path PATH (the lab writes it), script BASE64 (this script).
+# $1 plan or install. Input: package NAME, unit NAME (the lab tells it something), path PATH (the lab writes it), starts NAME, script BASE64 (this script).
 verb_packages() {
   check_fence
-  ! systemctl is-active "$packages_unit" >/dev/null 2>&1 </dev/null || refuse busy 'packages are being installed here already'
+  ! may_be_running "$packages_unit" || refuse busy 'packages are being installed here already'
   { mkdir -p "$packages" && : >"$packages/wanted"; } || refuse state 'cannot write in /var/lib/quorate/packages'
   [ -e "$packages/begun" ] || rm -f "$packages/fresh"
   fresh=$NL
@@ -28,6 +28,7 @@ verb_packages() {
     fence) ;;
     package) want_package "$3" ;;
     unit) is_line "unit $3" "$fresh" || is_unit "$3" || fresh=${fresh}unit\ $3$NL ;;
+    starts) is_line "starts $3" "$fresh" || fresh=${fresh}starts\ $3$NL ;;
     path) is_line "path $3" "$fresh" || [ -e "$R$3" ] || fresh=${fresh}path\ $3$NL ;;
     script) printf '%s' "$3" | base64 -d | durable "$packages/host.sh" || refuse state 'cannot write the script that installs packages' ;;
     *) refuse input 'packages knows package, unit, path and script' ;;
@@ -59,12 +60,12 @@ is_unit() {
 hold_back() {
   {
     printf '%s' "${fresh#"$NL"}" | durable "$packages/fresh" && mkdir -p "${preset%/*}" &&
-      sed -n 's/^unit /disable /p' "$packages/fresh" >"$preset.tmp" && chmod 0644 "$preset.tmp" && in_its_place "$preset" && durable_line "$packages/begun" begun && mask_fresh
+      sed -n 's/^\(unit\|other\) /disable /p' "$packages/fresh" >"$preset.tmp" && chmod 0644 "$preset.tmp" && in_its_place "$preset" && durable_line "$packages/begun" begun && mask_fresh
   } || refuse state 'cannot write down which units are to wait for their files'
 }
 
 mask_fresh() {
-  fresh_units=$(sed -n 's/^unit //p' "$packages/fresh")
+  fresh_units=$(sed -n 's/^\(unit\|other\) //p' "$packages/fresh")
   for unit in $fresh_units; do
     [ -e "$units_folder/$unit" ] || [ -L "$units_folder/$unit" ] || ln -s /dev/null "$units_folder/$unit" || return 1
   done
@@ -72,7 +73,7 @@ mask_fresh() {
 }
 
 unmask_fresh() {
-  fresh_units=$(sed -n 's/^unit //p' "$packages/fresh")
+  fresh_units=$(sed -n 's/^\(unit\|other\) //p' "$packages/fresh")
   for unit in $fresh_units; do
     [ "$(readlink "$units_folder/$unit")" != /dev/null ] || rm -f "$units_folder/$unit" || return 1
   done
@@ -82,7 +83,7 @@ unmask_fresh() {
 # $1 lines of the log that are known. What is under way, or how it ended.
 verb_installing() {
   installing=running
-  if ! systemctl is-active "$packages_unit" >/dev/null 2>&1 </dev/null; then
+  if ! may_be_running "$packages_unit"; then
     installing='lost -'
     [ ! -f "$packages/ended" ] || IFS= read -r installing <"$packages/ended"
   fi
@@ -104,7 +105,8 @@ show_held() {
 
 # $1 plan or install: in the unit.
 verb_installer() {
-  export DEBIAN_FRONTEND=noninteractive
+  # needrestart would restart daemons outside any step.
+  export DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l NEEDRESTART_SUSPEND=1
   case $1 in plan) plan_packages ;; install) install_packages ;; esac >>"$packages/log" 2>&1 </dev/null
   durable_line "$packages/ended" "$1 $?"
 }
@@ -127,10 +129,26 @@ plan_packages() {
   [ $# -gt 0 ] || return 0
   # How old the lists are no file says: theirs have the server's time. A source that cannot be read, such as one that asks for a subscription, is no reason to do
   # without the others: its errors are in the log.
-  apt_get -o APT::Update::Error-Mode=any update || printf 'W: not every list of packages could be read anew\n'
+  update_lists || printf 'W: not every list of packages could be read anew\n'
   would_install "$@" || return
   mv -fT "$packages/plan.tmp" "$packages/plan"
   find_running >"$packages/running" && measure_room
+}
+
+# DPkg::Lock::Timeout does not apply to the lock of the lists, which apt-daily and pve-daily-update take.
+update_lists() {
+  update_tries=60
+  until apt_get -o APT::Update::Error-Mode=any update >"$packages/update" 2>&1; do
+    update_tries=$((update_tries - 1))
+    if [ "$update_tries" -eq 0 ] || ! grep -q '^E: Could not get lock' "$packages/update"; then
+      cat "$packages/update"
+      sed -n 's/^Err:[0-9]* \([^ ]*\) .*/\1/p' "$packages/update" | grep -rlsF -f - "$R/etc/apt/sources.list" "$R/etc/apt/sources.list.d" | sed "s|^$R|source-file |"
+      return 1
+    fi
+    [ "$update_tries" -lt 59 ] || echo 'waiting up to 5 minutes for another apt, which has locked the package lists'
+    sleep 5
+  done
+  cat "$packages/update"
 }
 
 # Prints the packages that would come in another version and bring a unit, or are of one source with a package here that does: a daemon would restart, or run on
@@ -200,11 +218,26 @@ install_packages() {
     would_install "$@" || return
     cmp -s "$packages/plan.tmp" "$packages/plan" || return 7
     # What goes was agreed to with the plan.
-    if grep -q '^Remv ' "$packages/plan"; then apt_get install "$@"; else apt_get --no-remove install "$@"; fi
+    set -- -o "DPkg::Pre-Install-Pkgs::=/bin/sh $packages/host.sh holding" install "$@"
+    if grep -q '^Remv ' "$packages/plan"; then apt_get "$@"; else apt_get --no-remove "$@"; fi
     installed=$?
   fi
   ! is_dpkg_whole || settle_packages || return
   return "$installed"
+}
+
+# apt calls this before dpkg, with the package files as input. Holds back their units that the lab does not name. If it fails, nothing is installed.
+verb_holding() {
+  fresh=$NL$(cat "$packages/fresh")$NL
+  while IFS= read -r holding_file; do
+    ! is_line "starts $(dpkg-deb --field "$holding_file" Package)" "$fresh" || continue
+    holding_units=$(dpkg-deb --fsys-tarfile "$holding_file" | tar -t |
+      sed -En 's,^\./(usr/)?lib/systemd/system/([^/@]+\.(service|socket|timer|path))$,\2,p; s,^\./etc/init\.d/([^/]+)$,\1.service,p')
+    for unit in $holding_units; do
+      is_line "unit $unit" "$fresh" || is_line "other $unit" "$fresh" || is_unit "$unit" || fresh=${fresh}other\ $unit$NL
+    done
+  done
+  hold_back
 }
 
 is_dpkg_whole() {
@@ -239,6 +272,7 @@ settle_packages() {
       systemctl disable --now "$fresh_name" </dev/null || return
       printf '%s\n' "$fresh_name" >>"$packages/held" || return
       ;;
+    other) ! is_unit "$fresh_name" || systemctl disable --now "$fresh_name" </dev/null || return ;;
     path) [ ! -f "$R$fresh_name" ] || mv -fT "$R$fresh_name" "$R$fresh_name.dpkg-dist" || return ;;
     esac
   done <"$packages/fresh"

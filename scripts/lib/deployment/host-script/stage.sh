@@ -3,7 +3,7 @@
 # $1 generation: makes its folder, for the upload.
 verb_open() {
   check_fence
-  refuse_unless_over
+  refuse_unless_over repair
   case $1 in *[!a-z0-9-]* | '') refuse input 'not the name of a generation' ;; esac
   { { [ -d "$S/generations" ] || mkdir -p "$S/generations"; } && mkdir "$S/generations/$1" "$S/generations/$1/new" "$S/generations/$1/old"; } ||
     refuse state "cannot make generation $1"

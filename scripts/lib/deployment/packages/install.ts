@@ -83,7 +83,9 @@ function placesOf({ parts }: Bundle): readonly Fields[] {
     .flatMap((part) => [part.onRemove, ...part.files.map(({ onChange }) => onChange)].flatMap((effect) => effect.acts))
   const units = acts.flatMap((act) => ('unit' in act && !act.unit.includes('@') ? [act.unit] : []))
   const files = parts.flatMap((part) => part.files).filter(({ store, own }) => store === 'disk' && own === undefined)
+  const starting = parts.flatMap(({ needs }) => (needs.replaces === undefined ? [] : Object.keys(needs.packages)))
   return [
+    ...starting.map((name) => ['starts', name]),
     ...[...new Set(units)].map((unit) => ['unit', unit]),
     ...[...new Set(files.map(({ path }) => path))].map((path) => ['path', path]),
   ]

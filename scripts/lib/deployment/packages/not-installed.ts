@@ -1,6 +1,10 @@
 /** Why packages are not there, with what apt said, and what a person can do about it. */
 import { FailureError } from '../../failure.ts'
 import { clipped } from '../host/clip.ts'
+import { describeSourceErrors } from './source-errors.ts'
+
+/** packages.sh prints this, and goes on with the lists that it has. */
+const updateFailed = 'W: not every list of packages could be read anew'
 
 /** `objection`: what would happen, as "would remove exim4". */
 export function refused(host: string, wanted: readonly string[], objection: string): FailureError {
@@ -14,6 +18,13 @@ export function notInstalled(host: string, wanted: readonly string[], log: reado
   const said = clipped([...new Set(errors)].slice(-3).join(' | '), 600)
   const names = wanted.join(', ') || 'what an earlier run began'
   const now = 'what was begun there is finished by the next deployment'
+  const sources = log.includes(updateFailed)
+    ? describeSourceErrors(log.slice(0, log.indexOf(updateFailed)).join('\n'))
+    : null
+  if (sources !== null) {
+    const what = `${names} cannot be installed on ${host}, where "apt-get update" failed: ${sources.what}; ${clipped(errors.at(-1) ?? '', 200)}`
+    return failure(host, what, now, sources.next)
+  }
   return failure(
     host,
     `${names} cannot be installed on ${host}: ${said === '' ? 'it was broken off' : said}`,

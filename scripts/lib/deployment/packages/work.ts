@@ -94,7 +94,7 @@ function wholeLines(said: string, isOver: boolean): readonly string[] {
 
 /** Not what apt says of itself on every call. */
 function isNews(line: string): boolean {
-  return line.trim() !== '' && !/^(?:Reading |Building |\(Reading |Selecting |Hit:|Inst |Conf )/.test(line)
+  return line.trim() !== '' && !/^(?:Reading |Building |\(Reading |Selecting |Hit:|Inst |Conf |source-file )/.test(line)
 }
 
 function endIn(host: string, records: readonly Fields[], log: readonly string[]): Ended | null {

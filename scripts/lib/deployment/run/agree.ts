@@ -68,7 +68,7 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   const existing = [...answering, ...existingGuests(facts, target)]
   const known = { settled, stores: storesOf(facts), existing }
   const kept = { ...sides, before: withKept(sides.before, found.kept) }
-  const { rollout, strands } = planned(run, kept, found.changes, known)
+  const { rollout, strands } = planned({ ...run, last: orderLast(run, facts) }, kept, found.changes, known)
   refuseWithoutSystemd(facts, rollout)
   refuseUnreviewed(run, rollout, sides, all, known)
   await refuseDisabled(session, target, rollout, progress.adopted)
@@ -101,6 +101,12 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
   await refuseBlockedTraffic(run, checked)
   progress.rollout = rollout
   return checked
+}
+
+/** A host whose update has stopped comes first, because its groups are unhealthy until it has the corrected files. */
+function orderLast({ last }: Run, facts: ReadonlyMap<string, Facts>): readonly string[] {
+  const others = [...facts.values()].filter(({ isUpkeepOpen }) => isUpkeepOpen !== true).map(({ host }) => host)
+  return others.length === facts.size ? last : others
 }
 
 /** What a person did by hand, as they were told, is no drift: the file is about to be written anew. */

@@ -7,6 +7,7 @@ import { unseenGuests } from '../guests/seen.ts'
 import { lackingHosts } from './packages.ts'
 import { behindOf, isHeld } from './record.ts'
 import { pending } from './after-failure/finish-killed-run.ts'
+import { findRepositoryChanges } from './repositories.ts'
 import type { Run } from './run.ts'
 import type { Course } from '../step/course.ts'
 
@@ -19,6 +20,7 @@ export async function aheadOfLease(run: Run, facts: ReadonlyMap<string, Facts>):
   const hasToCome =
     all.some(({ unmade }) => unmade === true) ||
     unseenGuests(facts, run.target).size > 0 ||
+    findRepositoryChanges(facts, run).length > 0 ||
     lackingHosts(facts, run).length > 0
   if (run.apply && (!isQuiet(all) || hasToCome)) return null
   refuseNewcomer(facts, run)

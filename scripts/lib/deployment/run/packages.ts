@@ -12,6 +12,7 @@ import { lackedPackages } from '../state/needs.ts'
 import { atOnce } from '../state/survey.ts'
 import { withMadeKeys } from '../step/files/made-keys.ts'
 import { agree } from './agree.ts'
+import { findRepositoryChanges, setRepositories } from './repositories.ts'
 import type { Begun } from './run.ts'
 
 /** The hosts of this run on which packages are to be installed, or were begun to be. */
@@ -38,10 +39,12 @@ export async function withPackages(run: Begun): Promise<ReadonlyMap<string, Fact
   const half = lackingHosts(run.facts, run).filter((host) => run.facts.get(host)?.halfInstalled === true)
   const facts = half.length === 0 ? run.facts : await bring(half, { waves: [] })
   const lacking = lackingHosts(facts, run)
-  if (lacking.length === 0) return facts
+  const repositories = findRepositoryChanges(facts, run)
+  if (lacking.length + repositories.length === 0) return facts
   const { rollout } = await agree(await withMadeKeys({ ...run, apply: false }, facts), facts)
   // It is planned anew with what the packages have brought.
   run.progress.rollout = null
+  await setRepositories(run, repositories)
   return bring(lacking, rollout)
 }
 

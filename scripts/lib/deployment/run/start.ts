@@ -12,6 +12,7 @@ import { keepLease } from './lease/keep-lease.ts'
 import { raiseFence, takeLease, type Holder } from './lease/lease.ts'
 import { pending, finishKilledRun } from './after-failure/finish-killed-run.ts'
 import { otherReleases } from './other-release.ts'
+import { findRepositoryChanges } from './repositories.ts'
 import type { DeployRequest } from '../request.ts'
 import type { Begun, Run } from './run.ts'
 import { atOnce, hostsToAsk, refuseUnfit, survey } from '../state/survey.ts'
@@ -35,6 +36,11 @@ export async function firstLook(run: Run): Promise<ReadonlyMap<string, Facts>> {
     const detail = `${host} lacks ${names}, which no source of its packages has: see "apt-get update" and /etc/apt there`
     if (names !== '') report({ kind: 'waiting', detail })
   }
+  for (const { host, repository, files } of apply ? [] : findRepositoryChanges(first, run))
+    report({
+      kind: 'waiting',
+      detail: `--apply switches ${host} to the ${repository} repositories: ${files.join(', ')}`,
+    })
   const other = otherReleases(first.values(), target.hosts)
   if (other !== null) report({ kind: 'waiting', detail: other })
   const [held] = [...first.values()].flatMap((facts) => facts.lease ?? [])

@@ -49,6 +49,10 @@ export interface Facts {
   readonly troubles?: readonly string[]
   /** A command that is no part of a step is at work. */
   readonly isBusy?: boolean
+  /** An update has begun there and is not finished. */
+  readonly isUpkeepOpen?: true
+  /** The files of apt that have to change for the lab's repository. Absent if none does. */
+  readonly repositoryFiles?: readonly string[]
   /** Files that were asked for, by path. */
   readonly paths: Readonly<Record<string, PathFact>>
   /** Texts that were asked for, by path: one character per byte, empty where there is no file. */
@@ -127,6 +131,8 @@ export interface Questions {
   readonly keys?: readonly Id[]
   /** VMIDs of guests that a deployment makes. */
   readonly guests?: readonly number[]
+  /** Which of Proxmox's package repositories it should use. */
+  readonly repository?: string
 }
 
 export type Look = Pick<Facts, 'paths' | 'managed' | 'texts'>
@@ -160,6 +166,7 @@ export async function inspect(host: string, session: Session, questions = noQues
     ...questions.serials.map(({ path, prefix }) => ['serial', path, prefix]),
     ...(questions.keys ?? []).map((id) => ['key', id]),
     ...(questions.guests ?? []).map((id) => ['guest', String(id)]),
+    ...(questions.repository === undefined ? [] : [['repository', questions.repository]]),
   ]
   return await asked(host, session, 'inspect', input)
 }
@@ -212,6 +219,10 @@ function factsOf(host: string, { records }: HostAnswer): Facts {
     ...(one('pve-firewall') === undefined ? {} : { hasPveFirewall: true }),
     troubles: troublesIn(records),
     isBusy: all('task-running').length > 0,
+    ...(one('upkeep-open') === undefined ? {} : { isUpkeepOpen: true }),
+    ...(one('other-repository') === undefined
+      ? {}
+      : { repositoryFiles: all('other-repository').map(([, path = '']) => path) }),
     waiting: waitingIn(records),
     managed: all('managed').map(managedOf),
     paths: Object.fromEntries(all('path').map((record) => [record[1] ?? '', pathOf(record)])),

@@ -88,6 +88,7 @@ function questionsFor(target: Rendering, host: string): Questions {
     ...(target.packages === 'install' ? { packages: packagesByPath(bundle) } : {}),
     serials: serials.map(([path, { prefix }]) => ({ path, prefix })),
     keys: madeKeysOf(target, bundle),
+    ...(target.repositories?.[host] === undefined ? {} : { repository: target.repositories[host] }),
     ...(bundle.kind === 'node' && target.guests !== undefined
       ? { guests: Object.values(target.guests).map(({ vmid }) => vmid) }
       : {}),

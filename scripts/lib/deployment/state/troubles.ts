@@ -9,6 +9,16 @@ const sentences = new Map([
 /** What needs a person, as a host says when it is inspected; a sentence each. */
 export function troublesIn(records: readonly Fields[]): readonly string[] {
   return records
-    .flatMap(([kind = '', said]) => (kind === 'troubles' ? text(said).split('\n') : (sentences.get(kind) ?? [])))
+    .flatMap(([kind = '', said, failed]) => {
+      if (kind === 'kernel-pin') return describeKernelPin(said, failed)
+      return kind === 'troubles' ? text(said).split('\n') : (sentences.get(kind) ?? [])
+    })
     .filter((line) => line !== '')
+}
+
+function describeKernelPin(pinned = '-', failed = '-'): string {
+  const pin = `quorate has pinned ${pinned === '-' ? 'the old kernel' : `the kernel ${pinned}`}`
+  return failed === '-'
+    ? `${pin} until a newer one has booted: "quorate upkeep --apply" tries it`
+    : `${pin}, because ${failed} did not boot: "quorate upkeep --apply --retry-kernel" tries it again`
 }

@@ -93,7 +93,11 @@ export async function jobOf(session: Session, course: Course, step: Joint, befor
         ),
       ),
     ],
-    gate: viewsOf(course, step.gate, () => [...step.missing, ...readdressedMembers(step)]),
+    gate: viewsOf(course, step.gate, (id) => [
+      ...step.missing,
+      ...readdressedMembers(step),
+      ...membersUnderRepair(course, hosts, id),
+    ]),
     whole: viewsOf(after(course, step), step.whole, (id) => (step.completes.includes(id) ? [] : step.missing)),
     lost,
     managers: [...course.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),
@@ -125,6 +129,13 @@ export function viewsOf(
   return there.map((view) =>
     withoutMovedPeers(present(view, { missing: missing(view.group.id), gone, lost: course.lost }), course),
   )
+}
+
+/** An update that stopped on a host may have left its daemons down. A step that only writes to that host may repair them, so they need not be healthy before. */
+function membersUnderRepair(course: Course, [host, ...others]: readonly string[], group: Id): readonly Id[] {
+  if (host === undefined || others.length > 0 || course.facts.get(host)?.isUpkeepOpen !== true) return []
+  const members = viewOf(group, worldOf(course))?.members ?? []
+  return members.filter((member) => member.host === host).map(({ id }) => id)
 }
 
 function isWrittenForAll({ store, op }: StagedFile): boolean {

@@ -1,5 +1,5 @@
 /** A node's guests leave it for its turn, and come back. Each of these may be done twice. */
-import { apiRows, bandwidthLimit, liveGuests, spareMemory, textOf, type LiveGuest } from '../cluster/api.ts'
+import { apiRows, bandwidthLimit, liveGuests, spareMemory, textOf, type LiveGuest, type Row } from '../cluster/api.ts'
 import { printed } from '../host/commands.ts'
 import { untilClear } from '../host/until.ts'
 import { demand, stopped } from './gate.ts'
@@ -30,7 +30,27 @@ export async function guestsOn(request: UpkeepRequest, node: string): Promise<Pi
       'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, with the MB/s that the line can spare, and run again'
     throw stopped(`HA would move the guests of ${node} at full speed, which can cost the quorum`, next)
   }
+  await waitForReplication(request, node, ids(true))
   return { managed: ids(true), guests: ids(false) }
+}
+
+/** HA moves a guest whatever the state of its replicas. Without a good one the migration copies all disks, or fails. */
+async function waitForReplication(request: UpkeepRequest, node: string, managed: readonly number[]): Promise<void> {
+  if (managed.length === 0) return
+  await demand(request, `the HA guests of ${node} cannot be moved`, 600, async () => {
+    const jobs = await apiRows(request.commands, node, `/nodes/${node}/replication`)
+    const bad = jobs.filter((job) => managed.includes(Number(job['guest'])) && isActiveJob(job) && !hasReplica(job))
+    const ids = bad.map((job) => textOf(job['id'])).join(', ')
+    return bad.length === 0 ? null : `replication has failed or never run; see ${ids} in "pvesr status" on ${node}`
+  })
+}
+
+function isActiveJob(job: Row): boolean {
+  return Number(job['disable']) !== 1 && job['remove_job'] === undefined
+}
+
+function hasReplica(job: Row): boolean {
+  return Number(job['last_sync']) > 0 && Number(job['fail_count']) === 0
 }
 
 /** Before the packages: a node whose VPN or corosync does not come back is reset, if HA has a guest on it. */
@@ -107,11 +127,7 @@ export async function bringBack(request: UpkeepRequest, node: string, { guests, 
 async function refugeOf(request: UpkeepRequest, { node, vmid, memoryBytes }: LiveGuest): Promise<string | null> {
   for (const job of await apiRows(request.commands, node, `/nodes/${node}/replication`)) {
     const to = textOf(job['target'])
-    const isGood =
-      Number(job['last_sync']) > 0 &&
-      Number(job['fail_count']) === 0 &&
-      Number(job['disable']) !== 1 &&
-      job['remove_job'] === undefined
+    const isGood = isActiveJob(job) && hasReplica(job)
     if (
       Number(job['guest']) === vmid &&
       isGood &&

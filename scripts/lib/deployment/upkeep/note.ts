@@ -1,5 +1,6 @@
 /** What a host remembers of updates, in /var/lib/quorate/upkeep/note: all that another run needs to go on. */
 import { garbled } from '../host/garbled.ts'
+import type { HeldUpdate } from './pending.ts'
 
 /** Times, and rounds by when they began: milliseconds since 1970. */
 export interface Note {
@@ -13,8 +14,10 @@ export interface Note {
   readonly restarted?: number
   /** The start of the host at which a restart was left for later. */
   readonly restartDue?: string | undefined
-  /** It did not boot, and is not tried again. */
-  readonly badKernel?: string
+  /** It did not boot, and is only tried again with --retry-kernel. */
+  readonly badKernel?: string | undefined
+  /** Updates that the last round left out. */
+  readonly held?: readonly HeldUpdate[] | undefined
   /** Written before anything is touched, and taken out when all is healthy again. */
   readonly turn?: OpenTurn | undefined
 }

@@ -12,10 +12,17 @@ export interface Update {
   readonly security: boolean
 }
 
+/** An update that apt leaves out. held: by apt-mark. kept-back: its dependencies cannot be met, or it is phased. */
+export interface HeldUpdate extends Update {
+  readonly reason: 'held' | 'kept-back'
+}
+
 export interface Pending {
   /** Those for security first. */
   readonly packages: readonly Update[]
   readonly removed: readonly string[]
+  /** Those for security first. Absent if there is none. */
+  readonly held?: readonly HeldUpdate[]
 }
 
 export const nothingPending: Pending = { packages: [], removed: [] }
@@ -29,10 +36,33 @@ export function pendingIn(text: string): Pending {
       { name, from, to, origin, security: /security/i.test(origin) },
     ]),
   )
-  const packages = [...all.values()].toSorted(
-    (a, b) => Number(b.security) - Number(a.security) || (a.name < b.name ? -1 : 1),
+  const held = heldIn(text).filter(({ name }) => !all.has(name))
+  const pending = { packages: securityFirst([...all.values()]), removed: simulationIn(text).removed }
+  return held.length === 0 ? pending : { ...pending, held: securityFirst(held) }
+}
+
+/** Of the lines that upkeep.sh adds: "apt list --upgradable", the holds, and the updates as they would be without holds. */
+function heldIn(text: string): readonly HeldUpdate[] {
+  const holds = new Set(text.match(/(?<=^Hold )[^\s:]+/gm))
+  const origins = new Map(
+    [...text.matchAll(/^Unheld (\S+) \S+ \(\S+ ([^)]*)\)/gm)].map(([, name, origin]) => [name, origin]),
   )
-  return { packages, removed: simulationIn(text).removed }
+  const lines = text.matchAll(/^Upgradable ([^/\s]+)\/(\S*) (\S+) \S+ \[upgradable from: (\S+)\]/gm)
+  return [...lines].map(([, name = '', suites = '', to = '', from = '']) => {
+    const origin = origins.get(name) ?? suites
+    return {
+      name,
+      from,
+      to,
+      origin,
+      security: /security/i.test(origin),
+      reason: holds.has(name) ? 'held' : 'kept-back',
+    }
+  })
+}
+
+function securityFirst<T extends Update>(updates: readonly T[]): readonly T[] {
+  return updates.toSorted((a, b) => Number(b.security) - Number(a.security) || (a.name < b.name ? -1 : 1))
 }
 
 /** Packages whose first number is that of a release, and what to read before it changes. */
@@ -74,4 +104,9 @@ export function oneByOne({ packages }: Pending, { parts }: Bundle): readonly str
 
 export function bringsKernel({ packages }: Pending): boolean {
   return packages.some(({ name }) => /^(linux-image|proxmox-kernel|pve-kernel)-\d/.test(name))
+}
+
+/** Whether NICs may get other names at the next boot. */
+export function mayRenameNics(pending: Pending): boolean {
+  return bringsKernel(pending) || pending.packages.some(({ name }) => /^(?:udev|systemd)(?::|$)/.test(name))
 }

@@ -15,6 +15,10 @@ export interface Turn extends Pending, HostAway {
   /** Why it needs a restart, as far as is known. */
   readonly restart: readonly string[]
   readonly notes: readonly string[]
+  /** Configuration files that dpkg kept, by the path of the package's new version. Absent if there is none. */
+  readonly keptConfigs?: readonly string[]
+  /** A kernel that did not boot, and is still installed. */
+  readonly failedKernel?: string
   /** About. */
   readonly seconds: number
 }
@@ -59,11 +63,19 @@ export function turnOf(
   const { target, without, programs } = request
   const { host, removed, note } = mine
   const packages = [...mine.packages, ...programUpdates(request, mine)]
-  const coming = bringsKernel(mine) ? { newKernel: 'that comes', restart: ['a new kernel comes', ...mine.restart] } : {}
+  const coming =
+    bringsKernel(mine) && mine.pinOwner !== 'person'
+      ? { newKernel: 'that comes', restart: ['a new kernel comes', ...mine.restart] }
+      : {}
   const expected = { ...mine, ...coming }
   const { restart } = expected
-  const idle = { host, packages, removed, restart, interrupts: [], groups: [], notes: [], seconds: 0 }
-  if (packages.length + restart.length === 0 && note.turn === undefined) return { ...idle, state: 'up-to-date' }
+  const { held, caveats, sourceError } = mine
+  const hasFailed = note.badKernel !== undefined && !mine.isNewestRunning && mine.newKernel === null
+  const more = { ...(held === undefined ? {} : { held }), ...(hasFailed ? { failedKernel: note.badKernel } : {}) }
+  const idle = { host, packages, removed, ...more, restart, interrupts: [], groups: [], notes: caveats, seconds: 0 }
+  if (sourceError !== undefined) return { ...idle, state: 'refused', notes: [sourceError.what] }
+  if (packages.length + restart.length === 0 && note.turn === undefined)
+    return { ...idle, state: caveats.length === 0 ? 'up-to-date' : 'waiting' }
   const groups = groupsOf(target)
   const away = hostAway(groups, places, without)(host)
   const postponed = restart.length === 0 ? null : whyNoRestart(request, host, expected)
@@ -79,7 +91,7 @@ export function turnOf(
   }
   if (note.turn !== undefined) return { ...turn, state: 'unfinished' }
   const wait = whyWait(request, mine, all, now) ?? (packages.length === 0 ? postponed : null)
-  if (wait !== null) return { ...turn, state: 'waiting', notes: [wait] }
+  if (wait !== null) return { ...turn, state: 'waiting', notes: [wait, ...caveats] }
   const refusals = [
     ...mine.refusals,
     ...objectionsTo(mine, target.hosts[host]!),
@@ -98,7 +110,10 @@ export function turnOf(
     expected.newKernel === null
       ? []
       : [mine.wayBack === null ? noWayBack : `the new kernel is tried for one start, by ${mine.wayBack}`]
-  return { ...turn, state: 'pending', notes: postponed === null ? trial : [postponed] }
+  const pinned =
+    bringsKernel(mine) && mine.pinOwner === 'person' ? ['it goes on booting the kernel that a person has pinned'] : []
+  const notes = [...(postponed === null ? trial : [postponed]), ...pinned, ...mine.warnings, ...caveats]
+  return { ...turn, state: 'pending', notes }
 }
 
 export function belowMinimum({ acceptOutage }: UpkeepRequest, { groups }: HostAway): readonly string[] {
@@ -173,7 +188,7 @@ function badKernels({ packages, newKernel }: Surveyed, all: readonly Surveyed[])
     )
     .map(
       ({ host, note }) =>
-        `the kernel ${note.badKernel} did not boot on ${host}: --fresh takes a newer one, once there is one`,
+        `the kernel ${note.badKernel} did not boot on ${host}: --fresh takes a newer one, once there is one, and --retry-kernel tries it again`,
     )
 }
 

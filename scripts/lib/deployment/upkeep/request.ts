@@ -20,6 +20,8 @@ export interface UpkeepRequest extends Workplace {
   readonly postponeRestarts: boolean
   readonly powerSwitchTried: boolean
   readonly backupFirst: boolean
+  /** A kernel that did not boot gets another trial. */
+  readonly retryKernel?: boolean
   /** Hosts that this run is at work on. */
   readonly own: readonly string[]
   /** Why the groups are not healthy but for these hosts, or do not stay so for their soak; null where they are. */

@@ -1,17 +1,23 @@
 /** What every host has pending, in one round of updates. */
 import pLimit from 'p-limit'
 import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
+import type { Failure } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
 import { liveGuests } from '../cluster/api.ts'
 import { printed } from '../host/commands.ts'
-import { conditionOf, doOn, pendingOn, writeNote, type Condition } from './condition.ts'
-import { nothingPending, type Pending } from './pending.ts'
+import { conditionOf, doOn, pendingOn, SourceError, writeNote, type Condition } from './condition.ts'
+import { checkNicNames } from './nic-names.ts'
+import { mayRenameNics, nothingPending, type Pending } from './pending.ts'
 import type { UpkeepRequest } from './request.ts'
 
 export interface Surveyed extends Condition, Pending {
   readonly host: string
   /** By name, of programs that no package brings. */
   readonly versions: Readonly<Record<string, string>>
+  /** About NICs that may be renamed. */
+  readonly warnings: readonly string[]
+  /** Set if it cannot read one of its package sources. */
+  readonly sourceError?: Failure
 }
 
 /** Downloads share the line with the votes. */
@@ -24,9 +30,10 @@ export async function survey(request: UpkeepRequest, hosts: readonly string[]): 
   const begun = new Set(all.map(({ note }) => (note.turn === undefined ? note.round : note.kept)))
   const waiting = request.fresh ? [] : all.filter(({ note }) => note.kept !== undefined && begun.has(note.kept))
   const round = request.clock.now()
-  const pendingOf = async (each: (typeof all)[number]) => {
+  const pendingOf = async (each: (typeof all)[number]): Promise<Pending & Partial<Surveyed>> => {
     const { host, note } = each
-    if (waiting.length > 0) return waiting.includes(each) ? await pendingOn(request, host, 'kept') : nothingPending
+    if (waiting.includes(each)) return await pendingOn(request, host, 'kept')
+    if (waiting.length > 0) return { ...nothingPending, ...(note.held === undefined ? {} : { held: note.held }) }
     if (!request.apply) return await pendingOn(request, host, 'now')
     // Half of a new round must not pass for the old one.
     if (note.kept !== undefined) await writeNote(request, host, { ...note, kept: undefined })
@@ -38,13 +45,26 @@ export async function survey(request: UpkeepRequest, hosts: readonly string[]): 
       ...pending,
       note: await writeNote(request, host, {
         ...note,
-        ...(isCurrent ? { kept: undefined, current: round } : { kept: round }),
+        held: pending.held?.slice(0, 50),
+        kept: isCurrent ? undefined : round,
+        ...(isCurrent && !lacksUpdates(each, pending.held) ? { current: round } : {}),
       }),
     }
   }
-  return await allOf(all, (each) =>
-    limit(async () => ({ ...each, ...(await pendingOf(each)), versions: await versionsOn(request, each.host) })),
-  )
+  const surveyOne = async (each: (typeof all)[number]): Promise<Surveyed> => {
+    const pending = await pendingOf(each).catch((error: unknown) => {
+      if (error instanceof SourceError) return { ...nothingPending, sourceError: error.failure }
+      throw error
+    })
+    const warnings = mayRenameNics(pending) || each.newKernel !== null ? await checkNicNames(request, each.host) : []
+    return { ...each, ...pending, warnings, versions: await versionsOn(request, each.host) }
+  }
+  return await allOf(all, (each) => limit(surveyOne, each))
+}
+
+/** Whether a host still lacks updates that matter once apt has nothing more to do. */
+export function lacksUpdates({ caveats }: Condition, held: Pending['held'] = []): boolean {
+  return caveats.length > 0 || held.some(({ security }) => security)
 }
 
 export async function versionsOn({ commands, programs }: UpkeepRequest, host: string): Promise<Surveyed['versions']> {

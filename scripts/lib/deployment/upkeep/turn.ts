@@ -1,15 +1,16 @@
 /** One host's turn. It has no way back, so all of it can be done again: a run that finds it open goes through it once more. */
-import { FailureError } from '../../failure.ts'
+import { FailureError, type Failure } from '../../failure.ts'
 import { backUp } from '../guests/back-up.ts'
 import { printed } from '../host/commands.ts'
 import { conditionOf, doOn, pendingOn, writeNote, type Condition } from './condition.ts'
 import { demand, demandHealthy, demandSpare, stopped } from './gate.ts'
 import { bringBack, clearNode, enterMaintenance, guestsOn } from './guests.ts'
+import { pinNicNames } from './nic-names.ts'
 import type { Note, OpenTurn } from './note.ts'
-import { objectionsTo, oneByOne } from './pending.ts'
+import { bringsKernel, mayRenameNics, objectionsTo, oneByOne } from './pending.ts'
 import { whyNoRestart } from './plan.ts'
 import type { UpkeepRequest } from './request.ts'
-import { isProxmoxNode, placesOf, versionsOn } from './survey.ts'
+import { isProxmoxNode, lacksUpdates, placesOf, versionsOn } from './survey.ts'
 import { isInWindow } from './window.ts'
 
 /** Rented servers test their memory and controllers first. */
@@ -26,6 +27,8 @@ export async function openTurn(request: UpkeepRequest, host: string): Promise<vo
   await demandHealthy(request, host, `it is not safe to begin with ${host}`)
   const { note, boot, failed, busy } = await conditionOf(request, host)
   if (busy.length > 0) throw stopped(`it is not safe to begin with ${host}: ${busy.join('; ')}`)
+  // Before guests are moved, and while deployments can still free the room.
+  if (note.kept !== undefined) await doOn(request, host, 'check_room')
   const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
   await writeNote(request, host, { ...note, turn: { boot, failed, programs, ...guests } })
 }
@@ -51,6 +54,9 @@ async function update(request: UpkeepRequest, host: string, { kept }: Note, turn
     const pending = await pendingOn(request, host, 'kept')
     const objections = objectionsTo(pending, bundle)
     if (objections.length > 0) throw stopped(objections.join('; '))
+    // Before the packages, because anybody may reboot the host afterwards.
+    if (mayRenameNics(pending)) await pinNicNames(request, host)
+    if (bringsKernel(pending)) await doOn(request, host, 'pin')
     // It may have taken HA an hour to move its guests.
     if (turn.managed.length > 0) await demandSpare(request, host)
     for (const name of oneByOne(pending, bundle)) {
@@ -75,6 +81,7 @@ async function restart(request: UpkeepRequest, host: string, before: OpenTurn): 
   const now = await conditionOf(request, host)
   const isLate = unattended && !isInWindow(lab.upkeep?.window, clock.now())
   if (now.restart.length === 0 || isLate || whyNoRestart(request, host, now) !== null) return
+  if (now.newKernel !== null) await pinNicNames(request, host)
   const turn = { ...before, isCleared: true, boot: now.boot, kernel: now.newKernel ?? now.runningKernel }
   if (isProxmoxNode(request, host)) {
     await writeNote(request, host, { ...now.note, turn: { ...before, isCleared: true } })
@@ -126,12 +133,14 @@ async function closeTurn(request: UpkeepRequest, host: string): Promise<Conditio
   const at = request.clock.now()
   const tried = turn?.boot === now.boot ? undefined : turn?.kernel
   const isBad = tried !== undefined && tried !== now.runningKernel
-  if (!isBad && now.isNewestRunning) await doOn(request, host, 'keep_kernel')
+  if (isBad) await doOn(request, host, 'pin')
+  else if (now.isNewestRunning) await doOn(request, host, 'keep_kernel')
   const note = await writeNote(request, host, {
     ...rest,
-    ...(kept === undefined ? {} : { round: kept, updated: at, current: kept }),
+    ...(kept === undefined ? {} : { round: kept, updated: at }),
+    ...(kept === undefined || lacksUpdates(now, rest.held) ? {} : { current: kept }),
     ...(tried === undefined ? {} : { restarted: at }),
-    ...(isBad ? { badKernel: tried } : {}),
+    ...(tried === undefined || !(isBad || now.isNewestRunning) ? {} : { badKernel: isBad ? tried : undefined }),
     restartDue: now.restart.length > 0 && !isBad ? now.boot : undefined,
   })
   await doOn(request, host, 'forget')
@@ -141,11 +150,18 @@ async function closeTurn(request: UpkeepRequest, host: string): Promise<Conditio
       what: `${host} came back with the kernel ${now.runningKernel}, not with ${tried}`,
       where: host,
       now: 'it is healthy, and no other host gets that kernel',
-      next: 'once there is a newer one, run "quorate upkeep --apply --fresh"',
+      next: 'once there is a newer one, run "quorate upkeep --apply --fresh"; to try this one again, add --retry-kernel',
     },
-    4,
+    tried,
   )
 }
 
 /** The turn is over, and the run must not go on. */
-export class BadKernel extends FailureError {}
+export class BadKernel extends FailureError {
+  readonly kernel: string
+
+  constructor(failure: Failure, kernel: string) {
+    super(failure, 4)
+    this.kernel = kernel
+  }
+}

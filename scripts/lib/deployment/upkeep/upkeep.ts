@@ -6,7 +6,7 @@ import { demandSpare } from './gate.ts'
 import { nothingPending } from './pending.ts'
 import { orderOf, planOf, turnOf, whyNoRestart, type Turn } from './plan.ts'
 import type { UpkeepRequest } from './request.ts'
-import { placesOf, survey, versionsOn } from './survey.ts'
+import { lacksUpdates, placesOf, survey, versionsOn, type Surveyed } from './survey.ts'
 import { BadKernel, finishTurn, openTurn } from './turn.ts'
 
 /** What --json prints. */
@@ -45,7 +45,8 @@ export async function upkeep(request: UpkeepRequest): Promise<UpkeepOutcome> {
     if (!(error instanceof FailureError)) throw error
     const open = [...turns.values()].find(({ state }) => state === 'unfinished')?.host
     const now = `the turn of ${open} is not finished, and its guests may be elsewhere or shut down; no other host is touched before it is`
-    return outcome(open === undefined ? error.failure : { ...error.failure, where: open, now }, error.exit)
+    const next = `${error.failure.next}; if a new version rejects a file of the lab, correct it and run "quorate deploy --apply --only ${open}" first`
+    return outcome(open === undefined ? error.failure : { ...error.failure, where: open, now, next }, error.exit)
   }
 }
 
@@ -74,13 +75,19 @@ async function takeTurns(request: UpkeepRequest, turns: Turns): Promise<void> {
   const planned = planOf(request, all, await placesOf(request), clock.now())
   for (const turn of planned)
     if (turn.state !== 'up-to-date' || turns.get(turn.host)?.state !== 'updated') turns.set(turn.host, turn)
+  refuseSources(all)
   refuse(planned)
   if (!request.apply) return
   for (const [index, mine] of all.entries()) {
     const { host, note } = mine
     // Somebody has updated it by hand: the round would wait for it for ever.
     if (mine.packages.length === 0 && note.kept !== undefined)
-      await writeNote(request, host, { ...note, kept: undefined, current: note.kept })
+      await writeNote(request, host, {
+        ...note,
+        kept: undefined,
+        ...(lacksUpdates(mine, mine.held) ? {} : { current: note.kept }),
+      })
+    if (request.only.length === 0 || request.only.includes(host)) await adjustPin(request, mine)
     if (planned[index]?.state === 'up-to-date') continue
     // Guests have moved since, and time has passed.
     const turn = turnOf(request, mine, all, await placesOf(request), clock.now())
@@ -92,17 +99,42 @@ async function takeTurns(request: UpkeepRequest, turns: Turns): Promise<void> {
   }
 }
 
+/** For a kernel that was installed, or booted, without quorate. */
+async function adjustPin(
+  request: UpkeepRequest,
+  { host, newKernel, isNewestRunning, pinOwner, canPin }: Surveyed,
+): Promise<void> {
+  if (newKernel !== null && pinOwner === 'nobody' && canPin) await doOn(request, host, 'pin')
+  else if (isNewestRunning && pinOwner === 'quorate') await doOn(request, host, 'keep_kernel')
+}
+
 async function finished(request: UpkeepRequest, turns: Turns, turn: Turn): Promise<Condition> {
   const { host } = turn
   turns.set(host, { ...turn, state: 'unfinished' })
   const after = await finishTurn(request, host).catch((error: unknown) => {
-    if (error instanceof BadKernel) turns.set(host, { ...turn, state: 'updated' })
+    if (error instanceof BadKernel)
+      turns.set(host, { ...turn, state: 'updated', restart: [], notes: [], failedKernel: error.kernel })
     throw error
   })
   const postponed = after.restart.length === 0 ? null : whyNoRestart(request, host, after)
-  turns.set(host, { ...turn, state: 'updated', restart: after.restart, notes: postponed === null ? [] : [postponed] })
+  const { restart, keptConfigs, caveats } = after
+  const notes = [...(postponed === null ? [] : [postponed]), ...caveats]
+  turns.set(host, { ...turn, state: 'updated', restart, notes, ...(keptConfigs.length === 0 ? {} : { keptConfigs }) })
   request.tell(host, 'is updated, and all is healthy')
   return after
+}
+
+/** No round begins without these hosts, because they would never get its versions. */
+function refuseSources(all: readonly Surveyed[]): void {
+  const failures = all.flatMap(({ sourceError }) => sourceError ?? [])
+  if (failures[0] === undefined) return
+  const hostsWith = (what: string) => failures.filter((each) => each.what === what).map(({ where }) => where)
+  const what = [...new Set(failures.map((each) => each.what))].map((each) => `on ${hostsWith(each).join(', ')} ${each}`)
+  const next = `${[...new Set(failures.map((each) => each.next))].join('; ')}; then run again`
+  throw new FailureError(
+    { ...failures[0], what: what.join('; '), where: failures.map(({ where }) => where).join(', '), next },
+    4,
+  )
 }
 
 function refuse(turns: readonly Turn[]): void {

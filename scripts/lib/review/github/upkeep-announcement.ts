@@ -22,7 +22,9 @@ export function upkeepSummary({ hosts, failure }: UpkeepOutcome, run: string | n
   const blocks = [
     failure === null ? `### Updates are pending on ${plural(due.length, 'host')}` : '### ❌ Updates need a person',
     ...(failure === null ? [] : [failure.what, failure.now, failure.next].map((text) => shortCode(text, 1500))),
-    tableWithin(['host', 'state', 'packages', 'notes'], rows, 40_000, 'host', 'in the artifact "upkeep"'),
+    rows.length === 0
+      ? ''
+      : tableWithin(['host', 'state', 'packages', 'notes'], rows, 40_000, 'host', 'in the artifact "upkeep"'),
     '`npx quorate upkeep --apply` brings them, one host at a time.',
     run === null ? '' : `[Its run](${run}) has the log.`,
   ]
@@ -36,7 +38,7 @@ export async function announceUpkeep(
   { github, repository, author }: Audience,
 ): Promise<string> {
   const { lab, hosts, failure } = outcome
-  if (hosts.length === 0) return 'no host was asked'
+  if (hosts.length === 0 && failure === null) return 'no host was asked'
   const before = await openIssue(github, { repository, author, lab, about: 'upkeep' })
   if (failure === null && !hosts.some(isDue)) {
     if (before === null) return 'all hosts are up to date'
@@ -51,6 +53,7 @@ export async function announceUpkeep(
   return `issue ${number} is ${action}`
 }
 
-function isDue({ state, restart }: Turn): boolean {
-  return restart.length > 0 || (state !== 'up-to-date' && state !== 'updated')
+function isDue({ state, restart, notes, held, keptConfigs, failedKernel }: Turn): boolean {
+  const needsPerson = (held ?? keptConfigs ?? failedKernel) !== undefined || restart.length + notes.length > 0
+  return needsPerson || (state !== 'up-to-date' && state !== 'updated')
 }

@@ -1,5 +1,6 @@
 /** What is pending on the hosts, or what came of it, for a terminal. */
 import { harmless } from '../../definition/shown.ts'
+import type { Update } from '../../deployment/upkeep/pending.ts'
 import type { Turn } from '../../deployment/upkeep/plan.ts'
 import type { UpkeepOutcome } from '../../deployment/upkeep/upkeep.ts'
 import { plural } from '../../plural.ts'
@@ -23,22 +24,31 @@ export function upkeepText({ hosts, failure }: UpkeepOutcome): string {
   return [...lines, ...end, ''].map(harmless).join('\n')
 }
 
-export function headOf({ state, packages, seconds }: Turn): string {
+export function headOf({ state, packages, seconds, held = [] }: Turn): string {
   const security = packages.filter((each) => each.security).length
   const count = packages.length === 0 ? [] : [`${plural(packages.length, 'package')}, ${security} for security`]
-  return [state.replaceAll('-', ' '), ...count, ...(state === 'pending' ? [minutes(seconds)] : [])].join(' · ')
+  const except =
+    held.length === 0 || !['up-to-date', 'updated'].includes(state)
+      ? ''
+      : `, except for ${plural(held.length, 'package')}`
+  return [`${state.replaceAll('-', ' ')}${except}`, ...count, ...(state === 'pending' ? [minutes(seconds)] : [])].join(
+    ' · ',
+  )
 }
 
-export function packageLines({ packages, removed }: Turn): readonly string[] {
+export function packageLines({ packages, removed, held = [] }: Turn): readonly string[] {
+  const describe = ({ name, from, to, security }: Update) =>
+    `${name} ${from ?? 'new'} → ${to}${security ? ' (security)' : ''}`
   return [
-    ...packages.map(
-      ({ name, from, to, security }) => `${name} ${from ?? 'new'} → ${to}${security ? ' (security)' : ''}`,
-    ),
+    ...packages.map(describe),
     ...removed.map((name) => `${name} is removed`),
+    ...held.map(
+      (update) => `${describe(update)} is ${update.reason === 'held' ? 'held by apt-mark' : 'kept back by apt'}`,
+    ),
   ]
 }
 
-export function remarksOn({ state, restart, groups, notes }: Turn): readonly string[] {
+export function remarksOn({ state, restart, groups, notes, keptConfigs = [], failedKernel }: Turn): readonly string[] {
   const thinned = state === 'pending' ? groups.filter(({ before, during }) => during < before) : []
   const away = thinned.map(({ group, before, during, needs }) =>
     needs === 0 ? group : `${group} ${before} → ${during}, needs ${needs}`,
@@ -46,6 +56,8 @@ export function remarksOn({ state, restart, groups, notes }: Turn): readonly str
   return [
     ...(restart.length === 0 ? [] : [`needs a restart: ${restart.join('; ')}`]),
     ...(away.length === 0 ? [] : [`interrupts ${away.join(' · ')}`]),
+    ...(failedKernel === undefined ? [] : [`the kernel ${failedKernel} did not boot: --retry-kernel tries it again`]),
+    ...keptConfigs.map((path) => `dpkg kept ${path.replace(/\.\w+-dist$/, '')}; the package's new version is ${path}`),
     ...notes,
   ]
 }

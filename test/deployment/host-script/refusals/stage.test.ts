@@ -27,8 +27,8 @@ refuses('a generation that exists is not opened again', {
   says: 'state: cannot make generation g1',
 })
 
-refuses('no generation is opened while an update is unfinished', {
-  given: [file(`${stateFolder}/upkeep/note`, '{"turn":{}}\n')],
+refuses('no generation is opened while an update is running', {
+  given: [file(`${stateFolder}/task/log`)],
   call: 'open g1',
   says: 'pending: an update is not finished',
 })

@@ -13,6 +13,8 @@ export interface Found {
   readonly typed: readonly string[]
   /** Of a package with a daemon that starts by default: what it was started with, and what the package's own file is called then. */
   readonly sample: { readonly byHand: string; readonly deployed: string; readonly left: string }
+  /** Its second unit, which the lab does not name: after an installation by hand, and after a deployment. */
+  readonly extra: readonly string[]
   /** How the deployments ended: refused for what is missing; the first; one more; one with a package to install; the third node leaves; one more. */
   readonly exits: readonly (number | null)[]
   readonly why: readonly (string | null)[]
@@ -72,6 +74,8 @@ const sample = {
   deployed: (await sh(one, running)).said.replaceAll('\n', ' '),
   left: (await sh(one, 'ls /etc/sample.conf.*')).said,
 }
+const extraState = 'systemctl is-enabled sample-extra; ls /var/log | grep sample-extra'
+const extra = await Promise.all([another, one].map(async (node) => (await sh(node, extraState)).said))
 await Promise.all(nodes.map((node) => twin.powerOff(node)))
 await Promise.all(nodes.map((node) => twin.powerOn(node)))
 // pmxcfs finds corosync seconds after that runs. No deployment is there to wait for it.
@@ -91,6 +95,7 @@ const all = [refused, first, again, sampled, gone, last]
 const found: Found = {
   typed,
   sample,
+  extra,
   exits: all.map((outcome) => outcome?.exit ?? null),
   why: all.map((outcome) => outcome?.failure?.what ?? null),
   formed,

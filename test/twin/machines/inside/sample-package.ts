@@ -2,10 +2,7 @@
 import type { Edit } from '../../edited-lab.ts'
 
 /** What debhelper writes for a unit (dh_installsystemd). */
-const postinst = `#!/bin/sh
-set -e
-[ "$1" = configure ] || exit 0
-deb-systemd-helper unmask sample.service >/dev/null || true
+const postinst = `deb-systemd-helper unmask sample.service >/dev/null || true
 if deb-systemd-helper --quiet was-enabled sample.service; then deb-systemd-helper enable sample.service >/dev/null || true
 else deb-systemd-helper update-state sample.service >/dev/null || true; fi
 if [ -d /run/systemd/system ]; then
@@ -17,16 +14,24 @@ fi`
 const files = (version: string, daemon: string, after: string) => ({
   'DEBIAN/control': `Package: quorate-sample\nVersion: ${version}\nArchitecture: all\nMaintainer: test <test@example.org>\nDescription: a daemon that starts by default`,
   'DEBIAN/conffiles': '/etc/sample.conf',
-  'DEBIAN/postinst': `${postinst}\n${after}`,
+  'DEBIAN/postinst': [
+    '#!/bin/sh\nset -e\n[ "$1" = configure ] || exit 0',
+    postinst,
+    postinst.replaceAll('sample.service', 'sample-extra.service'),
+    after,
+  ].join('\n'),
   'etc/sample.conf': 'default',
   // Each start is written down, with what it was configured with.
   'usr/sbin/sample': `#!/bin/sh\ncat /etc/sample.conf >>/var/log/sample\n${daemon}`,
   'usr/lib/systemd/system/sample.service':
     '[Unit]\nDescription=Sample\n[Service]\nExecStart=/usr/sbin/sample\n[Install]\nWantedBy=multi-user.target',
+  // No lab names this one.
+  'usr/lib/systemd/system/sample-extra.service':
+    '[Service]\nExecStart=/usr/bin/touch /var/log/sample-extra\n[Install]\nWantedBy=multi-user.target',
 })
 
-/** For the machine's shell. It has no other source of packages from then on. */
-export const sampleArchive = ({ version = '1.0', daemon = 'exec sleep infinity', after = ':' } = {}) =>
+/** A shell script that leaves sample.deb and its index in /srv/archive. */
+export const samplePackage = ({ version = '1.0', daemon = 'exec sleep infinity', after = ':' } = {}) =>
   [
     'set -e; mkdir -p /srv/archive; cd /srv/archive',
     ...Object.entries(files(version, daemon, after)).map(([path, text]) => {
@@ -36,8 +41,15 @@ export const sampleArchive = ({ version = '1.0', daemon = 'exec sleep infinity',
     'chmod 0755 tree/DEBIAN/postinst tree/usr/sbin/sample',
     'dpkg-deb --root-owner-group --build tree sample.deb',
     '{ dpkg-deb -f sample.deb; echo Filename: ./sample.deb; echo Size: $(stat -c %s sample.deb); echo SHA256: $(sha256sum <sample.deb | cut -d" " -f1); } >Packages',
+  ].join('; ')
+
+/** The same, as the machine's only package source. upkeep takes a component that starts with "pve" for Proxmox VE's. */
+export const sampleArchive = (options: Parameters<typeof samplePackage>[0] = {}) =>
+  [
+    samplePackage(options),
+    'install -D -m 0644 Packages dists/local/pve-sample/binary-$(dpkg --print-architecture)/Packages',
     'rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/*',
-    'echo "deb [trusted=yes] copy:/srv/archive ./" >/etc/apt/sources.list.d/archive.list',
+    'echo "deb [trusted=yes] copy:/srv/archive local pve-sample" >/etc/apt/sources.list.d/archive.list',
   ].join('; ')
 
 /** The lab has the daemon on this host, with a configuration of its own. */

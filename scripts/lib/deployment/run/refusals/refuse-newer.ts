@@ -40,6 +40,7 @@ export function newerText(newer: readonly At[]): string {
 export async function refuseNewer(
   facts: ReadonlyMap<string, Facts>,
   { target, apply, report, isInHistory }: Pick<DeployRequest, 'target' | 'apply' | 'report' | 'isInHistory'>,
+  next = '"git pull", then deploy again; to go back on purpose: quorate deploy --apply --at HEAD',
 ): Promise<void> {
   if (isInHistory === undefined) return
   const all = [...facts.values()].map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
@@ -47,7 +48,6 @@ export async function refuseNewer(
   const others = newer.filter(({ host, fact }) => !isHeld(fact, target.hosts[host]))
   if (others.length === 0) return
   const what = newerText(others)
-  const next = '"git pull", then deploy again; to go back on purpose: quorate deploy --apply --at HEAD'
   const where = others.map(({ host }) => host)
   if (apply) throw new FailureError({ what, where: few(where), now: 'nothing was changed on any host', next }, 4)
   report({ kind: 'waiting', detail: `${what}: --apply would not begin (${next})` })

@@ -1,0 +1,116 @@
+/** The lab's choice of Proxmox's package repositories: in apt's files, in a deployment, and as import finds it. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import * as assert from 'uvu/assert'
+import { chooseRepository, findRepositories } from '../../../renderers/proxmox/read/read-repository.ts'
+import type { RunningHost } from '../../../renderers/renderer.ts'
+import type { Event } from '../../../scripts/lib/deployment/event.ts'
+import { closing } from '../../tools/closing.ts'
+import { succeeded } from '../../tools/succeeded.ts'
+import { fileOf, startBench } from '../bench.ts'
+import { failing, file, refusalSuite } from '../host-script/refusals/refusal-cases.ts'
+import { smallRendering, web } from '../labs/small-lab.ts'
+import { call, type LocalHost } from '../local-host.ts'
+import { withoutPackage } from '../without-package.ts'
+
+const { test, refuses } = refusalSuite('package repositories')
+const folder = '/etc/apt/sources.list.d'
+const paid = (product: string, component: string) =>
+  `Types: deb\nURIs: https://enterprise.proxmox.com/debian/${product}\nSuites: trixie\nComponents: ${component}\n`
+const paidPve = paid('pve', 'pve-enterprise')
+const debian = '# Debian\nTypes: deb\nURIs: http://mirror.example.org/debian\nSuites: trixie\nComponents: main\n'
+
+/** What the real apt would read. */
+function listSources({ root }: LocalHost): readonly string[] {
+  const options = [`-oDir::Etc=${root}/etc/apt`, '--no-release-info', '--format=$(SITE) $(RELEASE) $(COMPONENT)']
+  const lines = execFileSync('apt-get', ['indextargets', ...options], { encoding: 'utf8' }).split('\n')
+  return [...new Set(lines.filter((line) => line.includes('proxmox')))].toSorted()
+}
+
+test("the installer's paid sources are switched off, Ceph keeps its release, and it can be undone", async ({
+  host,
+}) => {
+  host.write(`${folder}/pve-enterprise.sources`, `${paidPve}\n`)
+  host.write(`${folder}/ceph.sources`, `${debian}\n${paid('ceph-squid', 'enterprise')}`)
+  const before = listSources(host)
+  await call(host, 'repository', 'no-subscription')
+  assert.equal(listSources(host), [
+    'http://download.proxmox.com/debian/ceph-squid trixie no-subscription',
+    'http://download.proxmox.com/debian/pve trixie pve-no-subscription',
+  ])
+  assert.ok(host.read(`${folder}/ceph.sources`)?.startsWith(debian))
+  assert.is(host.read('/var/lib/quorate/adopted/apt-sources.1/pve-enterprise.sources'), `${paidPve}\n`)
+  await call(host, 'repository', 'enterprise')
+  assert.equal([listSources(host), before.length], [before, 2])
+})
+
+test('a free source that exists is used, in the one-line format too', async ({ host }) => {
+  const free = 'deb http://download.proxmox.com/debian/pve bookworm pve-no-subscription\n'
+  host.write('/etc/apt/sources.list', `# ${free}`)
+  host.write(`${folder}/pve-enterprise.list`, 'deb https://enterprise.proxmox.com/debian/pve bookworm pve-enterprise')
+  await call(host, 'repository', 'no-subscription')
+  assert.equal(listSources(host), ['http://download.proxmox.com/debian/pve bookworm pve-no-subscription'])
+  assert.equal([host.read('/etc/apt/sources.list'), host.read(`${folder}/quorate-proxmox.sources`)], [free, null])
+})
+
+test('a deployment sets the repository before it installs a package, and only if the lab has one', async () => {
+  const lab = { ...smallRendering({ body: 'one' }, {}, ['n1']), packages: 'install' } as const
+  await closing(startBench(lab, 20, [web]), async (bench) => {
+    const source = fileOf(bench, 'n1', `${folder}/pve-enterprise.sources`)
+    mkdirSync(fileOf(bench, 'n1', folder), { recursive: true })
+    writeFileSync(source, paidPve)
+    withoutPackage(bench.lab.folder('n1'), 'web')
+    const chosen = { ...lab, repositories: { n1: 'no-subscription' } }
+    const isAnnounced = () => JSON.stringify(bench.events).includes('switches n1 to the no-subscription')
+    await bench.deploy(lab, { apply: false })
+    assert.not(isAnnounced())
+    await bench.deploy(chosen, { apply: false })
+    assert.equal([isAnnounced(), readFileSync(source, 'utf8')], [true, paidPve])
+    let wasFirst = false
+    const report = (event: Event) => {
+      if ('detail' in event && event.detail.includes('from now on'))
+        wasFirst = !existsSync(fileOf(bench, 'n1', 'usr/sbin/web'))
+    }
+    await succeeded(bench.deploy(chosen, { report }))
+    assert.equal([wasFirst, readFileSync(source, 'utf8')], [true, `Enabled: no\n${paidPve}`])
+  })
+})
+
+test('import takes the repository that all nodes agree on', () => {
+  const free = 'deb http://download.proxmox.com/debian/pve trixie pve-no-subscription # free\n'
+  const node = (list: string, sources: string) =>
+    findRepositories({
+      name: 'pve1',
+      files: { '/etc/apt/sources.list': { text: list }, [`${folder}/a.sources`]: { text: sources } },
+    } as unknown as RunningHost)
+  const [onlyFree, onlyPaid] = [node(free, `${paidPve}Enabled: false\n`), node(`#${free}`, paidPve)]
+  const clusters = [[onlyFree, onlyFree], [onlyPaid], [onlyFree, onlyPaid], [node(free, paidPve)], [node('', debian)]]
+  assert.equal(clusters.map(chooseRepository), ['no-subscription', 'enterprise', null, null, null])
+})
+
+const installed = file(`${folder}/pve-enterprise.sources`, paidPve)
+
+refuses('an unknown repository is refused', {
+  given: [installed],
+  call: 'repository test',
+  says: 'input: a repository is',
+})
+
+refuses('no source is written for a Debian release that is not known', {
+  call: 'repository enterprise',
+  says: 'state: the package sources cannot be read: the Debian release',
+})
+
+refuses('no source is written while apt rejects one', {
+  given: [installed, file(`${folder}/broken.sources`, 'URIs: nothing\n')],
+  call: 'repository no-subscription',
+  says: 'state: apt does not accept the package sources',
+})
+
+refuses('a source is not changed if it cannot be saved', {
+  given: [installed, failing('cp')],
+  call: 'repository no-subscription',
+  says: 'state: cannot write /etc/apt/sources.list.d/pve-enterprise.sources',
+})
+
+test.run()
