@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { run } from '../../scripts/lib/twin/command.ts'
-import { sampleArchive } from '../twin/machines/inside/sample-package.ts'
+import { samplePackage } from '../twin/machines/inside/sample-package.ts'
 import { bootLab, type Nodes } from './harness/nodes.ts'
+import { installersSources } from './harness/package-servers.ts'
 import { story } from './harness/story.ts'
 import { exampleIn, newUser, type User } from './harness/user.ts'
 import { webServer } from './harness/web-server.ts'
@@ -18,6 +19,7 @@ const wiki = `${exampleIn('hosts.md', '# lab/guests/wiki.yaml')}survives: { node
 const app = (memory: string, address: string) =>
   `type: vm\nvmid: 120\nnode: pve3\nmemory: ${memory}\naddresses: { services: ${address} }\ncreate: { storage: images, disk: 4GiB, image: "${cloudImage}" }\n`
 const proxmox = `version: 9
+repository: no-subscription
 datacenter: { bandwidth: 100 }
 storage:
   tank: { zfspool: rpool/data, content: [rootdir] }
@@ -61,6 +63,7 @@ test('three fresh nodes become a cluster, by the commands of docs/new-lab.md', a
   )
   await user.quorate('check')
   nodes = await bootLab(user.lab)
+  for (const node of nodes.names) await nodes.sh(node, installersSources)
   await user.quorate('trust', 4)
   await user.trust(nodes)
   user.commit()
@@ -69,6 +72,11 @@ test('three fresh nodes become a cluster, by the commands of docs/new-lab.md', a
   await user.quorate('status')
   for (const node of nodes.names)
     assert.match(await nodes.sh(node, 'pvecm status'), /Total votes: +3\n[^]*Flags: +Quorate/)
+})
+
+test('upkeep explains the 401 of the paid repositories', async () => {
+  const output = (await user.quorate('upkeep', 4)).output.replaceAll(/\s+/g, ' ')
+  assert.match(output, /pve-enterprise\.sources.* answers 401.* repository: no-subscription/)
 })
 
 test('one deployment creates a container with replication, HA and backups, and a VM', async () => {
@@ -142,9 +150,10 @@ test('a guest that was moved is managed where it is', async () => {
 test('upkeep moves the guest away, updates and reboots its node', async () => {
   const node = await nodeOfWiki('pve2')
   const other = nodes.names.find((name) => name !== node) ?? ''
-  for (const host of nodes.names) await nodes.sh(host, `${sampleArchive()}; apt-get update`)
+  for (const host of nodes.names) await nodes.sh(host, `${samplePackage()}; apt-get update`)
+  assert.match(await nodes.sh(node, 'apt-get indextargets'), '/debian/ceph-squid/dists/trixie/no-subscription/')
   await nodes.sh(node, 'apt-get install -y quorate-sample')
-  await nodes.sh(node, sampleArchive({ version: '2.0', after: 'touch /run/reboot-required' }))
+  await nodes.sh(node, samplePackage({ version: '2.0', after: 'touch /run/reboot-required' }))
   await nodes.sh(node, `pct exec 110 -- sh -c 'rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*'`)
   for (const job of ['110-0', '110-1']) await nodes.until(node, `pvesr run --id ${job}`, 180)
   const { twin } = nodes

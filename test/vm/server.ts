@@ -5,7 +5,7 @@ import { run } from '../../scripts/lib/twin/command.ts'
 import { createDisk, type DiskContents } from './harness/disk.ts'
 import { execute } from './harness/execute.ts'
 import { lateMount } from './harness/late-mount.ts'
-import { nics, startMachine, type Machine } from './harness/machine.ts'
+import { nics, startMachine, type Hardware, type Machine } from './harness/machine.ts'
 import type { Network } from './harness/network.ts'
 
 export const serverName = 'n1'
@@ -21,7 +21,7 @@ iface ${nics.connected} inet static
   gateway ${gatewayAddress}
 `
 
-export type Preinstalled = Pick<DiskContents, 'files' | 'units'>
+export type Preinstalled = Pick<DiskContents, 'files' | 'folders' | 'units'>
 
 export class Server {
   readonly network: Network
@@ -49,6 +49,7 @@ export class Server {
     }
     const { files, dataMount } = lateMount(latePath)
     await createDisk(this.#disk, {
+      ...preinstalled,
       dataMount,
       units: ['networking.service', 'nftables.service', ...preinstalled.units],
       files: {
@@ -65,8 +66,8 @@ export class Server {
   }
 
   /** Resolves when systemd has finished the boot, with or without failed units. */
-  async boot(): Promise<void> {
-    this.#machine = await startMachine({ disk: this.#disk, network: this.network, bootLog: this.bootLog })
+  async boot(hardware: Pick<Hardware, 'nicSlot'> = {}): Promise<void> {
+    this.#machine = await startMachine({ ...hardware, disk: this.#disk, network: this.network, bootLog: this.bootLog })
     await this.console('until systemctl is-system-running | grep -qxE "running|degraded"; do sleep 3; done', 600)
   }
 

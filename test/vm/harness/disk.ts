@@ -8,6 +8,8 @@ import { debianSystem } from './system.ts'
 export interface DiskContents {
   /** Written on top of Debian's files, by absolute path. Scripts are executable, and files named `…_key` are private. */
   readonly files: Readonly<Record<string, string>>
+  /** Folders of this machine that are copied, by their path on the disk. */
+  readonly folders?: Readonly<Record<string, string>>
   /** systemd units to enable. */
   readonly units: readonly string[]
   /** The folder that is on the second partition, and the options of its line in /etc/fstab. */
@@ -30,11 +32,12 @@ const maskedGenerators = Object.fromEntries(
 )
 
 /** Writes a raw image of Debian 13 with GRUB to `path`. */
-export async function createDisk(path: string, { files, units, dataMount }: DiskContents): Promise<void> {
+export async function createDisk(path: string, { files, folders = {}, units, dataMount }: DiskContents): Promise<void> {
   const [root, data] = [`${path}.root`, `${path}.data`]
   try {
     await execute(['cp', '--archive', '--reflink=auto', await debianSystem(), root])
     await writeFiles(root, { ...bootFiles(dataMount), ...maskedGenerators, ...consoleShellFiles, ...files })
+    for (const [to, from] of Object.entries(folders)) await execute(['cp', '--archive', from, join(root, to)])
     await execute(['chroot', root, 'systemctl', 'enable', 'console-shell.service', ...units])
     await writePartitionTable(path)
     await installGrub(path, join(root, 'boot/grub/i386-pc'))

@@ -18,6 +18,8 @@ export interface Hardware {
   readonly network: Network
   /** The kernel's and systemd's console messages are appended to this file. */
   readonly bootLog: string
+  /** The PCI slot of the first NIC; the second is in the next one. In another slot than 3, udev gives them other names. */
+  readonly nicSlot?: number
 }
 
 /** The names of the two NICs in the VM, which follow from their PCI slots. */
@@ -55,16 +57,16 @@ function raisePriority(pid: number): void {
   if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, String(niceness))
 }
 
-function qemuCommand({ disk, network, bootLog }: Hardware): readonly string[] {
+function qemuCommand({ disk, network, bootLog, nicSlot = 3 }: Hardware): readonly string[] {
   return [
     ['qemu-system-x86_64', '-nodefaults', '-display', 'none', '-accel', 'tcg', '-smp', '1', '-m', '1024'],
     // "unsafe" skips fsync on this machine. A killed QEMU has still handed every completed write to the kernel.
     ['-drive', `file=${disk},format=raw,if=none,id=disk,cache=unsafe`],
     ['-device', 'virtio-blk-pci,drive=disk,addr=5,bootindex=0'],
     ['-netdev', `tap,id=connected,ifname=${network.tap},script=no,downscript=no`],
-    ['-device', 'virtio-net-pci,netdev=connected,addr=3,romfile='],
+    ['-device', `virtio-net-pci,netdev=connected,addr=${nicSlot},romfile=`],
     ['-netdev', 'socket,id=unplugged,listen=127.0.0.1:0'],
-    ['-device', 'virtio-net-pci,netdev=unplugged,addr=4,romfile='],
+    ['-device', `virtio-net-pci,netdev=unplugged,addr=${nicSlot + 1},romfile=`],
     ['-device', 'virtio-rng-pci,addr=6'],
     ['-chardev', `file,id=boot,path=${bootLog},append=on`, '-serial', 'chardev:boot'],
     ['-chardev', 'stdio,id=shell,signal=off', '-serial', 'chardev:shell'],
