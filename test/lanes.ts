@@ -38,10 +38,11 @@ const [part = 1, parts = 1] = options.part.split('/').map(Number)
 const bare = join(import.meta.dirname, '../.ci/bare')
 const run = join(import.meta.dirname, 'run.ts')
 
-/** Each takes three minutes or more: after a change of what it is about, and before a release. */
+/** Too slow for every change. Run them after a change to what they cover, and before a release. */
 const long: readonly string[] = [
   'bench/bench',
   'deployment/faults/accidents',
+  'deployment/faults/every-message',
   'deployment/cluster/forming-kills',
   'deployment/cluster/replace-kills',
   'deployment/run/three-hundred',
@@ -52,12 +53,15 @@ const long: readonly string[] = [
   'twin/embedded/corosync-change',
   'twin/machines/faults',
   'twin/machines/fourth-node',
+  'twin/machines/kept-base-and-wiki',
   'twin/machines/kills-everywhere',
   'twin/machines/kills-one-host',
   'twin/machines/lockstep',
   'twin/machines/lockstep-faults',
   'twin/machines/operated',
   'twin/machines/pvecm',
+  'twin/machines/reboot-and-keep',
+  'twin/machines/rollbacks',
   'twin/machines/set-up-by-hand',
   'twin/machines/watched',
   'twin/machines/web-edits',
