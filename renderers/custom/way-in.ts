@@ -103,9 +103,10 @@ function keyProblems({ management: { user } }: Lab, host: Host, files: readonly 
 
 function sshdProblems(lab: Lab, host: Host, files: readonly Placed[]): readonly Finding[] {
   const lines = sshdLines(files.filter(({ kind }) => kind === 'sshd'))
-  return sshdLockOuts(lab, host, lines).map(({ rule, line: { path }, what, help }) =>
-    mistake(rule, placeOf(files, path), `with ${path} sshd on ${host.name} ${what}`, help),
-  )
+  return sshdLockOuts(lab, host, lines).map(({ severity = 'error' as const, rule, line: { path }, what, help }) => ({
+    ...mistake(rule, placeOf(files, path), `with ${path} sshd on ${host.name} ${what}`, help),
+    severity,
+  }))
 }
 
 function firewallProblems({ management }: Lab, host: Host, files: readonly Placed[]): readonly Finding[] {

@@ -28,7 +28,8 @@ export function nodeToNodeLockOuts(lab: Lab, host: Host, lines: readonly SshdLin
   const effect = 'so migration and replication would fail'
   if (listens.length === 0 ? !hasPort22 : open.length === 0) {
     const what = `does not listen on port 22, which Proxmox VE uses between its nodes, ${effect}`
-    return [{ rule: 'sshd-between-nodes', line: first, what, help: 'add "Port 22"' }]
+    // root's own ssh_config may name the other port.
+    return [{ rule: 'sshd-between-nodes', severity: 'warning', line: first, what, help: 'add "Port 22"' }]
   }
   if (listens.length === 0) return []
   return meetingNetworks(lab).flatMap(([network, why]) => {

@@ -10,6 +10,8 @@ export interface LockOut {
   /** What sshd does then, after "sshd on pve1". */
   readonly what: string
   readonly help: string
+  /** Absent: error. */
+  readonly severity?: 'warning'
   /** The network in which sshd has to listen as well. */
   readonly network?: string
 }

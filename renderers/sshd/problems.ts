@@ -52,7 +52,10 @@ function lockOuts(lab: Lab, service: SshdService, host: Host): readonly Finding[
   const text = confText(settings).map(String).join('')
   return sshdLockOuts(lab, host, sshdLines([{ path: confPath, text }])).map((found) => {
     const { at, help } = remedy(lab, found)
-    return mistake(found.rule, at, `sshd on ${host.name} ${found.what}`, help)
+    return {
+      ...mistake(found.rule, at, `sshd on ${host.name} ${found.what}`, help),
+      severity: found.severity ?? 'error',
+    }
   })
 }
 

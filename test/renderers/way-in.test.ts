@@ -30,7 +30,7 @@ const dropIn = '/etc/ssh/sshd_config.d/10-lab.conf'
 
 const sshd: readonly (readonly [what: string, text: string, ports: readonly number[], rules: readonly string[]])[] = [
   ['nothing about it', 'MaxAuthTries 4\n', [2222], []],
-  ['the port', 'Port 2222\n', [2222], []],
+  ['the port, and not that of the other nodes', 'Port 2222\n', [2222], ['sshd-between-nodes']],
   ['another port', 'port 2222\n', [22], ['sshd-port']],
   ['one port of two', 'Port 22\n', [22, 2222], ['sshd-port']],
   ['both ports', 'Port 22\nPort 2222\n', [2222, 22], []],
