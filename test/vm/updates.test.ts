@@ -54,16 +54,16 @@ test('libc6, systemd and the kernel are updated, and the reboot is postponed', a
 test('a power cycle boots the old kernel, and the NIC keeps its name where udev would rename it', async () => {
   await powerCycle({ nicSlot: 7 })
   assert.is(await runningKernel(), oldKernel)
-  assert.equal((await server.console('ls /sys/class/net')).split(/\s+/), [nics.connected, 'ens8', 'lo'])
+  assert.equal((await server.console('cd /sys/class/net; echo en*')).split(' '), [nics.connected, 'ens8'])
   assert.match((await quorate('status')).output, `quorate has pinned the kernel ${oldKernel}`)
 })
 
 test('a kernel that does not boot is reported after a power cycle', async () => {
   await server.console('cd /boot; cp initrd.img-*-cloud-* /root/; truncate -s 1M initrd.img-*-cloud-*; sync')
   const trial = quorate('upkeep', '--apply')
-  const hasPanicked = async () => (await readFile(server.bootLog, 'utf8')).includes('Kernel panic')
-  while (!(await hasPanicked()) && (await Promise.race([trial, sleep(2000, null)])) === null);
-  assert.ok(await hasPanicked(), 'the new kernel was not booted')
+  const isStuck = async () => /Kernel panic|\(initramfs\)/.test(await readFile(server.bootLog, 'utf8'))
+  while (!(await isStuck()) && (await Promise.race([trial, sleep(2000, null)])) === null);
+  assert.ok(await isStuck(), 'the new kernel was not booted')
   await server.cutPower()
   await server.boot()
   const { exit, output } = await trial

@@ -23,7 +23,8 @@ test('no function is called in a way that cannot be seen: by what stands between
     outside.filter((word) => functions.has(word)),
     ['dispatch'],
   )
-  assert.not.match(hostScript, /\beval\b/)
+  // "eval {" is how Perl catches an error.
+  assert.not.match(hostScript, /\beval\b(?! \{)/)
   assert.equal(
     [...new Set(hostScript.match(/^ *"\w+\$\{?\w+/gm)?.map((text) => text.trim()))],
     ['"cluster_$1', '"verb_$verb'],

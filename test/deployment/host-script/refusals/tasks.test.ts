@@ -1,11 +1,11 @@
 /** What the host script refuses when it installs packages, creates guests, runs long commands and generates keys. */
-import { failing, file, folderAt, fullDiskAt, program, refusalSuite, stateFolder } from './refusal-cases.ts'
+import { failing, file, folderAt, fullDiskAt, intercept, program, refusalSuite, stateFolder } from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: packages, guests, tasks and keys')
 
 const packages = `${stateFolder}/packages`
 const script = 'script Og=='
-const idle = failing('systemctl', "'is-active quorate-packages.service'")
+const idle = intercept('systemctl', "'is-active quorate-packages.service'", 'echo inactive; exit 3')
 
 refuses('a second installation does not start while one is running', {
   call: ['packages plan', 'package tinc'],
