@@ -1,6 +1,7 @@
 /** What a renderer is: lab → settings, settings → files and all that has to be known about them, as plain data (JSON). */
 import type { Flow } from './shared/model/flow.ts'
 import type { Id, Json, Lab, PerHost, Place } from './shared/model/lab.ts'
+import type { LabEffect } from './shared/model/lab-effect.ts'
 import type { Reader } from './shared/model/reader.ts'
 import type { Activation, Rollback } from './shared/model/rollback.ts'
 import type { SpecialServices } from './shared/model/special-services.ts'
@@ -14,6 +15,7 @@ export type * from './shared/model/file.ts'
 export * from './shared/model/flow.ts'
 export * from './shared/model/group.ts'
 export * from './shared/model/lab.ts'
+export * from './shared/model/lab-effect.ts'
 export { doubt, mistake, mistakenKey } from './shared/model/mistake.ts'
 export type * from './shared/model/part.ts'
 export type * from './shared/model/reader.ts'
@@ -50,6 +52,12 @@ export interface Renderer<S extends Json = Json> extends SpecialServices<S> {
   transition(before: PerHost<S>, after: PerHost<S>, secrets?: ReadonlySet<Id>, found?: ReadonlySet<string>): Transition
   /** What a step changes on a host besides files and units, and what a rollback cannot undo. Absent: inferred from the step's layer, files and commands. */
   rollback?(activation: Activation<S>): Rollback
+  /** What a change means for guests, data and people. Called with any two labs without errors, whether they run the service or not. */
+  effects?(before: Lab, after: Lab): readonly LabEffect[]
+  /** What is wrong with its secrets, by the size of their values in bytes. */
+  secretProblems?(lab: Lab, sizes: Readonly<Record<Id, number>>): readonly Finding[]
+  /** The service stores the names of its hosts, so none of them can be renamed. */
+  readonly hasNamedMembers?: true
   /** Reads back what running hosts have; loaded when it is asked for. Absent: `quorate import` leaves the service as it is. */
   reader?(): Promise<Reader>
 }

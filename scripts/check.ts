@@ -1,6 +1,7 @@
 /** check: everything that is wrong with a lab, at once. */
 import { existsSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { secretsFile } from './lib/definition/secrets-file.ts'
 import { adviceOn } from './lib/analysis/advice.ts'
 import { evaluate, requirementFindings } from './lib/analysis/evaluate.ts'
 import { renderFolder } from './lib/bundle/lab-rendering.ts'
@@ -54,12 +55,13 @@ async function checked(
   renderers: readonly Renderer[],
   options: CheckOptions,
 ): Promise<Checked> {
-  const { definition, rendering } = await renderFolder(folder, repoRoot, renderers)
+  const { definition, rendering, sources } = await renderFolder(folder, repoRoot, renderers)
   if (definition.lab === null || rendering === null) return { definition, requirements: null, advice: [] }
   const evaluated = evaluate(definition.requirements, definition.lab, rendering, renderers)
   const reports = requirementReports(evaluated, definition.located)
   const findings = [
     ...requirementFindings(evaluated),
+    ...(sources.some(({ path }) => path === secretsFile) ? await secretProblems(definition, rendering, renderers) : []),
     ...(await scheduleProblems(definition.lab, repoRoot)),
     ...(await refusals(definition.lab, rendering, options)),
   ]
@@ -68,6 +70,16 @@ async function checked(
   const isSound = !findings.some(({ severity }) => severity === 'error')
   const advice = isSound ? adviceOn(lab, definition.requirements, renderers).map(definition.located) : []
   return { definition: definition.withFindings(findings), requirements: reports, advice }
+}
+
+async function secretProblems(
+  { lab, secrets }: Definition,
+  rendering: Rendering,
+  renderers: readonly Renderer[],
+): Promise<readonly Finding[]> {
+  const { findUnsetSecrets } = await import('./lib/secrets/audit.ts')
+  const own = lab === null ? [] : renderers.flatMap((renderer) => renderer.secretProblems?.(lab, secrets.sizes) ?? [])
+  return [...findUnsetSecrets(secrets, rendering.secrets), ...own]
 }
 
 async function scheduleProblems({ upkeep }: Lab, repoRoot: string): Promise<readonly Finding[]> {

@@ -1,6 +1,9 @@
 /** `quorate deploy`: brings the hosts to the definition, or says how it would. */
 import { fstatSync } from 'node:fs'
 import { resolve } from 'node:path'
+import type { LabEffect } from '../renderers/renderer.ts'
+import { prepareEffects } from './cli/deploy-effects.ts'
+import { findRenames, renameHosts } from './lib/bundle/renames.ts'
 import { redacting, type RedactingTerminal } from './cli/redacting-terminal.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { deployTarget } from './lib/bundle/revisions/deploy-target.ts'
@@ -60,7 +63,8 @@ export interface DeployOptions extends HostOptions {
 export async function deploy(options: DeployOptions, terminal: Terminal, reach: Reach = overSsh): Promise<Exit> {
   const quiet = redacting(terminal)
   const lab = resolve(options.lab)
-  const { rendering: wanted, git, commit, uncommitted, renderers, again } = await deployTarget(options, quiet)
+  const target = await deployTarget(options, quiet)
+  const { rendering: wanted, git, commit, uncommitted, renderers, again } = target
   const [since, unfinished, head] = await Promise.all([
     sinceDeployed(lab, commit, git),
     git?.unfinished() ?? null,
@@ -83,8 +87,9 @@ export async function deploy(options: DeployOptions, terminal: Terminal, reach: 
     quiet.note(`with --apply it would not start: ${waits.failure?.what}\n`)
   }
   const deployed = since?.deployed ?? null
-  const before =
+  const earlier =
     git === null ? {} : await formerHosts(again, git, { commit: uncommitted ? null : commit, head, deployed })
+  const before = renameHosts(earlier, findRenames(earlier, wanted.hosts))
   const whole = withDeparting(wanted, before)
   const other = unfinished === commit ? null : unfinished
   const rendering =
@@ -96,10 +101,14 @@ export async function deploy(options: DeployOptions, terminal: Terminal, reach: 
   const secrets = await readableSecrets(lab, rendering, options.apply, quiet)
   if (secrets !== null) await keep(secrets, options, quiet)
   const text = deploymentLines({ now: () => Date.now(), groups: process.env['GITHUB_ACTIONS'] === 'true' })
+  const effectsOf = options.apply ? null : await prepareEffects(target, deployed)
+  let effects: readonly LabEffect[] = []
   const plan = (event: Event) => {
-    if (event.kind !== 'planned' || options.json || options.apply) return
+    if (event.kind !== 'planned' || effectsOf === null) return
+    effects = effectsOf(event.rollout)
+    if (options.json) return
     const from = deployed?.slice(0, 7) ?? null
-    const names = { columns: quiet.columns, from, to: commit?.slice(0, 7) ?? null, lines: () => null }
+    const names = { columns: quiet.columns, from, to: commit?.slice(0, 7) ?? null, lines: () => null, effects }
     quiet.out(rolloutText({ kind: 'rollout', rollout: event.rollout }, names))
   }
   let isMarked = unfinished !== null
@@ -111,6 +120,7 @@ export async function deploy(options: DeployOptions, terminal: Terminal, reach: 
     commit,
     reviewed: options.reviewed ?? null,
     ...lastHosts(rendering),
+    relocatesGuests: true,
     formerWays: former,
     holding: holdersIn(before),
     connect,
@@ -140,7 +150,7 @@ export async function deploy(options: DeployOptions, terminal: Terminal, reach: 
   })
   const outcome = git === null || !options.apply ? ended : withHold(ended)
   quiet.note(text.close())
-  print(outcome, options, quiet)
+  print(effects.length === 0 ? outcome : { ...outcome, effects }, options, quiet)
   const only = options.cells.length === 0 ? options.only : Object.keys(rendering.hosts)
   const end = arrival(outcome, { ...options, only }, Object.keys(wanted.hosts))
   quiet.note(await written(git, outcome, end, deployed))

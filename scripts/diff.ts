@@ -23,10 +23,10 @@ export interface DiffOptions extends LabOptions {
 
 /** Prints the changes from the base to the working tree. */
 export async function diff(options: DiffOptions, terminal: Terminal): Promise<Exit> {
-  const { before, after, changes, base, labs, renderers } = await bothSides(options, terminal)
+  const { before, after, changes, base, labs, formerLab, renderers } = await bothSides(options, terminal)
   const diffs = diffChanges(before, after, changes)
   // Without the lab as it was nobody can say what is new.
-  const [old, now] = labs
+  const [old, now] = labs.length === 1 || formerLab === null ? [] : [formerLab, labs[1]]
   const reach = old === undefined || now === undefined ? undefined : reachChange(old, now, renderers)
   if (options.json || options.format === 'json') {
     const since = await sinceDeployed(options.lab, base.commit)

@@ -11,15 +11,15 @@ export async function drift(options: StatusOptions, terminal: Terminal): Promise
   const state = await labState(options, terminal)
   terminal.out(options.json ? `${JSON.stringify(sortedKeys(driftDocument(state)), null, 2)}\n` : driftText(state))
   const states = Object.values(state.hosts)
-  if (states.some(({ drift: files }) => files.length > 0)) return 1
+  if (states.some(({ drift: files, behind }) => files.length > 0 || behind !== undefined)) return 1
   return states.every(({ reachable }) => reachable) ? 0 : 4
 }
 
 /** What --json prints. */
 export function driftDocument({ format, lab, hosts }: LabState) {
-  const entries = Object.entries(hosts).map(([host, { reachable, why, commit, drift: files }]) => [
+  const entries = Object.entries(hosts).map(([host, { reachable, why, commit, behind, drift: files }]) => [
     host,
-    { reachable, why, commit, drift: files },
+    { reachable, why, commit, drift: files, ...(behind === undefined ? {} : { behind }) },
   ])
   return { format, lab, hosts: Object.fromEntries(entries) as Record<string, unknown> }
 }

@@ -1,4 +1,5 @@
 /** `quorate plan`: the rollout that takes the lab from a base revision to what is in the working tree. */
+import { planWithEffects } from './lib/analysis/plan-with-effects.ts'
 import { renamedText } from './lib/analysis/renamed.ts'
 import { bothSides } from './lib/bundle/revisions/both-sides.ts'
 import { currentRevision } from './lib/bundle/revisions/current-revision.ts'
@@ -9,9 +10,6 @@ import { rolloutDocument } from './lib/review/rollout-document.ts'
 import { rolloutMermaid } from './lib/review/markdown/rollout-mermaid.ts'
 import { rolloutText } from './lib/review/text/rollout-text.ts'
 import { neverDeployedText, undeployedText } from './lib/review/text/since-deployed-text.ts'
-import { jumpHosts } from './lib/rollout/planner-options.ts'
-import { plan as planRollout } from './lib/rollout/plan.ts'
-import { withNeededPackages } from './lib/rollout/needed-packages.ts'
 import type { Plan } from './lib/rollout/rollout.ts'
 import { repoRootOf } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
@@ -25,7 +23,8 @@ export interface PlanOptions extends LabOptions {
 
 /** Prints the rollout, or why there is none. 0: it is safe; 4: refused. Throws a FailureError for a lab that cannot be rendered. */
 export async function plan(options: PlanOptions, terminal: Terminal): Promise<Exit> {
-  const { before, after, changes, base, labs, renderers } = await bothSides(options, terminal)
+  const sides = await bothSides(options, terminal)
+  const { before, after, base, labs } = sides
   if (base.note !== null) terminal.note(`${base.note}\n`)
   const [old, now] = labs
   if (old !== undefined && now !== undefined) terminal.note(renamedText(old, now))
@@ -33,16 +32,15 @@ export async function plan(options: PlanOptions, terminal: Terminal): Promise<Ex
     const since = await sinceDeployed(options.lab, base.commit)
     terminal.note(`${neverDeployedText(since)}${undeployedText(since)}`)
   }
-  const planned = planRollout(before, after, changes, renderers, { last: jumpHosts(after) })
-  const result = withNeededPackages(planned, before.hosts, after)
+  const { result, effects } = planWithEffects(sides)
   const text = {
     columns: terminal.columns,
     from: base.commit?.slice(0, 7) ?? null,
     to: await currentRevision(repoRootOf(options.lab)),
     lines: changedLines(before, after),
   }
-  const document = () => rolloutDocument(result, before.hosts, after)
-  terminal.out(printed(result, options, document, () => rolloutText(result, text)))
+  const document = () => rolloutDocument(result, before.hosts, after, effects)
+  terminal.out(printed(result, options, document, () => rolloutText(result, { ...text, effects })))
   return result.kind === 'rollout' ? 0 : 4
 }
 

@@ -14,6 +14,7 @@ import type { Exit } from './lib/failure.ts'
 import { statusText } from './lib/review/text/lab-state-text.ts'
 import { deployedText, unfinishedText } from './lib/review/text/since-deployed-text.ts'
 import { repoRootOf } from './lib/roots.ts'
+import { openHistory } from './cli/history.ts'
 import type { Terminal } from './cli/terminal.ts'
 import type { HostOptions } from './cli/options.ts'
 
@@ -32,7 +33,10 @@ export async function status(options: StatusOptions, terminal: Terminal): Promis
   const document = statusDocument(state, since, unfinished)
   if (options.json) terminal.out(`${JSON.stringify(sortedKeys(document), null, 2)}\n`)
   else {
-    terminal.out(`${statusText(state, Date.now())}${deployedText(since)}${unfinishedText(unfinished)}`)
+    const isAnyBehind = Object.values(state.hosts).some(({ behind }) => behind !== undefined)
+    terminal.out(
+      `${statusText(state, Date.now())}${isAnyBehind ? '' : deployedText(since)}${unfinishedText(unfinished)}`,
+    )
     if (git !== null && head !== null) terminal.out(await newerLine(state, (commit) => git.isIn(commit, head)))
   }
   return Object.values(state.hosts).every(({ reachable }) => reachable) ? 0 : 4
@@ -55,8 +59,12 @@ export async function labState(options: StatusOptions, terminal: Terminal): Prom
   const lab = resolve(options.lab)
   const repoRoot = repoRootOf(lab)
   const report = { note: (text: string) => terminal.note(text), colour: terminal.colour, warnings: false }
-  const rendering = await requireRendering(lab, repoRoot, await loadRenderers(repoRoot), report)
+  const renderers = await loadRenderers(repoRoot)
+  const [history, rendering] = await Promise.all([
+    openHistory(lab, renderers),
+    requireRendering(lab, repoRoot, renderers, report),
+  ])
   refuseUnknownHosts(rendering, options.host, '--host')
   const connect = await access(waysTo(rendering, {}), { ...options, lab }, process.env['SSH_AUTH_SOCK'])
-  return stateOfLab(rendering, options.host, connect)
+  return stateOfLab(rendering, options.host, connect, history)
 }

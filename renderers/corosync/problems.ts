@@ -2,7 +2,7 @@ import { doubt, hostPlace, mistake, mistakenKey, serviceOf, servicePlace, type F
 import { unknownHost, unknownNetwork } from '../shared/unknown-name.ts'
 import { deviceProblems } from './device-problems.ts'
 import { pingProblems } from './pings.ts'
-import { linksOf, nodesOf } from './settings.ts'
+import { linksOf, nodesOf, tokenOf } from './settings.ts'
 import type { CorosyncService } from './schema.ts'
 
 /** What corosync -t does not find, or finds on the host only: networks, votes, numbers, two-node clusters. */
@@ -17,6 +17,7 @@ export function problems(lab: Lab): readonly Finding[] {
     ...votes(lab, service),
     ...deviceProblems(lab, service.device, cluster, counts, service.twoNode === true),
     ...timers(service),
+    ...retransmitTimer(service, cluster.length),
     ...pingProblems(lab, service),
   ]
 }
@@ -137,4 +138,14 @@ function timers(service: CorosyncService): readonly Finding[] {
       `set it to ${Math.ceil(token * 1.2)} or leave it out`,
     ),
   ]
+}
+
+/** corosync refuses a retransmit timeout of less than 30 ms, which it derives from these two (corosync.conf(5)). */
+function retransmitTimer(service: CorosyncService, nodeCount: number): readonly Finding[] {
+  const { token = 3000, retransmits = 4 } = service
+  const missing = Math.ceil(30 * (retransmits + 0.2) - 1e-6) - tokenOf(service, nodeCount)
+  if (missing <= 0) return []
+  const at = servicePlace('corosync', service.token === undefined ? 'retransmits' : 'token')
+  const message = `corosync refuses a token of ${token} ms with ${retransmits} retransmits, because each needs 30 ms`
+  return [mistake('token-too-short', at, message, `write  token: ${token + missing}  or more`)]
 }

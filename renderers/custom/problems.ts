@@ -8,6 +8,7 @@ import {
   type Host,
   type Lab,
   unknownHosts,
+  unsaidRelease,
 } from '../renderer.ts'
 import { nearest } from '../shared/nearest.ts'
 import { unknownMembers } from '../shared/unknown-name.ts'
@@ -24,6 +25,7 @@ export function problems(lab: Lab): readonly Finding[] {
     ...Object.entries(service).flatMap(([name, item]) => [
       ...unknownMembers(lab, item.hosts, servicePlace('custom', name, 'hosts')),
       ...files(lab, name, item),
+      ...unread(lab, name, item),
       ...patterns(name, item),
     ]),
     ...twice(lab, service),
@@ -44,10 +46,27 @@ function files(lab: Lab, name: string, item: AskedItem): readonly Finding[] {
       const source = sourceOf(lab, host, pathOf(asked))
       if (source === null || searched.has(source)) continue
       searched.add(source)
-      const found = openSecret(lab, source, pathOf(asked), at)
+      const found = openSecret(lab, source, pathOf(asked), at) ?? mergeConflict(lab, source, at)
       if (found !== null) return [found]
     }
     return []
+  })
+}
+
+/** By path: the first release of Debian that does not read the file, and the file that it reads instead. */
+const retiredFiles = new Map([
+  ['/etc/ntp.conf', { since: 12, instead: '/etc/ntpsec/ntp.conf' }],
+  ['/etc/sysctl.conf', { since: 13, instead: '/etc/sysctl.d/60-lab.conf' }],
+])
+
+function unread(lab: Lab, name: string, item: AskedItem): readonly Finding[] {
+  return item.files.flatMap((asked, index) => {
+    const retired = retiredFiles.get(pathOf(asked))
+    if (retired === undefined) return []
+    const host = hostsOf(lab, item.hosts).find(({ debian = unsaidRelease }) => debian >= retired.since)
+    if (host === undefined) return []
+    const message = `Debian ${host.debian ?? unsaidRelease}, which ${host.name} runs, does not read ${pathOf(asked)} at boot`
+    return [doubt('file-not-read', servicePlace('custom', name, 'files', index), message, `use ${retired.instead}`)]
   })
 }
 
@@ -106,6 +125,12 @@ function openSecret(lab: Lab, source: string, path: string, at: Finding['at']): 
   const message = `line ${line} of lab/files/${source} looks like a secret in clear: git keeps it, and comparisons show it`
   const help = `name it here, { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${source.replace(/\.njk$/, '')}.njk, and set its value: quorate secrets set custom.ITEM.password`
   return doubt('secret-in-file', at, message, help)
+}
+
+function mergeConflict(lab: Lab, source: string, at: Finding['at']): Finding | null {
+  if (!/^<{7} [^]*^>{7} /m.test(lab.files[source] ?? '')) return null
+  const help = 'keep one side, and remove the three marker lines'
+  return doubt('merge-conflict', at, `git left a merge conflict in lab/files/${source}`, help)
 }
 
 /** Patterns that are no regular expressions would be found on the host only. */

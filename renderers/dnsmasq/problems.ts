@@ -2,6 +2,7 @@ import { nodeInterface } from '../shared/network/node-interface.ts'
 import {
   doubt,
   hostPlace,
+  labFile,
   mistake,
   mistakenKey,
   serviceOf,
@@ -23,12 +24,23 @@ export function problems(lab: Lab): readonly Finding[] {
   const network = lab.networks[service.network]
   if (network === undefined) return [unknownNetwork(lab, service.network, servicePlace('dnsmasq', 'network'))]
   return [
+    ...publicDomain(lab),
     ...options(service),
     ...servers(lab, service),
     ...upstream(service),
     ...ranges(lab, service),
     ...reservations(lab, service),
   ]
+}
+
+/** A domain that somebody may have registered, and not a subdomain of it. */
+const registered = /^[^.]+\.(?:(?:ac|co|com|net|org)\.[a-z]{2}|[^.]+)$/
+const privateEnding = /\.(?:arpa|corp|example|home|internal|intranet|invalid|lab|lan|local|localdomain|private|test)$/
+
+function publicDomain({ domain }: Lab): readonly Finding[] {
+  if (domain === null || !registered.test(domain) || privateEnding.test(domain)) return []
+  const message = `dnsmasq answers for all of ${domain}, so public names such as www.${domain} do not resolve in the lab`
+  return [doubt('public-domain', { file: labFile, path: ['domain'] }, message, `write  domain: lab.${domain}`)]
 }
 
 /** What the lab says itself; and quorate asks every server at port 53. */

@@ -28,6 +28,7 @@ import { listens } from '../shared/network/listens.ts'
 
 export const etcd: Renderer<EtcdSettings> = {
   service: 'etcd',
+  hasNamedMembers: true,
   version: 1,
   schema,
   problems,

@@ -22,6 +22,7 @@ import { transition } from './transition.ts'
 
 export const k3s: Renderer<K3sSettings> = {
   service: 'k3s',
+  hasNamedMembers: true,
   version: 1,
   schema,
   problems,

@@ -31,6 +31,7 @@ export function problems(lab: Lab): readonly Finding[] {
     ...both(servers, hostsOf(lab, agents)),
     ...apart(servers, service),
     ...ranges(lab, service),
+    ...containers([...servers, ...hostsOf(lab, agents)]),
   ]
 }
 
@@ -109,4 +110,14 @@ function ranges(lab: Lab, service: K3sService): readonly Finding[] {
 
 function baseOf(subnet: string): string {
   return subnet.split('/')[0] ?? ''
+}
+
+/** quorate creates unprivileged containers. */
+function containers(hosts: readonly Host[]): readonly Finding[] {
+  return hosts
+    .filter(({ guest }) => guest?.type === 'lxc' && guest.create !== undefined)
+    .map((host) => {
+      const message = `${host.name} is an unprivileged container, in which k3s does not start without manual changes`
+      return doubt('k3s-in-container', hostPlace(host, 'type'), message, 'use a VM:  type: vm')
+    })
 }

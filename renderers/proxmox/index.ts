@@ -11,7 +11,8 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
-import { backupAdvice, backupProblems } from './ha/backup-problems.ts'
+import { effects } from './effects/effects.ts'
+import { backupAdvice, backupKeyProblems, backupProblems } from './ha/backup-problems.ts'
 import { failover } from './ha/failover.ts'
 import { guestFile, haFiles, sharedFiles } from './files.ts'
 import { homeOf, partOf } from './guests/guest-part.ts'
@@ -57,6 +58,8 @@ export const proxmox: Renderer<ProxmoxSettings> = {
   groups,
   transition: (before, after) => storageTransition(before, after) ?? guestTransition(before, after),
   rollback: guestRollback,
+  effects,
+  secretProblems: backupKeyProblems,
   failover,
   checks: { users },
   reader: async () => (await import('./read/read.ts')).reader,

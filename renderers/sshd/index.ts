@@ -16,12 +16,14 @@ import { unitActive } from '../shared/units/unit-active.ts'
 import { unitDropIn } from '../shared/units/unit-drop-in.ts'
 import authorizedKeys from './authorized_keys.njk'
 import { confPath, confText, keysFolder } from './conf.ts'
+import { effects } from './effects.ts'
 import { problems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import { settings, type SshdSettings } from './settings.ts'
 
 export const sshd: Renderer<SshdSettings> = {
   service: 'sshd',
+  effects,
   version: 1,
   schema,
   problems,

@@ -13,13 +13,16 @@ import { nameProblems } from './name-problems.ts'
 import type { WireguardService } from './schema.ts'
 import { endpointFor, highestId, settings } from './settings.ts'
 
+/** IPv4, UDP and WireGuard's own. */
+const headerBytes = 60
+
 export function problems(lab: Lab): readonly Finding[] {
   const service = serviceOf<WireguardService>(lab, 'wireguard')
   if (service === null) return uncarried(lab, 'wireguard', [])
   const names = Object.keys(service.networks)
   const found = [
     ...wayProblems(lab, 'wireguard', service.over, servicePlace('wireguard', 'over')),
-    ...names.flatMap((name) => carrierProblems(lab, 'wireguard', name, service.over)),
+    ...names.flatMap((name) => carrierProblems(lab, 'wireguard', name, service.over, headerBytes)),
     ...uncarried(lab, 'wireguard', names),
   ]
   if (found.some(({ severity }) => severity === 'error')) return found

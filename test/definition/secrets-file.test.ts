@@ -17,7 +17,7 @@ function of(text: string): Readonly<Record<string, string>> {
 }
 
 test('without a secrets.yaml there is no fingerprint', () => {
-  assert.equal(encryptedSecrets(undefined), { fingerprints: {}, sizes: {}, findings: [] })
+  assert.equal(encryptedSecrets(undefined), { fingerprints: {}, sizes: {}, wrappedKeys: [], findings: [] })
 })
 
 test('every ciphertext has one, by the keys on the way to it; metadata is no secret', () => {

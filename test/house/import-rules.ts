@@ -33,6 +33,7 @@ const deploymentRooms = [
   'run',
   'restore',
   'upkeep',
+  'relocation',
 ]
 
 /** Each outside system is imported in one place. */

@@ -2,10 +2,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { planEdit } from '../review/everyday-lab.ts'
 import { courseOf, settings, type Course } from './courses.ts'
 import { journey } from './journey.ts'
 import type { LabFiles } from './lab-files.ts'
-import { renderingOf, stateOf } from './state.ts'
+import { renderingOf, soundState, stateOf } from './state.ts'
 
 /** What no host hears of: it is for people, for quorate failures, keep and upkeep, and for rehearsals. */
 const quiet = [
@@ -82,6 +83,29 @@ test('each makes a difference to a host, but for those that are about no host', 
     [],
     'choose values that make one in test/keys/*.yaml, or add the key to those that no host hears of',
   )
+})
+
+/** They describe the lab for people, for "quorate failures" and for rehearsals, or say what "quorate keep" saves. Requirements are checked, and change no host. */
+// prettier-ignore
+const documentation = [
+  'lab.format', 'lab.title', 'lab.keep', 'lab.keep.hours', 'lab.keep.copies', 'networks.NAME.title', 'nodes.title', 'nodes.memory',
+  'nodes.addresses.NAME.line', 'nodes.addresses.NAME.line.latency', 'nodes.addresses.NAME.line.loss', 'guests.title', 'guests.work', 'guests.memory',
+  'guests.tags', 'custom.NAME.title', 'proxmox.storage.NAME.existing', 'proxmox.ha.resources', 'proxmox.ha.resources.NAME.storage',
+]
+
+test('a change of each gives a step, an effect or a warning, except for those that are documentation', () => {
+  const isSilent = ({ set, changed, without }: Course) => {
+    const other = [changed, without].find((files) => files !== null && !isDeepStrictEqual(files, set)) ?? null
+    if (other === null) return false
+    const { result, effects } = planEdit(set, other)
+    const isWarned = soundState(other).warnings.some((warning) => !soundState(set).warnings.includes(warning))
+    if (result.kind === 'refused' || effects.length > 0 || isWarned) return false
+    return result.rollout.waves.length === 0 && result.rollout.byHand === undefined
+  }
+  const silent = all
+    .filter((course) => !course.key.startsWith('requirements.') && isSilent(course))
+    .map(({ key }) => key)
+  assert.equal(silent, documentation)
 })
 
 test.run()

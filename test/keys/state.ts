@@ -1,12 +1,13 @@
 /** What check says of a lab, and what its hosts would hold. */
 import { renderers } from '../../renderers/index.ts'
+import type { Lab } from '../../renderers/renderer.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { define } from '../../scripts/lib/definition/definition.ts'
 import { sourcesOf, type LabFiles } from './lab-files.ts'
 
 export type State =
-  | { readonly kind: 'sound'; readonly rendering: Rendering }
+  | { readonly kind: 'sound'; readonly lab: Lab; readonly rendering: Rendering; readonly warnings: readonly string[] }
   /** `mistakes`: what is wrong, and what to do. */
   | { readonly kind: 'broken'; readonly mistakes: readonly string[] }
 
@@ -23,8 +24,12 @@ export function isSound(files: LabFiles): boolean {
 }
 
 export function renderingOf(files: LabFiles): Rendering {
+  return soundState(files).rendering
+}
+
+export function soundState(files: LabFiles): Extract<State, { kind: 'sound' }> {
   const state = stateOf(files)
-  if (state.kind === 'sound') return state.rendering
+  if (state.kind === 'sound') return state
   throw new Error(state.mistakes.join('\n'))
 }
 
@@ -37,5 +42,7 @@ function judge(files: LabFiles): State {
   }
   const { rendering, findings } = renderLab(lab, renderers, {})
   const errors = findings.filter(({ severity }) => severity === 'error')
-  return errors.length > 0 ? { kind: 'broken', mistakes: errors.map(said) } : { kind: 'sound', rendering }
+  return errors.length > 0
+    ? { kind: 'broken', mistakes: errors.map(said) }
+    : { kind: 'sound', lab, rendering, warnings: problems.map(said) }
 }

@@ -18,7 +18,7 @@ export function commentPage(markdown: string): string {
     code { font: 12px 'Liberation Mono', monospace; background: #818b981f; padding: 2px 5px; border-radius: 6px }
     pre { font: 12px/1.45 'Liberation Mono', monospace; background: #f6f8fa; padding: 12px; border-radius: 6px }
     .added { background: #dafbe1; color: #116329 } .removed { background: #ffebe9; color: #82071e }
-    a { color: #0969da }`,
+    a { color: #0969da } li p { margin: 0 }`,
   )
 }
 

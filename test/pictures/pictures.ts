@@ -1,7 +1,7 @@
 /**
  * Draws docs/pictures/ from what quorate prints and writes now: npm run pictures, with Debian's chromium, fonts-dejavu-core, fonts-liberation and
  * fonts-noto-color-emoji. Look at each before you commit it.
- * Nothing in them is drawn by hand: the comment is one of the reviews that tests know, the rest are runs of the command line.
+ * Nothing in them is drawn by hand: the comment is for an edit of a lab that tests know, the rest are runs of the command line.
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,7 +12,8 @@ import { commentBody } from '../../scripts/lib/review/markdown/comment.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { run } from '../../scripts/quorate.ts'
 import { temporaryRepository } from '../bundle/temporary-repository.ts'
-import { reviews } from '../review/reviews.ts'
+import { merged } from '../keys/lab-files.ts'
+import { docker, everydayLab, reviewEdit } from '../review/everyday-lab.ts'
 import { commentPage, terminalPage } from './frames.ts'
 import { byHand } from '../tools/paper.ts'
 
@@ -31,12 +32,23 @@ async function printed(...args: readonly string[]): Promise<string> {
   return text
 }
 
-/** A review that tests know, without what they put in to see it escaped. */
-async function comment(): Promise<string> {
-  const review = await reviews['smaller-packets']!()
-  const changes = review.changes === null ? null : { ...review.changes, sinceDeployed: null }
-  const plain = JSON.parse(JSON.stringify({ ...review, changes }).replaceAll(' <@x>', '')) as typeof review
-  return commentPage(commentBody(plain, null))
+/** Three everyday edits in one pull request. */
+function comment(): string {
+  const addresses = { lan: { address: '192.0.2.112', gateway: '192.0.2.1' } }
+  const edits = {
+    [docker]: { memory: '8GiB' },
+    'guests/db.yaml': {
+      type: 'lxc',
+      vmid: 112,
+      node: 'pve3',
+      addresses,
+      create: {},
+      survives: { node: '15m' },
+      backup: 'daily',
+    },
+    'services/firewall.yaml': { flows: { web: { from: ['anywhere'], to: ['pve1'], tcp: [443] } } },
+  }
+  return commentPage(commentBody(reviewEdit(everydayLab, merged(everydayLab, edits)), null))
 }
 
 /** The plan for smaller packets in the VPN that carries the votes of the example lab. */
@@ -83,7 +95,7 @@ const folder = mkdtempSync(join(tmpdir(), 'quorate-pictures-'))
 const args = process.getuid?.() === 0 ? ['--no-sandbox'] : []
 const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args })
 try {
-  await draw(browser, 'comment.png', await comment())
+  await draw(browser, 'comment.png', comment())
   await draw(browser, 'plan.png', await plan())
   await printed('site', '--lab', join(packageRoot, 'lab'), '--out', join(folder, 'site'))
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 }, colorScheme: 'light' })

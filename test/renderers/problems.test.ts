@@ -8,6 +8,8 @@ import { renderers } from '../../renderers/index.ts'
 import type { Finding, Json, Lab } from '../../renderers/renderer.ts'
 import { tincName } from '../../renderers/tinc/name.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
+import { soundState } from '../keys/state.ts'
+import { everydayLab } from '../review/everyday-lab.ts'
 import { changed } from './changed.ts'
 import { labIn } from './lab-folder.ts'
 
@@ -25,7 +27,8 @@ const visited = await labIn('visited')
 function findings(service: string, lab: Lab): readonly Finding[] {
   const renderer = renderers.find((one) => one.service === service)
   const missed = lab.services[service] === undefined ? renderer?.missed?.(lab) : undefined
-  return [...(renderer?.problems(lab) ?? []), ...(renderer?.advice?.(lab) ?? []), ...(missed ?? [])]
+  const ofSecrets = renderer?.secretProblems?.(lab, { 'proxmox.storage.safe.key': 32 }) ?? []
+  return [...(renderer?.problems(lab) ?? []), ...(renderer?.advice?.(lab) ?? []), ...(missed ?? []), ...ofSecrets]
 }
 
 for (const { service, problems } of renderers) {
@@ -95,6 +98,10 @@ const hidden = changed(
 const forwarding = '/etc/sysctl.d/60-forwarding.conf'
 
 const tunnel = await labIn('tunnel')
+
+const { lab: everyday } = soundState(everydayLab)
+const conflicted = changed(everyday, ['files'], { 'nodes/etc/motd': '<<<<<<< HEAD\na\n=======\nb\n>>>>>>> main\n' })
+const ownItem = (path: string) => ({ title: 'Own', hosts: ['nodes'], layer: 'router', files: [path] })
 
 const planted: readonly Planted[] = [
   ['port-not-made', 'interfaces', example, ['hosts', 'pve1', 'addresses', 'public', 'port'], 'bond0', /loses this net/],
@@ -1010,6 +1017,30 @@ const planted: readonly Planted[] = [
   ],
   ['content-of-backups', 'proxmox', office, pve('storage', 'safe'), { pbs: {}, content: ['iso'] }, /leave out "iso"/],
   ['storage-without-disks', 'proxmox', making, madeOf('files1', 'storage'), 'local', /holds no disks of containers/],
+  ['token-too-short', 'corosync', pair, services('corosync', 'token'), 100, /each needs 30 ms/],
+  ['public-domain', 'dnsmasq', example, ['domain'], 'example.com', /www\.example\.com/],
+  ['no-route', 'interfaces', example, ['hosts', 'pve2', 'addresses', 'public', 'gateways'], [], /cannot reach pve1/],
+  ['mtu-too-large', 'tinc', example, ['networks', 'cluster', 'mtu'], 9000, /do not fit through "public"/],
+  ['mount-on-system', 'proxmox', making, madeOf('files1', 'mounts'), { '/proc': { diskGiB: 1 } }, /from starting/],
+  ['no-effect', 'proxmox', livingFiles, madeOf('files1'), { order: 1 }, /HA decides/],
+  [
+    'guest-without-gateway',
+    'proxmox',
+    everyday,
+    ['hosts', 'wiki', 'addresses', 'lan', 'gateways'],
+    [],
+    /no default route/,
+  ],
+  ['file-not-read', 'custom', everyday, services('custom'), { own: ownItem('/etc/sysctl.conf') }, /Debian 13/],
+  ['merge-conflict', 'custom', conflicted, services('custom'), { own: ownItem('/etc/motd') }, /git left/],
+  [
+    'backup-key-invalid',
+    'proxmox',
+    everyday,
+    pve('storage', 'safe'),
+    { pbs: { encrypted: true }, content: ['backup'] },
+    /too short/,
+  ],
 ]
 
 for (const [rule, service, lab, path, value, message] of planted) {

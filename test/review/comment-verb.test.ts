@@ -148,7 +148,7 @@ test('its comment is found on the third page, and is by whom the token belongs t
   github.comments.push(old)
   await called(context)
   assert.is(github.comments.length, 251)
-  assert.match(old.body, 'nothing changes on the hosts')
+  assert.match(old.body, 'Nothing changes on the hosts.')
   assert.is(github.asked.filter((what) => what === 'GET /repos/o/r/issues/5/comments').length, 3)
 })
 
@@ -192,7 +192,7 @@ test('code that changes is named as GitHub lists it, whatever the review that it
   )
   await called(context)
   const body = github.comments[0]?.body ?? ''
-  assert.match(body, /^### ⚠️ .*, changes code too/m)
+  assert.match(body, /^### ⚠️ .*\. Changes code too/m)
   assert.match(body, /^> `renderers\/index\.ts` · `renderers\/plan\.ts` · `scripts\/plan\.ts`$/m)
   await leave(folder, 'errors')
   await called(context)
@@ -220,7 +220,7 @@ test('with --dry-run the comment is printed, nobody is asked, and no token is ne
   await leave(folder, 'smaller-packets')
   const call = { options: { dryRun: true }, environment: { GITHUB_TOKEN: '' }, event: followingEvent(head) }
   const { out } = await called(context, call)
-  assert.match(out, /^<!-- quorate review of example -->\n.*\n### ✅ 3 files on 3 hosts/)
+  assert.match(out, /^<!-- quorate review of example -->\n.*\n### ✅ Configures tinc on 3 hosts/)
   assertContract('comment', JSON.parse((await called(context, { options: { dryRun: true, json: true } })).out))
   assert.equal(github.asked, [])
 })
@@ -241,7 +241,7 @@ test('later steps of a job are told the verdict and how many hosts change, and w
     )
   }
   await leave(context.folder, 'nothing')
-  assert.equal(await outputs(), { verdict: '✅ nothing changes on the hosts', stop: 'false', hosts: '0', url: '' })
+  assert.equal(await outputs(), { verdict: '✅ Nothing changes on the hosts.', stop: 'false', hosts: '0', url: '' })
   await leave(context.folder, 'router-id-refused')
   const { verdict, ...others } = await outputs()
   assert.match(verdict ?? '', /^❌ 3 files on 3 hosts/)

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { defineEffect } from '../../renderers/renderer.ts'
 import type { FileDiff } from '../../scripts/lib/bundle/diff.ts'
 import { commentBody, mostCharacters, type Review } from '../../scripts/lib/review/markdown/comment.ts'
 import { rendering } from '../rollout/sketch.ts'
@@ -13,7 +14,7 @@ import { runs } from '../tools/cases.ts'
 /** Without what changes with every letter of the configuration. */
 function undigested(text: string): string {
   return text
-    .replace(/^(#### Rollout) `[0-9a-f]{8}`/m, '$1 `DIGEST`')
+    .replace(/(<summary>Rollout) [0-9a-f]{8}/, '$1 DIGEST')
     .replace(/^<!-- [0-9a-f]{64} since/m, '<!-- STATE since')
 }
 
@@ -116,6 +117,9 @@ const anyReview: fc.Arbitrary<Review> = fc
         })),
       },
     ])
+    const effects = sentences.map((text, index) => {
+      return defineEffect(text, 'loss', subjects[index] ?? 'Stops', interrupts[index] ?? 'guest')(text, `Run: ${text}`)
+    })
     const refusals = diffs.map(({ hosts, part }) => ({
       group: null,
       service: part,
@@ -138,7 +142,7 @@ const anyReview: fc.Arbitrary<Review> = fc
       },
       plan: isRefused
         ? { kind: 'refused', refusals }
-        : { kind: 'rollout', rollout: { format: 1, digest: 'f'.repeat(64), lab: 'x', waves } },
+        : { kind: 'rollout', rollout: { format: 1, digest: 'f'.repeat(64), lab: 'x', waves }, effects },
       rehearsal: { ...broken, violations: sentences, notRehearsed: sentences },
     }
   })
@@ -166,13 +170,13 @@ test('a change of two thousand hosts fits: hosts are counted, and what is left o
   })
   const body = commentBody(reviewOf(side('old'), side('new')), null)
   assertWhole(body)
-  assert.match(body, /^### ✅ 4000 files on 2000 hosts: 4000 changed, in 4000 steps, safe/m)
+  assert.match(body, /^### ✅ Configures .* on 2000 hosts\./m)
   assert.match(body, /`host0023`\*\* and 1,976 more hosts &nbsp; `\/etc\/motd` \+1 −1/)
   assert.match(
     body,
     /… and 1,\d{3} more files on 1,\d{3} hosts: in the \[artifact\]\(https:\/\/github\.example\/o\/r\/actions\/runs\/7\)/,
   )
-  assert.match(body, /^\| 1–4000 \| `2000 hosts` \| `motd, own: 4000 files` \|/m)
+  assert.match(body, /^\| 1–4000 \| 2000 hosts \| `motd, own: 4000 files` \|/m)
 })
 
 test('a very long line and a very long difference are shortened, and say so', () => {
@@ -197,11 +201,24 @@ test('a very long line and a very long difference are shortened, and say so', ()
 
 test('the riskiest change comes first: votes, then the way in, then what is away, then the layer', async () => {
   const body = commentBody(await reviews['smaller-packets']!(), null)
-  const changes = body.slice(body.indexOf('#### Changes'))
+  const changes = body.slice(body.indexOf('<summary>3 files'))
   const warned = changes.split('\n').filter((line) => line.startsWith('**`'))
   const order = warned.map((line) => (line.includes('⚠️') ? 'risky' : 'quiet'))
   assert.ok(order.includes('risky'))
   assert.equal(order, order.toSorted().toReversed())
+})
+
+test('a change that differs between hosts only in a hash is shown once, and own scripts by name only', () => {
+  const diff = (host: string, path: string, kind: FileDiff['kind'], line: string): FileDiff => {
+    return { hosts: [host], path, service: 's', part: 'p', kind, added: 1, removed: 0, hunks: `+${line}\n`, notes: [] }
+  }
+  const diffs = [
+    ...['a', 'b'].map((host) => diff(host, '/etc/rules', 'changed', `comment "${host.repeat(16)}"`)),
+    diff('a', '/usr/local/sbin/quorate-health', 'new', 'import json'),
+  ]
+  const body = commentBody({ ...nothingKnown, changes: { base: null, changes: [], diffs, sinceDeployed: null } }, null)
+  assert.equal(body.match(/.*\/etc\/rules`/g), ['**`a`** · **`b`** &nbsp; `/etc/rules`'])
+  assert.match(body, /^(?![^]*import json)[^]*quorate-health/)
 })
 
 test('what the rehearsal found against the rollout is there without a click', async () => {

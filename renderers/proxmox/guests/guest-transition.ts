@@ -13,7 +13,7 @@ export function guestTransition(before: PerHost<ProxmoxSettings>, after: PerHost
   })
   const smaller = pairs.flatMap(([was, is]) => smallerDisks(was, is))[0]
   if (smaller !== undefined) return smaller
-  const changed = pairs.filter(([was, is]) => was.lines.join() !== is.lines.join())
+  const changed = pairs.filter(([was, is]) => was.lines.join() !== is.lines.join() || was.path !== is.path)
   const effectsOn = (node: string) =>
     Object.fromEntries(
       changed.flatMap(([was, is]) => (homeOf(is) === node ? [[partOf(is), effectOf(was, is)] as const] : [])),

@@ -1,6 +1,7 @@
 /** What a guest's "create" says that nobody could carry out. */
 import { hostPlace, mistake, mistakenKey, serviceOf, type Finding, type Lab } from '../../renderer.ts'
 import { guestsOf, type Guest } from './guests-of.ts'
+import { unworkable } from './unworkable.ts'
 import { holds } from './guest-shape.ts'
 import type { ProxmoxService } from '../schema.ts'
 
@@ -11,7 +12,7 @@ export function makingProblems(lab: Lab): readonly Finding[] {
   const isThere = serviceOf<ProxmoxService>(lab, 'proxmox') !== null
   return guestsOf(lab, Object.keys(lab.hosts)).flatMap((host) => {
     if (host.guest.create === undefined) return []
-    if (isThere) return [...unmakable(lab, host), ...kindOf(host), ...storageOf(lab, host)]
+    if (isThere) return [...unmakable(lab, host), ...kindOf(host), ...storageOf(lab, host), ...unworkable(lab, host)]
     const message = `${host.name} is to be made by Proxmox VE, which the lab does not run as a service`
     const help = 'add services/proxmox.yaml with the line  version: 9'
     return [mistakenKey('create-without-service', hostPlace(host, 'create'), message, help)]

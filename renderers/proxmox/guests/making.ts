@@ -38,6 +38,7 @@ function newGuest(lab: Lab, host: MadeGuest, resources: Ha['resources'], replica
     template: isVm ? null : { name: template, storage: storageWith(lab, node, 'vztmpl') ?? usualTemplates },
     commands: isVm ? vmCommands(host, shape) : [containerCommand(host, shape)],
     storage: shape.storage,
+    ...(create.restart === false ? { keepsRunning: true } : {}),
     ...(isVm ? { image: { volume: create.image ?? '', diskGiB: shape.diskGiB } } : {}),
     ...(settings.length === 0 ? {} : { settings }),
     // HA would look for it on no node (pve-ha-manager 5.2.0, Manager.pm).

@@ -53,3 +53,16 @@ export function backupAdvice(lab: Lab): readonly Finding[] {
   const help = `add  encrypted: true  and keep the key as the secret proxmox.storage.${id}.key`
   return [...lacking, doubt('backups-without-key', servicePlace('proxmox', 'storage', id, 'pbs'), message, help)]
 }
+
+/** A key file is JSON with two dates and 32 bytes in Base64, so it is longer than this. */
+const shortestKeyFile = 100
+
+export function backupKeyProblems(lab: Lab, sizes: Readonly<Record<string, number>>): readonly Finding[] {
+  return Object.entries(serviceOf<ProxmoxService>(lab, 'proxmox')?.storage ?? {}).flatMap(([id, { pbs }]) => {
+    const secret = `proxmox.storage.${id}.key`
+    if (pbs?.encrypted !== true || (sizes[secret] ?? Infinity) >= shortestKeyFile) return []
+    const message = `the secret "${secret}" is too short to be a key file, so every backup would fail`
+    const help = `run  proxmox-backup-client key create --kdf none FILE  and set the secret to the contents of FILE`
+    return [mistake('backup-key-invalid', servicePlace('proxmox', 'storage', id, 'pbs', 'encrypted'), message, help)]
+  })
+}

@@ -6,10 +6,12 @@ import { section, type Section } from '../section.ts'
 import { storageType } from '../storage.ts'
 import { unsaidBandwidth } from './survivors.ts'
 
+export const defaultRetention: NonNullable<NonNullable<ProxmoxService['backups']>['keep']> = { days: 7, weeks: 4 }
+
 /** One job for each interval. Every node carries out every job for the guests that it has at the time, so nothing changes when one moves (pve-manager 9.2.11, VZDump.pm). */
 export function backupJobs(lab: Lab, { backups, datacenter, storage = {} }: ProxmoxService): readonly Section[] {
   if (backups === undefined) return []
-  const { at = '02:30', keep = { days: 7, weeks: 4 } } = backups
+  const { at = '02:30', keep = defaultRetention } = backups
   const target = storage[backups.storage]
   const kept = {
     'keep-daily': keep.days,

@@ -126,6 +126,8 @@ export interface NewGuest {
   readonly needs: readonly Id[]
   /** Files that may name it only once it exists. Absent where there is none. */
   readonly namedIn?: readonly string[]
+  /** A deployment may not restart it. Absent: it may. */
+  readonly keepsRunning?: true
   /** What is made, in a few words. */
   readonly title: string
 }

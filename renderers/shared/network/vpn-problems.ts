@@ -17,12 +17,27 @@ import { unknownNetwork } from '../unknown-name.ts'
 import { hiddenNodes } from './vpn.ts'
 
 /** A network that is not this service's, and nodes that cannot reach each other. */
-export function carrierProblems(lab: Lab, service: string, name: string, over: string): readonly Finding[] {
+export function carrierProblems(
+  lab: Lab,
+  service: string,
+  name: string,
+  over: string,
+  overhead = 0,
+): readonly Finding[] {
   return [
+    ...mtuProblems(lab, name, over, overhead),
     ...carriers(lab, service, name),
     ...(lab.networks[name]?.carrier === service ? members(lab, name, over) : []),
     ...apart(lab, name, over),
   ]
+}
+
+/** `overhead`: the bytes that the VPN adds to each packet, if it cannot split packets itself. */
+function mtuProblems({ networks }: Lab, name: string, over: string, overhead: number): readonly Finding[] {
+  const [mtu, maximum] = [networks[name]?.mtu ?? 0, (networks[over]?.mtu ?? 1500) - overhead]
+  if (mtu <= maximum) return []
+  const message = `packets of ${mtu} bytes do not fit through "${over}", and are fragmented or lost`
+  return [doubt('mtu-too-large', networkPlace(name, 'mtu'), message, `write  mtu: ${maximum}  or less`)]
 }
 
 /** The network that a VPN runs over. */

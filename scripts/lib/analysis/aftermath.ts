@@ -19,7 +19,7 @@ import { fallAmong, type Fall } from './cascade.ts'
 import { reliedOn } from './relied-on.ts'
 import { comesBack, remaindersAmong, type Remainder, type Remainders } from './remainder.ts'
 import { restarts, type Restart } from './restart.ts'
-import { onlyWay, singlePoint } from './single-point.ts'
+import { onlyNode, onlyWay, singlePoint } from './single-point.ts'
 import { giversAmong, takingPart, type GiversOf } from './taking-part.ts'
 import { twoNodes } from './two-nodes.ts'
 
@@ -117,9 +117,10 @@ function aftermath(scenery: Scenery, failure: FailureCase, failed = failedIn(fai
   const hit = scenery.remainders(away, later)
   const groups = hit.map(({ rest }) => rest)
   const fallen = failure.kind === 'two-nodes' ? [] : hit.filter(({ rest }) => isLost(rest)).map(({ group }) => group)
+  const isOnlyNode = failure.kind === 'node' && nodesIn(lab).length === 1
   return {
     ...failure,
-    outcome: outcomeOf(groups),
+    outcome: isOnlyNode ? 'outage' : outcomeOf(groups),
     away: [...away].toSorted(byCodeUnits),
     groups: groups.toSorted((a, b) => a.margin - b.margin || byCodeUnits(a.group, b.group)),
     moves: hit.flatMap(({ group }) => movements(group, away)),
@@ -127,7 +128,10 @@ function aftermath(scenery: Scenery, failure: FailureCase, failed = failedIn(fai
     restarts: restarted,
     fixes:
       failure.network === null
-        ? fallen.map((group) => singlePoint(lab, failure, group))
+        ? [
+            ...(isOnlyNode ? nodesIn(lab).map(onlyNode) : []),
+            ...fallen.map((group) => singlePoint(lab, failure, group)),
+          ]
         : onlyWay(failure.network, fallen),
   }
 }

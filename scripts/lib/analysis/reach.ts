@@ -46,7 +46,7 @@ interface Single {
 
 type Singles = ReadonlyMap<string, Single>
 
-const everything = 'all other ports'
+export const everything = 'all other ports'
 /** Addresses of hosts that are named already, and those of machines that have none yet (DHCP). */
 const moving = ''
 

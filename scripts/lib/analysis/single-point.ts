@@ -4,6 +4,8 @@ import {
   hostPlace,
   labFile,
   networkPlace,
+  nodesIn,
+  runsProxmox,
   servicePlace,
   type Finding,
   type Group,
@@ -24,7 +26,10 @@ export function singlePoint(lab: Lab, failure: FailureCase, group: Group): Findi
   const service = Object.hasOwn(lab.services, group.id.split('.')[0] ?? '') ? placeOf(lab, group.id) : workPlace(first)
   if (first !== undefined && group.id === `guest@${first.name}`) {
     const message = `${first.name} runs on ${first.guest?.node ?? ''} only, and the lab names no other guest that does the same work`
-    const help = 'set up a second guest on another node, and give both the same word:  work: desktop'
+    const second = 'set up a second guest on another node, and give both the same word:  work: desktop'
+    const canFailOver =
+      first.guest?.lossMinutes === undefined && nodesIn(lab).filter((node) => runsProxmox(node)).length > 1
+    const help = canFailOver ? `add  survives: { node: 15m }  so that another node starts it; or ${second}` : second
     return doubt(rule, hostPlace(first, 'node'), message, help)
   }
   if (group.kind === 'quorum') {
@@ -43,6 +48,11 @@ export function singlePoint(lab: Lab, failure: FailureCase, group: Group): Findi
   }
   const message = `without ${failureName(failure)}, too few hosts are left for ${group.id}`
   return doubt(rule, service, message, `add hosts that do not depend on ${failureName(failure)}`)
+}
+
+export function onlyNode(node: Host): Finding {
+  const message = `${node.name} is the only node, so everything stops with it`
+  return doubt(rule, hostPlace(node), message, 'add nodes, or keep backups on another machine')
 }
 
 /** Of a network that fails as a whole: `groups` fall with it. */

@@ -129,7 +129,7 @@ function notesOf(before: Rendering, after: Rendering, change: Change): readonly 
   const young = find(after, change)
   const isAmong = (young ?? old)?.file.own !== undefined
   const among = isAmong ? ['others write to this file too: only these entries come from the lab'] : []
-  if (change.stays === true) return ['it stays on the host, which may need it']
+  if (change.stays === true) return [staysNote]
   if (old === null || young === null) return among
   const notes: string[] = [...among]
   if (old.part !== young.part) notes.push(`now written by ${young.part}, before by ${old.part}`)
@@ -159,6 +159,12 @@ function secretNotes(before: Rendering, after: Rendering, change: Change): reado
           : `secret ${id} changed or was re-encrypted (value not shown)`,
       ]
     })
+}
+
+const staysNote = 'it stays on the host, which may need it'
+
+export function isLeftOnHost({ notes }: FileDiff): boolean {
+  return notes.includes(staysNote)
 }
 
 /** Whether a note says which secret changed. */

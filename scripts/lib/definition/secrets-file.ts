@@ -10,6 +10,8 @@ export interface EncryptedSecrets {
   readonly fingerprints: Readonly<Record<Id, string>>
   /** By secret how many bytes its value has, which a ciphertext tells everybody: SOPS encrypts with AES-GCM and pads nothing. */
   readonly sizes: Readonly<Record<Id, number>>
+  /** The data key, as it is encrypted for each recipient. */
+  readonly wrappedKeys: readonly string[]
   /** Values in clear, which are not shown, and what is no secret. */
   readonly findings: readonly Finding[]
 }
@@ -30,8 +32,26 @@ export function encryptedSecrets(value: unknown): EncryptedSecrets {
   return {
     fingerprints: Object.fromEntries(sorted.map(([id, { fingerprint }]) => [id, fingerprint])),
     sizes: Object.fromEntries(sorted.map(([id, { size }]) => [id, size])),
+    wrappedKeys: JSON.stringify(isMap(value) ? (value['sops'] ?? null) : null).match(/(?<="enc":")[^"]+/g) ?? [],
     findings,
   }
+}
+
+type Secrets = Omit<EncryptedSecrets, 'findings'>
+
+/**
+ * After a new data key every ciphertext differs, and says nothing about its value. Returns the old fingerprints with the new ones for all values of the same
+ * size; null if the key is the same.
+ */
+export function fingerprintsAfterRotation(before: Secrets, after: Secrets): EncryptedSecrets['fingerprints'] | null {
+  const ids = Object.keys(before.fingerprints).filter((id) => Object.hasOwn(after.fingerprints, id))
+  const isSameKey =
+    before.wrappedKeys.length === 0 ||
+    before.wrappedKeys.some((key) => after.wrappedKeys.includes(key)) ||
+    ids.some((id) => before.fingerprints[id] === after.fingerprints[id])
+  if (isSameKey || ids.length === 0) return null
+  const alike = ids.filter((id) => before.sizes[id] === after.sizes[id])
+  return { ...before.fingerprints, ...Object.fromEntries(alike.map((id) => [id, after.fingerprints[id] ?? ''])) }
 }
 
 /**
@@ -65,6 +85,7 @@ function branch(map: object, path: Path, found: Map<Id, Found>): Finding[] {
     if (isMap(value)) return branch(value, way, found)
     if (Array.isArray(value)) return [noMap(way)]
     const data = typeof value === 'string' ? ciphertext.exec(value)?.[1] : undefined
+    if (typeof value === 'string' && data === undefined && value.startsWith('ENC[')) return [cutOff(way)]
     if (typeof value !== 'string' || data === undefined) return [inClear(way)]
     if (found.has(id)) return [twice(way)]
     const fingerprint = createHash('sha256').update(value).digest('hex')
@@ -82,6 +103,13 @@ function inClear(path: Path): Finding {
   const help = 'others may have read it: choose a new value, and encrypt the file with sops before you commit'
   return mistakenKey('secret-in-clear', { file: secretsFile, path }, message, help)
 }
+
+function cutOff(path: Path): Finding {
+  const message = `the encrypted value of "${path.join('.')}" is cut off or damaged`
+  return mistakenKey('secret-damaged', { file: secretsFile, path }, message, restoreSecrets)
+}
+
+export const restoreSecrets = `restore the version that SOPS wrote: git log -- '*${secretsFile}' lists them`
 
 function noMap(path: Path): Finding {
   const what = path.length === 0 ? 'the file' : `"${path.join('.')}"`

@@ -28,7 +28,9 @@ export function serviceFindings(
   const { lab, unsure } = draft
   const said = [
     ...running(lab, renderers).flatMap((renderer) => renderer.problems(lab)),
-    ...renderers.flatMap(({ service, missed }) => (Object.hasOwn(lab.services, service) ? [] : (missed?.(lab) ?? []))),
+    ...renderers.flatMap(({ service, missed }) =>
+      Object.hasOwn(lab.services, service) || unsure.services.has(service) ? [] : (missed?.(lab) ?? []),
+    ),
   ]
   const certain = isWhole(unsure) ? said : said.filter((finding) => isCertain(finding, unsure, valueAt))
   return certain.filter(({ at }) => !general.some((other) => isWithin(at, other.at)))

@@ -16,7 +16,10 @@ import { withPackages } from './run/packages.ts'
 import { onceInstalled } from './run/packages-outcome.ts'
 import { recordAll } from './run/record.ts'
 import type { DeployRequest } from './request.ts'
-import { openRun, type Run } from './run/run.ts'
+import { commandsOver } from './host/commands.ts'
+import { noteRelocation, planRelocations, relocate } from './relocation/relocate.ts'
+import type { Facts } from './state/inspect.ts'
+import { openRun, type Begun, type Run } from './run/run.ts'
 import { firstLook, start } from './run/start.ts'
 import { takeBack } from './run/after-failure/take-back-earlier-steps.ts'
 import { timeSpent } from './run/time-spent.ts'
@@ -49,6 +52,7 @@ async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise
     const ahead = await aheadOfLease(run, seen)
     if (ahead !== null) {
       await refuseLockedOut(run, ahead)
+      for (const each of apply ? [] : await planRelocations(run, seen)) noteRelocation(run, each)
       if (apply) report({ kind: 'done', detail: 'nothing has to be done, and nothing was written' })
       return outcomeOf(run, apply ? leftToDo(ahead.rollout) : null)
     }
@@ -58,7 +62,7 @@ async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise
     // Somebody may have deployed until the lease was taken.
     await refuseForeignHosts(begun.facts, run)
     refuseNewcomer(begun.facts, run)
-    const facts = await withPackages(begun)
+    const facts = await withRelocations(begun, await withPackages(begun))
     const course = await agree(await withMadeKeys(run, facts), facts)
     await refuseLockedOut(run, course)
     if (run.backupFirst === true) await backUpFirst(begun, course)
@@ -92,6 +96,17 @@ async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise
     await release()
     session.close()
   }
+}
+
+/** What the hosts say once guests have their new names and nodes. Nothing moves if the rollout would be refused. */
+async function withRelocations(run: Begun, facts: ReadonlyMap<string, Facts>): Promise<ReadonlyMap<string, Facts>> {
+  const relocations = await planRelocations(run, facts)
+  if (relocations.length === 0) return facts
+  await agree(await withMadeKeys({ ...run, apply: false }, facts), facts)
+  run.progress.rollout = null
+  const commands = commandsOver(run.session, run.clock, run.keepLease)
+  for (const relocation of relocations) await relocate(run, commands, facts, relocation)
+  return await run.look()
 }
 
 /** Tells what is planned. Throws a FailureError where it would leave the deployer no way in to a host. */

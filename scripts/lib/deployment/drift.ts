@@ -1,5 +1,6 @@
 /** What the hosts hold, against what was last deployed to them. Asks for no secret: the hosts compare by themselves. */
 import type { Rendering } from '../bundle/rendering.ts'
+import { findHostsBehind, type History } from './behind.ts'
 import { kindOf } from './guests/unmade.ts'
 import { few } from './run/arrival.ts'
 import { driftOf, type Drift } from './state/assess.ts'
@@ -21,6 +22,8 @@ export interface HostState {
   readonly deployedAt: string | null
   /** Files that somebody edited, removed or gave another mode since. */
   readonly drift: readonly Pick<Drift, 'path' | 'kind'>[]
+  /** The commit whose files it lacks. Absent if it has them. */
+  readonly behind?: string
   /** What a killed run left, files that a step has put there which is not over, and options that wait for the next start of a guest. */
   readonly pending: readonly string[]
   /** What needs a person: old copies, missing backups, failing disks, an unfinished update. Absent where nothing does. */
@@ -40,7 +43,12 @@ export interface LabState {
 }
 
 /** Inspects the hosts, changing nothing. `only`: these; empty: all that hold files, and the nodes. */
-export async function stateOfLab(rendering: Rendering, only: readonly string[], connect: Connect): Promise<LabState> {
+export async function stateOfLab(
+  rendering: Rendering,
+  only: readonly string[],
+  connect: Connect,
+  history?: History,
+): Promise<LabState> {
   const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const session = openSession(connect, ways, '-', wallClock)
   try {
@@ -48,11 +56,12 @@ export async function stateOfLab(rendering: Rendering, only: readonly string[], 
     const empty = { ...rendering, hosts: {} }
     const seen = await survey(session, empty, hosts)
     const drifted = driftByHost(seen)
-    return {
-      format: 1,
-      lab: rendering.lab,
-      hosts: Object.fromEntries(hosts.map((host) => [host, stateOf(host, seen, drifted.get(host) ?? [], rendering)])),
-    }
+    const behind = history === undefined ? null : await findHostsBehind([...seen.facts.values()], rendering, history)
+    const states = hosts.map((host) => {
+      const [state, commit] = [stateOf(host, seen, drifted.get(host) ?? [], rendering), behind?.get(host)]
+      return [host, commit === undefined ? state : { ...state, behind: commit }] as const
+    })
+    return { format: 1, lab: rendering.lab, hosts: Object.fromEntries(states) }
   } finally {
     session.close()
   }

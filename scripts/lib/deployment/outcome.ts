@@ -1,4 +1,5 @@
 /** How a deployment ended, per host and per step: never guessed. */
+import type { LabEffect } from '../../../renderers/renderer.ts'
 import type { Snippet } from '../../../renderers/renderer.ts'
 import type { Commit } from '../bundle/revisions/git.ts'
 import type { Exit, Failure } from '../failure.ts'
@@ -12,6 +13,8 @@ export interface Ending {
 }
 
 export interface Outcome {
+  /** Only of a run that does not apply. Absent if there is none. */
+  readonly effects?: readonly LabEffect[]
   readonly format: 1
   readonly lab: string
   /** The rollout's digest; null where none was carried out. */

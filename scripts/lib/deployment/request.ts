@@ -29,6 +29,8 @@ export interface DeployRequest {
   readonly acceptLoss?: readonly string[] | 'all'
   /** No guest is started anew now; what waits for that is said. Absent: they are, where a change asks for it. */
   readonly postponeRestarts?: boolean
+  /** Guests are migrated and renamed in Proxmox VE as the lab says. Absent for rehearsal hosts, whose guests cannot migrate. */
+  readonly relocatesGuests?: boolean
   /** Guests whose disks change are backed up before the first step. */
   readonly backupFirst?: boolean
   /** Key pairs made on their hosts that may be others than those that were deployed. */

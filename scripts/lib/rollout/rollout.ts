@@ -1,10 +1,11 @@
 /** A rollout: the ordered waves of steps that take the hosts from one set of bundles to another. Plain data, sorted, with a digest. */
-import type { Act, AddressChange, Id, Layer, PerHost, Rollback } from '../../../renderers/renderer.ts'
+import type { Act, AddressChange, Id, LabEffect, Layer, PerHost, Rollback } from '../../../renderers/renderer.ts'
 import type { Change } from '../bundle/change.ts'
 import type { WayIn } from './safety/management-path.ts'
 
 export type Plan =
-  | { readonly kind: 'rollout'; readonly rollout: Rollout }
+  /** `effects`: the worst first. Absent in plans of older releases, and where the labs are not at hand. */
+  | { readonly kind: 'rollout'; readonly rollout: Rollout; readonly effects?: readonly LabEffect[] }
   | { readonly kind: 'refused'; readonly refusals: readonly Refusal[] }
 
 export interface Rollout {

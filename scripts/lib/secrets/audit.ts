@@ -2,7 +2,7 @@
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { doubt, mistake, mistakenKey } from '../../../renderers/shared/model/mistake.ts'
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
-import { longPasswords, secretsFile, type EncryptedSecrets } from '../definition/secrets-file.ts'
+import { longPasswords, restoreSecrets, secretsFile, type EncryptedSecrets } from '../definition/secrets-file.ts'
 import { FailureError } from '../failure.ts'
 import { sopsFile, type SopsFile } from './sops-file.ts'
 import type { SopsRule } from './sops-rule.ts'
@@ -32,6 +32,17 @@ export function secretsFindings({ text, held, rule }: SecretsFound, declared: De
     ...longPasswords(held.sizes, declared),
     ...metadataFindings(text, rule),
   ]
+}
+
+/** For a lab that has a secrets.yaml. It is an error if that holds nothing, because every deployment would be refused. */
+export function findUnsetSecrets(held: SecretsFound['held'], declared: Declared): readonly Finding[] {
+  const unset = Object.keys(declared).filter(
+    (id) => !Object.hasOwn(held.fingerprints, id) && declared[id]?.madeOn === undefined,
+  )
+  if (unset.length === 0 || held.wrappedKeys.length + Object.keys(held.fingerprints).length > 0)
+    return unset.map((id) => ({ ...notSet(id), severity: 'warning' }))
+  const message = `${secretsFile} is empty, and the lab needs ${unset.length === 1 ? 'a secret' : `${unset.length} secrets`}`
+  return [mistake('secrets-emptied', { file: secretsFile, path: [] }, message, restoreSecrets)]
 }
 
 function noFile(unset: readonly Id[]): Finding {

@@ -44,5 +44,6 @@ function inOrder(lab: Lab): Lab {
 }
 
 function isEmpty(plan: Plan): boolean {
-  return plan.kind === 'rollout' && plan.rollout.waves.length === 0 && plan.rollout.byHand === undefined
+  if (plan.kind === 'refused') return false
+  return plan.rollout.waves.length + (plan.effects?.length ?? 0) === 0 && plan.rollout.byHand === undefined
 }

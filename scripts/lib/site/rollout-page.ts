@@ -1,5 +1,6 @@
 /** A rollout from its first wave to its last one, or why there is none. */
-import type { Lab } from '../../../renderers/renderer.ts'
+import type { Lab, LabEffect } from '../../../renderers/renderer.ts'
+import { describeEffect, formatHeadline } from '../review/headline.ts'
 import { hostList, noBreak, rolloutRows, type Row } from '../review/rollout-rows.ts'
 import { stepNumbers, stepWords } from '../review/step-numbers.ts'
 import { grouped } from '../rollout/grouped.ts'
@@ -12,14 +13,15 @@ import { timeLine } from './time-line.ts'
 import { plural } from '../plural.ts'
 
 export function rolloutPage(lab: Lab, plan: Plan): PageContent {
-  const content = plan.kind === 'rollout' ? timeline(lab, plan.rollout) : refused(plan.refusals)
+  const content = plan.kind === 'rollout' ? timeline(lab, plan.rollout, plan.effects ?? []) : refused(plan.refusals)
   return { file: 'rollout.html', title: 'Rollout', content }
 }
 
-function timeline(lab: Lab, rollout: Rollout): Markup {
+function timeline(lab: Lab, rollout: Rollout, effects: readonly LabEffect[]): Markup {
   const rows = rolloutRows(rollout, () => null)
   const [steps, waves] = [rollout.waves.flat().length, rollout.waves.length]
   return html`<h1>Rollout</h1>
+    ${effects.length === 0 ? null : effectList(effects, rollout)}
     <p class="lead">
       ${plural(steps, 'step')} in ${plural(waves, 'wave')}: the steps of a wave may run at the same time.
     </p>
@@ -33,6 +35,17 @@ function timeline(lab: Lab, rollout: Rollout): Markup {
           <p>${why}</p>
           <pre tabindex="0">${manual}</pre>`,
     )}`
+}
+
+function effectList(effects: readonly LabEffect[], rollout: Rollout): Markup {
+  const item = (effect: LabEffect) =>
+    effect.severity === 'info'
+      ? html`<li>${describeEffect(effect)}</li>`
+      : html`<li class="doubtful">${describeEffect(effect)}</li>`
+  return html`<p class="lead">${formatHeadline(effects, rollout)}</p>
+    <ul>
+      ${effects.map(item)}
+    </ul>`
 }
 
 /** Null where nothing is away at any time. */

@@ -458,6 +458,15 @@ export const table: Table = {
     ['refuseUnfinished: wait for that run', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
     ['refuseMajority', 'deployment/release', 'two of three nodes are not released'],
   ],
+  'relocation/relocate.ts': [
+    ['planRelocations: refusal.why', 'deployment/guests/relocation', 'does not rename a member of etcd'],
+    ['planRelocations: cannot be moved or renamed', 'deployment/guests/relocation', 'to a node that is left out'],
+    ['planRelocations: refuseOutage', 'deployment/guests/relocation', 'takes a group below its minimum'],
+    ['planRelocations: refuseObstacles', 'deployment/guests/relocation', 'to a node that cannot take it'],
+    ['refuseOutage', 'deployment/guests/relocation', 'takes a group below its minimum'],
+    ['refuseObstacles', 'deployment/guests/relocation', 'to a node that cannot take it'],
+    ['waitFor', 'deployment/guests/relocation', 'leaves the guest where it was'],
+  ],
   'replace.ts': [
     ['findWay: refuseForeignHosts', 'deployment/refusals/cluster', 'not replaced from a clone that is behind'],
     ['findWay: refuseAway', 'deployment/refusals/cluster', 'a node is not replaced if the'],
@@ -488,6 +497,7 @@ export const table: Table = {
     ['finish', 'deployment/host-script/host-faults', 'a command that fails each time is'],
   ],
   'run/agree.ts': [
+    ['agree: refuseOtherStorage', 'deployment/guests/relocation', 'a new default storage does not end'],
     ['agree: refuseHalf', 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
     ['agree: refuseOutside', 'deployment/state/edits', '--override of what nobody edited, or of'],
     ['agree: refuseUnmanaged', 'deployment/state/edits', '--override of a file that we never'],
@@ -548,6 +558,9 @@ export const table: Table = {
   'run/refusals/refuse-wrong-identity.ts': [
     ['refuseOtherHostName', 'deployment/refusals/identity', 'another host name'],
     ['refuseOtherNodeAddress', 'deployment/refusals/identity', 'another of its addresses'],
+  ],
+  'run/refusals/refuse-other-storage.ts': [
+    ['refuseOtherStorage', 'deployment/guests/relocation', 'a new default storage does not end'],
   ],
   'run/refusals/refuse-risks.ts': [
     ['refuseRisks', 'deployment/guests/guest-copies', 'HA is not turned on in a'],

@@ -85,6 +85,8 @@ export const advice: Readonly<Record<string, readonly string[]>> = {
   'corosync/device-change.ts': ['pvecm qdevice remove', 'pvecm qdevice setup'],
   'corosync/transition.ts': ['pvecm', 'pvecm qdevice remove.'],
   'corosync/witness-part.ts': ['pvecm qdevice setup'],
+  'effects/guest-effects.ts': ['pct move-volume', 'qm disk move'],
+  'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'guests/make.ts': ['pvesm free'],
   'guests/unmade.ts': ['pvesm list', 'qmrestore', 'tool unlock'],
   'host-script/guests.sh': ['qm resize'],

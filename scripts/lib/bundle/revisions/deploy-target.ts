@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join, relative, resolve, sep } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import type { Renderer } from '../../../../renderers/renderer.ts'
+import type { Lab, Renderer } from '../../../../renderers/renderer.ts'
 import { loadRenderers } from '../../definition/registry.ts'
 import { wrongUsage, FailureError } from '../../failure.ts'
 import { packageRoot, repoRootOf } from '../../roots.ts'
@@ -16,6 +16,8 @@ import { renderRevision, toolPaths, type RevisionRequest } from './revision.ts'
 
 export interface DeployTarget {
   readonly rendering: Rendering
+  /** That of the working tree; absent for another revision. */
+  readonly lab?: Lab
   /** Null where the lab is in no repository. */
   readonly git: Git | null
   /** Full hash; null where the lab is in no repository. */
@@ -60,10 +62,10 @@ export async function deployTarget(
     if (note === null) return { rendering, git, commit, uncommitted: false, renderers, again: againFor(rendering.lab) }
     throw wrongUsage(`there is nothing to deploy at ${options.at}: ${note}`, '--at', 'name a commit that has the lab')
   }
-  const { rendering, sources } = await requireLab(lab, repoRoot, renderers, report)
+  const { rendering, sources, lab: current } = await requireLab(lab, repoRoot, renderers, report)
   const again = againFor(rendering.lab)
   const { git, commit, uncommitted } = await asked
-  if (!options.apply || git === null) return { rendering, git, commit, uncommitted, renderers, again }
+  if (!options.apply || git === null) return { rendering, lab: current, git, commit, uncommitted, renderers, again }
   if (commit === null) throw notCommitted('nothing is committed yet', repoRoot)
   // The code that rendered it was read after git had been asked.
   const hasCode = existsSync(join(repoRoot, 'renderers', 'index.ts'))

@@ -10,6 +10,7 @@ import { guestsFit } from './guest-rules.ts'
 import { numbersAreUnique, tagsAreNoNames } from './host-rules.ts'
 import { interfacesAreUnique, mtusFit, networksAreDisjoint, routersAreInside } from './network-rules.ts'
 import { portsFit } from './port-rules.ts'
+import { memoryFits, noInterfaceIsLoopback, unattendedHasWindow, vlanMtusFit } from './workable-rules.ts'
 
 const rules: readonly Rule[] = [
   addressesAreUnique,
@@ -20,13 +21,17 @@ const rules: readonly Rule[] = [
   interfacesAreUnique,
   leasesFit,
   managementIsApart,
+  memoryFits,
   mtusFit,
   networksAreDisjoint,
   nodesExist,
+  noInterfaceIsLoopback,
   numbersAreUnique,
   portsFit,
   routersAreInside,
   tagsAreNoNames,
+  unattendedHasWindow,
+  vlanMtusFit,
 ]
 
 /** What breaks any of the rules. */

@@ -4,6 +4,7 @@ import type { Finding } from '../../../../renderers/renderer.ts'
 import { nearest } from '../../../../renderers/shared/nearest.ts'
 import { shown } from '../shown.ts'
 import { typoIn } from '../yaml/yaml-typo.ts'
+import { respell } from './respell.ts'
 
 interface Words {
   readonly rule: string
@@ -77,7 +78,7 @@ const sayings: Readonly<Record<string, (found: Case) => Words>> = {
   pattern: ({ schema, value }) => ({
     rule: 'malformed',
     message: `${shown(value)} is not valid here`,
-    help: about(schema),
+    help: helpForPattern(schema, value),
   }),
   minimum: ({ schema, value, params }) => outOfRange(schema, `${shown(value)} is less than ${String(params['limit'])}`),
   maximum: ({ schema, value, params }) => outOfRange(schema, `${shown(value)} is more than ${String(params['limit'])}`),
@@ -106,6 +107,11 @@ function unknownKey({ schema, params, where }: Case): Words {
   return { rule: 'unknown-key', message: `there is no key ${shown(key)} in ${where}`, help }
 }
 
+function helpForPattern(schema: Schema, value: unknown): string {
+  const spelling = respell(value, schema.pattern)
+  return spelling === null ? about(schema) : `write ${spelling}`
+}
+
 function missingKey(schema: Schema, key: string, where: string): Words {
   const wanted = schema.properties?.[key]
   const description = wanted?.description ?? wanted?.title ?? ''
@@ -120,7 +126,7 @@ function wrongType(schema: Schema, value: unknown, types: readonly string[]): Wo
   const isMeant = schema.pattern === undefined || new RegExp(schema.pattern, 'u').test(String(value))
   // "30" in quotes would be as wrong where a unit is missing.
   if (isNumber && types.includes('string') && !isMeant)
-    return { rule: 'wrong-type', message: `${shown(value)} is not valid here`, help: about(schema) }
+    return { rule: 'wrong-type', message: `${shown(value)} is not valid here`, help: helpForPattern(schema, value) }
   const typo = typeof value === 'string' && types.includes('object') ? typoIn(value, 0) : null
   if (typo !== null) return { rule: 'wrong-type', message: typo.message, help: typo.help }
   const quotes =

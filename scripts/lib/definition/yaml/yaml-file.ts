@@ -34,6 +34,14 @@ const longest = 512 * 1024
 export function readYaml(text: string): YamlFile {
   if (text.length > longest)
     return broken(tooMuchFault(`the file is longer than ${longest} characters`, { start: 0, end: 1 }))
+  const conflict = text.search(/^<{7}(?: |\r?$)/m)
+  if (conflict >= 0) {
+    const words = {
+      message: 'git left a merge conflict here',
+      help: 'keep one side, and remove the three marker lines',
+    }
+    return broken({ rule: 'yaml-syntax', at: { start: conflict, end: conflict + 7 }, ...words })
+  }
   const tokens = [...new Parser().parse(text)]
   const deep = tooDeep(tokens)
   if (deep !== null)

@@ -4,7 +4,7 @@ import { allOf } from '../all-of.ts'
 import type { Session } from '../host/session.ts'
 import type { Facts } from '../state/inspect.ts'
 
-/** By node, number and name of those of which nothing is written down yet. */
+/** By node, number and name of those of which nothing is written down yet, or only an old name. */
 export function unseenGuests(
   facts: ReadonlyMap<string, Facts>,
   { guests = {} }: Pick<Rendering, 'guests'>,
@@ -12,7 +12,8 @@ export function unseenGuests(
   const found = Object.entries(guests).flatMap(([name, { vmid }]) => {
     const said = [...facts.values()].flatMap((fact) => fact.guests ?? []).filter((each) => each.vmid === vmid)
     const there = said.find(({ node }) => node !== null && facts.has(node))
-    return there?.node == null || said.some(({ note }) => note !== null) ? [] : [[there.node, vmid, name] as const]
+    const isNoted = said.some(({ note, called }) => note !== null && (note !== 'made' || called === name))
+    return there?.node == null || isNoted ? [] : [[there.node, vmid, name] as const]
   })
   const nodes = [...new Set(found.map(([node]) => node))]
   return new Map(

@@ -22,6 +22,7 @@ import type { Facts } from '../state/inspect.ts'
 import { refuseBlockedTraffic } from './refusals/refuse-blocked-traffic.ts'
 import { refuseDamage } from './refusals/refuse-damage.ts'
 import { refuseOtherHostName, refuseOtherNodeAddress } from './refusals/refuse-wrong-identity.ts'
+import { refuseOtherStorage } from './refusals/refuse-other-storage.ts'
 import { refuseRisks } from './refusals/refuse-risks.ts'
 import { refuseWithoutKey } from './refusals/refuse-without-key.ts'
 import { assumed, withDone, withKept } from '../state/assumed-state.ts'
@@ -96,6 +97,7 @@ export async function agree(run: Run, said: ReadonlyMap<string, Facts>): Promise
     commit: later.length > 0 ? null : run.commit,
     at: new Date(run.clock.now()).toISOString(),
   }
+  refuseOtherStorage(course)
   await refuseOtherNodeAddress(run, course)
   const checked = await refuseDamage(run, course)
   await refuseBlockedTraffic(run, checked)

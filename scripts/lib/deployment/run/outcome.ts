@@ -70,6 +70,15 @@ function stepEnd(end: StepEnd, taken: 'reverted' | 'unknown' | undefined): Omit<
 }
 
 function hostOutcome(run: Asked, steps: readonly Step[], host: string, late: string | null): HostOutcome {
+  const outcome = outcomeOfSteps(run, steps, host, late)
+  const relocation = run.progress.relocated?.[host]
+  if (relocation === undefined) return outcome
+  if (!run.apply) return { ...outcome, detail: `with --apply it ${relocation}`, behind: true }
+  if (outcome.outcome !== 'unchanged') return { ...outcome, detail: `${outcome.detail}; moved or renamed before that` }
+  return { ...outcome, outcome: 'applied', detail: 'moved or renamed' }
+}
+
+function outcomeOfSteps(run: Asked, steps: readonly Step[], host: string, late: string | null): HostOutcome {
   const { progress } = run
   if (!progress.facts.has(host)) return notAsked(run, host)
   const own = steps.filter((step) => concerns(progress, step, host))

@@ -66,7 +66,7 @@ export function behindOf(course: Course, facts: ReadonlyMap<string, Facts>): rea
 
 /** Whether the host knows of just this bundle. */
 export function isHeld(facts: Facts, bundle: Bundle | undefined): boolean {
-  if (bundle === undefined) return false
+  if (bundle === undefined || facts.renames !== undefined) return false
   if (found.get(facts) !== bundle && canonicalJson(facts.manifest) === canonicalJson(bundle)) found.set(facts, bundle)
   return found.get(facts) === bundle
 }

@@ -39,6 +39,8 @@ export interface Progress {
   edits?: readonly Edit[]
   /** What the firewall checks have found. */
   notices?: Pick<Outcome, 'warnings' | 'snippets'>
+  /** By guest, how it was moved or renamed; in a run that only looks, how it would be. */
+  relocated?: Readonly<Record<string, string>>
   /** Packages that this run has installed. */
   readonly installed: Installed[]
   /** By step: how it ended. */

@@ -1,4 +1,5 @@
 /** What a host says about itself, in one exec. */
+import type { Renames } from '../../bundle/renames.ts'
 import { createPublicKey } from 'node:crypto'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
@@ -22,6 +23,8 @@ export interface Facts {
   readonly lease: { readonly leftSeconds: number; readonly owner: string; readonly run: string } | null
   /** What was last confirmed; null where nothing ever was. */
   readonly manifest: Bundle | null
+  /** Guests have other names in the lab than in the host's manifest.json. `manifest` has the new ones. */
+  readonly renames?: Renames
   readonly deployed: Deployed | null
   /** What a run kept there that failed; see failed-run.ts. Absent where there is nothing. */
   readonly failed?: string
@@ -131,6 +134,8 @@ export interface Questions {
   readonly keys?: readonly Id[]
   /** VMIDs of guests that a deployment makes. */
   readonly guests?: readonly number[]
+  /** Its own VMID. A manifest with that VMID is its own, under whichever name. */
+  readonly vmid?: number
   /** Which of Proxmox's package repositories it should use. */
   readonly repository?: string
 }
@@ -168,16 +173,22 @@ export async function inspect(host: string, session: Session, questions = noQues
     ...(questions.guests ?? []).map((id) => ['guest', String(id)]),
     ...(questions.repository === undefined ? [] : [['repository', questions.repository]]),
   ]
-  return await asked(host, session, 'inspect', input)
+  return await asked(host, session, 'inspect', input, questions.vmid)
 }
 
-async function asked(host: string, session: Session, verb: string, input: readonly Fields[]): Promise<Facts> {
+async function asked(
+  host: string,
+  session: Session,
+  verb: string,
+  input: readonly Fields[],
+  vmid?: number,
+): Promise<Facts> {
   const answer = await session.ask(host, verb, [], input, 30_000)
   if (answer.refused !== null) throw refusal(host, 'be inspected', answer.refused)
-  return factsOf(host, answer)
+  return factsOf(host, answer, vmid)
 }
 
-function factsOf(host: string, { records }: HostAnswer): Facts {
+function factsOf(host: string, { records }: HostAnswer, vmid?: number): Facts {
   const all = (kind: string) => records.filter((record) => record[0] === kind)
   const one = (kind: string) => all(kind)[0]
   const clock = one('clock')
@@ -196,7 +207,7 @@ function factsOf(host: string, { records }: HostAnswer): Facts {
       lease === undefined
         ? null
         : { leftSeconds: number(host, 'lease', lease[1]), owner: text(lease[2]), run: text(lease[3]) },
-    manifest: manifest === undefined ? null : manifestOf(host, manifest[1]),
+    manifest: manifest === undefined ? null : manifestOf(host, manifest[1], vmid),
     deployed: deployed === undefined ? null : (json(host, 'deployed', deployed.slice(1).join('\t')) as Deployed | null),
     ...(failed === undefined ? {} : { failed: text(failed[1]) }),
     generations: all('generation').map(([, name, state, left]) => ({
@@ -285,10 +296,10 @@ function removing(host: string, name: string): string {
 }
 
 /** What a host holds is planned with, so it has to have the form of a bundle; what is in it concerns that host alone. */
-function manifestOf(host: string, base64: string | undefined): Bundle {
+function manifestOf(host: string, base64: string | undefined, vmid?: number): Bundle {
   const value: Partial<Bundle> | null = json(host, 'manifest.json', text(base64))
-  const isBundle =
-    value?.format === 1 && value.host === host && Array.isArray(value.parts) && Array.isArray(value.groups)
+  const isOwn = value?.host === host || (vmid !== undefined && value?.way?.guest?.vmid === vmid)
+  const isBundle = value?.format === 1 && isOwn && Array.isArray(value.parts) && Array.isArray(value.groups)
   if (isBundle && typeof value.services === 'object') return value as Bundle
   throw garbled(
     host,

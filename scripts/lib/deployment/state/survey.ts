@@ -5,6 +5,7 @@ import type { Bundle, Rendering } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
 import { isSharedFile, judged } from './shared-entries.ts'
 import { AnsweredError } from '../ssh/answered.ts'
+import { withRenames } from './guest-edits.ts'
 import { noQuestions, inspect, type Facts, type Questions } from './inspect.ts'
 import { HostRefusal, type Session } from '../host/session.ts'
 import { lackedPackages, unmetNeeds } from './needs.ts'
@@ -55,7 +56,7 @@ export async function survey(session: Session, target: Rendering, hosts: readonl
     ),
   )
   const inOrder = [...facts].toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return { facts: new Map(inOrder), away, answered }
+  return { facts: withRenames(new Map(inOrder), target), away, answered }
 }
 
 /** By path: the files that hold a number which may only rise. */
@@ -88,6 +89,7 @@ function questionsFor(target: Rendering, host: string): Questions {
     ...(target.packages === 'install' ? { packages: packagesByPath(bundle) } : {}),
     serials: serials.map(([path, { prefix }]) => ({ path, prefix })),
     keys: madeKeysOf(target, bundle),
+    ...(bundle.way.guest === undefined ? {} : { vmid: bundle.way.guest.vmid }),
     ...(target.repositories?.[host] === undefined ? {} : { repository: target.repositories[host] }),
     ...(bundle.kind === 'node' && target.guests !== undefined
       ? { guests: Object.values(target.guests).map(({ vmid }) => vmid) }

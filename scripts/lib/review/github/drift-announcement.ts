@@ -17,6 +17,7 @@ export interface DriftDocument {
 interface DriftedHost {
   readonly reachable: boolean
   readonly why: string | null
+  readonly behind?: string
   readonly drift: readonly Pick<Drift, 'path' | 'kind'>[]
 }
 
@@ -27,14 +28,17 @@ export function driftSummary({ hosts }: DriftDocument, run: string | null): stri
   const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
   const away = Object.entries(hosts).filter(([, { reachable }]) => !reachable)
   const gone = away.length === 0 ? '' : `; ${plural(away.length, 'host')} did not answer`
-  const count = `${plural(drifted.length, 'file')} ${drifted.length === 1 ? 'is' : 'are'} not as deployed`
+  const behind = Object.keys(hosts).filter((host) => hosts[host]?.behind !== undefined)
+  const [number, noun] = drifted.length === 0 ? [behind.length, 'host'] : [drifted.length, 'file']
+  const count = `${plural(number, noun)} ${number === 1 ? 'is' : 'are'} not as deployed`
   const place = run === null ? 'in the artifact "drift"' : `in the artifact "drift" of its [run](${run})`
   const rows = [
+    ...behind.map((host) => [shortCode(host, 80), '–', 'lacks the last deployment: run `quorate deploy --apply`']),
     ...drifted.map(({ host, path, kind }) => [shortCode(host, 80), shortCode(path, 300), driftKinds[kind]]),
     ...away.map(([host, { why }]) => [shortCode(host, 80), '–', `not known: ${shortCode(why ?? 'no answer', 300)}`]),
   ]
   const blocks = [
-    `### ${drifted.length === 0 ? (away.length === 0 ? '✅ no drift' : '❓ no drift seen') : `⚠️ ${count}`}${gone}`,
+    `### ${number === 0 ? (away.length === 0 ? '✅ no drift' : '❓ no drift seen') : `⚠️ ${count}`}${gone}`,
     tableWithin(['host', 'file', 'what'], rows, room, 'line', place),
     drifted.length === 0 ? '' : wayOn,
     run === null ? '' : `[Its run](${run}) has the log.`,
@@ -52,7 +56,7 @@ export async function announceDrift(
   { github, repository, author }: Audience,
 ): Promise<string> {
   const hosts = Object.values(document.hosts)
-  const isDrifted = hosts.some(({ drift }) => drift.length > 0)
+  const isDrifted = hosts.some(({ drift, behind }) => drift.length > 0 || behind !== undefined)
   const before = await openIssue(github, { repository, author, lab: document.lab, about: 'drift' })
   if (before === null && !isDrifted) return 'there is no drift, and no issue about any'
   if (before !== null && !isDrifted && hosts.every(({ reachable }) => reachable)) {

@@ -1,5 +1,5 @@
 /** Changes in a comment, the riskiest first, as many as fit; removed files and changed secrets by name. */
-import { isSecretNote, type FileDiff } from '../../bundle/diff.ts'
+import { isLeftOnHost, isSecretNote, type FileDiff } from '../../bundle/diff.ts'
 import { fileHead, linesMarkdown } from './changes-markdown.ts'
 import { fileSummary } from '../changes-summary.ts'
 import { blocksWithin, fitting, noteRoom, rest } from './fitting.ts'
@@ -48,7 +48,7 @@ function leftOut(diffs: readonly FileDiff[], place: string): string {
 
 function headOf(diff: FileDiff, { why, acts }: Risk): string {
   const told = acts.length === 0 ? '' : ` → ${few(acts, 4)}`
-  const warning = why.length === 0 ? '' : ` ⚠️ ${few(why, 4)}`
+  const warning = why.length === 0 ? '' : ` ⚠️ ${few(why, 4, sentence)}`
   const notes = diff.notes.slice(0, mostNotes).map((note) => clipped(visible(note), mostInLine))
   const more = diff.notes.length - notes.length
   const shown = {
@@ -79,12 +79,16 @@ function linesOf(diff: FileDiff, place: string): string {
 
 /** Removed files by name, with how many lines go and what is told. At most `room` characters; empty where there are none. */
 export function removedWithin(diffs: readonly FileDiff[], riskOf: RiskOf, room: number, place: string): string {
-  const removed = diffs.filter(({ kind }) => kind === 'removed')
+  const gone = diffs.filter(({ kind }) => kind === 'removed')
+  const [left, removed] = [gone.filter(isLeftOnHost), gone.filter((diff) => !isLeftOnHost(diff))]
+  const leftLines = left.map((diff) => `- ${shortCode(diff.path, mostInLine)} on ${names(diff.hosts)}`)
+  const staying = list('Files that stay, unmanaged', leftLines, room / 2, (from) => leftOut(left.slice(from), place))
   const lines = removed.map((diff) => {
     const { acts } = riskOf(diff)
     return `- ${shortCode(diff.path, mostInLine)} ${fileSummary(diff)}, on ${names(diff.hosts)}${acts.length === 0 ? '' : ` → ${few(acts, 4)}`}`
   })
-  return list('Files removed', lines, room, (from) => leftOut(removed.slice(from), place))
+  const going = list('Files removed', lines, room - staying.length - 2, (from) => leftOut(removed.slice(from), place))
+  return [going, staying].filter((text) => text !== '').join('\n\n')
 }
 
 /** Which secrets change: names only. At most `room` characters; empty where none does. */
@@ -116,8 +120,8 @@ function moreHosts(hosts: readonly string[]): string {
   return more > 0 ? ` and ${grouped(more)} more ${more === 1 ? 'host' : 'hosts'}` : ''
 }
 
-function few(texts: readonly string[], most: number): string {
-  const shown = texts.slice(0, most).map((text) => shortCode(text, 160))
+function few(texts: readonly string[], most: number, format = shortCode): string {
+  const shown = texts.slice(0, most).map((text) => format(text, 160))
   const more = texts.length - most
   return [...shown, ...(more > 0 ? [`and ${more} more`] : [])].join(', ')
 }

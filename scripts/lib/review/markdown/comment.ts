@@ -10,7 +10,7 @@ import type { RehearsalReport } from '../../twin/report.ts'
 import { codeWithin } from './code-within.ts'
 import { changesWithin, removedWithin, secretsWithin } from './changes-within.ts'
 import { earlierIn, markerFor, stateLine, type Earlier } from '../github/comment-marker.ts'
-import { blocksWithin, fenceWithin, listWithin } from './fitting.ts'
+import { blocksWithin, fenceWithin, listWithin, noteRoom } from './fitting.ts'
 import type { LabMarks } from './lab-marks.ts'
 import { labMermaid } from './lab-mermaid.ts'
 import { linesOf } from '../line-counts.ts'
@@ -19,6 +19,9 @@ import { problemsWithin } from './problems-markdown.ts'
 import { rehearsalBlocks } from './rehearsal-markdown.ts'
 import { requirementsWithin } from './requirements-markdown.ts'
 import type { RequirementReport } from '../text/requirements-text.ts'
+import { changesSummary } from '../changes-summary.ts'
+import { isOwnScript, mergeByHash } from '../condense-diffs.ts'
+import { effectsMarkdown, fold } from './summary-markdown.ts'
 import { risks } from '../risk.ts'
 import { rolloutMarkdown } from './rollout-markdown.ts'
 import { reachText } from '../text/reach-text.ts'
@@ -55,15 +58,16 @@ export interface Review {
 /** GitHub takes 65,536 characters; some are kept free. */
 export const mostCharacters = 60_000
 
-/** What each section may take at most; the changes get what is left, 10,000 or more. */
+/** What each section may take at most; the changes get less if less is left. */
 const rooms = {
   code: 2000,
   requirements: 1500,
   reach: 3000,
   problems: 6500,
-  rollout: 17_000,
+  rollout: 12_000,
+  changes: 20_000,
   lab: 4000,
-  rehearsal: 9000,
+  rehearsal: 7500,
   undeployed: 3000,
   removed: 4000,
   secrets: 3000,
@@ -83,26 +87,42 @@ export function commentBody(review: Review, before: string | null): string {
     ...(state !== null && since !== null ? [stateLine({ state, since })] : []),
     `### ${verdictOf(review)}${journey(review)}${samePush(review, since, earlier)}`,
   ].join('\n')
+  const effects = plan?.kind === 'rollout' ? (plan.effects ?? []) : []
+  // Ports have a section of their own.
+  const listed = changes?.reach === undefined ? effects : effects.filter(({ kind }) => !kind.startsWith('port-'))
   const above = [
     codeWithin(review.code, rooms.code, place),
-    requirementsWithin(requirements ?? [], rooms.requirements, place),
+    effectsMarkdown(listed, place),
     problemsWithin(problems ?? [], rooms.problems, place),
     reachWithin(changes?.reach, place),
-    plan === null ? '' : rolloutMarkdown(plan, linesOf(diffs), rooms.rollout, place),
-    labDrawn(changes?.marks, place),
-    rehearsal === null ? '' : rehearsalWithin(rehearsal, place),
+    requirementsWithin(requirements ?? [], rooms.requirements, place),
     undeployed(changes?.sinceDeployed ?? null, place),
-  ]
-  const below = [
-    removedWithin(diffs, riskOf, rooms.removed, place),
     secretsWithin(diffs, rooms.secrets, place),
-    footer(review, place),
+    plan === null ? '' : rolloutMarkdown(plan, linesOf(diffs), rooms.rollout, place),
+    rehearsal === null ? '' : rehearsalWithin(rehearsal, place),
+    labDrawn(changes?.marks, place),
   ]
+  const merged = mergeByHash(diffs)
+  const shown = merged.filter((diff) => !isOwnScript(diff))
+  const below = [removedWithin(merged, riskOf, rooms.removed, place), ownFilesWithin(merged.filter(isOwnScript), place)]
   const used = [head, ...above, ...below].reduce((sum, text) => sum + text.length + 2, 0)
-  const title = '#### Changes, the riskiest first\n\n'
-  const shown = changesWithin(diffs, riskOf, mostCharacters - used - title.length - 2, place)
-  const blocks = [head, ...above, shown === '' ? '' : `${title}${shown}`, ...below]
-  return `${blocks.filter((block) => block !== '').join('\n\n')}\n`
+  const room = Math.min(rooms.changes, mostCharacters - used - noteRoom)
+  const files = joinBlocks([changesWithin(shown, riskOf, room, place), ...below])
+  return `${joinBlocks([head, ...above, fold(changesSummary(diffs), files), footer(review, place)])}\n`
+}
+
+function joinBlocks(blocks: readonly string[]): string {
+  return blocks.filter((block) => block !== '').join('\n\n')
+}
+
+/** By name only. */
+function ownFilesWithin(diffs: readonly FileDiff[], place: string): string {
+  const paths = [...new Set(diffs.map(({ path }) => path))]
+  const names = paths.slice(0, 8).map((path) => shortCode(path, 100))
+  return fold(
+    "quorate's own files",
+    paths.length === 0 ? '' : `${names.join(', ')}${paths.length > 8 ? ', …' : ''}: ${place}`,
+  )
 }
 
 function placeOf(artifact: string | null): string {
@@ -113,7 +133,11 @@ function placeOf(artifact: string | null): string {
 function hostsState({ changes, plan, code }: Review): string | null {
   // Of code that changes nobody can say that it does the same.
   if (changes === null || code.length > 0) return null
-  const text = JSON.stringify([plan?.kind ?? null, changes.changes])
+  const text = JSON.stringify([
+    plan?.kind ?? null,
+    changes.changes,
+    ...(plan?.kind === 'rollout' ? (plan.effects ?? []) : []),
+  ])
   return createHash('sha256').update(text).digest('hex')
 }
 

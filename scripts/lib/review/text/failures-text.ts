@@ -23,16 +23,7 @@ export function failuresText(
   columns: number,
 ): string {
   const { same, pairsLeftOut } = told(all)
-  const rows = same.map((failures) => {
-    const [first] = failures as [Aftermath]
-    const { outcome, groups } = first
-    return [
-      [outcomes[outcome]],
-      failures.map(failureName),
-      groups.length === 0 ? ['nothing stops working'] : groups.map(groupLine),
-      movesIn(first),
-    ]
-  })
+  const rows = listRows(same.flat())
   return [
     textTable(['', 'fails', 'left', 'moves'], rows, columns),
     ...(all.some(({ outcome }) => outcome === 'no-margin') ? [`${marginWords}\n`] : []),
@@ -42,6 +33,43 @@ export function failuresText(
     ...(broken.length === 0 ? [] : [`when the line between two nodes breaks:\n${lines(broken)}\n`]),
     `${points(fixes)}\n`,
   ].join('\n')
+}
+
+/** Up to this many failures, guests or fixes are listed one by one. */
+const maxListed = 6
+
+function isOwnGroup({ group }: Remainder): boolean {
+  return group.startsWith('guest@')
+}
+
+/** Many failures that differ only in names share a row, which shows the first of them. */
+function listRows(all: readonly Aftermath[]): readonly (readonly (readonly string[])[])[] {
+  const shapeOf = ({ kind, outcome, groups }: Aftermath) =>
+    JSON.stringify([kind, outcome, groups.filter((group) => !isOwnGroup(group) && group.margin <= 0)])
+  const shapes = grouped(all, shapeOf)
+  const keyOf = (one: Aftermath) =>
+    (shapes.get(shapeOf(one))?.length ?? 0) > maxListed
+      ? shapeOf(one)
+      : JSON.stringify([one.outcome, one.groups, movesIn(one)])
+  return [...grouped(all, keyOf).values()].map((failures) => {
+    const [first] = failures as [Aftermath]
+    const [own, others] = [first.groups.filter(isOwnGroup), first.groups.filter((group) => !isOwnGroup(group))]
+    const left =
+      own.length > maxListed ? [...others.map(groupLine), `${own.length} guests`] : first.groups.map(groupLine)
+    const more = failures.length > maxListed ? [`and ${failures.length - 1} more like it`] : []
+    return [
+      [outcomes[first.outcome]],
+      [...failures.slice(0, more.length === 0 ? maxListed : 1).map(failureName), ...more],
+      left.length > 0 ? left : [first.outcome === 'outage' ? 'nothing' : 'nothing stops working'],
+      abbreviate(movesIn(first)),
+    ]
+  })
+}
+
+function abbreviate(texts: readonly string[]): readonly string[] {
+  return texts.length > maxListed
+    ? [...texts.slice(0, maxListed - 1), `and ${texts.length - maxListed + 1} more`]
+    : texts
 }
 
 /** HA fences a node and starts its guests elsewhere within 121 to 181 s (the simulator of pve-ha-manager 5.2.0). */
@@ -117,6 +145,15 @@ function points(fixes: readonly Problem[]): string {
   return `${plural(fixes.length, 'single point')} of failure:\n${lines(fixes)}`
 }
 
+/** Of many with the same help, the first few. */
 function lines(fixes: readonly Problem[]): string {
-  return fixes.map(({ file, line, message, help }) => `  ${file}:${line}  ${message}\n    help: ${help}`).join('\n')
+  const counts = grouped(fixes, ({ help }) => help)
+  return fixes
+    .flatMap((fix) => {
+      const same = counts.get(fix.help) ?? []
+      if (same.length > maxListed && same[0] !== fix) return []
+      const more = same.length > maxListed ? ` (and ${same.length - 1} more like it: --json has all)` : ''
+      return [`  ${fix.file}:${fix.line}  ${fix.message}${more}\n    help: ${fix.help}`]
+    })
+    .join('\n')
 }

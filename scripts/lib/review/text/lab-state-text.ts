@@ -10,6 +10,7 @@ export function driftText({ hosts }: LabState): string {
   const lines = Object.entries(hosts).flatMap(([host, state]) => {
     if (!state.reachable) return [`${host}  not known: ${harmless(state.why ?? '')}`]
     return [
+      ...(state.behind === undefined ? [] : [`${host}  ${behindText(state)}`]),
       ...state.drift.map(({ path, kind }) => `${host}  ${path}  ${driftKinds[kind]}`),
       ...state.pending.map((text) => harmless(text)),
     ]
@@ -17,10 +18,17 @@ export function driftText({ hosts }: LabState): string {
   return [...lines, driftSummary(Object.values(hosts)), ''].join('\n')
 }
 
+function behindText({ commit, behind = '' }: HostState): string {
+  const has = commit === null ? 'has nothing that was deployed' : `is at ${commit.slice(0, 7)}`
+  return `is behind: it ${has}, and should be at ${behind.slice(0, 7)}. "quorate deploy --apply" brings it there`
+}
+
 function driftSummary(states: readonly HostState[]): string {
   const drifted = states.reduce((sum, { drift }) => sum + drift.length, 0)
   const away = states.filter(({ reachable }) => !reachable).length
   const gone = away === 0 ? '' : `, ${away} ${away === 1 ? 'host' : 'hosts'} did not answer`
+  const behind = states.filter((state) => state.behind !== undefined).length
+  if (drifted === 0 && behind > 0) return `${behind} ${behind === 1 ? 'host is' : 'hosts are'} behind${gone}`
   if (drifted === 0)
     return `no drift on ${states.length - away} ${states.length - away === 1 ? 'host' : 'hosts'}${gone}`
   return `${drifted} ${drifted === 1 ? 'file is' : 'files are'} not as deployed${gone}`
@@ -38,6 +46,7 @@ export function statusText({ hosts }: LabState, now: number): string {
 
 function hostLine(state: HostState, now: number): string {
   if (!state.reachable) return `not known: ${harmless(state.why ?? '')}`
+  if (state.behind !== undefined) return behindText(state)
   const at =
     state.deployedAt === null
       ? 'nothing was deployed yet'

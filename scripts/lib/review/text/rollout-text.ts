@@ -1,5 +1,5 @@
 /** A plan as a person reads it in a terminal: the table of steps and what is safe about it, or why there is none. */
-import type { Id } from '../../../../renderers/renderer.ts'
+import type { Id, LabEffect } from '../../../../renderers/renderer.ts'
 import { harmless } from '../../definition/shown.ts'
 import { rolloutSeconds } from '../../rollout/duration.ts'
 import { grouped } from '../../rollout/grouped.ts'
@@ -8,6 +8,7 @@ import { hostList, type Lines, type Row, rolloutRows } from '../rollout-rows.ts'
 import { refusalText } from './refusal-text.ts'
 import { shortRows } from '../short-rows.ts'
 import { durationText, stepNumbers, stepWords } from '../step-numbers.ts'
+import { effectsText } from './effects-text.ts'
 import { textTable } from './text-table.ts'
 import { irreversibleLines } from './irreversible-text.ts'
 import { waysLines } from './ways-text.ts'
@@ -20,6 +21,7 @@ export interface RolloutTextOptions {
   readonly from: string | null
   readonly to: string | null
   readonly lines: Lines
+  readonly effects?: readonly LabEffect[]
 }
 
 const reasonsShown = 12
@@ -28,10 +30,14 @@ const guestsShown = 12
 /** The text ends with a newline. */
 export function rolloutText(plan: Plan, options: RolloutTextOptions): string {
   if (plan.kind === 'refused') return refusalText(plan.refusals)
-  const { rollout } = plan
+  return `${effectsText(options.effects ?? [], plan.rollout)}${stepsText(plan.rollout, options)}`
+}
+
+function stepsText(rollout: Rollout, options: RolloutTextOptions): string {
   const steps = rollout.waves.flat()
-  const others = `${makes(rollout)}${byHand(rollout)}`
-  if (steps.length === 0) return others === '' ? 'nothing to roll out: no file changes on any host\n' : others
+  const others = `${makes(rollout)}${manualSteps(rollout)}`
+  const lead = (options.effects ?? []).length === 0 ? 'nothing to roll out: ' : ''
+  if (steps.length === 0) return others === '' ? `${lead}no file changes on any host\n` : others
   const { heads, rows } = rolloutTable(rollout, options.lines)
   return [headline(rollout, options), textTable(heads, rows, options.columns), closing(rollout)].join('\n')
 }
@@ -40,7 +46,7 @@ export function rolloutText(plan: Plan, options: RolloutTextOptions): string {
 export function closing(rollout: Rollout): string {
   const steps = rollout.waves.flat()
   const safe = steps.length === 0 ? '' : `${safety(steps)}\n`
-  return `${packagesLines(rollout)}${safe}${makes(rollout)}${byHand(rollout)}`
+  return `${packagesLines(rollout)}${safe}${makes(rollout)}${manualSteps(rollout)}`
 }
 
 /** A line for each set of packages, with the hosts that come to need it. */
@@ -62,7 +68,7 @@ function makes({ makes: all = [], waves }: Rollout): string {
 }
 
 /** What a person has to do afterwards. */
-function byHand({ byHand: all = [] }: Rollout): string {
+export function manualSteps({ byHand: all = [] }: Rollout): string {
   return all
     .map(({ service, why, manual }) => `then by hand, for ${service}: ${harmless(why)}\n  ${harmless(manual)}\n`)
     .join('')

@@ -273,6 +273,12 @@ export const containerChanges: Section = {
       doubles: shipped,
     },
     {
+      title: 'pct set renames a running container at once',
+      call: 'pct set 120 --hostname renamed',
+      effect: ['conf 120', /^(?![^]*pending)[^]*\nhostname: renamed\n/],
+      doubles: shipped,
+    },
+    {
       title: 'pct set refuses a locked container',
       given: `edit_conf 120 '1i lock: backup'`,
       call: 'pct set 120 --cores 1',

@@ -52,6 +52,12 @@ export const vmCreation: Section = {
       stderr: /checksum mismatch \(file change by other user\?\)/,
       doubles: shipped,
     },
+    {
+      title: 'qm set renames a VM',
+      call: 'qm set 201 --name renamed',
+      effect: ['conf 201', /^name: renamed$/m],
+      doubles: shipped,
+    },
     { title: 'qm status of a stopped VM', call: 'qm status 201', stdout: /^status: stopped\n$/, doubles: shipped },
     {
       title: 'qm stop exits 0 for a stopped VM',

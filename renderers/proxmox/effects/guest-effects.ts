@@ -1,0 +1,149 @@
+/** Guests that are created, changed, moved, renamed or no longer managed, and edits that take no effect. */
+import { isDeepStrictEqual } from 'node:util'
+import { defineEffect, without, type Lab, type LabEffect } from '../../renderer.ts'
+import { shapeOf, type MadeGuest, type Shape } from '../guests/guest-shape.ts'
+import type { Guest } from '../guests/guests-of.ts'
+import type { GuestPair } from './guest-pairs.ts'
+
+const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
+const listed = defineEffect('guest-listed', 'info', 'Adds', 'guest')
+const unmanaged = defineEffect('guest-unmanaged', 'notice', 'Stops managing', 'guest')
+const resized = defineEffect('guest-resized', 'info', 'Resizes', 'guest')
+const grown = defineEffect('disk-grown', 'info', 'Adds disk space to', 'guest', false)
+const readdressed = defineEffect('guest-readdressed', 'info', 'Changes the network of', 'guest')
+const moved = defineEffect('guest-moved', 'info', 'Moves', 'guest', false)
+const movedOffline = defineEffect('guest-moved', 'outage', 'Moves and restarts', 'guest', false)
+const renamed = defineEffect('guest-renamed', 'info', 'Renames', 'guest', false)
+const reused = defineEffect('guest-renamed', 'notice', 'Reuses the VMID of', 'guest', false)
+const rebooted = defineEffect('guest-rebooted', 'outage', 'Reboots', 'guest')
+const ignored = defineEffect('edit-ignored', 'notice', 'Does not apply an edit of', 'guest')
+
+const restartSeconds = 60
+
+export function guestEffects(before: Lab, after: Lab, { name, old, next }: GuestPair): readonly LabEffect[] {
+  if (next === undefined)
+    return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
+  if (old === undefined)
+    return [isCreated(next) ? describeNew(after, next) : listed(name, `${name} has to exist already.`)]
+  if (!isCreated(next)) return describeUnmanagedEdits(old, next)
+  if (!isCreated(old)) return [listed(name, `quorate manages the settings of ${name} from now on.`)]
+  const shapes = [shapeOf(before, old), shapeOf(after, next)] as const
+  return [
+    ...describeRename(old, next),
+    ...describeMove(old, next),
+    ...describeSettings(next, ...shapes),
+    ...describeCreationEdits(old, next, ...shapes),
+  ]
+}
+
+function isCreated(host: Guest): host is MadeGuest {
+  return host.guest.create !== undefined
+}
+
+function toolOf({ guest }: Guest): string {
+  return guest.type === 'vm' ? 'qm' : 'pct'
+}
+
+function describeNew(lab: Lab, host: MadeGuest): LabEffect {
+  const { type, vmid, node } = host.guest
+  const { memoryMiB, diskGiB, storage } = shapeOf(lab, host)
+  const size = `${memoryMiB} MiB of memory and ${diskGiB} GiB on ${storage}`
+  return created(
+    host.name,
+    `${host.name} is created as ${type === 'vm' ? 'VM' : 'container'} ${vmid} on ${node}, with ${size}.`,
+  )
+}
+
+function migrateCommand(host: Guest): string {
+  const { type, vmid, node } = host.guest
+  return `${toolOf(host)} migrate ${vmid} ${node} ${type === 'vm' ? '--online --with-local-disks' : '--restart'}`
+}
+
+/** Without "create", quorate changes nothing about the guest on its node. */
+function describeUnmanagedEdits(old: Guest, next: Guest): readonly LabEffect[] {
+  const { name, guest } = next
+  const rename = `${toolOf(next)} set ${guest.vmid} --${guest.type === 'vm' ? 'name' : 'hostname'} ${name}`
+  const edits = [
+    [old.guest.node !== guest.node, `is not moved. On ${old.guest.node}, run: ${migrateCommand(next)}`],
+    [old.name !== name, `is not renamed. Run: quorate release ${old.name} --apply before the merge, and ${rename}`],
+    [!isDeepStrictEqual(old.addresses, next.addresses), 'keeps its network settings. Change them in Proxmox VE.'],
+  ] as const
+  return [
+    ...(isCreated(old)
+      ? [unmanaged(name, `The settings of ${name} are no longer managed, and stay as they are.`)]
+      : []),
+    ...edits.flatMap(([differs, text]) => (differs ? [ignored(name, `${name} has no "create", so it ${text}`)] : [])),
+  ]
+}
+
+function describeRename(old: MadeGuest, next: MadeGuest): readonly LabEffect[] {
+  const { name, guest } = next
+  if (old.name === name) return []
+  const rename = isDeepStrictEqual(old.addresses, next.addresses)
+    ? renamed(old.name, `${old.name} is renamed to ${name}, and has that host name from its next start.`)
+    : reused(old.name, `${name} has the VMID of ${old.name}, so that guest is renamed and keeps its data.`)
+  if (guest.type === 'lxc' || guest.create.restart === false) return [rename]
+  return [rename, rebooted(name, `${name} reboots for its new name, and keeps its SSH host keys.`, restartSeconds)]
+}
+
+function describeMove(old: MadeGuest, next: MadeGuest): readonly LabEffect[] {
+  const { name, guest } = next
+  if (old.guest.node === guest.node) return []
+  const way = `from ${old.guest.node} to ${guest.node} before the first step`
+  if (guest.type === 'vm') return [moved(name, `${name} migrates live ${way}.`)]
+  if (guest.create.restart === false)
+    return [ignored(name, `${name} has "restart: false", so it is not moved. Run: ${migrateCommand(next)}`)]
+  return [movedOffline(name, `${name} migrates ${way}. It is down while its disks are copied.`, restartSeconds)]
+}
+
+function describeSettings({ name, memoryMiB, guest }: MadeGuest, old: Shape, next: Shape): readonly LabEffect[] {
+  // A setting that the file no longer has stays on the guest.
+  const sizes = [
+    memoryMiB !== undefined && old.memoryMiB !== memoryMiB && `${memoryMiB} MiB of memory`,
+    guest.create.cores !== undefined && old.cores !== next.cores && `${next.cores} CPU core(s)`,
+    next.swapMiB !== null && old.swapMiB !== next.swapMiB && `${next.swapMiB} MiB of swap`,
+  ].filter((size) => size !== false)
+  const oldSize = (folder: string) => old.mounts.find((mount) => mount.folder === folder)?.diskGiB ?? 0
+  const disks = [
+    ...(next.diskGiB > old.diskGiB ? [`a disk of ${next.diskGiB} GiB`] : []),
+    ...next.mounts.flatMap(({ folder, diskGiB }) => (diskGiB > oldSize(folder) ? [`${diskGiB} GiB at ${folder}`] : [])),
+  ]
+  const networks = next.feet.map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`).join(', ')
+  return [
+    ...(sizes.length === 0 ? [] : [resized(name, `${name} gets ${sizes.join(' and ')}.`)]),
+    ...(disks.length === 0 ? [] : [grown(name, `${name} gets ${disks.join(' and ')}. Disks never shrink.`)]),
+    ...(isDeepStrictEqual(old.feet, next.feet) ? [] : [readdressed(name, `${name} is connected to ${networks}.`)]),
+  ]
+}
+
+function describeCreationEdits(was: MadeGuest, host: MadeGuest, old: Shape, next: Shape): readonly LabEffect[] {
+  const { name, guest } = host
+  const { vmid, create } = guest
+  const differs = (key: 'template' | 'image' | 'storage') => was.guest.create[key] !== create[key]
+  const moveDisk =
+    guest.type === 'vm'
+      ? `qm disk move ${vmid} scsi0 ${next.storage} --delete 1`
+      : `pct move-volume ${vmid} rootfs ${next.storage} --delete 1`
+  const [oldFolders = [], folders = []] = [old, next].map(({ mounts }) => mounts.map(({ folder }) => folder))
+  const dropped = [
+    ...(was.memoryMiB !== undefined && host.memoryMiB === undefined ? ['memory'] : []),
+    ...(['cores', 'swapMiB', 'diskGiB', 'features'] as const)
+      .filter((key) => was.guest.create[key] !== undefined && create[key] === undefined)
+      .map((key) => key.replace(/[GM]iB$/, '')),
+    ...without(oldFolders, folders).map((folder) => `disk at ${folder}`),
+  ]
+  const edits = [
+    old.storage !== next.storage &&
+      differs('storage') &&
+      `The disk of ${name} stays on ${old.storage}. To move it, run: ${moveDisk}`,
+    old.storage !== next.storage &&
+      !differs('storage') &&
+      guest.lossMinutes !== undefined &&
+      `The disk of ${name} stays on ${old.storage}, which is no longer the default. Add "storage: ${old.storage}" under "create".`,
+    (differs('template') || differs('image')) &&
+      `A template or image is only used when ${name} is created. To start over, add a guest with another name and VMID.`,
+    dropped.length > 0 &&
+      `${name} keeps its ${dropped.join(', ')}. To remove a setting, run: ${toolOf(host)} set ${vmid} --delete KEY`,
+  ]
+  return edits.flatMap((detail) => (detail === false ? [] : [ignored(name, detail)]))
+}

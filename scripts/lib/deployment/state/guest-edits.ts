@@ -1,0 +1,68 @@
+/** Guests whose name or node in the lab is another one than at the last deployment, by what the nodes have recorded. */
+import type { NewGuest } from '../../../../renderers/renderer.ts'
+import { renameInBundle, type Renames } from '../../bundle/renames.ts'
+import type { Rendering } from '../../bundle/rendering.ts'
+import type { Facts } from './inspect.ts'
+
+export interface GuestEdit {
+  readonly host: string
+  readonly guest: NewGuest
+  /** The node that has it now. */
+  readonly node: string
+  /** Its name in Proxmox VE is still the old one. */
+  readonly needsRename: boolean
+  readonly needsMove: boolean
+}
+
+type AllFacts = ReadonlyMap<string, Facts>
+
+/** By VMID, where the last deployment had a guest. A killed run may have left it on two nodes. */
+function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: string; name: string }[]> {
+  const found = new Map<number, { node: string; name: string }[]>()
+  for (const { id, files } of [...facts.values()].flatMap(({ manifest }) => manifest?.parts ?? [])) {
+    const [, name] = id.split('.guest.')
+    const [, node, vmid] = /^\/etc\/pve\/nodes\/([^/]+)\/[^/]+\/(\d+)\.conf$/.exec(files[0]?.path ?? '') ?? []
+    if (name === undefined || node === undefined) continue
+    found.set(Number(vmid), [...(found.get(Number(vmid)) ?? []), { node, name }])
+  }
+  return found
+}
+
+/** The facts as if renamed guests had always had their new names. */
+export function withRenames(facts: AllFacts, { guests = {}, hosts }: Rendering): AllFacts {
+  const deployed = listDeployed(facts)
+  const renames: Renames = new Map([
+    ...Object.entries(guests).flatMap(([host, { vmid }]) =>
+      (deployed.get(vmid) ?? []).flatMap(({ name }) => (Object.hasOwn(hosts, name) ? [] : [[name, host] as const])),
+    ),
+    ...[...facts.values()].flatMap(({ host, manifest }) =>
+      manifest === null || manifest.host === host ? [] : [[manifest.host, host] as const],
+    ),
+  ])
+  if (renames.size === 0) return facts
+  const renamed = (fact: Facts): Facts =>
+    fact.manifest === null ? fact : { ...fact, renames, manifest: renameInBundle(fact.manifest, renames) }
+  return new Map([...facts].map(([host, fact]) => [host, renamed(fact)]))
+}
+
+export function renamesIn(facts: AllFacts): Renames {
+  return [...facts.values()].find(({ renames }) => renames !== undefined)?.renames ?? new Map()
+}
+
+/** A guest that HA or a person has moved is not among them while its "node" stays as it is. */
+export function findGuestEdits(facts: AllFacts, { guests = {} }: Rendering): readonly GuestEdit[] {
+  const deployed = listDeployed(facts)
+  const newNames = new Set(renamesIn(facts).values())
+  const all = [...facts.values()].flatMap((fact) => fact.guests ?? [])
+  return Object.entries(guests).flatMap(([host, guest]) => {
+    const isMoved = deployed.get(guest.vmid)?.some(({ node }) => node !== guest.node) === true
+    if (!isMoved && !newNames.has(host)) return []
+    const fact = all.find(({ vmid, node, note }) => vmid === guest.vmid && node !== null && note !== 'making')
+    if (fact?.node == null) return []
+    const needs = {
+      needsRename: newNames.has(host) && fact.name !== host,
+      needsMove: isMoved && fact.node !== guest.node,
+    }
+    return needs.needsMove || needs.needsRename ? [{ host, guest, node: fact.node, ...needs }] : []
+  })
+}

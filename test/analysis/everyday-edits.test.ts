@@ -1,0 +1,99 @@
+/** The first line of the comment, for edits that people make every day. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { stringify } from 'yaml'
+import type { Json } from '../../renderers/renderer.ts'
+import { commentBody } from '../../scripts/lib/review/markdown/comment.ts'
+import { verdictOf } from '../../scripts/lib/review/verdict.ts'
+import { merged, type LabFiles } from '../keys/lab-files.ts'
+import { reviewEdit, everydayLab, docker, proxmox, wiki } from '../review/everyday-lab.ts'
+
+const db = {
+  type: 'lxc',
+  vmid: 112,
+  node: 'pve2',
+  addresses: { lan: { address: '192.0.2.112', gateway: '192.0.2.1' } },
+}
+const pve4 = { id: 4, addresses: { lan: { port: 'eno1', address: '192.0.2.14', gateway: '192.0.2.1' } } }
+const inProxmox = (keys: Json) => ({ [proxmox]: keys })
+
+// prettier-ignore
+const edits: readonly (readonly [edit: LabFiles, headline: string, before?: LabFiles])[] = [
+  [{ [wiki]: { title: 'Our wiki' } }, '✅ Nothing changes on the hosts.'],
+  [{ 'guests/db.yaml': { ...db, create: {} } }, '✅ Creates db.'],
+  [{ 'guests/db.yaml': db }, '✅ Adds db.'],
+  [{ 'guests/db.yaml': { ...db, create: {}, backup: 'daily' } }, '✅ Creates db. Starts backups of db.'],
+  [{ [docker]: null }, '⚠️ Stops backups of docker. Stops managing docker.'],
+  [{ [docker]: { memory: '8GiB' } }, '⚠️ Reboots docker (about 1 min). Resizes docker.'],
+  [{ [docker]: { create: { cores: 4 } } }, '⚠️ Reboots docker (about 1 min). Resizes docker.'],
+  [{ [docker]: { memory: '8GiB', create: { restart: false } } }, '✅ Resizes docker.'],
+  [{ [wiki]: { memory: '2GiB' } }, '✅ Resizes wiki.'],
+  [{ [wiki]: { create: { disk: '20GiB' } } }, '✅ Adds disk space to wiki.'],
+  [{ [wiki]: { create: { disk: '4GiB' } } }, '❌ 1 file on 1 host: 1 changed: not safe in any order'],
+  [{ [wiki]: { create: { features: ['keyctl'] } } }, '⚠️ Reboots wiki (about 1 min).'],
+  [{ [wiki]: { addresses: { lan: { address: '192.0.2.99' } } } }, '✅ Changes the network of wiki.'],
+  [{ [wiki]: { tags: ['web'] } }, '✅ Configures proxmox on 1 host.'],
+  [{ [wiki]: { node: 'pve2' } }, '⚠️ Moves and restarts wiki (about 1 min).'],
+  [{ [wiki]: { node: 'pve2', create: { restart: false } } }, '⚠️ Does not apply an edit of wiki.'],
+  [{ [docker]: { node: 'pve1' } }, '✅ Moves docker.'],
+  [{ [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]! }, '✅ Renames wiki.'],
+  [{ [docker]: null, 'guests/apps.yaml': everydayLab[docker]! }, '⚠️ Reboots apps (about 1 min). Renames docker.'],
+  [{ [wiki]: { create: { template: 'debian-12-standard' } } }, '⚠️ Does not apply an edit of wiki.'],
+  [{ [docker]: { create: { storage: 'tank' } } }, '⚠️ Does not apply an edit of docker.'],
+  [{ [wiki]: { backup: null }, [docker]: { backup: null } }, '⚠️ Stops backups of docker, wiki.'],
+  [{ [wiki]: { backup: 'weekly' } }, '⚠️ Reduces backups of wiki.'],
+  [inProxmox({ backups: { keep: { days: 1 } } }), '⚠️ Deletes older backups on nas.'],
+  [inProxmox({ backups: { keep: { days: 7, weeks: 4, months: 6 } } }), '✅ Configures proxmox on 3 hosts.'],
+  [{ [wiki]: { survives: null } }, '⚠️ Stops replication of wiki. Turns off HA for wiki.'],
+  [{ [wiki]: { survives: { node: '1h' } } }, '⚠️ Reduces replication of wiki.'],
+  [{ 'guests/db.yaml': { ...db, create: {}, survives: { node: '15m' } } }, '✅ Creates db. Starts replication of db. Turns on HA for db.'],
+  [inProxmox({ ha: { resources: { wiki: { state: 'stopped' } } } }), '⚠️ Shuts down wiki.'],
+  [inProxmox({ storage: { isos: { dir: '/srv/isos', content: ['iso'] } } }), '✅ Adds the storage isos.'],
+  [inProxmox({ storage: { spare: null } }), '⚠️ Removes the storage spare.'],
+  [inProxmox({ storage: { fast: { zfspool: 'fast', content: ['rootdir'] } } }), '⚠️ Does not apply an edit of wiki. Adds the storage fast.'],
+  [inProxmox({ groups: { ops: { members: ['anna@pve', 'ben@pve'] } } }), '✅ Grants access to 1 account.'],
+  [inProxmox({ access: null }), '⚠️ Revokes access of 2 accounts.'],
+  [inProxmox({ repository: 'no-subscription' }), '✅ Switches updates to no-subscription.'],
+  [{ 'nodes/pve4.yaml': pve4 }, '✅ Adds the node pve4. Starts replication of wiki. Quorum holds.'],
+  [{ 'nodes/pve4.yaml': null }, '⚠️ Reduces replication of wiki. Removes the node pve4. Quorum holds.', { 'nodes/pve4.yaml': pve4 }],
+  [{ 'services/firewall.yaml': { flows: { web: { from: ['anywhere'], to: ['pve1'], tcp: [443] } } } }, '✅ Opens tcp 443.'],
+  [{ 'services/firewall.yaml': null }, '⚠️ Removes the firewall of pve1, pve2, pve3.'],
+  [{ 'lab.yaml': { upkeep: { window: 'Sun 03:00-05:00' } } }, '✅ Changes the update policy.'],
+]
+
+for (const [edit, headline, more = {}] of edits) {
+  test(`${stringify(edit, { collectionStyle: 'flow', lineWidth: 0 }).trim().slice(0, 120)}: ${headline}`, () => {
+    const before = merged(everydayLab, more)
+    const review = reviewEdit(before, merged(before, edit))
+    assert.is(verdictOf(review), headline)
+    const [unfolded = ''] = commentBody(review, null).split('<details>')
+    assert.ok(unfolded.split('\n').length <= 25, unfolded)
+  })
+}
+
+test('an edit that takes no effect names the command that would do it', () => {
+  const body = commentBody(
+    reviewEdit(everydayLab, merged(everydayLab, { [docker]: { create: { storage: 'tank' } } })),
+    null,
+  )
+  assert.match(body, '`qm disk move 111 scsi0 tank --delete 1`')
+})
+
+test('the definition of a guest that leaves the lab is not listed as removed', () => {
+  const body = commentBody(reviewEdit(everydayLab, merged(everydayLab, { [docker]: null })), null)
+  assert.match(body, /#### Files that stay, unmanaged\n\n- .*111\.conf/)
+})
+
+test('a member of etcd is not renamed', () => {
+  const members = (first: string) => ({
+    'services/etcd.yaml': { cluster: 'data', network: 'lan', hosts: [first, 'docker', 'pve3'] },
+  })
+  const before = merged(everydayLab, members('wiki'))
+  const { plan } = reviewEdit(
+    before,
+    merged(before, { [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]!, ...members('docs') }),
+  )
+  assert.match(JSON.stringify(plan), /"refused".*wiki cannot be renamed to docs, because etcd/)
+})
+
+test.run()

@@ -1,0 +1,1 @@
+tinc: ENC[AES256_GCM,data:aR98afnNal9N61

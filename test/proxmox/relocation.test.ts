@@ -1,0 +1,84 @@
+/** Guests that get another node or another name in the lab, on two real nodes. */
+import * as assert from 'uvu/assert'
+import { formPair } from './harness/cluster-by-hand.ts'
+import { bootLab, lanLab, writeLab, type Nodes } from './harness/nodes.ts'
+import { story } from './harness/story.ts'
+import { newUser, type User } from './harness/user.ts'
+import { webServer } from './harness/web-server.ts'
+
+const test = story('relocation')
+let user: User
+let nodes: Nodes
+
+const container = (node: string) =>
+  `type: lxc\nvmid: 110\nnode: ${node}\naddresses: { lan: 192.0.2.110 }\ncreate: { storage: local-zfs, disk: 2GiB }\n`
+const vm = (node: string) =>
+  `type: vm\nvmid: 120\nnode: ${node}\naddresses: { lan: 192.0.2.120 }\ncreate: { image: "local:import/unused.qcow2" }\n`
+const nodeOf = (vmid: number) => nodes.sh('pve1', `ls /etc/pve/nodes/*/*/${vmid}.conf | cut -d/ -f5`)
+const assertServed = async () =>
+  assert.is(await nodes.until('pve1', 'curl -sS 192.0.2.110:3000', 30), 'hello from wiki')
+
+test('a container migrates with a restart, and a VM live', async () => {
+  user = await newUser(null)
+  writeLab(user.lab, { ...lanLab(2), 'services/proxmox.yaml': 'version: 9\ndatacenter: { bandwidth: 200 }\n' })
+  nodes = await bootLab(user.lab)
+  await formPair(nodes)
+  await user.trust(nodes)
+  await nodes.sh(
+    'pve1',
+    'qm create 120 --name app --memory 64 --kvm 0 --net0 virtio,bridge=vmbr0; qm set 120 --ipconfig0 ip=192.0.2.120/24; qm start 120',
+  )
+  const { service, files } = webServer('wiki', '192.0.2.110')
+  user.commit({
+    'services/custom.yaml': service,
+    ...files,
+    'guests/wiki.yaml': container('pve1'),
+    'guests/app.yaml': vm('pve1'),
+  })
+  await user.deploy('--adopt')
+  user.commit({ 'guests/wiki.yaml': container('pve2'), 'guests/app.yaml': vm('pve2') })
+  assert.match((await user.quorate('deploy')).output, 'Moves and restarts wiki (about 1 min). Moves app.')
+  assert.is(await nodeOf(110), 'pve1')
+  assert.match((await user.deploy()).output, /wiki +applied +moved/)
+  assert.equal(
+    [await nodeOf(110), await nodeOf(120), await nodes.sh('pve2', 'qm status 120')],
+    ['pve2', 'pve2', 'status: running'],
+  )
+  await assertServed()
+})
+
+test('a guest that a person has moved stays, and one with a directory of its node is refused', async () => {
+  await nodes.sh('pve2', 'qm migrate 120 pve1 --online; pct set 110 --mp0 /srv,mp=/mnt; pct reboot 110')
+  user.commit({ 'guests/wiki.yaml': container('pve1') })
+  const { output } = await user.quorate('deploy --apply', 4)
+  assert.match(
+    output.replaceAll(/\s+/g, ' '),
+    'wiki cannot migrate to pve1: it uses devices or directories of pve2 (mp0)',
+  )
+  user.commit({ 'guests/wiki.yaml': container('pve2') })
+  await user.deploy('--at HEAD')
+  assert.equal([await nodeOf(110), await nodeOf(120)], ['pve2', 'pve1'])
+})
+
+test('a renamed container keeps running, with its files', async () => {
+  const before = await nodes.sh('pve2', 'lxc-info --name 110 --pid')
+  const { service } = webServer('docs', '192.0.2.110')
+  const files = Object.entries(webServer('wiki', '192.0.2.110').files).flatMap(([path, text]) => [
+    [path, null] as const,
+    [path.replace('wiki', 'docs'), text] as const,
+  ])
+  user.commit({
+    'guests/wiki.yaml': null,
+    'guests/docs.yaml': container('pve2'),
+    'services/custom.yaml': service,
+    ...Object.fromEntries(files),
+  })
+  await user.deploy()
+  assert.match(await nodes.sh('pve2', 'pct config 110'), /^hostname: docs$/m)
+  assert.is(await nodes.sh('pve2', 'lxc-info --name 110 --pid'), before)
+  assert.not.match((await user.quorate('status')).output, 'wiki')
+  await assertServed()
+})
+
+test.after(() => nodes.twin.close())
+test.run()
