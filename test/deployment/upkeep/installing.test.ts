@@ -32,7 +32,7 @@ echo 'E: Could not get lock /var/lib/apt/lists/lock. It is held by process 70 (a
   )
   await ask(host, 'installer', 'plan')
   assert.is(host.read('/calls'), 'needrestart l\n'.repeat(3))
-  assert.not.match(host.read(`${packages}/log`) ?? '', 'not every list')
+  assert.not.match(host.read(`${packages}/log`) ?? '', 'some package lists')
 })
 
 test('the units of a new package are masked before dpkg runs, unless the host has them already', ({ host }) => {

@@ -129,7 +129,7 @@ plan_packages() {
   [ $# -gt 0 ] || return 0
   # How old the lists are no file says: theirs have the server's time. A source that cannot be read, such as one that asks for a subscription, is no reason to do
   # without the others: its errors are in the log.
-  update_lists || printf 'W: not every list of packages could be read anew\n'
+  update_lists || printf 'W: some package lists could not be updated\n'
   would_install "$@" || return
   mv -fT "$packages/plan.tmp" "$packages/plan"
   find_running >"$packages/running" && measure_room

@@ -4,7 +4,7 @@ import { clipped } from '../host/clip.ts'
 import { describeSourceErrors } from './source-errors.ts'
 
 /** packages.sh prints this, and goes on with the lists that it has. */
-const updateFailed = 'W: not every list of packages could be read anew'
+const updateFailed = 'W: some package lists could not be updated'
 
 /** `objection`: what would happen, as "would remove exim4". */
 export function refused(host: string, wanted: readonly string[], objection: string): FailureError {
