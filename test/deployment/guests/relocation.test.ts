@@ -126,7 +126,7 @@ test('a migration that exits 0 and leaves the guest where it was is a failure', 
   }
   const relocation = { ...findGuestEdits(facts, moved)[0]!, live: { ...live, isRunning: false }, restarts: false }
   return assertRefused(relocate(runFor(moved), commands, facts, relocation), 'wiki has not arrived on pve2').then(() =>
-    assert.equal(calls, ['pct migrate 110 pve2 --restart --bwlimit 10240']),
+    assert.equal(calls, ['pct migrate 110 pve2 --bwlimit 10240']),
   )
 })
 

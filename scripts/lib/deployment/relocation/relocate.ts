@@ -153,7 +153,9 @@ export async function relocate(run: Run, commands: Commands, facts: AllFacts, re
     await call('qm', 'set', vmid, '--name', host)
     if (restarts) await call('qm', 'reboot', vmid, '--timeout', '60')
   }
-  if (needsMove) await call(...migrateWords(relocation), ...(await bandwidthLimit(commands, node)))
+  // A container whose status is unknown counts as stopped. Without --restart, pct refuses it if it does run.
+  const migration = migrateWords(relocation).filter((word) => restarts || word !== '--restart')
+  if (needsMove) await call(...migration, ...(await bandwidthLimit(commands, node)))
   const goal = needsMove ? guest.node : node
   // For an HA guest the command only queues the migration.
   await waitFor(run, host, `${host} has not arrived on ${goal}`, live.ha === '' ? 120 : 3600, async () => {
