@@ -19,7 +19,7 @@ export type GuestSettings = {
   readonly survives?: string
   /** Nobody but a person starts it anew. Absent where a deployment may. */
   readonly byHand?: true
-  /** "key: value". What a key with a "/" in it means stands in the deployment's guests.sh. */
+  /** "key: value". What a key with a "/" in it means stands in the deployment's guest-config.sh. */
   readonly lines: readonly string[]
 }
 

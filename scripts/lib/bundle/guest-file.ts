@@ -12,7 +12,7 @@ export function fileId(path: string): string {
 }
 
 /**
- * A guest's definition as the host side of a deployment looks at it (guests.sh): up to the first snapshot, and behind it lines for what a number in a key says
+ * A guest's definition as the host side of a deployment looks at it (guest-config.sh): up to the first snapshot, and behind it lines for what a number in a key says
  * nothing of: "card/BRIDGE", "disk" and "mount/FOLDER".
  */
 export function viewOfGuest(text: string): string {

@@ -46,9 +46,11 @@ export const indirect: Readonly<Record<string, Readonly<Record<string, Resolve>>
     'pvesh get /nodes/*/storage/*/content/*': () => [['pvesh', 'get', '/nodes/*/storage/*/content/*']],
   },
   // cluster_tell, which only cluster/leave.ts uses.
-  'host-script/cluster.sh': { 'pvecm *': none, pvecm: none, pveproxy: none },
-  'host-script/guests.sh': {
-    'pvesh set /nodes/*/*/*/*': guestChanges,
+  'host-script/cluster.sh': { 'pvecm *': none },
+  'host-script/cluster-leave.sh': { pveproxy: none },
+  'host-script/cluster-status.sh': { pvecm: none },
+  'host-script/update-guest.sh': { 'pvesh set /nodes/*/*/*/*': guestChanges },
+  'host-script/replication.sh': {
     'pvesh * /cluster/replication*': (code) =>
       callsOf(code.replaceAll(" '' ", ' - '), 'tell_copy').map(([method = '*', path, ...options]) => {
         return ['pvesh', method, `/cluster/replication${path === '-' ? '' : path}`, ...options]
@@ -58,8 +60,9 @@ export const indirect: Readonly<Record<string, Readonly<Record<string, Resolve>>
     'ha-manager crm-command *': (code) =>
       callsOf(code, 'tell_ha').map((words) => ['ha-manager', 'crm-command', ...words]),
   },
-  'host-script/inspect.sh': { 'ha-manager': none, 'pve-firewall': none },
-  'host-script/restarting.sh': {
+  'host-script/ha-status.sh': { 'ha-manager': none },
+  'host-script/inspect.sh': { 'pve-firewall': none },
+  'host-script/restart-guest.sh': {
     'pvesh create */*': power,
     'pvesh get */current': none,
     'pvesh get /nodes/*/*/*/status': none,
@@ -89,7 +92,7 @@ export const advice: Readonly<Record<string, readonly string[]>> = {
   'ha/backup-problems.ts': ['proxmox-backup-client key'],
   'guests/make.ts': ['pvesm free'],
   'guests/unmade.ts': ['pvesm list', 'qmrestore', 'tool unlock'],
-  'host-script/guests.sh': ['qm resize'],
+  'host-script/update-guest.sh': ['qm resize'],
   'host-script/high-availability.sh': ['ha-manager does'],
   'proxmox/health.py': ['ha-manager set', 'pvesr status'],
   'pve/check-pve-firewall.ts': ['pve-firewall compile'],

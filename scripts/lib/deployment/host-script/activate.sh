@@ -78,10 +78,6 @@ make_needed() {
   unset IFS
 }
 
-units_changed() {
-  is_planned "file$TAB*$TAB/etc/systemd/*"
-}
-
 # $1 act or first: the lines of the plan that are meant.
 tell_units() {
   told_kind=$1
@@ -138,15 +134,6 @@ lay_beside() {
   laid=$laid$lay_temporary$TAB$f_expect$TAB$f_live$NL
 }
 laid=
-
-# Sets lay_temporary, and back_temporary for what a revert lays; was_temporary and off_temporary for what the one and the other take the place of. The
-# names start with a dot and end in "~": no daemon reads such a file.
-name_beside() {
-  lay_temporary=${f_live%/*}/.quorate-${G##*/}-$f_index~
-  back_temporary=${lay_temporary%?}-back~
-  was_temporary=${lay_temporary%?}-was~
-  off_temporary=${lay_temporary%?}-off~
-}
 
 # Everything that was laid since the last time.
 come_into_place() {
@@ -206,11 +193,6 @@ look_at_replaced() {
   rm -f "$@" "$T/replaced"
 }
 
-# $1 index: what a person saved in the moment of the step, in was_temporary. A revert brings it back, and once the step is confirmed it is kept for good.
-keep_edit() {
-  cp -pT "$was_temporary" "$G/old/$1.edited.tmp" && in_its_place "$G/old/$1.edited"
-}
-
 # $1 live file; nothing where sha256sum itself came to no end.
 refuse_changed() {
   [ -n "$1" ] || refuse failed 'what is in place cannot be compared with what was staged for it'
@@ -254,86 +236,8 @@ take_away() {
   rm -f "$was_temporary"
 }
 
-# Under the lock, so that a revert sees the journal's line or the step sees the revert. The line has to last before anything is in place: whoever puts it
-# there sees to that.
-begin_file() {
-  [ "$f_store" = disk ] || lock
-  [ -e "$G/armed" ] || refuse overtaken 'the step was taken back meanwhile'
-  printf '%s\n' "file $f_index begin" >>"$G/journal" || return 1
-  [ "$f_store" = disk ] || unlock
-}
-
-# $1 source, $2 mode, $3 owner: becomes $f_live by one rename, with a fresh modification time. $4 what was seen there, where a person may be writing: if it
-# is something else by now, it is kept for good.
-lay() {
-  make_folder "${f_live%/*}" || return 1
-  if [ "$f_store" = pmxcfs ]; then
-    under_shared_lock "$f_path" lay_shared "$1" "$f_live"
-    return
-  fi
-  name_beside
-  copy_with "$2" "$3" "$1" "$back_temporary" && sync "$back_temporary" && not_overtaken "$f_live" || return 1
-  if [ -n "${4-}" ]; then
-    take_place "$back_temporary" "$f_live" "$off_temporary" && look_at_taken_off "$4"
-  else
-    mv -fT "$back_temporary" "$f_live"
-  fi && sync "${f_live%/*}"
-}
-lay_over=
-# A file that has to last before.
-lay_after=
-
-# $1 path. Of a file that others write too, right before it is replaced: whether it is still the one that the new one was made of, lay_over.
-not_overtaken() {
-  [ -z "$lay_over" ] || holds "$1" "$lay_over" || {
-    overtaken=yes
-    printf 'somebody else wrote it at the same moment\n' >&2
-    return 1
-  }
-}
-
 # Always fails. Where nothing was put in place a revert has nothing to take out.
 not_laid() {
   [ -z "$overtaken" ] || note "free of ours $f_index"
   return 1
-}
-
-is_among() {
-  read_marks
-  case $among_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
-}
-
-# Sets among_paths and unmanaged_paths to those that the plan names so, each between two line ends.
-read_marks() {
-  [ "$marks_of" != "$G" ] || return 0
-  among_paths=$NL unmanaged_paths=$NL
-  read_plan
-  for mark in $plan; do
-    case $mark in
-    among"$TAB"*) among_paths=$among_paths${mark#among"$TAB"}$NL ;;
-    strange"$TAB"*) unmanaged_paths=$unmanaged_paths${mark#strange"$TAB"}$NL ;;
-    esac
-  done
-  unset IFS
-  marks_of=$G
-}
-marks_of=
-
-# $1 source, $2 where: the same on pmxcfs, which decides mode and owner, and refuses any other.
-lay_shared() {
-  temporary_shared "$2"
-  pmxcfs_there && { [ -z "$lay_after" ] || sync "$lay_after"; } && tee "$lay_temporary" <"$1" >/dev/null && not_overtaken "$2" && mv -fT "$lay_temporary" "$2" && cmp -s "$1" "$2"
-}
-
-# $1 path on pmxcfs: sets lay_temporary. Another host may write the same file at this moment.
-temporary_shared() {
-  boot_id
-  lay_temporary=${1%/*}/.quorate-${G##*/}-$f_index-$boot_word~
-}
-
-# Folders that had to be made are written down, so that a revert leaves none behind.
-make_folder() {
-  [ ! -d "$1" ] || return 0
-  make_folder "${1%/*}" || return 1
-  note "folder ${1#"$R"}" && (umask 022 && mkdir "$1") && sync "${1%/*}"
 }

@@ -125,13 +125,6 @@ unlock() {
 }
 is_locked=
 
-# A write below /etc/pve may hang for minutes. It has a lock of its own, so that nothing on disk waits for it.
-lock_pmxcfs() {
-  exec 8>"$S/lock.pmxcfs"
-  flock -w "$1" 8
-}
-unlock_pmxcfs() { exec 8>&-; }
-
 # Where /etc/pve is not mounted nothing of it is seen, though all may be there; and a file written there is hidden later, or keeps pmxcfs from mounting it again.
 pmxcfs_there() {
   [ -e "$R/etc/pve/.version" ] || {
@@ -139,14 +132,6 @@ pmxcfs_there() {
     return 1
   }
 }
-
-# Of all that would take one generation back one does at a time: two at once could tell a unit while the other one says that all is over. As soon
-# as the timer's has fixed the way in, the deployer's comes. Nothing that outlives the revert may inherit it.
-lock_revert() {
-  exec 7>"$G/lock"
-  if [ -n "$patient" ]; then flock 7; else flock -w 60 7; fi || refuse busy 'it is being taken back already, and that has not ended for 60 s'
-}
-unlock_revert() { exec 7>&-; }
 
 make_state() {
   [ -d "$S" ] || mkdir -p "$S" || refuse state 'cannot make /var/lib/quorate'
@@ -172,58 +157,6 @@ refuse_later_state() {
   esac
 }
 
-# What is known of this host is in three files: "files" lists those that are managed, manifest.json is what the deployer wrote down of them, and "deployed"
-# names the commit. Each is kept twice, for a power cut, a full disk or a bad sector takes one of the two.
-
-# $1 one of them: sets known_at to where it can be read. Where it is not what was written there the copy counts, unless a version of quorate that knows of no
-# copies has written since: then "deployed" is another one, too, or "files" has other sums under the same names.
-find_known() {
-  known_at=$S/$1
-  [ -f "$S/copy/sums" ] || return 0
-  if [ -z "$odd_known" ]; then
-    odd_known=$NL$(cd "$S" && sha256sum --check --quiet --strict copy/sums 2>/dev/null)
-    if is_odd deployed && ! is_part deployed; then odd_known=$NL; fi
-  fi
-  is_odd "$1" && [ -f "$S/copy/$1" ] || return 0
-  if [ "$1" != files ] || is_part files || ! is_table; then known_at=$S/copy/$1; fi
-}
-odd_known=
-
-is_odd() {
-  case $odd_known in *"$NL$1: FAILED"*) ;; *) return 1 ;; esac
-}
-
-# $1 name. A disk may fill what it has lost with zeros.
-is_part() {
-  case $({ [ ! -f "$S/$1" ] || tr -d '\000' <"$S/$1"; } | cmp - "$S/copy/$1" 2>&1) in
-  '' | 'cmp: EOF on -'*) ;;
-  *) return 1 ;;
-  esac
-}
-
-is_table() {
-  ! grep -qv "^/[^$TAB]*\(${TAB}[^$TAB][^$TAB]*\)\{5\}$" "$S/files"
-}
-
-# With the lock: what is damaged is written anew from its copy, and what has no copy yet gets one.
-fix_known() {
-  for each in files manifest.json deployed; do
-    find_known "$each"
-    [ "$known_at" = "$S/$each" ] || durable "$S/$each" <"$known_at" || refuse state "cannot write /var/lib/quorate/$each anew, which is damaged"
-  done
-  odd_known=
-  [ -f "$S/copy/sums" ] || [ ! -f "$S/deployed" ] || copy_known
-}
-
-# With the lock. An old copy would be taken for the newer one: where it cannot be written there is none.
-copy_known() {
-  rm -rf "$S/copy/sums" "$S/copy"
-  (
-    mkdir "$S/copy" && cd "$S" && cp files manifest.json deployed copy && sha256sum files manifest.json deployed >copy/sums.tmp && cd copy &&
-      sync files manifest.json deployed sums.tmp && mv sums.tmp sums && sync .
-  ) 2>/dev/null || rm -rf "$S/copy"
-}
-
 # Standard input becomes the file, whole or not at all, and lasts.
 durable() {
   cat >"$1.tmp" && in_its_place "$1"
@@ -245,3 +178,25 @@ in_its_place() {
   for place; do mv -fT "$place" "${place%.tmp}" || return 1; done
   sync "$place_folder"
 }
+
+# $1 lines, then a command, which gets them as its last words. Without lines it is not called.
+with_lines() {
+  lines=$1
+  shift
+  IFS=$NL
+  # shellcheck disable=SC2086
+  set -- "$@" $lines
+  unset IFS
+  [ -z "$lines" ] || "$@"
+}
+
+# $1 line, $2 lines, with a line end before the first one and behind each.
+is_line() {
+  case $2 in *"$NL$1$NL"*) ;; *) return 1 ;; esac
+}
+
+drop_shared_lock() {
+  [ -z "$shared_lock" ] || rmdir "$shared_lock" 2>/dev/null
+  shared_lock=
+}
+shared_lock=

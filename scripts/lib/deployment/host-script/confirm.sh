@@ -56,18 +56,6 @@ settle() {
   record confirmed
 }
 
-# $1 file, $2 name, $3 the path it stood at. Kept for good: nobody else has these bytes. Sets kept_as to the name, which is another one where other bytes
-# are kept under it already.
-keep_for_good() {
-  kept_as=$2 kept_count=1
-  while [ -e "$S/adopted/$kept_as" ]; do
-    ! cmp -s "$1" "$S/adopted/$kept_as" || return 0
-    kept_count=$((kept_count + 1))
-    kept_as=$2-$kept_count
-  done
-  mkdir -p "$S/adopted" && printf '%s\t%s\n' "$kept_as" "$3" >>"$S/adopted/list" && durable "$S/adopted/$kept_as" <"$1" && sync "$S/adopted/list" "$S"
-}
-
 # Bytes that this generation took the place of, and that were not the ones we had put there.
 keep_adopted() {
   read_plan
@@ -93,12 +81,6 @@ keep_adopted() {
   done
 }
 
-# Whether the deployer saw that somebody had edited it.
-is_unmanaged() {
-  read_marks
-  case $unmanaged_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
-}
-
 # Another node may have written a file of pmxcfs since, so only its name is asked for: the deployer knows whether all nodes call it edited.
 was_ours() {
   if [ -z "$ours" ]; then
@@ -113,8 +95,6 @@ was_ours() {
   if [ "$f_store" = pmxcfs ]; then is_line "$f_path$TAB-" "$ours"; else is_line "$f_path$TAB$f_expect" "$ours"; fi
 }
 ours=
-
-is_removing() { is_planned "file$TAB*${TAB}remove$TAB/*"; }
 
 # Folders that were made for our files go when the last file in them does.
 settle_folders() {

@@ -4,16 +4,6 @@
 # manager has a note, which lasts, and a timer of its own. Whoever has the note arms it again for as long as it takes, after a reboot too, and
 # drops the note only where HA is seen armed. Without a note it was disarmed by somebody else, and is theirs to arm.
 
-# Sets ha_step, the step that HA is disarmed for, and ha_left, the seconds until this host arms it again by itself. Fails where there is no note.
-read_ha_note() {
-  ha_step='' ha_left=0
-  [ -f "$S/ha" ] && IFS=' ' read -r ha_step ha_until ha_boot <"$S/ha" || return 1
-  boot_id
-  uptime_seconds
-  [ "$ha_boot" != "$boot_word" ] || ! is_number "$ha_until" || ha_left=$((ha_until - up_seconds))
-  [ "$ha_left" -gt 0 ] || ha_left=0
-}
-
 # Whoever tells HA something holds it, and its ha-manager inherits it: one that hangs is not overtaken by what was told later.
 lock_ha() {
   exec 5>"$S/lock.ha"
@@ -129,15 +119,4 @@ ha_arm_again() {
   fi
   unlock_ha
   return "$again_ended"
-}
-
-# At boot: /etc/pve is not there yet, and a process of its own waits for it.
-ha_guard() {
-  read_ha_note || return 0
-  guard_tries=0
-  until transient "quorate-arm-$ha_step-boot" 5 "$early_words $keep_trying" "$S/host.sh" timer-ha "$ha_step"; do
-    guard_tries=$((guard_tries + 1))
-    [ "$guard_tries" -lt 5 ] || return 0
-    sleep 1
-  done
 }

@@ -42,13 +42,3 @@ let_go() {
   unset IFS
   [ -z "$trouble" ] && note 'let go'
 }
-
-is_lockstep() { is_planned lockstep; }
-
-# $1 generation, taken back at boot. The others may not be back yet: its units start when all of their timers must have fired.
-start_later() {
-  IFS=' ' read -r _ _ later_seconds <"$G/deadline"
-  hold guard
-  start_timer "$1" "$later_seconds" -held guard || note 'no timer for the units'
-  record held
-}

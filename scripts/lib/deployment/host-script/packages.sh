@@ -5,7 +5,6 @@
 # In /var/lib/quorate/packages: wanted (names); begun (an installation that has not come to its end); fresh (what was not here before it: unit NAME, path
 # PATH, other NAME for a unit that the lab does not name; and starts NAME for a package whose units may start); plan (what apt would do); running (what of that concerns daemons that are here); room (KiB: what it takes, what is free); log; ended (what was done, its exit code); held (units that no step has enabled).
 
-packages=$S/packages
 preset=$R/etc/systemd/system-preset/00-quorate.preset
 packages_unit=quorate-packages.service
 units_folder=$R/etc/systemd/system
@@ -96,11 +95,6 @@ verb_installing() {
   [ ! -s "$packages/room" ] || { IFS=' ' read -r room_needed room_free <"$packages/room" && record room "$room_needed" "$room_free"; }
   [ ! -f "$packages/running" ] || while IFS= read -r running; do record running "$running"; done <"$packages/running"
   show_held
-}
-
-# Units that came with a package and that no step has enabled.
-show_held() {
-  [ ! -f "$packages/held" ] || while IFS= read -r held_unit; do record held "$held_unit"; done <"$packages/held"
 }
 
 # $1 plan or install: in the unit.

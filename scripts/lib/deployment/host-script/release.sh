@@ -60,19 +60,6 @@ drop_copies() {
   if [ -n "$replaced" ]; then printf '%s' "$replaced" | durable "$S/adopted/list"; else rm -f "$S/adopted/list" && { rmdir "$S/adopted" || :; }; fi
 }
 
-# Of every generation here. $1 repair: an update that has stopped is no obstacle, because it may be waiting for a corrected file.
-refuse_unless_over() {
-  if is_task_running || { [ "${1-}" != repair ] && is_upkeep_open; }; then refuse pending 'an update is not finished: "quorate upkeep --apply" goes on with it'; fi
-  list_generations
-  for each in $generations; do
-    state_of "$each"
-    case $state in
-    done | reverted) ;;
-    *) refuse pending "generation $each is still $state" ;;
-    esac
-  done
-}
-
 remove_guard() {
   rm -f "$R$early_guard_file" 2>"$T/err" || return 1
   [ -e "$R$guard_file" ] || return 0

@@ -29,23 +29,6 @@ take_uploads() {
 
 return_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/}"; }
 
-# A line of the plan: file INDEX OP PATH MODE OWNER STORE HASH EXPECT RENDER PREFIX SERIAL FROM. "-" where there is nothing to say.
-# OP put, remove, keep (already up to date: only written down), copy (pmxcfs lays it whenever FROM changes there, and this is what a revert
-# makes of it where pmxcfs cannot). EXPECT is what inspect saw. SERIAL goes in front of a revert.
-# $1 a line: sets f_…, and leaves IFS as it is at the start; fails where the line is about something else.
-file_line() {
-  IFS=$TAB
-  # shellcheck disable=SC2086
-  set -- $1
-  unset IFS
-  [ "$1" = file ] || return 1
-  f_index=$2 f_op=$3 f_path=$4 f_mode=$5 f_owner=$6 f_store=$7 f_hash=$8 f_expect=$9
-  shift 9
-  f_render=$1 f_prefix=$2 f_serial=$3 f_from=$4
-  f_live=$R$f_path
-  ! is_guest "$f_path" || f_live=$T/guests/${f_path##*/}
-}
-
 # $1 generation. Input: file …, act ARGUMENT …, copied ARGUMENT … (what is told where a copy had to be put back without pmxcfs),
 # first ARGUMENT … (what is told before anybody's files change), lockstep (it changes in turn with other hosts), strange PATH (somebody edited it
 # since we wrote it), made PATH (a folder that has to be there before anything is told), among PATH (others write it too), state KIND … (running state
@@ -99,19 +82,6 @@ stage_undo() {
   done
 }
 
-# $1 file, $2 the content that it should have.
-holds() {
-  content_of "$1" && [ "$content" = "$2" ]
-}
-
-# $1 mode, $2 owner, $3 file, $4 where its copy comes. Only root can give files away.
-copy_with() {
-  copy_mode=$1 copy_owner=$2
-  shift 2
-  [ "$AM_ROOT" = no ] || set -- -o "${copy_owner%:*}" -g "${copy_owner#*:}" "$@"
-  install -T -m "$copy_mode" "$@"
-}
-
 # Sets up the modes and owners of the input's files, in order: one program for all of them.
 gather_access() {
   set --
@@ -153,20 +123,6 @@ stage_file() {
   [ "$f_op" = put ] || return 0
   [ "$f_from" = - ] || stage_old
   has_to_hold "$G/new/$f_index" "$f_hash"
-}
-
-# $1 file: sets `access` to its mode and owner, as they were gathered. Fails where what comes next is about another file.
-known_access() {
-  known=${accesses%%"$NL"*}
-  [ "${known% * *}" = "$1" ] || return 1
-  accesses=${accesses#*"$NL"}
-  known=${known#"$1 "}
-  access_in_full "${known% *}" "${known#* }"
-}
-
-# $1 file, $2 its sum, $3 the list that it comes on, where it is another one. What is not noted would pass unseen.
-has_to_hold() {
-  printf '%s  %s\n' "$2" "$1" 2>/dev/null >>"$T/${3:-expected}" || refuse state 'what has to be looked at cannot be noted: there may be no room in /run'
 }
 
 # One program reads all that was kept and sent, and names what is not as it should be.
@@ -249,4 +205,24 @@ verb_discard() {
   *) refuse state "generation $1 is $state" ;;
   esac || refuse state "cannot remove generation $1"
   record discarded
+}
+
+# Of every generation here. $1 repair: an update that has stopped is no obstacle, because it may be waiting for a corrected file.
+refuse_unless_over() {
+  if is_task_running || { [ "${1-}" != repair ] && is_upkeep_open; }; then refuse pending 'an update is not finished: "quorate upkeep --apply" goes on with it'; fi
+  list_generations
+  for each in $generations; do
+    state_of "$each"
+    case $state in
+    done | reverted) ;;
+    *) refuse pending "generation $each is still $state" ;;
+    esac
+  done
+}
+
+# A backup, a migration or a snapshot is at work on it: the step is tried again for some time.
+refuse_locked() {
+  find_guest "$f_path" || return 0
+  guest_lock=$(sed -n '/^\[/q;s/^lock: *//p' "$guest_at")
+  [ -z "$guest_lock" ] || refuse held "$guest_tool $guest_id is locked ($guest_lock): Proxmox VE is at work on it"
 }

@@ -48,24 +48,3 @@ verb_tasked() {
     record ended "$task_exit" "$(tail -c 65536 "$task/log" | base64 -w0)"
   fi
 }
-
-# What needs a person, as the host has found out by itself.
-show_troubles() {
-  ! is_task_running || record task-running
-  ! is_upkeep_open || record upkeep-open
-  [ ! -f "$S/upkeep/pinned" ] || show_kernel_pin
-  [ -f "$R/etc/quorate/promises.json" ] || return 0
-  if [ -n "$(find "$R/run/quorate-health" -mmin -20 2>/dev/null)" ]; then
-    record troubles "$(head -c 65536 "$R/run/quorate-health" | base64 -w0)"
-  else
-    record troubles-unknown
-  fi
-}
-
-# The kernel that upkeep has pinned, and the one that failed its trial; "-" for what is not known.
-show_kernel_pin() {
-  IFS=' ' read -r _ pinned_kernel <"$S/upkeep/pinned"
-  failed_kernel=$(sed -n 's/.*"badKernel":"\([^"]*\)".*/\1/p' "$S/upkeep/note" 2>/dev/null)
-  [ -e "$R/boot/vmlinuz-$failed_kernel" ] || failed_kernel=
-  record kernel-pin "${pinned_kernel:--}" "${failed_kernel:--}"
-}

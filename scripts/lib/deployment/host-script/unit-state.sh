@@ -22,40 +22,6 @@ remember_units() {
 # $1 active or enabled, $2 unit.
 unit_is() { systemctl "is-$1" "$2" >/dev/null 2>&1 </dev/null; }
 
-# After the actions of a rollback: systemctl may exit 0 although the unit has died since. Adds what differs to `trouble`.
-compare_units() {
-  compared=$NL
-  each_act compare_unit
-}
-
-# $1 … an action of the plan.
-compare_unit() {
-  [ "$1" = systemctl ] && [ $# -eq 3 ] && was_told "$act_name" || return 0
-  was "$3"
-  [ -n "$was_saved" ] || return 0
-  case $2:$was_enabled:$was_active in
-  enable:enabled:* | disable:enabled:*) restore_unit "$3" enabled yes enable ;;
-  enable:* | disable:*) restore_unit "$3" enabled no disable ;;
-  start:*:active | stop:*:active | restart:*:active | reload:*:active) restore_unit "$3" active yes start ;;
-  start:* | restart:* | reload:*) restore_unit "$3" active no stop ;;
-  esac
-}
-
-# $1 unit, $2 active or enabled, $3 yes or no: whether it was so before the step, $4 the systemctl command that restores that.
-restore_unit() {
-  ! is_line "$1 $2" "$compared" || return 0
-  compared=$compared$1\ $2$NL
-  ! is_unit_restored "$@" || return 0
-  again systemctl "$4" "$1"
-  ! is_unit_restored "$@" || return 0
-  if [ "$3" = yes ]; then unit_fault="it was $2 before the step, and is not now"; else unit_fault="it is $2, and was not before the step"; fi
-  trouble="$trouble systemctl $4 $1 ($unit_fault)"
-}
-
-is_unit_restored() {
-  if unit_is "$2" "$1"; then [ "$3" = yes ]; else [ "$3" = no ]; fi
-}
-
 # $1 a confirmed generation that the staged one rolls back. Prints the actions that are missing to leave its units as it found them. `undone_units` lists the units that
 # an older generation has decided on.
 print_unit_undo() {

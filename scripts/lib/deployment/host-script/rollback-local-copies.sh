@@ -194,14 +194,3 @@ own_back() {
     printf '%s\t%s\t%s\t%s\t%s\t%s\n' "$path" "$mode" "$owner" "$store" "$render" "$filled" || return 1
   done <"$known_at"
 }
-
-# $1 store. Folders that were made for the step, where nothing else has come into them. The inner ones are later in the journal.
-remove_folders() {
-  [ -f "$G/journal" ] || return 0
-  tac "$G/journal" | while IFS=' ' read -r journal_word journal_rest; do
-    [ "$journal_word" = folder ] || continue
-    case $1:$journal_rest in disk:/etc/pve/*) continue ;; pmxcfs:/etc/pve/* | disk:*) ;; *) continue ;; esac
-    [ ! -d "$R$journal_rest" ] || rmdir "$R$journal_rest" 2>/dev/null
-  done
-  return 0
-}

@@ -48,16 +48,10 @@ take_shared_lock() {
     sleep 1
   done
 }
-shared_lock=
 
 # $1 path. Whoever has the lock is waited for as long as Proxmox VE's own tools wait, or nearly: the timer of the step runs.
 need_shared_lock() {
   take_shared_lock "$1" 8 || refuse held "somebody else is changing $1 right now, and has its lock, /etc/pve/priv/lock/$lock_name"
-}
-
-drop_shared_lock() {
-  [ -z "$shared_lock" ] || rmdir "$shared_lock" 2>/dev/null
-  shared_lock=
 }
 
 # $1 path, then what changes it. What is taken back waits for nobody for long: a quorum may hang on it.
@@ -77,3 +71,39 @@ refuse_written() {
   case $1 in /etc/pve/*) written_code=shared ;; *) written_code=changed ;; esac
   refuse "$written_code" "$1 changed since it was $2"
 }
+
+# A write below /etc/pve may hang for minutes. It has a lock of its own, so that nothing on disk waits for it.
+lock_pmxcfs() {
+  exec 8>"$S/lock.pmxcfs"
+  flock -w "$1" 8
+}
+unlock_pmxcfs() { exec 8>&-; }
+
+# $1 … a program that changes something below /etc/pve, where a write may hang.
+tell_pmxcfs() {
+  timeout -k 2 30 "$@" 2>"$T/err" </dev/null || refuse pmxcfs "/etc/pve does not take it: $(excerpt "$T/err")"
+}
+
+# $1 tenths of a second, then a function and its words: carried out by a process of its own, for what is asked of pmxcfs may hang for
+# minutes. Sets apart_said to what it printed; fails where that is not there in time.
+apart() {
+  apart_number=$((apart_number + 1))
+  apart_file=$G/pmxcfs.$own_pid.$apart_number
+  apart_tries=$1
+  shift
+  rm -f "$apart_file"
+  {
+    unlock_revert
+    trap - EXIT
+    "$@" >"$apart_file.tmp" 2>/dev/null
+    mv -fT "$apart_file.tmp" "$apart_file"
+  } </dev/null >/dev/null 2>&1 &
+  until [ -e "$apart_file" ]; do
+    [ "$apart_tries" -gt 0 ] || return 1
+    apart_tries=$((apart_tries - 1))
+    sleep 0.1
+  done
+  apart_said=$(cat "$apart_file")
+  rm -f "$apart_file"
+}
+apart_number=0

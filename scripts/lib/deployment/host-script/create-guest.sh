@@ -6,74 +6,12 @@
 # Creating takes minutes, and a half-made guest is nothing that may be removed: so it runs in a unit of its own, which outlives the deployer. Read in
 # pve-container 6.1.10, qemu-server 9.2.6 and pve-manager 9.2.11 (CLI/pveam.pm).
 
-# $1 VMID. One record: what is written down of it, the node that has it, the name that it has there, its lock, and how making it here has ended. None from a node
-# that sees no guests.
-show_guest() {
-  pmxcfs_there 2>/dev/null || return 0
-  find_definition "$1"
-  guest_note=- guest_called=-
-  { read -r guest_note guest_called <"$R/etc/pve/quorate/guests/$1"; } 2>/dev/null
-  read_making "$1"
-  record guest "$1" "${guest_note:--}" "${guest_called:--}" "$guest_has" "$guest_kind" "$guest_name" "$guest_lock" "$making"
-}
-
-# Of all that are written down those that are on this node, and that nobody asks for: the lab may have them no more.
-show_noted() {
-  set +f
-  for noted in "$R/etc/pve/quorate/guests/"*; do
-    set -f
-    noted_id=${noted##*/}
-    case $noted_id in *[!0-9]*) continue ;; esac
-    ! is_line "guest$TAB$noted_id" "$NL$input$NL" || continue
-    find_definition "$noted_id"
-    [ -z "$guest_at" ] || ! is_here "$guest_at" || show_guest "$noted_id"
-  done
-  set -f
-}
-
-# $1 VMID: sets guest_has to the node that has it, guest_kind to its tool, guest_name and guest_lock; "-" for what is not there.
-find_definition() {
-  guest_has=- guest_kind=- guest_name=- guest_lock=- guest_at=
-  set +f
-  for guest_found in "$R/etc/pve/nodes/"*/lxc/"$1.conf" "$R/etc/pve/nodes/"*/qemu-server/"$1.conf"; do
-    [ ! -f "$guest_found" ] || guest_at=$guest_found
-  done
-  set -f
-  [ -n "$guest_at" ] || return 0
-  guest_has=${guest_at#"$R/etc/pve/nodes/"}
-  guest_has=${guest_has%%/*}
-  case $guest_at in */lxc/*) guest_kind=pct ;; *) guest_kind=qm ;; esac
-  while IFS= read -r guest_line; do
-    case $guest_line in
-    '['*) break ;;
-    'hostname: '* | 'name: '*) guest_name=${guest_line#*: } ;;
-    'lock: '*) guest_lock=${guest_line#*: } ;;
-    esac
-  done <"$guest_at"
-  case $guest_name in *[!A-Za-z0-9.-]*) guest_name=- ;; esac
-}
-
 # $1 VMID, $2 making, made or stopped, $3 name.
 note_guest() {
   pmxcfs_there || return
   # It may hang where pmxcfs does. The words are the inner shell's.
   # shellcheck disable=SC2016
   timeout -k 2 30 /bin/sh -c 'mkdir -p "${1%/*}" && printf "%s\n" "$2" >"$1.new" && mv -f "$1.new" "$1"' sh "$R/etc/pve/quorate/guests/$1" "$2 $3" </dev/null
-}
-
-# $1 VMID: sets making to none, running, broken, or the exit code with which it ended.
-read_making() {
-  making=none making_since=0
-  [ -f "$S/making/$1" ] || return 0
-  IFS=' ' read -r making making_since <"$S/making/$1"
-  [ "$making" = begun ] || return 0
-  making=running
-  flock -n "$S/making/$1.lock" true || return 0
-  # It may have ended just now; and on a busy machine it takes a while until it begins, and nothing is seen of it meanwhile.
-  IFS=' ' read -r making making_since <"$S/making/$1"
-  [ "$making" = begun ] || return 0
-  uptime_seconds
-  if [ "$up_seconds" -ge "$making_since" ] && [ $((up_seconds - making_since)) -lt 60 ]; then making=running; else making=broken; fi
 }
 
 # $1 VMID. Input: script, base64 of this script; name NAME; tool pct or qm; template NAME STORAGE, where one is needed; run and the words of a command, in turn; set and lines for apply_settings.

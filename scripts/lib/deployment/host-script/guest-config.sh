@@ -1,0 +1,246 @@
+# Reads the configuration of guests on a Proxmox VE node.
+
+# $1 path.
+is_guest() {
+  case $1 in /etc/pve/nodes/*/qemu-server/[1-9]*.conf | /etc/pve/nodes/*/lxc/[1-9]*.conf) ;; *) return 1 ;; esac
+}
+
+# $1 path: sets guest_id, guest_tool, and guest_at to where the guest's file is now, empty where there is none. Each number is there once in the whole cluster.
+find_guest() {
+  guest_file=${1#/etc/pve/nodes/*/} guest_at=
+  guest_id=${guest_file##*/}
+  guest_id=${guest_id%.conf}
+  case $guest_file in lxc/*) guest_tool=pct ;; *) guest_tool=qm ;; esac
+  set +f
+  for guest_found in "$R"/etc/pve/nodes/*/"$guest_file"; do
+    [ ! -f "$guest_found" ] || guest_at=$guest_found
+  done
+  set -f
+  [ -n "$guest_at" ]
+}
+
+# $1 VMID: sets guest_has to the node that has it, guest_kind to its tool, guest_name and guest_lock; "-" for what is not there.
+find_definition() {
+  guest_has=- guest_kind=- guest_name=- guest_lock=- guest_at=
+  set +f
+  for guest_found in "$R/etc/pve/nodes/"*/lxc/"$1.conf" "$R/etc/pve/nodes/"*/qemu-server/"$1.conf"; do
+    [ ! -f "$guest_found" ] || guest_at=$guest_found
+  done
+  set -f
+  [ -n "$guest_at" ] || return 0
+  guest_has=${guest_at#"$R/etc/pve/nodes/"}
+  guest_has=${guest_has%%/*}
+  case $guest_at in */lxc/*) guest_kind=pct ;; *) guest_kind=qm ;; esac
+  while IFS= read -r guest_line; do
+    case $guest_line in
+    '['*) break ;;
+    'hostname: '* | 'name: '*) guest_name=${guest_line#*: } ;;
+    'lock: '*) guest_lock=${guest_line#*: } ;;
+    esac
+  done <"$guest_at"
+  case $guest_name in *[!A-Za-z0-9.-]*) guest_name=- ;; esac
+}
+
+# $1 … paths of guests' files: lays what each has from its next start on in $T/guests, and beside it, in NAME.waits, where it is and what waits for that start.
+# One program for all.
+view_guests() {
+  scratch
+  [ -d "$T/guests" ] || mkdir "$T/guests"
+  for guest_path; do
+    shift
+    guest_seen=$T/guests/${guest_path##*/}
+    [ ! -e "$guest_seen" ] || rm -f "$guest_seen" "$guest_seen.waits"
+    ! find_guest "$guest_path" || set -- "$@" "$guest_at"
+  done
+  [ $# -gt 0 ] || return 0
+  [ ! -f "$R/etc/pve/replication.cfg" ] || set -- "$R/etc/pve/replication.cfg" "$@"
+  awk -v "folder=$T/guests" "$guest_view" "$@"
+}
+
+# A guest may have several NICs on one bridge. The lab's is the first without a VLAN tag, or else the first. choose_nic is called for each NIC, and keeps the result in `nic`.
+# Property strings: "name=eth0,bridge=vmbr1,ip=10.0.1.60/24".
+# shellcheck disable=SC2016 # awk's own variables
+guest_properties='
+function property(text, name,  all, count, i) {
+  count = split(text, all, ",")
+  for (i = 1; i <= count; i++) if (index(all[i], name "=") == 1) return substr(all[i], length(name) + 2)
+  return ""
+}
+function mebibytes(size) { return size * (size ~ /T$/ ? 1048576 : size ~ /G$/ ? 1024 : size ~ /K$/ ? 1 / 1024 : 1) }
+function choose_nic(key, text,  bridge, rank) {
+  bridge = property(text, "bridge")
+  rank = substr(key, 4) + (property(text, "tag") == "" ? 0 : 1000)
+  if (!(bridge in nic) || rank < nic_rank[bridge]) { nic[bridge] = substr(key, 4); nic_rank[bridge] = rank }
+}
+function with_property(text, name, to,  all, count, i, made, done) {
+  count = split(text, all, ",")
+  for (i = 1; i <= count; i++) {
+    if (index(all[i], name "=") == 1) {
+      if (to == "" || done) continue
+      all[i] = name "=" to
+      done = 1
+    }
+    made = made (made == "" ? "" : ",") all[i]
+  }
+  return to == "" || done ? made : made (made == "" ? "" : ",") name "=" to
+}
+'
+
+# shellcheck disable=SC2016 # awk's own variables
+guest_view=$guest_properties'
+function volume(text) {
+  sub(/,.*/, "", text)
+  return text
+}
+function done_with(  i) {
+  if (out == "") return
+  printf "" >out
+  for (i = 1; i <= count; i++) if (order[i] in value) printf "%s: %s\n", order[i], value[order[i]] >out
+  split("", nic)
+  for (i = 1; i <= count; i++) if (order[i] in value && order[i] ~ /^net[0-9]+$/) choose_nic(order[i], value[order[i]])
+  for (i = 1; i <= count; i++) if (order[i] in value) derive(order[i])
+  if (id in said) printf "copies: %s\n", copies() >out
+  close(out)
+  if (waits == "") return
+  printf "%s%s\n", at, waits >(out ".waits")
+  close(out ".waits")
+}
+function derive(key,  text, names, i, said) {
+  text = value[key]
+  if (key ~ /^net[0-9]+$/ && property(text, "bridge") != "") {
+    if (key != "net" nic[property(text, "bridge")]) return
+    said = ("ipconfig" substr(key, 4)) in value ? value["ipconfig" substr(key, 4)] : text
+    split("gw gw6 ip ip6", names, " ")
+    text = with_property("", "mtu", property(text, "mtu"))
+    for (i = 4; i > 0; i--) if (property(said, names[i]) != "") text = names[i] "=" property(said, names[i]) (text == "" ? "" : ",") text
+    printf "card/%s: %s\n", property(value[key], "bridge"), text >out
+  } else if (key == "rootfs" || key == "scsi0") {
+    if (property(text, "size") != "") printf "disk: %s\n", property(text, "size") >out
+  } else if (key ~ /^mp[0-9]+$/ && text !~ /^\//) {
+    printf "mount%s: %s%s\n", property(text, "mp"), property(text, "size"), property(text, "backup") == "1" ? ",backup=1" : "" >out
+  }
+}
+# One that somebody has switched off counts like any other: it may keep what a node has that came back.
+function job_done() {
+  if (target != "" && !leaves) {
+    terms = "rate=" rate " schedule=" schedule
+    if (job in said && said[job] != terms) terms = "differing"
+    said[job] = terms
+    targets[job] = targets[job] "," target
+    if (source != "") sources[job, target] = source
+  }
+  target = source = leaves = ""
+}
+function copies(  all, count, i, j, text) {
+  text = at
+  sub(/\/[^\/]*\/[^\/]*$/, "", text)
+  sub(/.*\//, "", text)
+  count = split(text targets[id], all, ",")
+  # After a failover, the job to the new node is only turned round at its next run (pve-guest-common, ReplicationState.pm).
+  for (i = 2; i <= count; i++) if (all[i] == text && (id, text) in sources) all[i] = sources[id, text]
+  for (i = 2; i <= count; i++) {
+    text = all[i]
+    for (j = i; j > 1 && all[j - 1] > text; j--) all[j] = all[j - 1]
+    all[j] = text
+  }
+  text = all[1]
+  for (i = 2; i <= count; i++) text = text "," all[i]
+  return text " " said[id]
+}
+FILENAME ~ /\/replication\.cfg$/ {
+  if ($0 ~ /^[a-z]+:/) {
+    job_done()
+    job = $2
+    sub(/-.*/, "", job)
+    rate = "all"
+    schedule = "*/15"
+  }
+  if ($1 == "target") target = $2
+  else if ($1 == "source") source = $2
+  else if ($1 == "rate") rate = $2
+  else if ($1 == "remove_job") leaves = 1
+  else if ($1 == "schedule") { schedule = $0; sub(/^[ \t]*schedule[ \t]+/, "", schedule) }
+  next
+}
+FNR == 1 {
+  job_done()
+  done_with()
+  split("", value)
+  split("", order)
+  count = 0
+  part = "own"
+  waits = ""
+  at = out = FILENAME
+  sub(/.*\//, "", out)
+  id = out
+  sub(/\..*/, "", id)
+  out = folder "/" out
+}
+/^\[/ { part = $0 ~ /^\[(PENDING|pve:pending)\]/ ? "pending" : $0 ~ /^\[special:cloudinit\]/ ? "cloudinit" : "snapshot" }
+# Until its next start, the old addresses of a running VM are listed here, and the keys that were added.
+part == "cloudinit" {
+  gone = split($1 == "added:" ? $2 : $1, names, /[,:]/)
+  for (i = 1; i <= gone; i++) if (names[i] ~ /^ipconfig[0-9]+$/) waits = waits " " names[i]
+  next
+}
+part != "snapshot" && /^[a-z][a-z_]*[0-9]*:/ {
+  key = $0
+  sub(/:.*/, "", key)
+  text = substr($0, length(key) + 2)
+  gsub(/^[ \t]+|[ \t\r]+$/, "", text)
+  if (part == "pending" && key == "delete") {
+    gone = split(text, names, /[ ,;]+/)
+    for (i = 1; i <= gone; i++) {
+      sub(/^!/, "", names[i])
+      waits = waits " " names[i]
+      delete value[names[i]]
+    }
+    next
+  }
+  if (part == "pending") {
+    waits = waits " " key
+    # A disk is resized in the first part only, and its size is looked up anew at the next start (LXC/Config.pm apply_pending_mountpoint).
+    if (key ~ /^(rootfs|mp[0-9]+)$/ && key in value && volume(text) == volume(value[key]) && property(value[key], "size") != "")
+      text = with_property(text, "size", property(value[key], "size"))
+  }
+  if (!(key in value)) order[++count] = key
+  value[key] = text
+}
+END { done_with() }'
+
+# All guests whose files begin a line of `order`, with IFS for a loop over its lines.
+view_ordered() {
+  set --
+  for guest_line in $order; do
+    guest_path=${guest_line%%"$TAB"*}
+    ! is_guest "$guest_path" || set -- "$@" "$guest_path"
+  done
+  [ $# -eq 0 ] || view_guests "$@"
+}
+
+# $1 a guest's file, as it is now: sets guest_node.
+is_here() {
+  own_node=
+  { IFS=. read -r own_node _ <"$R/etc/hostname"; } 2>/dev/null
+  guest_node=${1%/*/*}
+  guest_node=${guest_node##*/}
+  [ "$guest_node" = "$own_node" ]
+}
+
+# $1 such a file, which need not be there.
+show_waiting() {
+  IFS=' ' read -r guest_at guest_waits <"$1" || return 0
+  find_guest "/etc/pve/nodes/${guest_at##*/nodes/}"
+  record waits "$guest_tool" "$guest_id" "$guest_waits"
+} 2>/dev/null
+
+# Of all guests that were looked at those that are here.
+show_all_waiting() {
+  { [ -n "$T" ] && [ -d "$T/guests" ]; } || return 0
+  set +f
+  for guest_waiting in "$T"/guests/*.waits; do
+    set -f
+    ! { IFS=' ' read -r guest_at _ <"$guest_waiting"; } 2>/dev/null || ! is_here "$guest_at" || show_waiting "$guest_waiting"
+  done
+  set -f
+}

@@ -1,0 +1,8 @@
+# What an installation has left on this host. packages.sh lists the files.
+
+packages=$S/packages
+
+# Units that came with a package and that no step has enabled.
+show_held() {
+  [ ! -f "$packages/held" ] || while IFS= read -r held_unit; do record held "$held_unit"; done <"$packages/held"
+}

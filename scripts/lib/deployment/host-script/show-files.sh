@@ -1,0 +1,63 @@
+# Reports the content of files, so that drift can be shown as a diff.
+
+# Input: path P | access P. Of every file what it holds now, and what we wrote there last, where a generation still has it. Neither where it is too
+# long for a person. Of one that holds secrets its access is enough: its bytes stay here.
+verb_show() {
+  scratch
+  shown=
+  IFS=$NL
+  for line in $input; do
+    path=$R${line#*"$TAB"}
+    [ -L "$path" ] || [ ! -f "$path" ] || shown=${shown}live$TAB$line$TAB$path$NL
+  done
+  unset IFS
+  find_written
+  shown_files='' IFS=$NL
+  for line in $shown; do shown_files=$shown_files${line##*"$TAB"}$NL; done
+  # shellcheck disable=SC2086
+  set -- $shown_files
+  [ $# -gt 0 ] || return 0
+  shown_facts=$(stat -c '%a %U:%G %s' -- "$@" 2>"$T/err") || refuse state "what is in place cannot be read: $(excerpt "$T/err")"
+  for line in $shown; do
+    IFS=' ' read -r shown_mode shown_owner shown_size
+    [ "$shown_size" -gt 65536 ] || with_fields "$line" show_bytes
+  done <<FACTS
+$shown_facts
+FACTS
+  unset IFS
+}
+
+# $1 live or written, $2 path or access, $3 path, $4 file. Of what was written, mode and owner are those of the copy, and say nothing.
+show_bytes() {
+  access_in_full "$shown_mode" "$shown_owner"
+  shown_text=
+  [ "$2" != path ] || shown_text=$(base64 -w0 <"$4")
+  record "$1" "$3" "${access% *}" "${access#* }" "${shown_text:--}"
+}
+
+# Adds to `shown` where the bytes are still kept that the files were last written with: by a generation, or since the first day where they were taken over as they
+# were. Every list is read once, however many files are asked for.
+find_written() {
+  find_known files
+  set -- part=asked -
+  [ ! -f "$known_at" ] || set -- "$@" part=known "$known_at"
+  list_generations
+  for each in $generations; do
+    [ ! -f "$S/generations/$each/plan" ] || set -- "$@" part=plan "at=$S/generations/$each/new" "$S/generations/$each/plan"
+  done
+  [ ! -f "$S/adopted/list" ] || set -- "$@" part=adopted "at=$S/adopted" "$S/adopted/list"
+  # shellcheck disable=SC2016 # awk's own variables
+  written=$(printf '%s\n' "$input" | awk -F "$TAB" -v "sums=$T/written" '
+    function found(path, file) { print sum[path] "  " file >sums; print "written\tpath\t" path "\t" file }
+    part == "asked" && $1 == "path" { asked[$2] }
+    part == "known" && $1 in asked { sum[$1] = $6 }
+    part == "plan" && $1 == "file" && $3 == "put" && $4 in sum && $8 == sum[$4] { found($4, at "/" $2) }
+    part == "adopted" && $2 in sum { found($2, at "/" $1) }
+  ' "$@")
+  [ -n "$written" ] || return 0
+  odd=$(sha256sum --check --quiet "$T/written" 2>/dev/null) || [ -n "$odd" ] || return 0
+  IFS=$NL
+  for line in $written; do
+    case $NL$odd in *"$NL${line##*"$TAB"}: FAILED"*) ;; *) shown=$shown$line$NL ;; esac
+  done
+}

@@ -1,0 +1,100 @@
+# Runs the daemons' configuration checkers on the staged files.
+
+# $1 generation, $2 seconds for each. Input as for probe. The checkers see the staged files at their real paths, in a mount namespace of their own;
+# where mounts are denied they get a copy, and the answer says so.
+verb_validate() {
+  choose "$1"
+  scratch
+  cat >"$T/input"
+  if unshare -m /bin/sh "$G/host.sh" inside "$1" "$2" "$T" </dev/null >"$T/answer" 2>/dev/null && [ -e "$T/mounted" ]; then
+    record checked real
+  else
+    /bin/sh "$G/host.sh" copied "$1" "$2" "$T" </dev/null >"$T/answer" || refuse state 'the checkers cannot be run'
+    record checked copy
+  fi
+  cat "$T/answer"
+}
+
+# In the namespace. What is mounted here nobody else sees, and it ends with this process.
+verb_inside() {
+  choose "$1"
+  inside_seconds=$2
+  outer=$3
+  T=$3
+  mount --make-rprivate / || exit 5
+  mkdir "$T/over" && mount -t tmpfs -o mode=0700 tmpfs "$T/over" && mkdir "$T/over/upper" "$T/over/work" "$T/over/pve" "$T/over/state" || exit 5
+  if [ -d "$R/etc/pve/." ] && [ ! -L "$R/etc/pve" ]; then mount --rbind "$R/etc/pve" "$T/over/pve" || exit 5; fi
+  mount -t overlay overlay -o "lowerdir=$R/etc,upperdir=$T/over/upper,workdir=$T/over/work" "$R/etc" || exit 5
+  if [ -d "$R/etc/pve/." ] && [ ! -L "$R/etc/pve" ]; then mount --rbind "$T/over/pve" "$R/etc/pve" || exit 5; fi
+  read_plan
+  for line in $plan; do
+    file_line "$line" || continue
+    show_staged || exit 5
+  done
+  : >"$outer/mounted"
+  verb_probe "$inside_seconds" <"$outer/input"
+}
+
+# One staged file at its real path: by the overlay below /etc, by a bind elsewhere.
+show_staged() {
+  case $f_op:$f_store:$f_path in
+  keep:* | copy:*) return 0 ;;
+  remove:disk:/etc/*) rm -f "$f_live" ;;
+  put:disk:/etc/*)
+    mkdir -p "${f_live%/*}" && rm -f "$f_live" && cp "$G/new/$f_index" "$f_live" && chmod "$f_mode" "$f_live" && chown "$f_owner" "$f_live"
+    ;;
+  put:*) [ -f "$f_live" ] && mount --bind "$G/new/$f_index" "$f_live" ;;
+  remove:*) return 0 ;;
+  esac
+}
+
+# Without mounts: arguments that name a staged file, or a folder of one, are given a copy instead.
+verb_copied() {
+  choose "$1"
+  copied_seconds=$2
+  T=$3
+  rm -rf "$G/copy"
+  # Once, and not by every subshell.
+  read_plan
+  unset IFS
+  while IFS= read -r line; do with_fields "$line" with_copies; done <"$T/input" >"$T/changed"
+  verb_probe "$copied_seconds" <"$T/changed"
+  rm -rf "$G/copy"
+}
+
+# $1 run, then a command: the same line, about the copies.
+with_copies() {
+  changed=$1
+  shift
+  for argument; do changed=$changed$TAB$(copy_of "$argument"); done
+  printf '%s\n' "$changed"
+}
+
+# $1 argument; prints it, or the path of its copy as the host sees it.
+copy_of() {
+  copy_argument=$1 copy_result=$1
+  read_plan
+  for plan_line in $plan; do
+    file_line "$plan_line" || continue
+    case $f_path in
+    "$copy_argument") ;;
+    "$copy_argument"/*)
+      case $copy_argument in /*/*) ;; *) continue ;; esac
+      ;;
+    *) continue ;;
+    esac
+    if [ ! -e "$G/copy$copy_argument" ]; then
+      mkdir -p "$G/copy${copy_argument%/*}"
+      [ ! -e "$R$copy_argument" ] || cp -a "$R$copy_argument" "$G/copy$copy_argument"
+    fi
+    mkdir -p "$G/copy${f_path%/*}"
+    rm -f "$G/copy$f_path"
+    if [ "$f_op" = put ]; then
+      cp "$G/new/$f_index" "$G/copy$f_path" && chmod "$f_mode" "$G/copy$f_path"
+    elif [ "$f_op" != remove ]; then
+      cp "$f_live" "$G/copy$f_path"
+    fi
+    copy_result=${G#"$R"}/copy$copy_argument
+  done
+  printf '%s' "$copy_result"
+}
