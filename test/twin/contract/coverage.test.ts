@@ -127,7 +127,7 @@ const planted: readonly (readonly [path: string, text: string])[] = [
   ['a.sh', 'x=qm\n"$x" snapshot "$1" before'],
   ['a.sh', `sh -c 'pvesm free "$1"'`],
   ['a.sh', 'pmxcfs -l'],
-  ['host-script/high-availability.sh', 'ha-manager crm-command "$@"\ntell_ha migrate ct:100 pve2'],
+  ['host-script/high-availability.sh', 'ha-manager crm-command "$@"\nsend_crm_command migrate ct:100 pve2'],
   ['a.ts', "await commands.run(node, [\n  'pvesh',\n  'delete',\n  `/nodes/${node}/lxc/${vmid}`,\n])"],
   ['a.ts', "await commands.run(node, [toolOf(copy), 'suspend', String(vmid)])"],
   ['a.ts', "await commands.run(node, ['pct', ...words])"],

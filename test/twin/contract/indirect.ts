@@ -13,14 +13,14 @@ const callsOf = (code: string, name: string) =>
 const forBothKinds = (words: (kind: string) => readonly string[]) => ['lxc', 'qemu'].map(words)
 
 const guestChanges: Resolve = (code) =>
-  callsOf(code, 'tell_guest').flatMap(([command = '*', api = '*', ...options]) => [
+  callsOf(code, 'run_guest_command').flatMap(([command = '*', api = '*', ...options]) => [
     ['pct', command, ...options],
     command === 'resize' ? ['qm', 'disk', 'resize'] : ['qm', command, ...options],
     ...forBothKinds((kind) => ['pvesh', 'set', `/nodes/*/${kind}/*/${api}`, ...options]),
   ])
 
 const power: Resolve = (code) =>
-  callsOf(code, 'tell_power').flatMap(([, , command = '*', ...options]) => [
+  callsOf(code, 'run_power_command').flatMap(([, , command = '*', ...options]) => [
     ['tool', command, ...options],
     ...forBothKinds((kind) =>
       command === 'status'
@@ -52,13 +52,13 @@ export const indirect: Readonly<Record<string, Readonly<Record<string, Resolve>>
   'host-script/update-guest.sh': { 'pvesh set /nodes/*/*/*/*': guestChanges },
   'host-script/replication.sh': {
     'pvesh * /cluster/replication*': (code) =>
-      callsOf(code.replaceAll(" '' ", ' - '), 'tell_copy').map(([method = '*', path, ...options]) => {
+      callsOf(code.replaceAll(" '' ", ' - '), 'call_replication_api').map(([method = '*', path, ...options]) => {
         return ['pvesh', method, `/cluster/replication${path === '-' ? '' : path}`, ...options]
       }),
   },
   'host-script/high-availability.sh': {
     'ha-manager crm-command *': (code) =>
-      callsOf(code, 'tell_ha').map((words) => ['ha-manager', 'crm-command', ...words]),
+      callsOf(code, 'send_crm_command').map((words) => ['ha-manager', 'crm-command', ...words]),
   },
   'host-script/ha-status.sh': { 'ha-manager': none },
   'host-script/inspect.sh': { 'pve-firewall': none },

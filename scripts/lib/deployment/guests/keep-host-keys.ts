@@ -22,7 +22,7 @@ export async function keepHostKeys(session: Session, vm: string): Promise<void> 
     printed(vm, `writing /etc/cloud/cloud.cfg.d/99-quorate-host-keys.cfg on ${vm}`, answer)
 }
 
-/** $1 VMID, then the keys. The file is the one that hear_keys in create-guest.sh writes. */
+/** $1 VMID, then the keys. The file is the one that capture_host_keys in create-guest.sh writes. */
 const saveKeys =
   'file=${QUORATE_ROOT-}/etc/pve/quorate/guests/$1.keys; shift; mkdir -p "${file%/*}"; printf "%s\\n" "$@" >"$file.new"; mv -f "$file.new" "$file"'
 

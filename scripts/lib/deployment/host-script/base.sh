@@ -59,8 +59,8 @@ with_fields() {
 
 # $1 code, $2 what is the matter. Ends the run.
 refuse() {
-  drop_shared_lock
-  [ -z "$activating" ] || note stopped
+  release_cfs_lock
+  [ -z "$activating" ] || append_journal stopped
   record refused "$1" "$(printf '%s' "$2" | base64 -w0)"
   record end
   exit "$refused_exit"
@@ -68,7 +68,7 @@ refuse() {
 refused_exit=3
 
 # What a command said, cut where no word is cut: the beginning of a secret could not be told from other text any more.
-excerpt() {
+print_excerpt() {
   excerpt_text=$(head -c 301 "$1" | tr '\t\n' '  ')
   [ "${#excerpt_text}" -le 300 ] || case $excerpt_text in
   # An ellipsis. One character outside ASCII would double the size of the whole script in the deployer's memory, for every call.
@@ -88,14 +88,14 @@ may_be_running() {
   case $unit_answer in '' | inactive | failed | unknown) return 1 ;; esac
 }
 
-scratch() {
+ensure_temp_dir() {
   [ -z "$T" ] || return 0
   if [ -d "$R/run" ]; then T=$(mktemp -d "$R/run/quorate.XXXXXX"); else T=$(mktemp -d); fi || exit 4
   trap 'rm -rf "$T"' EXIT
 }
 
 # Sets up_seconds, whole seconds since the host was started: the one clock that nobody sets.
-uptime_seconds() {
+read_uptime() {
   if [ -n "$R" ] && [ -r "$R/proc/uptime" ]; then up_file=$R/proc/uptime; else up_file=/proc/uptime; fi
   IFS='. ' read -r up_seconds _ <"$up_file"
 }
@@ -106,7 +106,7 @@ is_number() {
 }
 
 # Sets boot_word.
-boot_id() {
+read_boot_id() {
   boot_file=/proc/sys/kernel/random/boot_id
   [ -z "$R" ] || [ ! -r "$R$boot_file" ] || boot_file=$R$boot_file
   IFS= read -r boot_word <"$boot_file"
@@ -126,27 +126,27 @@ unlock() {
 is_locked=
 
 # Where /etc/pve is not mounted nothing of it is seen, though all may be there; and a file written there is hidden later, or keeps pmxcfs from mounting it again.
-pmxcfs_there() {
+check_pmxcfs_mounted() {
   [ -e "$R/etc/pve/.version" ] || {
     echo '/etc/pve is not mounted (systemctl status pve-cluster)' >&2
     return 1
   }
 }
 
-make_state() {
+ensure_state_dir() {
   [ -d "$S" ] || mkdir -p "$S" || refuse state 'cannot make /var/lib/quorate'
 }
 
-# In which form everything in /var/lib/quorate is kept. Whoever raises it has number_state bring there what earlier versions left.
+# In which form everything in /var/lib/quorate is kept. Whoever raises it has write_state_format bring there what earlier versions left.
 STATE_FORMAT=1
 
 # With the lock. What was kept before there were numbers is in the first form.
-number_state() {
-  [ -f "$S/format" ] || durable_line "$S/format" "$STATE_FORMAT" || refuse state 'cannot write in /var/lib/quorate'
+write_state_format() {
+  [ -f "$S/format" ] || write_line_atomically "$S/format" "$STATE_FORMAT" || refuse state 'cannot write in /var/lib/quorate'
 }
 
 # What a later version keeps here could mean something else to us. What a step left to be taken back is not asked: its own version does that.
-refuse_later_state() {
+refuse_newer_state() {
   [ -f "$S/format" ] || return 0
   state_format=
   IFS= read -r state_format <"$S/format"
@@ -158,17 +158,17 @@ refuse_later_state() {
 }
 
 # Standard input becomes the file, whole or not at all, and lasts.
-durable() {
-  cat >"$1.tmp" && in_its_place "$1"
+write_atomically() {
+  cat >"$1.tmp" && commit_temp_files "$1"
 }
 
 # $1 file, $2 its one line: the same.
-durable_line() {
-  printf '%s\n' "$2" >"$1.tmp" && in_its_place "$1"
+write_line_atomically() {
+  printf '%s\n' "$2" >"$1.tmp" && commit_temp_files "$1"
 }
 
 # $1 … files of one folder, each written whole with ".tmp" behind its name. The disk is waited for once, however many they are.
-in_its_place() {
+commit_temp_files() {
   place_folder=${1%/*}
   for place; do
     set -- "$@" "$place.tmp"
@@ -191,11 +191,11 @@ with_lines() {
 }
 
 # $1 line, $2 lines, with a line end before the first one and behind each.
-is_line() {
+has_line() {
   case $2 in *"$NL$1$NL"*) ;; *) return 1 ;; esac
 }
 
-drop_shared_lock() {
+release_cfs_lock() {
   [ -z "$shared_lock" ] || rmdir "$shared_lock" 2>/dev/null
   shared_lock=
 }

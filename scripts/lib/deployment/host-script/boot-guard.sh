@@ -42,12 +42,12 @@ early_guard_file=/etc/systemd/system/quorate-guard-early.service
 
 # $1 this script. Replaces the guard of any other version.
 install_guard() {
-  scratch
+  ensure_temp_dir
   print_guard_unit >"$T/guard" && print_early_guard_unit >"$T/early-guard" || return 1
-  if ! is_guarded "$1"; then
+  if ! is_guard_current "$1"; then
     # Arming a step, disarming HA and creating a cluster all install it, possibly at the same time.
     lock
-    is_guarded "$1" || write_guard "$1"
+    is_guard_current "$1" || write_guard "$1"
     guard_written=$?
     unlock
     [ "$guard_written" -eq 0 ] && systemctl daemon-reload </dev/null >/dev/null 2>&1 || return 1
@@ -55,11 +55,11 @@ install_guard() {
   systemctl is-enabled quorate-guard.service >/dev/null 2>&1 </dev/null || enable_guard
 }
 
-is_guarded() { cmp -s "$1" "$S/host.sh" && cmp -s "$T/guard" "$R$guard_file" && cmp -s "$T/early-guard" "$R$early_guard_file"; }
+is_guard_current() { cmp -s "$1" "$S/host.sh" && cmp -s "$T/guard" "$R$guard_file" && cmp -s "$T/early-guard" "$R$early_guard_file"; }
 
 write_guard() {
-  durable "$S/host.sh" <"$1" && mkdir -p "$R${guard_file%/*}" && install -T -m 0644 "$T/early-guard" "$R$early_guard_file.tmp" &&
-    install -T -m 0644 "$T/guard" "$R$guard_file.tmp" && in_its_place "$R$early_guard_file" "$R$guard_file"
+  write_atomically "$S/host.sh" <"$1" && mkdir -p "$R${guard_file%/*}" && install -T -m 0644 "$T/early-guard" "$R$early_guard_file.tmp" &&
+    install -T -m 0644 "$T/guard" "$R$guard_file.tmp" && commit_temp_files "$R$early_guard_file" "$R$guard_file"
 }
 
 # systemctl does not flush the link that it creates.

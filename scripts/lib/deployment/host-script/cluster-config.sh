@@ -23,7 +23,7 @@ verb_volumes() {
 # through standard input, because domains.cfg may hold a secret.
 verb_parse() {
   [ -d "$R/usr/share/perl5/PVE" ] || return 0
-  scratch
+  ensure_temp_dir
   # shellcheck disable=SC2016 # Perl's own variables
   timeout -k 2 120 perl -e '
     use strict;
@@ -59,6 +59,6 @@ verb_parse() {
       } @texts;
       my %known = map { $_ => 1 } @$before;
       print "complaint\t$name\t", encode_base64($_, ""), "\n" for grep { !$known{$_}++ } @$after;
-    }' -- "$@" 2>"$T/err" || refuse state "they failed: $(excerpt "$T/err")"
+    }' -- "$@" 2>"$T/err" || refuse state "they failed: $(print_excerpt "$T/err")"
   record parsed
 }

@@ -7,46 +7,46 @@ leave_files='etc/corosync/corosync.conf etc/corosync/authkey
 # Who only just joined had no guests: what /etc/pve has under its name is of the server whose place it takes, and stays there on the others.
 cluster_leave() {
   IFS=$TAB read -r leave_as leave_name
-  list_guests
+  count_guests_by_node
   case $leave_as,$guests in node*",$leave_name:"*) refuse guests "there are guests on it: $guests" ;; esac
   # Before anything stops: on a full disk the node stays as it is.
   read_fence
   # shellcheck disable=SC2154 # set by read_fence
   leave_to=$S/adopted/left-cluster.$fence_number
   mkdir -p "$leave_to" || refuse state 'cannot keep what it had of the cluster'
-  scratch
+  ensure_temp_dir
   leave_nodes=
-  if [ "$leave_as" = node ] && pmxcfs_there 2>/dev/null; then
-    copy_pve_files "$leave_to/pve" 2>"$T/err" || refuse state "cannot save /etc/pve before it leaves: $(excerpt "$T/err")"
+  if [ "$leave_as" = node ] && check_pmxcfs_mounted 2>/dev/null; then
+    copy_pve_files "$leave_to/pve" 2>"$T/err" || refuse state "cannot save /etc/pve before it leaves: $(print_excerpt "$T/err")"
     leave_nodes=$(sed -n 's/^[[:space:]]*name:[[:space:]]*//p' "$R/etc/pve/corosync.conf" 2>/dev/null | tr '\n' ,)
   fi
   release_watchdog || {
-    start_ha_again
+    start_ha_services
     refuse state 'HA has not released its watchdog, which would reset the node without a quorum; the node is as before'
   }
   leave_ran=no
   ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || leave_ran=yes
   systemctl stop corosync >/dev/null 2>&1 </dev/null
   ! may_be_running corosync || {
-    start_ha_again
+    start_ha_services
     refuse state 'its corosync does not stop'
   }
   systemctl stop pve-cluster >/dev/null 2>&1 </dev/null
   for leave_file in $leave_files; do
-    [ ! -f "$R/$leave_file" ] || mv -f "$R/$leave_file" "$leave_to/" || stay_in "cannot move /$leave_file away"
+    [ ! -f "$R/$leave_file" ] || mv -f "$R/$leave_file" "$leave_to/" || abort_leave "cannot move /$leave_file away"
   done
-  sync "$leave_to" "$R/etc/corosync" || stay_in "cannot write $leave_to"
+  sync "$leave_to" "$R/etc/corosync" || abort_leave "cannot write $leave_to"
   systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'pve-cluster does not start'
   if [ "$leave_as" = node ]; then restore_after_leave "$leave_to/pve" "$leave_name" "$leave_nodes"; else restore_before_join; fi
   run_pve 100 pvecm updatecerts --silent 1 >/dev/null 2>&1 </dev/null
   # It still serves the cluster's certificate.
   ! systemctl is-active pveproxy >/dev/null 2>&1 </dev/null || systemctl --no-block restart pveproxy >/dev/null 2>&1 </dev/null
-  start_ha_again
+  start_ha_services
   record left
 }
 
 # $1 why it cannot leave. What was moved goes back and what was stopped starts again: without pve-cluster the node has no /etc/pve at all.
-stay_in() {
+abort_leave() {
   stay_well=yes
   for leave_file in $leave_files; do
     [ ! -f "$leave_to/${leave_file##*/}" ] || mv -f "$leave_to/${leave_file##*/}" "$R/$leave_file" || stay_well=no
@@ -54,7 +54,7 @@ stay_in() {
   [ "$stay_well" = yes ] || refuse state "$1; what it had of the cluster is in $leave_to, and pve-cluster is stopped"
   systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but pve-cluster does not start"
   [ "$leave_ran" = no ] || systemctl start corosync >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but corosync does not start"
-  start_ha_again
+  start_ha_services
   refuse state "$1; the node is as before"
 }
 
@@ -77,7 +77,7 @@ release_watchdog() {
   done
 }
 
-start_ha_again() {
+start_ha_services() {
   for ha_unit in $ha_stopped; do systemctl --no-block start "$ha_unit" >/dev/null 2>&1 </dev/null; done
   return 0
 }

@@ -3,10 +3,10 @@
 # Input: server, then its name; own, then a key that the deployer has, each; left, then a line for the list of guests, each; then definition FROM TO, both below
 # /etc/pve, of its guests. Each is moved by one rename: whatever ends this, it is there once.
 cluster_rescue() {
-  scratch
+  ensure_temp_dir
   IFS=$TAB read -r _ rescue_name
   rescue_keys=
-  tell_pmxcfs mkdir -p "$R/etc/pve/replaced/$rescue_name"
+  change_pmxcfs mkdir -p "$R/etc/pve/replaced/$rescue_name"
   : >"$T/left"
   while IFS=$TAB read -r rescue_what rescue_from rescue_to; do
     case $rescue_what in
@@ -19,20 +19,20 @@ cluster_rescue() {
       continue
       ;;
     esac
-    [ ! -s "$T/left" ] || list_left
+    [ ! -s "$T/left" ] || save_lost_guest_list
     case $rescue_from:$rescue_to in *[!A-Za-z0-9./:-]* | *..*) refuse input 'this is not where a definition is' ;; esac
     [ -f "$R/etc/pve/$rescue_from" ] || continue
-    tell_pmxcfs mkdir -p "$R/etc/pve/${rescue_to%/*}"
-    tell_pmxcfs mv -f "$R/etc/pve/$rescue_from" "$R/etc/pve/$rescue_to"
+    change_pmxcfs mkdir -p "$R/etc/pve/${rescue_to%/*}"
+    change_pmxcfs mv -f "$R/etc/pve/$rescue_from" "$R/etc/pve/$rescue_to"
   done
-  [ ! -s "$T/left" ] || list_left
+  [ ! -s "$T/left" ] || save_lost_guest_list
   shut_keys=
-  shut_out "$rescue_name" "$R/etc/pve/replaced/$rescue_name/authorized_keys"
+  revoke_node_key "$rescue_name" "$R/etc/pve/replaced/$rescue_name/authorized_keys"
   record rescued
 }
 
 # Before a definition is moved: where it was it tells whose guest it is.
-list_left() {
-  tell_pmxcfs cp "$T/left" "$R/etc/pve/replaced/$rescue_name/guests"
+save_lost_guest_list() {
+  change_pmxcfs cp "$T/left" "$R/etc/pve/replaced/$rescue_name/guests"
   : >"$T/left"
 }

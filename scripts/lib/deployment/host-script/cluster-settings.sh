@@ -7,38 +7,38 @@ copy_pve_files() {
 
 # Before a join. Input: carry ID SECTION, in base64, for each storage that the node adds to the cluster. $S/joining lasts until the join is settled.
 cluster_save() {
-  scratch
+  ensure_temp_dir
   read_fence
   # shellcheck disable=SC2154 # set by read_fence
   save_to=$S/adopted/before-join.$fence_number
   { copy_pve_files "$save_to" && rm -rf "$S/joining" && mkdir -p "$S/joining/storages"; } 2>"$T/err" ||
-    refuse state "cannot save /etc/pve before the join: $(excerpt "$T/err")"
+    refuse state "cannot save /etc/pve before the join: $(print_excerpt "$T/err")"
   while IFS=$TAB read -r _ save_id save_section; do
     case $save_id in '' | .* | *[!A-Za-z0-9._-]*) refuse input 'this is not the ID of a storage' ;; esac
-    printf '%s' "$save_section" | base64 -d | durable "$S/joining/storages/$save_id" || refuse state "cannot note the storage $save_id in /var/lib/quorate"
+    printf '%s' "$save_section" | base64 -d | write_atomically "$S/joining/storages/$save_id" || refuse state "cannot note the storage $save_id in /var/lib/quorate"
   done
-  durable_line "$S/joining/saved" "$save_to" || refuse state 'cannot write in /var/lib/quorate'
+  write_line_atomically "$S/joining/saved" "$save_to" || refuse state 'cannot write in /var/lib/quorate'
 }
 
 # After a join: adds the node's storages to the cluster, unless their IDs are in use by now. It can be repeated.
-carry_storages() {
+merge_saved_storages() {
   [ -f "$S/joining/saved" ] || return 0
-  scratch
+  ensure_temp_dir
   IFS= read -r carry_from <"$S/joining/saved"
   set +f
   set -- "$S"/joining/storages/*
   set -f
   if [ -f "$1" ] && [ -f "$R/etc/pve/corosync.conf" ]; then
-    need_shared_lock /etc/pve/storage.cfg
+    require_cfs_lock /etc/pve/storage.cfg
     { [ ! -f "$R/etc/pve/storage.cfg" ] || cat "$R/etc/pve/storage.cfg"; } >"$T/storage.cfg" || refuse pmxcfs 'cannot read /etc/pve/storage.cfg'
     for carry_file; do
       ! list_storage_ids "$T/storage.cfg" | grep -qxF -e "${carry_file##*/}" || continue
       copy_credentials "$carry_from" "${carry_file##*/}"
       { echo && cat "$carry_file" && echo; } >>"$T/storage.cfg"
     done
-    tell_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg.new"
-    tell_pmxcfs mv -f "$R/etc/pve/storage.cfg.new" "$R/etc/pve/storage.cfg"
-    drop_shared_lock
+    change_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg.new"
+    change_pmxcfs mv -f "$R/etc/pve/storage.cfg.new" "$R/etc/pve/storage.cfg"
+    release_cfs_lock
   fi
   rm -rf "$S/joining"
 }
@@ -52,8 +52,8 @@ list_storage_ids() {
 copy_credentials() {
   for credential in "storage/$2.pw" "storage/$2.enc" "storage/$2.master.pem" "ceph/$2.keyring" "ceph/$2.secret" "ceph/$2.conf"; do
     { [ -f "$1/priv/$credential" ] && [ ! -e "$R/etc/pve/priv/$credential" ]; } || continue
-    tell_pmxcfs mkdir -p "$R/etc/pve/priv/${credential%/*}"
-    tell_pmxcfs cp "$1/priv/$credential" "$R/etc/pve/priv/$credential"
+    change_pmxcfs mkdir -p "$R/etc/pve/priv/${credential%/*}"
+    change_pmxcfs cp "$1/priv/$credential" "$R/etc/pve/priv/$credential"
   done
 }
 
@@ -61,7 +61,7 @@ copy_credentials() {
 restore_before_join() {
   [ -f "$S/joining/saved" ] || return 0
   IFS= read -r restore_from <"$S/joining/saved"
-  tell_pmxcfs cp -R "$restore_from/." "$R/etc/pve/"
+  change_pmxcfs cp -R "$restore_from/." "$R/etc/pve/"
   rm -rf "$S/joining"
 }
 
@@ -81,10 +81,10 @@ restore_after_leave() {
       NF > 0 && !/^#/ { text = text $0 "\n" }
       END { end_section() }' "$1/storage.cfg" >"$T/storage.cfg" || refuse state "cannot read $1/storage.cfg"
     for restore_id in $(list_storage_ids "$T/storage.cfg"); do copy_credentials "$1" "$restore_id"; done
-    tell_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg"
+    change_pmxcfs cp "$T/storage.cfg" "$R/etc/pve/storage.cfg"
   fi
   [ -f "$1/priv/authorized_keys" ] || return 0
   awk -v "nodes=,$3," '!($NF ~ /^root@/ && index(nodes, "," substr($NF, 6) ",") > 0)' "$1/priv/authorized_keys" >"$T/keys"
-  tell_pmxcfs mkdir -p "$R/etc/pve/priv"
-  tell_pmxcfs cp "$T/keys" "$R/etc/pve/priv/authorized_keys"
+  change_pmxcfs mkdir -p "$R/etc/pve/priv"
+  change_pmxcfs cp "$T/keys" "$R/etc/pve/priv/authorized_keys"
 }

@@ -2,7 +2,7 @@
 
 # One record: whether /etc/pve is there; the cluster, by the hash of the key that all its members have, "-" without one; the nodes that
 # corosync.conf names, "-" without any; by node, how many guests /etc/pve holds; the hash of corosync.conf as the last node left it that joined by our doing;
-# and what became of the last move (see read_move).
+# and what became of the last move (see read_pvecm_status).
 show_cluster() {
   { [ -d "$R/etc/pve" ] && command -v pvecm >/dev/null 2>&1; } || return 0
   cluster_mounted=down
@@ -17,16 +17,16 @@ show_cluster() {
   [ ! -f "$cluster_conf" ] || while IFS=' :	' read -r cluster_word cluster_name _; do
     [ "$cluster_word" != name ] || cluster_nodes=$cluster_nodes,$cluster_name
   done <"$cluster_conf"
-  list_guests
-  read_move
+  count_guests_by_node
+  read_pvecm_status
   cluster_nodes=${cluster_nodes#,} cluster_formed=-
   [ ! -f "$S/formed" ] || IFS= read -r cluster_formed <"$S/formed"
   record pve "$cluster_mounted" "$cluster_key" "${cluster_nodes:--}" "${guests:--}" "$cluster_formed" "$move"
-  [ ! -d "$R/etc/pve/replaced" ] || show_replaced
+  [ ! -d "$R/etc/pve/replaced" ] || show_replaced_nodes
 }
 
 # Servers that others came for, and what was put aside of their guests' definitions (cluster_rescue).
-show_replaced() {
+show_replaced_nodes() {
   set +f
   for replaced in "$R"/etc/pve/replaced/* "$R"/etc/pve/replaced/*/lxc/*.conf "$R"/etc/pve/replaced/*/qemu-server/*.conf; do
     [ ! -e "$replaced" ] || record replaced "${replaced#"$R/etc/pve/replaced/"}"
@@ -35,7 +35,7 @@ show_replaced() {
 }
 
 # Sets guests: "pve1:2,pve3:1".
-list_guests() {
+count_guests_by_node() {
   guests=
   set +f
   for guest_node in "$R"/etc/pve/nodes/*; do
@@ -50,7 +50,7 @@ list_guests() {
 }
 
 # Sets move: none; running; broken, where it began and nothing of it runs any more; or the exit code.
-read_move() {
+read_pvecm_status() {
   move=none
   [ -f "$S/move" ] || return 0
   move_tries=0

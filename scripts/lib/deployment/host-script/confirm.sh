@@ -3,11 +3,11 @@
 # $1 generation. From here on it waits for what another host does: its timer takes nothing back any more, it only stops the units.
 verb_prepare() {
   check_fence
-  choose "$1"
-  noted activated || refuse state "generation $1 was not activated"
+  select_generation "$1"
+  journal_has activated || refuse state "generation $1 was not activated"
   lock
-  if ! turn armed prepared; then
-    state_of "$1"
+  if ! change_state armed prepared; then
+    read_generation_state "$1"
     refuse overtaken "generation $1 is $state"
   fi
   unlock
@@ -17,101 +17,101 @@ verb_prepare() {
 # $1 generation.
 verb_confirm() {
   check_fence
-  choose "$1"
-  noted activated || refuse state "generation $1 was not activated"
-  scratch
-  let_go || refuse failed "$trouble"
+  select_generation "$1"
+  journal_has activated || refuse state "generation $1 was not activated"
+  ensure_temp_dir
+  resume_held_units || refuse failed "$trouble"
   lock
-  if ! turn prepared confirmed && ! turn armed confirmed; then
-    state_of "$1"
+  if ! change_state prepared confirmed && ! change_state armed confirmed; then
+    read_generation_state "$1"
     refuse overtaken "generation $1 is $state"
   fi
   unlock
-  stop_timer "$1"
-  settle
+  stop_rollback_timer "$1"
+  finalize_generation
 }
 
 # $1 generation, confirmed, but not written down when its run was killed.
 verb_settle() {
-  choose_in_state "$1" confirmed
-  stop_timer "$1"
-  settle
+  select_generation_in_state "$1" confirmed
+  stop_rollback_timer "$1"
+  finalize_generation
 }
 
-settle() {
+finalize_generation() {
   lock
-  keep_adopted || refuse state 'cannot keep what was here before in /var/lib/quorate/adopted'
-  new_table >"$S/files.tmp" || refuse state 'cannot write the list of managed files'
+  archive_adopted_files || refuse state 'cannot keep what was here before in /var/lib/quorate/adopted'
+  print_managed_files >"$S/files.tmp" || refuse state 'cannot write the list of managed files'
   set -- "$S/files"
   for each in manifest.json deployed; do
     [ -f "$G/$each" ] || continue
     cp "$G/$each" "$S/$each.tmp" || refuse state "cannot write $each"
     set -- "$@" "$S/$each"
   done
-  in_its_place "$@" || refuse state 'cannot write down what is here now'
-  [ ! -f "$S/deployed" ] || copy_known
-  settle_folders || refuse state 'cannot write the list of folders'
-  turn confirmed 'done' || refuse state "generation ${G##*/} cannot be closed"
+  commit_temp_files "$@" || refuse state 'cannot write down what is here now'
+  [ ! -f "$S/deployed" ] || back_up_state_files
+  update_created_folders || refuse state 'cannot write the list of folders'
+  change_state confirmed 'done' || refuse state "generation ${G##*/} cannot be closed"
   unlock
   record confirmed
 }
 
 # Bytes that this generation took the place of, and that were not the ones we had put there.
-keep_adopted() {
+archive_adopted_files() {
   read_plan
   for line in $plan; do
-    file_line "$line" || continue
+    parse_file_line "$line" || continue
     case $f_op in
     copy) continue ;;
     keep)
       # Somebody else's bytes that say what ours would stay in place, and whatever takes their place later finds them kept. What was edited since
       # is found as any edit is.
-      { is_unmanaged && holds "$f_live" "$f_hash"; } || continue
-      keep_for_good "$f_live" "${G##*/}-$f_index" "$f_path" || return 1
+      { has_drifted && has_hash "$f_live" "$f_hash"; } || continue
+      archive_file "$f_live" "${G##*/}-$f_index" "$f_path" || return 1
       continue
       ;;
     esac
     if [ -f "$G/old/$f_index.edited" ]; then
-      keep_for_good "$G/old/$f_index.edited" "${G##*/}-$f_index-edited" "$f_path" || return 1
+      archive_file "$G/old/$f_index.edited" "${G##*/}-$f_index-edited" "$f_path" || return 1
       record kept "$f_path" "/var/lib/quorate/adopted/$kept_as"
     fi
-    if [ ! -f "$G/old/$f_index" ] || { { was_ours || is_among; } && ! is_unmanaged; }; then continue; fi
-    keep_for_good "$G/old/$f_index" "${G##*/}-$f_index" "$f_path" || return 1
+    if [ ! -f "$G/old/$f_index" ] || { { was_managed || is_co_managed; } && ! has_drifted; }; then continue; fi
+    archive_file "$G/old/$f_index" "${G##*/}-$f_index" "$f_path" || return 1
     record kept "$f_path" "/var/lib/quorate/adopted/$kept_as"
   done
 }
 
 # Another node may have written a file of pmxcfs since, so only its name is asked for: the deployer knows whether all nodes call it edited.
-was_ours() {
+was_managed() {
   if [ -z "$ours" ]; then
     ours=$NL
-    read_table
+    read_managed_files
     for line in $table; do
       case $line in *"${TAB}pmxcfs$TAB"*) filled=- ;; *) filled=${line##*"$TAB"} ;; esac
       ours=$ours${line%%"$TAB"*}$TAB$filled$NL
     done
     unset IFS
   fi
-  if [ "$f_store" = pmxcfs ]; then is_line "$f_path$TAB-" "$ours"; else is_line "$f_path$TAB$f_expect" "$ours"; fi
+  if [ "$f_store" = pmxcfs ]; then has_line "$f_path$TAB-" "$ours"; else has_line "$f_path$TAB$f_expect" "$ours"; fi
 }
 ours=
 
 # Folders that were made for our files go when the last file in them does.
-settle_folders() {
-  is_removing || noted 'folder ' '*' || return 0
+update_created_folders() {
+  plan_has_removals || journal_has 'folder ' '*' || return 0
   made=$(
     [ ! -f "$S/folders" ] || cat "$S/folders"
     [ ! -f "$G/journal" ] || sed -n 's/^folder //p' "$G/journal"
   )
   [ -n "$made" ] || return 0
   printf '%s\n' "$made" | sort -ru | while IFS= read -r made_folder; do
-    if is_removing; then rmdir "$R$made_folder" 2>/dev/null; fi
+    if plan_has_removals; then rmdir "$R$made_folder" 2>/dev/null; fi
     [ ! -d "$R$made_folder" ] || printf '%s\n' "$made_folder"
-  done | durable "$S/folders"
+  done | write_atomically "$S/folders"
 }
 
 # The managed files after this generation: those of before that it does not name, and its own.
-new_table() {
+print_managed_files() {
   planned=$NL
   read_plan
   for line in $plan; do
@@ -121,13 +121,13 @@ new_table() {
     unset IFS
     [ "$1" != file ] || [ "$3" = copy ] || planned=$planned$4$NL
   done
-  read_table
+  read_managed_files
   for line in $table; do
-    is_line "${line%%"$TAB"*}" "$planned" || printf '%s\n' "$line" || return 1
+    has_line "${line%%"$TAB"*}" "$planned" || printf '%s\n' "$line" || return 1
   done
   read_plan
   for line in $plan; do
-    file_line "$line" || continue
+    parse_file_line "$line" || continue
     # What others write too may stay where nothing of ours is in it any more.
     if [ "$f_op" = copy ] || [ "$f_render" = - ]; then continue; fi
     printf '%s\t%s\t%s\t%s\t%s\t%s\n' "$f_path" "$f_mode" "$f_owner" "$f_store" "$f_render" "$f_hash" || return 1
@@ -142,7 +142,7 @@ verb_prune() {
   while IFS=$TAB read -r _ keep_name; do kept="$kept$keep_name "; done
   list_generations
   for each in $generations; do
-    state_of "$each"
+    read_generation_state "$each"
     case $state:$kept in
     done:*" $each "* | reverted:*" $each "*) ;;
     done:* | reverted:*) rm -rf "$S/generations/$each" ;;

@@ -7,8 +7,8 @@
 # pve-container 6.1.10, qemu-server 9.2.6 and pve-manager 9.2.11 (CLI/pveam.pm).
 
 # $1 VMID, $2 making, made or stopped, $3 name.
-note_guest() {
-  pmxcfs_there || return
+write_guest_marker() {
+  check_pmxcfs_mounted || return
   # It may hang where pmxcfs does. The words are the inner shell's.
   # shellcheck disable=SC2016
   timeout -k 2 30 /bin/sh -c 'mkdir -p "${1%/*}" && printf "%s\n" "$2" >"$1.new" && mv -f "$1.new" "$1"' sh "$R/etc/pve/quorate/guests/$1" "$2 $3" </dev/null
@@ -18,18 +18,18 @@ note_guest() {
 verb_make() {
   check_fence
   case $1 in '' | *[!0-9]*) refuse input 'this is no VMID' ;; esac
-  scratch
+  ensure_temp_dir
   IFS=$TAB read -r _ make_script
-  read_making "$1"
+  read_creation_status "$1"
   if [ "$making" != running ]; then
-    make_state
-    uptime_seconds
+    ensure_state_dir
+    read_uptime
     # A copy of its own: steps lay theirs at the same time.
-    { mkdir -p "$S/making" && printf '%s' "$make_script" | base64 -d | durable "$S/making/$1.sh"; } || refuse state 'cannot write in /var/lib/quorate'
-    { durable "$S/making/$1.plan" && durable_line "$S/making/$1" "begun $up_seconds"; } || refuse state 'cannot write down that it begins'
-    transient "quorate-make-$1" 1 '' "$S/making/$1.sh" making "$1" || {
+    { mkdir -p "$S/making" && printf '%s' "$make_script" | base64 -d | write_atomically "$S/making/$1.sh"; } || refuse state 'cannot write in /var/lib/quorate'
+    { write_atomically "$S/making/$1.plan" && write_line_atomically "$S/making/$1" "begun $up_seconds"; } || refuse state 'cannot write down that it begins'
+    start_transient_timer "quorate-make-$1" 1 '' "$S/making/$1.sh" making "$1" || {
       rm -f "$S/making/$1"
-      refuse timer "systemd does not start it: $(excerpt "$T/err")"
+      refuse timer "systemd does not start it: $(print_excerpt "$T/err")"
     }
   fi
   record making
@@ -40,15 +40,15 @@ verb_making() {
   exec 4>"$S/making/$1.lock"
   flock 4
   # See run_pve. Its own files are in a folder that only root can enter.
-  (umask 022 && make_guest "$1") >"$S/making/$1.log" 2>&1 </dev/null 4>&-
-  durable_line "$S/making/$1" "$?"
+  (umask 022 && create_guest "$1") >"$S/making/$1.log" 2>&1 </dev/null 4>&-
+  write_line_atomically "$S/making/$1" "$?"
   exec 4>&-
 }
 
-make_guest() {
+create_guest() {
   make_id=$1 make_name='' make_tool=pct make_template='' make_done=no
   cd "$R/" || return
-  find_definition "$1"
+  find_guest_by_vmid "$1"
   # What is there is never made anew; and of what no run began to make somebody else has been quicker.
   if [ "$guest_has" != - ]; then
     make_done=yes
@@ -57,7 +57,7 @@ make_guest() {
       return 1
     }
   fi
-  while IFS= read -r make_line; do with_fields "$make_line" make_part || return; done <"$S/making/$make_id.plan"
+  while IFS= read -r make_line; do with_fields "$make_line" run_creation_line || return; done <"$S/making/$make_id.plan"
   # Each call of pct or qm takes a second, and a guest that was just created does not run.
   make_status=stopped
   [ "$make_done" = no ] || make_status=$("$make_tool" status "$make_id")
@@ -66,32 +66,32 @@ make_guest() {
   *) "$make_tool" start "$make_id" || return ;;
   esac
   if [ "$make_tool" = pct ]; then
-    find_definition "$make_id"
+    find_guest_by_vmid "$make_id"
     sync_container_mtu "$make_id" "$guest_at" running || return
   else
-    hear_keys "$make_id"
+    capture_host_keys "$make_id"
   fi
-  note_guest "$make_id" made "$make_name"
+  write_guest_marker "$make_id" made "$make_name"
 }
 
 # $1 a word of the input of "make", then its own ones.
-make_part() {
+run_creation_line() {
   make_word=$1
   shift
   case $make_word in
   name)
     make_name=$1
-    note_guest "$make_id" making "$make_name"
+    write_guest_marker "$make_id" making "$make_name"
     ;;
   tool) make_tool=$1 ;;
   template) [ "$make_done" = yes ] || find_template "$@" ;;
-  run) [ "$make_done" = yes ] || run_filled "$@" ;;
+  run) [ "$make_done" = yes ] || run_with_placeholders "$@" ;;
   set) apply_settings "$@" ;;
   esac
 }
 
 # $1 … a command. "{template}" and "{keys}" stand for what this node knows.
-run_filled() {
+run_with_placeholders() {
   make_keys=$S/making/$make_id.keys
   # Of whoever may come to the node as root. A comment is no key for pct.
   grep -v '^[[:space:]]*\(#\|$\)' "$R/root/.ssh/authorized_keys" >"$make_keys" || {
@@ -116,17 +116,17 @@ find_template() {
     return
     ;;
   esac
-  make_template=$(pveam list "$2" | newest_template "$1" 1)
+  make_template=$(pveam list "$2" | print_newest_template "$1" 1)
   [ -z "$make_template" ] || return 0
   # "pveam update" and "pveam download" exit 0 if they fail, so their output stays in the log and their result is checked.
   pveam update || return
-  make_file=$(pveam available --section system | newest_template "$1" 2)
+  make_file=$(pveam available --section system | print_newest_template "$1" 2)
   [ -n "$make_file" ] || {
     echo "Proxmox VE offers no template $1 (pveam available --section system)"
     return 1
   }
   pveam download "$2" "$make_file" || return
-  make_template=$(pveam list "$2" | newest_template "$1" 1)
+  make_template=$(pveam list "$2" | print_newest_template "$1" 1)
   [ -n "$make_template" ] || {
     echo "the template $make_file was not downloaded to $2"
     return 1
@@ -134,7 +134,7 @@ find_template() {
 }
 
 # $1 a template's name without its version, $2 the column of the input that names the file. Prints the newest one for this node's architecture.
-newest_template() {
+print_newest_template() {
   awk -v "name=$1_" -v "column=$2" -v "end=_$(dpkg --print-architecture).tar" '
     { file = $column; sub(/.*\//, "", file) }
     index(file, name) == 1 && index(file, end) > 0 { print $column }' | sort -V | tail -n 1
@@ -144,15 +144,15 @@ newest_template() {
 apply_settings() {
   case $make_tool in pct) f_path=lxc ;; *) f_path=qemu-server ;; esac
   f_path=/etc/pve/nodes/-/$f_path/$make_id.conf
-  view_guests "$f_path" && printf '%s\n' "$@" >"$T/wanted" || return 1
+  write_guest_views "$f_path" && printf '%s\n' "$@" >"$T/wanted" || return 1
   awk -F: 'FNR == NR { wanted[$1]; next } $1 in wanted' "$T/wanted" "$T/guests/$make_id.conf" >"$T/current" || return 1
-  set_guest "$T/current" "$T/wanted" forth && return
+  apply_guest_changes "$T/current" "$T/wanted" forth && return
   cat "$T/err"
   return 1
 }
 
 # $1 VMID of a VM that has just been started. cloud-init prints the host keys on the console once. socat does not end by itself, and a pipe would hold its output back.
-hear_keys() {
+capture_host_keys() {
   hear_at=$R/etc/pve/quorate/guests/$1.keys hear_log=$S/making/$1.console
   [ ! -f "$hear_at" ] || return 0
   timeout 600 socat -u "UNIX-CONNECT:/var/run/qemu-server/$1.serial0" - >"$hear_log" 2>/dev/null </dev/null &
@@ -172,7 +172,7 @@ hear_keys() {
 
 # $1 VMID: how it ended, its last output, and after a failure what exists of the guest.
 verb_made() {
-  read_making "$1"
+  read_creation_status "$1"
   made_said=
   [ ! -f "$S/making/$1.log" ] || made_said=$(tail -n 3 "$S/making/$1.log" | tr -d '\r' | tr '\t\n' '  ' | head -c 600)
   record making "$making" "$(printf '%s' "${made_said:-nothing}" | base64 -w0)"
@@ -184,7 +184,7 @@ verb_seen() {
   check_fence
   while IFS=$TAB read -r _ seen_id seen_name; do
     case $seen_id in '' | *[!0-9]*) refuse input 'this is no VMID' ;; esac
-    note_guest "$seen_id" made "$seen_name" || refuse pmxcfs '/etc/pve takes no change'
+    write_guest_marker "$seen_id" made "$seen_name" || refuse pmxcfs '/etc/pve takes no change'
   done
   record seen
 }
@@ -192,11 +192,11 @@ verb_seen() {
 # $1 pct or qm, $2 VMID. Input: name NAME. What a run has made and brought nothing to is stopped, and stays.
 verb_stop() {
   check_fence
-  scratch
+  ensure_temp_dir
   IFS=$TAB read -r _ stop_name
   case $1 in pct | qm) ;; *) refuse input 'this is no tool for guests' ;; esac
   run_pve 100 "$1" shutdown "$2" --timeout 60 --forceStop 1 >"$T/err" 2>&1 </dev/null || grep -q 'not running' "$T/err" ||
-    refuse guests "$1 shutdown $2: $(excerpt "$T/err")"
-  note_guest "$2" stopped "$stop_name" || refuse pmxcfs '/etc/pve takes no change'
+    refuse guests "$1 shutdown $2: $(print_excerpt "$T/err")"
+  write_guest_marker "$2" stopped "$stop_name" || refuse pmxcfs '/etc/pve takes no change'
   record stopped
 }

@@ -1,12 +1,12 @@
 # Reads the configuration of guests on a Proxmox VE node.
 
 # $1 path.
-is_guest() {
+is_guest_config() {
   case $1 in /etc/pve/nodes/*/qemu-server/[1-9]*.conf | /etc/pve/nodes/*/lxc/[1-9]*.conf) ;; *) return 1 ;; esac
 }
 
 # $1 path: sets guest_id, guest_tool, and guest_at to where the guest's file is now, empty where there is none. Each number is there once in the whole cluster.
-find_guest() {
+find_guest_by_path() {
   guest_file=${1#/etc/pve/nodes/*/} guest_at=
   guest_id=${guest_file##*/}
   guest_id=${guest_id%.conf}
@@ -20,7 +20,7 @@ find_guest() {
 }
 
 # $1 VMID: sets guest_has to the node that has it, guest_kind to its tool, guest_name and guest_lock; "-" for what is not there.
-find_definition() {
+find_guest_by_vmid() {
   guest_has=- guest_kind=- guest_name=- guest_lock=- guest_at=
   set +f
   for guest_found in "$R/etc/pve/nodes/"*/lxc/"$1.conf" "$R/etc/pve/nodes/"*/qemu-server/"$1.conf"; do
@@ -43,14 +43,14 @@ find_definition() {
 
 # $1 … paths of guests' files: lays what each has from its next start on in $T/guests, and beside it, in NAME.waits, where it is and what waits for that start.
 # One program for all.
-view_guests() {
-  scratch
+write_guest_views() {
+  ensure_temp_dir
   [ -d "$T/guests" ] || mkdir "$T/guests"
   for guest_path; do
     shift
     guest_seen=$T/guests/${guest_path##*/}
     [ ! -e "$guest_seen" ] || rm -f "$guest_seen" "$guest_seen.waits"
-    ! find_guest "$guest_path" || set -- "$@" "$guest_at"
+    ! find_guest_by_path "$guest_path" || set -- "$@" "$guest_at"
   done
   [ $# -gt 0 ] || return 0
   [ ! -f "$R/etc/pve/replication.cfg" ] || set -- "$R/etc/pve/replication.cfg" "$@"
@@ -209,17 +209,17 @@ part != "snapshot" && /^[a-z][a-z_]*[0-9]*:/ {
 END { done_with() }'
 
 # All guests whose files begin a line of `order`, with IFS for a loop over its lines.
-view_ordered() {
+write_listed_guest_views() {
   set --
   for guest_line in $order; do
     guest_path=${guest_line%%"$TAB"*}
-    ! is_guest "$guest_path" || set -- "$@" "$guest_path"
+    ! is_guest_config "$guest_path" || set -- "$@" "$guest_path"
   done
-  [ $# -eq 0 ] || view_guests "$@"
+  [ $# -eq 0 ] || write_guest_views "$@"
 }
 
 # $1 a guest's file, as it is now: sets guest_node.
-is_here() {
+is_local_guest() {
   own_node=
   { IFS=. read -r own_node _ <"$R/etc/hostname"; } 2>/dev/null
   guest_node=${1%/*/*}
@@ -228,19 +228,19 @@ is_here() {
 }
 
 # $1 such a file, which need not be there.
-show_waiting() {
+show_pending_changes() {
   IFS=' ' read -r guest_at guest_waits <"$1" || return 0
-  find_guest "/etc/pve/nodes/${guest_at##*/nodes/}"
+  find_guest_by_path "/etc/pve/nodes/${guest_at##*/nodes/}"
   record waits "$guest_tool" "$guest_id" "$guest_waits"
 } 2>/dev/null
 
 # Of all guests that were looked at those that are here.
-show_all_waiting() {
+show_local_pending_changes() {
   { [ -n "$T" ] && [ -d "$T/guests" ]; } || return 0
   set +f
   for guest_waiting in "$T"/guests/*.waits; do
     set -f
-    ! { IFS=' ' read -r guest_at _ <"$guest_waiting"; } 2>/dev/null || ! is_here "$guest_at" || show_waiting "$guest_waiting"
+    ! { IFS=' ' read -r guest_at _ <"$guest_waiting"; } 2>/dev/null || ! is_local_guest "$guest_at" || show_pending_changes "$guest_waiting"
   done
   set -f
 }

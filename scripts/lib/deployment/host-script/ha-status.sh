@@ -2,7 +2,7 @@
 
 # Only how HA is: that is asked before every step that could cost the quorum.
 verb_fencing() {
-  if is_ha_unused; then ha_is=none; else ha_state; fi
+  if is_ha_unused; then ha_is=none; else read_ha_state; fi
   record ha "$ha_is"
   if [ "$ha_is" = armed ] && can_disarm; then record disarms; fi
 }
@@ -13,7 +13,7 @@ verb_fencing() {
 # The words are those of PVE/API2/HA/Status.pm in pve-ha-manager 5.2.0, where "disarm mode" alone does not mean that the watchdog is closed:
 # "fencing disarmed, resource mode: freeze (CRM watchdog released)", "lrm n1 (disarm mode, watchdog released, Mon Nov 23 00:00:00 2026)".
 # Before 5.1.3 there is no line about fencing, and none about a watchdog.
-ha_state() {
+read_ha_state() {
   ha_is=none ha_quorate=no ha_fencing='' lrm_now=
   command -v ha-manager >/dev/null 2>&1 || return 0
   # An answer of another form says nothing: its first line is about quorum in every version.
@@ -67,7 +67,7 @@ may_hold_watchdog() {
   case $1 in *\(idle,* | *\(wait_for_agent_lock,*) return 1 ;; esac
   lrm_node=${1#lrm } lrm_silent=0
   lrm_node=${lrm_node%% *}
-  [ "$ha_quorate" != yes ] || lrm_silence "$lrm_node"
+  [ "$ha_quorate" != yes ] || read_lrm_age "$lrm_node"
   [ "$lrm_silent" -le 120 ] || return 1
   [ "$lrm_silent" -le 30 ] || return 0
   case $1 in
@@ -77,7 +77,7 @@ may_hold_watchdog() {
 }
 
 # Sets lrm_silent: for how many seconds the LRM of this node has written nothing; 0 where that is not known.
-lrm_silence() {
+read_lrm_age() {
   lrm_status=
   # It has no end of line.
   { IFS= read -r lrm_status <"$R/etc/pve/nodes/$1/lrm_status" || :; } 2>/dev/null
@@ -96,11 +96,11 @@ can_disarm() {
 }
 
 # Sets ha_step, the step that HA is disarmed for, and ha_left, the seconds until this host arms it again by itself. Fails where there is no note.
-read_ha_note() {
+read_rearm_marker() {
   ha_step='' ha_left=0
   [ -f "$S/ha" ] && IFS=' ' read -r ha_step ha_until ha_boot <"$S/ha" || return 1
-  boot_id
-  uptime_seconds
+  read_boot_id
+  read_uptime
   [ "$ha_boot" != "$boot_word" ] || ! is_number "$ha_until" || ha_left=$((ha_until - up_seconds))
   [ "$ha_left" -gt 0 ] || ha_left=0
 }

@@ -15,85 +15,85 @@ unlock_ha() { exec 5>&-; }
 # this host arms HA again by itself; of disarm, how much of that has to be left. Input of note: script, base64 of this script.
 verb_ha() {
   if [ "$1" = timer ]; then
-    ha_timer "$2"
+    rearm_ha_until_done "$2"
     return
   fi
   check_fence
   case $2 in *[!a-z0-9-]* | '') refuse input 'not the name of a step' ;; esac
-  make_state
-  scratch
+  ensure_state_dir
+  ensure_temp_dir
   lock_ha
   case $1 in
-  note) ha_take_note "$2" "$3" ;;
-  disarm) ha_disarm "$2" "$3" ;;
-  arm) ha_arm "$2" ;;
-  drop) ha_drop "$2" ;;
-  forget) ha_forget "$2" ;;
+  note) schedule_ha_rearm "$2" "$3" ;;
+  disarm) disarm_ha "$2" "$3" ;;
+  arm) arm_ha "$2" ;;
+  drop) finish_ha_rearm "$2" ;;
+  forget) cancel_ha_rearm "$2" ;;
   esac
   unlock_ha
 }
 
 # A timer without note does nothing, so it comes first.
-ha_take_note() {
+schedule_ha_rearm() {
   # Not by "read", which takes so long a line byte by byte.
   ha_script=${input#*script"$TAB"}
   ha_script=${ha_script%%"$NL"*}
-  ha_refuse_unless_armed
+  require_ha_armed
   can_disarm || refuse ha 'pve-ha-manager is older than 5.1.3, and cannot disarm HA'
   { printf '%s' "$ha_script" | base64 -d >"$T/host.sh" && install_guard "$T/host.sh"; } ||
     refuse state 'cannot install the guard that arms HA again after a reboot'
   # HA is armed: a note that is left says nothing any more.
-  ! read_ha_note || stop_ha_timer "$ha_step"
-  transient "quorate-arm-$1" "$2" "$keep_trying" "$S/host.sh" timer-ha "$1" || refuse timer "systemd does not start the timer: $(excerpt "$T/err")"
-  boot_id
-  uptime_seconds
-  durable_line "$S/ha" "$1 $((up_seconds + $2)) $boot_word" || refuse state 'cannot write the note that HA is to be armed again'
+  ! read_rearm_marker || stop_ha_timer "$ha_step"
+  start_transient_timer "quorate-arm-$1" "$2" "$keep_trying" "$S/host.sh" timer-ha "$1" || refuse timer "systemd does not start the timer: $(print_excerpt "$T/err")"
+  read_boot_id
+  read_uptime
+  write_line_atomically "$S/ha" "$1 $((up_seconds + $2)) $boot_word" || refuse state 'cannot write the note that HA is to be armed again'
   record noted "$2"
 }
 
-ha_refuse_unless_armed() {
-  ha_state
+require_ha_armed() {
+  read_ha_state
   [ "$ha_is" = armed ] || refuse ha "HA is $ha_is"
   [ "$ha_quorate" = yes ] || refuse ha 'this node has no quorum'
 }
 
-ha_disarm() {
-  { read_ha_note && [ "$ha_step" = "$1" ]; } || refuse state "there is no note here that HA is to be armed again after $1"
+disarm_ha() {
+  { read_rearm_marker && [ "$ha_step" = "$1" ]; } || refuse state "there is no note here that HA is to be armed again after $1"
   [ "$ha_left" -ge "$2" ] || refuse late "HA is armed again here in $ha_left s, and $2 s are needed"
-  ha_refuse_unless_armed
+  require_ha_armed
   # What failed may have been told all the same.
-  if tell_ha disarm-ha freeze; then record told; else record failed "$(excerpt "$T/err" | base64 -w0)"; fi
+  if send_crm_command disarm-ha freeze; then record told; else record failed "$(print_excerpt "$T/err" | base64 -w0)"; fi
 }
 
 # $1 …: what the manager is told. It is a command in a queue on pmxcfs, which the master reads in order.
-tell_ha() {
+send_crm_command() {
   run_pve 20 ha-manager crm-command "$@" >/dev/null 2>"$T/err" </dev/null
 }
 
 # Where the note is gone it was told, and seen to be armed.
-ha_arm() {
-  if read_ha_note && [ "$ha_step" = "$1" ]; then
-    tell_ha arm-ha || refuse ha "ha-manager does not arm: $(excerpt "$T/err")"
+arm_ha() {
+  if read_rearm_marker && [ "$ha_step" = "$1" ]; then
+    send_crm_command arm-ha || refuse ha "ha-manager does not arm: $(print_excerpt "$T/err")"
   fi
   record told
 }
 
-ha_drop() {
-  ha_is_back || refuse ha "HA is $ha_is, quorate $ha_quorate"
-  ha_forget "$1"
+finish_ha_rearm() {
+  is_ha_restored || refuse ha "HA is $ha_is, quorate $ha_quorate"
+  cancel_ha_rearm "$1"
 }
 
-ha_forget() {
-  if read_ha_note && [ "$ha_step" = "$1" ]; then drop_ha_note; fi || refuse state 'cannot remove the note'
+cancel_ha_rearm() {
+  if read_rearm_marker && [ "$ha_step" = "$1" ]; then remove_rearm_marker; fi || refuse state 'cannot remove the note'
   record dropped
 }
 
-ha_is_back() {
-  ha_state
+is_ha_restored() {
+  read_ha_state
   case $ha_is:$ha_quorate in armed:yes | idle:yes | none:yes) ;; *) return 1 ;; esac
 }
 
-drop_ha_note() {
+remove_rearm_marker() {
   rm -f "$S/ha" && sync "$S" && stop_ha_timer "$ha_step"
 }
 
@@ -103,19 +103,19 @@ stop_ha_timer() {
 }
 
 # $1 step. For as long as it takes; where this process itself is killed, systemd starts it again.
-ha_timer() {
+rearm_ha_until_done() {
   patient=yes
-  scratch
-  until ha_arm_again "$1"; do sleep 10; done
+  ensure_temp_dir
+  until try_rearm_ha "$1"; do sleep 10; done
   record armed "$1"
 }
 
 # What is told anew does no harm: the master ignores it where HA is armed.
-ha_arm_again() {
+try_rearm_ha() {
   lock_ha
   again_ended=0
-  if read_ha_note && [ "$ha_step" = "$1" ]; then
-    tell_ha arm-ha && ha_is_back && drop_ha_note || again_ended=1
+  if read_rearm_marker && [ "$ha_step" = "$1" ]; then
+    send_crm_command arm-ha && is_ha_restored && remove_rearm_marker || again_ended=1
   fi
   unlock_ha
   return "$again_ended"

@@ -4,7 +4,7 @@
 verb_look() {
   record root "${R:-/}"
   show_files asked
-  questions
+  answer_queries
 }
 
 # What the files are that the input asks for, and whether those that we wrote are as they were written: all of them, or ($1 asked) the ones asked for.
@@ -15,40 +15,40 @@ show_files() {
   for line in $input; do
     case $line in path"$TAB"*) asked=$asked${line#path"$TAB"}$NL ;; esac
   done
-  read_table
+  read_managed_files
   for line in $table; do
     path=${line%%"$TAB"*}
-    if [ "$1" = all ] || is_line "$path" "$asked"; then order=$order$line$NL written=$written$path$NL; fi
+    if [ "$1" = all ] || has_line "$path" "$asked"; then order=$order$line$NL written=$written$path$NL; fi
   done
-  for path in $asked; do is_line "$path" "$written" || order=$order$path$NL; done
-  view_ordered || refuse state "the definitions of guests cannot be looked through (is /run full?)"
-  gather
+  for path in $asked; do has_line "$path" "$written" || order=$order$path$NL; done
+  write_listed_guest_views || refuse state "the definitions of guests cannot be looked through (is /run full?)"
+  cache_file_status
   for line in $order; do
     IFS=$TAB
     # shellcheck disable=SC2086
     set -- $line
     unset IFS
     path=$1
-    see "$path"
-    ! is_line "$path" "$asked" || show_path
+    read_file_status "$path"
+    ! has_line "$path" "$asked" || show_path
     [ $# -eq 1 ] || show_managed "$@"
   done
   unset IFS
 }
 
 # $1 path: sets place_at to where what it says can be read.
-place() {
+resolve_path() {
   place_at=$R$1
-  is_guest "$1" || return 0
-  [ -f "$T/guests/${1##*/}" ] || ! find_guest "$1" || view_guests "$1"
+  is_guest_config "$1" || return 0
+  [ -f "$T/guests/${1##*/}" ] || ! find_guest_by_path "$1" || write_guest_views "$1"
   place_at=$T/guests/${1##*/}
 }
 
 # What `see` is going to be asked, in `order`. Two programs work it out, instead of two per file.
-gather() {
+cache_file_status() {
   set --
   for line in $order; do
-    place "${line%%"$TAB"*}"
+    resolve_path "${line%%"$TAB"*}"
     path=$place_at
     [ -L "$path" ] || [ ! -f "$path" ] || set -- "$@" "$path"
   done
@@ -56,22 +56,22 @@ gather() {
   [ $# -eq 0 ] || { sums=$(sha256sum -- "$@") && accesses=$(stat -c '%n %a %U:%G' -- "$@"); }
 }
 
-# $1 path: sets seen_content, as content_of tells it, and seen_access, as access_of tells it, empty where there is no regular file. What was
+# $1 path: sets seen_content, as hash_file tells it, and seen_access, as read_access tells it, empty where there is no regular file. What was
 # gathered counts where it is about this very path; else the file is looked at by itself.
-see() {
+read_file_status() {
   seen_access=
-  place "$1"
+  resolve_path "$1"
   if [ -L "$place_at" ] || { [ -e "$place_at" ] && [ ! -f "$place_at" ]; }; then
     seen_content=other
   elif [ ! -e "$place_at" ]; then
     seen_content=absent
-  elif seen_content=${sums%% *} && [ "${sums%%"$NL"*}" = "$seen_content  $place_at" ] && known_access "$place_at"; then
+  elif seen_content=${sums%% *} && [ "${sums%%"$NL"*}" = "$seen_content  $place_at" ] && next_cached_access "$place_at"; then
     sums=${sums#*"$NL"}
     seen_access=$access
   else
-    content_of "$place_at"
+    hash_file "$place_at"
     seen_content=$content
-    ! access_of "$place_at" || seen_access=$access
+    ! read_access "$place_at" || seen_access=$access
   fi
 }
 
@@ -86,7 +86,7 @@ show_managed() {
   else
     intact=yes
   fi
-  if [ "$intact" != yes ] && is_line "$1$TAB$seen_content" "$brought"; then intact=pending; fi
+  if [ "$intact" != yes ] && has_line "$1$TAB$seen_content" "$brought"; then intact=pending; fi
   record managed "$1" "$2" "$3" "$4" "$5" "$intact"
 }
 brought=$NL
@@ -99,16 +99,16 @@ show_path() {
 }
 
 # What the input asks for besides files.
-questions() {
+answer_queries() {
   [ ! -e "$packages/begun" ] || record half-installed
   IFS=$NL
   for line in $input; do
-    case $line in path"$TAB"*) ;; *) with_fields "$line" question ;; esac
+    case $line in path"$TAB"*) ;; *) with_fields "$line" answer_query ;; esac
   done
   unset IFS
 }
 
-question() {
+answer_query() {
   case $1 in
   need)
     [ -e "$R$2" ] || {
@@ -118,11 +118,11 @@ question() {
     }
     ;;
   serial)
-    serial_in "$R$2" "$3"
+    read_serial "$R$2" "$3"
     record serial "$2" "$serial_found"
     ;;
   key)
-    choose_key "$2"
+    select_key "$2"
     show_key
     ;;
   text) show_text "$2" ;;
@@ -135,7 +135,7 @@ question() {
 # $1 path of a file that others write too: its bytes.
 show_text() {
   text_bytes=
-  place "$1"
+  resolve_path "$1"
   [ -L "$place_at" ] || [ ! -f "$place_at" ] || text_bytes=$(base64 -w0 <"$place_at") || refuse state "$1 cannot be read"
   record text "$1" "${text_bytes:--}"
 }

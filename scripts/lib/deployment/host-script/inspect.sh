@@ -4,42 +4,42 @@
 verb_inspect() {
   record root "${R:-/}"
   record user "$own_uid"
-  boot_id
-  uptime_seconds
+  read_boot_id
+  read_uptime
   record clock "$up_seconds" "$boot_word"
   read_fence
   record fence "$fence_number"
   read_lease
   [ "$lease_left" -eq 0 ] || record lease "$lease_left" "$lease_owner" "$lease_run"
-  find_known manifest.json
+  find_state_file manifest.json
   [ ! -f "$known_at" ] || record manifest "$(base64 -w0 <"$known_at")"
-  find_known deployed
+  find_state_file deployed
   [ ! -f "$known_at" ] || show_deployed <"$known_at"
   [ ! -f "$S/failed" ] || record failed "$(base64 -w0 <"$S/failed")"
   list_generations
   for each in $generations; do
-    state_of "$each"
-    timer_of "$each"
+    read_generation_state "$each"
+    read_deadline "$each"
     record generation "$each" "$state" "$deadline_left"
-    [ "$state" != reverting ] || show_trouble "$each"
-    case $state in armed | prepared | reverting | confirmed) note_brought "$each" ;; esac
+    [ "$state" != reverting ] || show_rollback_error "$each"
+    case $state in armed | prepared | reverting | confirmed) collect_pending_files "$each" ;; esac
   done
-  free_space
+  read_free_space
   record free "$free_kib"
   if [ -r "$R/etc/debian_version" ] && IFS= read -r debian_version <"$R/etc/debian_version"; then record debian "${debian_version:--}"; fi
   [ ! -e "$R/etc/network/interfaces.new" ] || record interfaces-new
   # As sd_booted(3) tells it.
   [ -d "$R/run/systemd/system" ] || record no-systemd
   verb_fencing
-  if read_ha_note; then record rearm "$ha_step" "$ha_left"; fi
-  show_held
+  if read_rearm_marker; then record rearm "$ha_step" "$ha_left"; fi
+  show_held_units
   show_cluster
   show_firewall_switch
   show_files all
-  show_all_waiting
-  show_troubles
-  [ ! -d "$R/etc/pve/quorate/guests" ] || show_noted
-  questions
+  show_local_pending_changes
+  show_health
+  [ ! -d "$R/etc/pve/quorate/guests" ] || show_unqueried_guests
+  answer_queries
 }
 
 # Whether Proxmox VE's own firewall may be enabled. Its rules are requested only then. A file that cannot be read may enable it.
@@ -57,11 +57,11 @@ show_deployed() {
 }
 
 # $1 generation that is not over: adds to `brought`, by path, what it puts in place. That is nobody's edit.
-note_brought() {
-  choose "$1"
+collect_pending_files() {
+  select_generation "$1"
   read_plan
   for line in $plan; do
-    file_line "$line" || continue
+    parse_file_line "$line" || continue
     case $f_op in
     put) brought=$brought$f_path$TAB$f_hash$NL ;;
     remove) brought=$brought$f_path${TAB}absent$NL ;;
@@ -70,7 +70,7 @@ note_brought() {
 }
 
 # Sets free_kib: the KiB that are free where the state is kept.
-free_space() {
+read_free_space() {
   free_at=$S
   while [ ! -d "$free_at" ]; do free_at=${free_at%/*}; done
   free_lines=$(df -Pk "${free_at:-/}")
@@ -80,7 +80,7 @@ LINE
 }
 
 # $1 generation that is reverting: what its last try could not do, and whether there will be another.
-show_trouble() {
+show_rollback_error() {
   trouble_was=$(sed -n 's/^stuck *//p' "$S/generations/$1/journal" 2>/dev/null | tail -n 1)
   [ -n "$trouble_was" ] || return 0
   if grep -qx 'given up' "$S/generations/$1/journal"; then trouble_next=given-up; else trouble_next=again; fi
@@ -88,7 +88,7 @@ show_trouble() {
 }
 
 # What needs a person, as the host has found out by itself.
-show_troubles() {
+show_health() {
   ! is_task_running || record task-running
   ! is_upkeep_open || record upkeep-open
   [ ! -f "$S/upkeep/pinned" ] || show_kernel_pin

@@ -1,6 +1,6 @@
 # The journal of a generation: what was begun and what was done, so that a rollback knows what to undo.
 
-note() {
+append_journal() {
   printf '%s\n' "$*" >>"$G/journal" && sync "$G/journal"
 }
 
@@ -10,7 +10,7 @@ end_journal_line() {
 }
 
 # $1 a line of the journal; with $2 "*", how one begins.
-noted() {
+journal_has() {
   [ ! -f "$G/journal" ] || while IFS= read -r noted_line || [ -n "$noted_line" ]; do
     # shellcheck disable=SC2254
     case $noted_line in "$1"${2-}) return 0 ;; esac

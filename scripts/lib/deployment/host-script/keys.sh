@@ -4,7 +4,7 @@
 # removed takes them along.
 
 # $1 key: sets key_id and key_file.
-choose_key() {
+select_key() {
   case $1 in *[!A-Za-z0-9._-]* | .* | '') refuse input 'not the name of a key' ;; esac
   key_id=$1
   key_file=$S/keys/$1.pem
@@ -14,29 +14,29 @@ choose_key() {
 # "x25519" instead of "key" asks for that kind, not RSA. Each is made once, and lasts before anybody hears of it.
 verb_keys() {
   check_fence
-  scratch
+  ensure_temp_dir
   while IFS=$TAB read -r asked_kind asked_key asked_path; do
-    choose_key "$asked_key"
+    select_key "$asked_key"
     lock
-    [ -e "$key_file" ] || make_key "$asked_path" || refuse key "the key $key_id cannot be made: $(excerpt "$T/err")"
+    [ -e "$key_file" ] || generate_key "$asked_path" || refuse key "the key $key_id cannot be made: $(print_excerpt "$T/err")"
     unlock
     show_key
   done
 }
 
 # $1 path of one that is there, or nothing. PKCS#1, which is all that some daemons read. What a run that was killed left half done is written over.
-make_key() {
+generate_key() {
   [ -d "$S/keys" ] || { mkdir "$S/keys" && sync "$S"; } 2>"$T/err" || return 1
   if [ "$asked_kind" = x25519 ]; then
     { [ -n "$1" ] && is_x25519 "$R$1" && cp "$R$1" "$key_file.tmp"; } || openssl rand -base64 -out "$key_file.tmp" 32
   else
-    { [ -n "$1" ] && take_key "$R$1"; } || openssl genrsa -traditional -out "$key_file.tmp" 2048
+    { [ -n "$1" ] && import_rsa_key "$R$1"; } || openssl genrsa -traditional -out "$key_file.tmp" 2048
   fi >/dev/null 2>"$T/err" </dev/null || return 1
-  in_its_place "$key_file" 2>"$T/err"
+  commit_temp_files "$key_file" 2>"$T/err"
 }
 
 # $1 file. Fails where it holds no RSA key, one with a passphrase, or one of less than 2048 bits: their public half has 270 bytes.
-take_key() {
+import_rsa_key() {
   openssl rsa -traditional -passin pass: -in "$1" -out "$key_file.tmp" >/dev/null 2>&1 </dev/null &&
     [ "$(openssl rsa -in "$key_file.tmp" -RSAPublicKey_out -outform DER 2>/dev/null </dev/null | wc -c)" -ge 270 ]
 }
@@ -48,7 +48,7 @@ is_x25519() {
 
 # Says of the private half no more than its hash, and the public one in full.
 show_key() {
-  content_of "$key_file"
+  hash_file "$key_file"
   if [ "$content" = absent ]; then
     record key "$key_id" absent
     return

@@ -32,14 +32,14 @@ check_fence() {
 # Input: raise, number, token.
 verb_fence() {
   IFS=$TAB read -r _ raise_number raise_token
-  make_state
+  ensure_state_dir
   lock
   refuse_if_held "$raise_token"
-  number_state
-  fix_known
+  write_state_format
+  repair_state_files
   read_fence
   if [ "$raise_number" -gt "$fence_number" ] || { [ "$raise_number" = "$fence_number" ] && [ "$raise_token" = "$fence_token" ]; }; then
-    durable_line "$S/fence" "$raise_number $raise_token" || refuse state 'cannot write the fence'
+    write_line_atomically "$S/fence" "$raise_number $raise_token" || refuse state 'cannot write the fence'
   else
     refuse fenced "another run has taken over: the fence here is $fence_number, and this run wanted $raise_number"
   fi
@@ -52,8 +52,8 @@ read_lease() {
   lease_left=0
   [ -f "$S/lease" ] || return 0
   IFS=' ' read -r lease_token lease_until lease_boot lease_owner lease_run <"$S/lease"
-  boot_id
-  uptime_seconds
+  read_boot_id
+  read_uptime
   [ "$lease_boot" != "$boot_word" ] || ! is_number "$lease_until" || lease_left=$((lease_until - up_seconds))
   [ "$lease_left" -gt 0 ] || lease_left=0
 }
@@ -70,13 +70,13 @@ refuse_if_held() {
 # Input: lease, seconds, token, owner, run. $1 take, renew or drop.
 verb_lease() {
   IFS=$TAB read -r _ want_seconds want_token want_owner want_run
-  make_state
+  ensure_state_dir
   lock
   read_lease
   case $1 in
   take)
     refuse_if_held "$want_token"
-    longest_timer
+    find_longest_timer
     if [ "$longest" -gt 0 ] && [ "$lease_token" != "$want_token" ]; then
       record pending "$longest"
       refuse pending "a timer may still take a step back in $longest s"
@@ -88,8 +88,8 @@ verb_lease() {
   if [ "$1" = drop ]; then
     rm -f "$S/lease"
   else
-    boot_id
-    uptime_seconds
+    read_boot_id
+    read_uptime
     printf '%s\n' "$want_token $((up_seconds + want_seconds)) $boot_word $want_owner $want_run" >"$S/lease.tmp" && mv -fT "$S/lease.tmp" "$S/lease"
   fi || refuse state 'cannot change the lease'
   unlock

@@ -24,7 +24,7 @@ dispatch() {
   # One shell carries out many calls, each in a process of its own, and $$ is the same in all of them.
   IFS=' ' read -r own_pid _ </proc/self/stat
   if [ -z "$R" ] && [ "$AM_ROOT" = no ]; then refuse user "$(id -un) is not root, and has no leave to run \"/bin/sh -s\" by sudo"; fi
-  case $verb in timer | early | guard | inside | copied | timer-ha | moving | making | installer | holding) ;; *) refuse_later_state ;; esac
+  case $verb in timer | early | guard | inside | copied | timer-ha | moving | making | installer | holding) ;; *) refuse_newer_state ;; esac
   case $verb in
   inspect | fencing | look | show | fence | lease | keys | open | stage | discard | probe | validate | arm | begin | activate | prepare | hold | confirm | settle | prune | revert | timer | early | guard | record | failed | release | packages | installing | installer | held | make | making | made | seen | stop | ask | task | tasked | sockets | pvefirewall | volumes | parse | repository | holding)
     "verb_$verb" "$@"

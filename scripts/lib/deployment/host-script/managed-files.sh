@@ -3,46 +3,46 @@
 
 # $1 one of them: sets known_at to where it can be read. Where it is not what was written there the copy counts, unless a version of quorate that knows of no
 # copies has written since: then "deployed" is another one, too, or "files" has other sums under the same names.
-find_known() {
+find_state_file() {
   known_at=$S/$1
   [ -f "$S/copy/sums" ] || return 0
   if [ -z "$odd_known" ]; then
     odd_known=$NL$(cd "$S" && sha256sum --check --quiet --strict copy/sums 2>/dev/null)
-    if is_odd deployed && ! is_part deployed; then odd_known=$NL; fi
+    if has_bad_checksum deployed && ! is_truncated deployed; then odd_known=$NL; fi
   fi
-  is_odd "$1" && [ -f "$S/copy/$1" ] || return 0
-  if [ "$1" != files ] || is_part files || ! is_table; then known_at=$S/copy/$1; fi
+  has_bad_checksum "$1" && [ -f "$S/copy/$1" ] || return 0
+  if [ "$1" != files ] || is_truncated files || ! is_file_list_valid; then known_at=$S/copy/$1; fi
 }
 odd_known=
 
-is_odd() {
+has_bad_checksum() {
   case $odd_known in *"$NL$1: FAILED"*) ;; *) return 1 ;; esac
 }
 
 # $1 name. A disk may fill what it has lost with zeros.
-is_part() {
+is_truncated() {
   case $({ [ ! -f "$S/$1" ] || tr -d '\000' <"$S/$1"; } | cmp - "$S/copy/$1" 2>&1) in
   '' | 'cmp: EOF on -'*) ;;
   *) return 1 ;;
   esac
 }
 
-is_table() {
+is_file_list_valid() {
   ! grep -qv "^/[^$TAB]*\(${TAB}[^$TAB][^$TAB]*\)\{5\}$" "$S/files"
 }
 
 # With the lock: what is damaged is written anew from its copy, and what has no copy yet gets one.
-fix_known() {
+repair_state_files() {
   for each in files manifest.json deployed; do
-    find_known "$each"
-    [ "$known_at" = "$S/$each" ] || durable "$S/$each" <"$known_at" || refuse state "cannot write /var/lib/quorate/$each anew, which is damaged"
+    find_state_file "$each"
+    [ "$known_at" = "$S/$each" ] || write_atomically "$S/$each" <"$known_at" || refuse state "cannot write /var/lib/quorate/$each anew, which is damaged"
   done
   odd_known=
-  [ -f "$S/copy/sums" ] || [ ! -f "$S/deployed" ] || copy_known
+  [ -f "$S/copy/sums" ] || [ ! -f "$S/deployed" ] || back_up_state_files
 }
 
 # With the lock. An old copy would be taken for the newer one: where it cannot be written there is none.
-copy_known() {
+back_up_state_files() {
   rm -rf "$S/copy/sums" "$S/copy"
   (
     mkdir "$S/copy" && cd "$S" && cp files manifest.json deployed copy && sha256sum files manifest.json deployed >copy/sums.tmp && cd copy &&
@@ -51,9 +51,9 @@ copy_known() {
 }
 
 # The same for the list of managed files: sets `table`.
-read_table() {
+read_managed_files() {
   table=
-  find_known files
+  find_state_file files
   [ ! -f "$known_at" ] || table=$(cat "$known_at") || refuse state '/var/lib/quorate/files cannot be read'
   IFS=$NL
   for line in $table; do

@@ -3,6 +3,6 @@
 packages=$S/packages
 
 # Units that came with a package and that no step has enabled.
-show_held() {
+show_held_units() {
   [ ! -f "$packages/held" ] || while IFS= read -r held_unit; do record held "$held_unit"; done <"$packages/held"
 }

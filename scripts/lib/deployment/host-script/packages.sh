@@ -25,45 +25,45 @@ verb_packages() {
     unset IFS
     case $2 in
     fence) ;;
-    package) want_package "$3" ;;
-    unit) is_line "unit $3" "$fresh" || is_unit "$3" || fresh=${fresh}unit\ $3$NL ;;
-    starts) is_line "starts $3" "$fresh" || fresh=${fresh}starts\ $3$NL ;;
-    path) is_line "path $3" "$fresh" || [ -e "$R$3" ] || fresh=${fresh}path\ $3$NL ;;
-    script) printf '%s' "$3" | base64 -d | durable "$packages/host.sh" || refuse state 'cannot write the script that installs packages' ;;
+    package) add_wanted_package "$3" ;;
+    unit) has_line "unit $3" "$fresh" || unit_exists "$3" || fresh=${fresh}unit\ $3$NL ;;
+    starts) has_line "starts $3" "$fresh" || fresh=${fresh}starts\ $3$NL ;;
+    path) has_line "path $3" "$fresh" || [ -e "$R$3" ] || fresh=${fresh}path\ $3$NL ;;
+    script) printf '%s' "$3" | base64 -d | write_atomically "$packages/host.sh" || refuse state 'cannot write the script that installs packages' ;;
     *) refuse input 'packages knows package, unit, path and script' ;;
     esac
   done
   unset IFS
-  [ "$1" = plan ] || hold_back
+  [ "$1" = plan ] || hold_new_units
   { rm -f "$packages/ended" && : >"$packages/log"; } || refuse state 'cannot write in /var/lib/quorate/packages'
-  scratch
+  ensure_temp_dir
   # Whoever shuts this host down waits for it, as for apt-daily-upgrade.service.
   systemd-run --quiet --collect "--unit=$packages_unit" --property=KillMode=process --property=TimeoutStopSec=900 \
-    /bin/sh "$packages/host.sh" installer "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd does not start the installation: $(excerpt "$T/err")"
+    /bin/sh "$packages/host.sh" installer "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd does not start the installation: $(print_excerpt "$T/err")"
   record begun
 }
 
 # apt-get takes "name-" for a package to be removed, and a pattern for all that it matches.
-want_package() {
+add_wanted_package() {
   case $1 in
   [!a-z0-9]* | ? | *[!a-z0-9.+-]* | *-) refuse input 'not the name of a package' ;;
   esac
   printf '%s\n' "$1" >>"$packages/wanted" || refuse state 'cannot write in /var/lib/quorate/packages'
 }
 
-is_unit() {
+unit_exists() {
   [ "$(systemctl show --property=LoadState --value "$1" 2>/dev/null </dev/null)" != not-found ]
 }
 
 # Lasts until the installation has come to its end, whoever brings it there.
-hold_back() {
+hold_new_units() {
   {
-    printf '%s' "${fresh#"$NL"}" | durable "$packages/fresh" && mkdir -p "${preset%/*}" &&
-      sed -n 's/^\(unit\|other\) /disable /p' "$packages/fresh" >"$preset.tmp" && chmod 0644 "$preset.tmp" && in_its_place "$preset" && durable_line "$packages/begun" begun && mask_fresh
+    printf '%s' "${fresh#"$NL"}" | write_atomically "$packages/fresh" && mkdir -p "${preset%/*}" &&
+      sed -n 's/^\(unit\|other\) /disable /p' "$packages/fresh" >"$preset.tmp" && chmod 0644 "$preset.tmp" && commit_temp_files "$preset" && write_line_atomically "$packages/begun" begun && mask_new_units
   } || refuse state 'cannot write down which units are to wait for their files'
 }
 
-mask_fresh() {
+mask_new_units() {
   fresh_units=$(sed -n 's/^\(unit\|other\) //p' "$packages/fresh")
   for unit in $fresh_units; do
     [ -e "$units_folder/$unit" ] || [ -L "$units_folder/$unit" ] || ln -s /dev/null "$units_folder/$unit" || return 1
@@ -71,7 +71,7 @@ mask_fresh() {
   systemctl daemon-reload </dev/null >/dev/null 2>&1
 }
 
-unmask_fresh() {
+unmask_new_units() {
   fresh_units=$(sed -n 's/^\(unit\|other\) //p' "$packages/fresh")
   for unit in $fresh_units; do
     [ "$(readlink "$units_folder/$unit")" != /dev/null ] || rm -f "$units_folder/$unit" || return 1
@@ -94,7 +94,7 @@ verb_installing() {
   [ ! -s "$packages/plan" ] || record plan "$(base64 -w0 <"$packages/plan")"
   [ ! -s "$packages/room" ] || { IFS=' ' read -r room_needed room_free <"$packages/room" && record room "$room_needed" "$room_free"; }
   [ ! -f "$packages/running" ] || while IFS= read -r running; do record running "$running"; done <"$packages/running"
-  show_held
+  show_held_units
 }
 
 # $1 plan or install: in the unit.
@@ -102,7 +102,7 @@ verb_installer() {
   # needrestart would restart daemons outside any step.
   export DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l NEEDRESTART_SUSPEND=1
   case $1 in plan) plan_packages ;; install) install_packages ;; esac >>"$packages/log" 2>&1 </dev/null
-  durable_line "$packages/ended" "$1 $?"
+  write_line_atomically "$packages/ended" "$1 $?"
 }
 
 # Never a question. Packages expect the usual umask.
@@ -116,7 +116,7 @@ apt_get() {
 
 plan_packages() {
   rm -f "$packages/plan" "$packages/room" "$packages/running"
-  mend_packages || return
+  repair_dpkg || return
   # Words on purpose, here and below.
   # shellcheck disable=SC2046
   set -- $(cat "$packages/wanted")
@@ -124,9 +124,9 @@ plan_packages() {
   # How old the lists are no file says: theirs have the server's time. A source that cannot be read, such as one that asks for a subscription, is no reason to do
   # without the others: its errors are in the log.
   update_lists || printf 'W: some package lists could not be updated\n'
-  would_install "$@" || return
+  simulate_install "$@" || return
   mv -fT "$packages/plan.tmp" "$packages/plan"
-  find_running >"$packages/running" && measure_room
+  list_daemon_upgrades >"$packages/running" && measure_disk_space
 }
 
 # DPkg::Lock::Timeout does not apply to the lock of the lists, which apt-daily and pve-daily-update take.
@@ -147,27 +147,27 @@ update_lists() {
 
 # Prints the packages that would come in another version and bring a unit, or are of one source with a package here that does: a daemon would restart, or run on
 # beside libraries of another version.
-find_running() {
+list_daemon_upgrades() {
   # It is dpkg-query that fills it in.
   # shellcheck disable=SC2016
   dpkg-query -W -f '${source:Package} ${Package}\n' >"$packages/sources"
   changed=$(sed -n 's/^Inst \([^ ]*\) \[.*/\1/p' "$packages/plan")
   for each in $changed; do
-    changed_source=$(source_of "$each")
+    changed_source=$(print_source_package "$each")
     # One that is not found may be any.
-    if [ -z "$changed_source" ] || has_unit "$changed_source"; then printf '%s\n' "$each"; fi
+    if [ -z "$changed_source" ] || source_has_unit "$changed_source"; then printf '%s\n' "$each"; fi
   done
 }
 
 # $1 package.
-source_of() {
+print_source_package() {
   while IFS=' ' read -r source_name source_package; do
     [ "$source_package" != "$1" ] || printf '%s' "$source_name"
   done <"$packages/sources"
 }
 
 # $1 source.
-has_unit() {
+source_has_unit() {
   while IFS=' ' read -r source_name source_package; do
     [ "$source_name" = "$1" ] || continue
     ! dpkg-query -L "$source_package" 2>/dev/null | grep -q '/\(systemd/system\|init\.d\)/.' || return 0
@@ -176,12 +176,12 @@ has_unit() {
 }
 
 # What would be removed is seen in the plan, which apt does not make where it may remove nothing.
-would_install() {
+simulate_install() {
   apt_get -s install "$@" >"$packages/plan.tmp"
 }
 
 # What the new packages take, packed and unpacked, and what the fullest place has left for them. apt looks at the room for the packed ones only.
-measure_room() {
+measure_disk_space() {
   set -f
   # shellcheck disable=SC2046
   set -- $(sed -n 's/^Inst \([^ ]*\) .*/\1/p' "$packages/plan")
@@ -204,19 +204,19 @@ SIZES
 
 # Exit code 7: what was agreed to is not what apt would do any more.
 install_packages() {
-  mend_packages || return
+  repair_dpkg || return
   # shellcheck disable=SC2046
   set -- $(cat "$packages/wanted")
   installed=0
   if [ $# -gt 0 ]; then
-    would_install "$@" || return
+    simulate_install "$@" || return
     cmp -s "$packages/plan.tmp" "$packages/plan" || return 7
     # What goes was agreed to with the plan.
     set -- -o "DPkg::Pre-Install-Pkgs::=/bin/sh $packages/host.sh holding" install "$@"
     if grep -q '^Remv ' "$packages/plan"; then apt_get "$@"; else apt_get --no-remove "$@"; fi
     installed=$?
   fi
-  ! is_dpkg_whole || settle_packages || return
+  ! is_dpkg_consistent || finish_installation || return
   return "$installed"
 }
 
@@ -224,25 +224,25 @@ install_packages() {
 verb_holding() {
   fresh=$NL$(cat "$packages/fresh")$NL
   while IFS= read -r holding_file; do
-    ! is_line "starts $(dpkg-deb --field "$holding_file" Package)" "$fresh" || continue
+    ! has_line "starts $(dpkg-deb --field "$holding_file" Package)" "$fresh" || continue
     holding_units=$(dpkg-deb --fsys-tarfile "$holding_file" | tar -t |
       sed -En 's,^\./(usr/)?lib/systemd/system/([^/@]+\.(service|socket|timer|path))$,\2,p; s,^\./etc/init\.d/([^/]+)$,\1.service,p')
     for unit in $holding_units; do
-      is_line "unit $unit" "$fresh" || is_line "other $unit" "$fresh" || is_unit "$unit" || fresh=${fresh}other\ $unit$NL
+      has_line "unit $unit" "$fresh" || has_line "other $unit" "$fresh" || unit_exists "$unit" || fresh=${fresh}other\ $unit$NL
     done
   done
-  hold_back
+  hold_new_units
 }
 
-is_dpkg_whole() {
+is_dpkg_consistent() {
   [ -z "$(dpkg --audit 2>/dev/null)" ] && [ -z "$(ls -A "$R/var/lib/dpkg/updates" 2>/dev/null)" ]
 }
 
 # Brings to its end what was broken off. dpkg waits for no lock by itself.
-mend_packages() {
+repair_dpkg() {
   fix_tries=30
-  until is_dpkg_whole; do
-    if (umask 022 && exec dpkg --force-confdef --force-confold --configure -a) >"$packages/configured" 2>&1 && is_dpkg_whole; then break; fi
+  until is_dpkg_consistent; do
+    if (umask 022 && exec dpkg --force-confdef --force-confold --configure -a) >"$packages/configured" 2>&1 && is_dpkg_consistent; then break; fi
     cat "$packages/configured"
     fix_tries=$((fix_tries - 1))
     if [ "$fix_tries" -eq 0 ] || ! grep -q 'lock' "$packages/configured"; then
@@ -256,17 +256,17 @@ mend_packages() {
 
 # A unit may run all the same, where a package starts it in a way of its own. The files that they brought where the lab writes its own are laid aside, as dpkg does with
 # those that come second: the daemon has none until its step comes, or after that is taken back.
-settle_packages() {
+finish_installation() {
   [ -f "$packages/fresh" ] || return 0
-  unmask_fresh || return
+  unmask_new_units || return
   while IFS=' ' read -r fresh_kind fresh_name; do
     case $fresh_kind in
     unit)
-      is_unit "$fresh_name" || continue
+      unit_exists "$fresh_name" || continue
       systemctl disable --now "$fresh_name" </dev/null || return
       printf '%s\n' "$fresh_name" >>"$packages/held" || return
       ;;
-    other) ! is_unit "$fresh_name" || systemctl disable --now "$fresh_name" </dev/null || return ;;
+    other) ! unit_exists "$fresh_name" || systemctl disable --now "$fresh_name" </dev/null || return ;;
     path) [ ! -f "$R$fresh_name" ] || mv -fT "$R$fresh_name" "$R$fresh_name.dpkg-dist" || return ;;
     esac
   done <"$packages/fresh"
@@ -283,6 +283,6 @@ verb_held() {
   sort -u "$packages/held" | while IFS= read -r held_unit; do
     systemctl is-enabled "$held_unit" >/dev/null 2>&1 </dev/null || printf '%s\n' "$held_unit"
   done >"$packages/held.tmp"
-  in_its_place "$packages/held" || refuse state 'cannot write in /var/lib/quorate/packages'
+  commit_temp_files "$packages/held" || refuse state 'cannot write in /var/lib/quorate/packages'
   [ -s "$packages/held" ] || rm -f "$packages/held"
 }

@@ -4,7 +4,7 @@
 read_plan() {
   if [ "$plan_of" != "$G" ]; then
     find_plan
-    plan=$(cat "$plan_file") || refuse_plan
+    plan=$(cat "$plan_file") || refuse_damaged_plan
     [ -n "$plan" ] || plan=-
     plan_of=$G
   fi
@@ -20,20 +20,20 @@ find_plan() {
   if [ -f "$G/plan.sum" ]; then
     plan_sum=
     IFS= read -r plan_sum <"$G/plan.sum"
-    if ! is_plan "$plan_file" && ! cmp -s "$plan_file" "$G/plan.copy"; then
+    if ! is_plan_intact "$plan_file" && ! cmp -s "$plan_file" "$G/plan.copy"; then
       plan_file=$G/plan.copy
-      is_plan "$plan_file" || refuse_plan
+      is_plan_intact "$plan_file" || refuse_damaged_plan
     fi
   fi
   plan_file_of=$G
 }
 plan_file_of=
 
-refuse_plan() {
+refuse_damaged_plan() {
   refuse state "what generation ${G##*/} changes cannot be read any more: compare the files in $G/old with those in place, put back by hand what is missing, then remove $G"
 }
 
-is_plan() {
+is_plan_intact() {
   plan_is=$(sha256sum <"$1" 2>/dev/null) && [ "${plan_is%% *}" = "$plan_sum" ]
 }
 
@@ -41,7 +41,7 @@ is_plan() {
 # OP put, remove, keep (already up to date: only written down), copy (pmxcfs lays it whenever FROM changes there, and this is what a revert
 # makes of it where pmxcfs cannot). EXPECT is what inspect saw. SERIAL goes in front of a revert.
 # $1 a line: sets f_…, and leaves IFS as it is at the start; fails where the line is about something else.
-file_line() {
+parse_file_line() {
   IFS=$TAB
   # shellcheck disable=SC2086
   set -- $1
@@ -51,11 +51,11 @@ file_line() {
   shift 9
   f_render=$1 f_prefix=$2 f_serial=$3 f_from=$4
   f_live=$R$f_path
-  ! is_guest "$f_path" || f_live=$T/guests/${f_path##*/}
+  ! is_guest_config "$f_path" || f_live=$T/guests/${f_path##*/}
 }
 
 # $1 pattern of a line, as in "case".
-is_planned() {
+plan_has() {
   read_plan
   for planned_line in $plan; do
     # shellcheck disable=SC2254
@@ -66,29 +66,29 @@ is_planned() {
 }
 
 # Whether a file of the plan lies in /etc/pve.
-is_shared_planned() { is_planned "file$TAB*${TAB}pmxcfs$TAB*"; }
+plan_has_pmxcfs_files() { plan_has "file$TAB*${TAB}pmxcfs$TAB*"; }
 
-is_removing() { is_planned "file$TAB*${TAB}remove$TAB/*"; }
+plan_has_removals() { plan_has "file$TAB*${TAB}remove$TAB/*"; }
 
-units_changed() {
-  is_planned "file$TAB*$TAB/etc/systemd/*"
+plan_has_unit_files() {
+  plan_has "file$TAB*$TAB/etc/systemd/*"
 }
 
-is_lockstep() { is_planned lockstep; }
+is_lockstep() { plan_has lockstep; }
 
-is_among() {
-  read_marks
+is_co_managed() {
+  read_path_flags
   case $among_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
 }
 
 # Whether the deployer saw that somebody had edited it.
-is_unmanaged() {
-  read_marks
+has_drifted() {
+  read_path_flags
   case $unmanaged_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
 }
 
 # Sets among_paths and unmanaged_paths to those that the plan names so, each between two line ends.
-read_marks() {
+read_path_flags() {
   [ "$marks_of" != "$G" ] || return 0
   among_paths=$NL unmanaged_paths=$NL
   read_plan

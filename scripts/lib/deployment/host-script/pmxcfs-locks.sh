@@ -5,7 +5,7 @@
 # is asked for by the time 0 while somebody has it, and pmxcfs gives it up 120 s after it was made, so one that was killed keeps it no longer.
 
 # $1 path: sets lock_name, which is empty for a file without a lock. pve-cluster 9.1.6 (cfs_lock_file), pve-ha-manager 5.2.0 (Config.pm) and pve-firewall (Firewall.pm).
-name_shared_lock() {
+find_cfs_lock_name() {
   lock_name=${1#/etc/pve/}
   case $lock_name in
   ha/*) lock_name=domain-ha ;;
@@ -28,8 +28,8 @@ name_shared_lock() {
 
 # $1 path, $2 how often it is tried, a second apart. Fails where somebody else has the lock. Where pmxcfs lets nobody make one, it does not take the file either,
 # and says why: so that is no matter of the lock.
-take_shared_lock() {
-  name_shared_lock "$1"
+try_cfs_lock() {
+  find_cfs_lock_name "$1"
   [ -n "$lock_name" ] || return 0
   lock_folder=$R/etc/pve/priv/lock lock_tries=$2
   [ -d "$lock_folder" ] || mkdir "$lock_folder" 2>/dev/null
@@ -50,24 +50,24 @@ take_shared_lock() {
 }
 
 # $1 path. Whoever has the lock is waited for as long as Proxmox VE's own tools wait, or nearly: the timer of the step runs.
-need_shared_lock() {
-  take_shared_lock "$1" 8 || refuse held "somebody else is changing $1 right now, and has its lock, /etc/pve/priv/lock/$lock_name"
+require_cfs_lock() {
+  try_cfs_lock "$1" 8 || refuse held "somebody else is changing $1 right now, and has its lock, /etc/pve/priv/lock/$lock_name"
 }
 
 # $1 path, then what changes it. What is taken back waits for nobody for long: a quorum may hang on it.
-under_shared_lock() {
+with_cfs_lock() {
   lock_was=$shared_lock
-  [ -n "$lock_was" ] || take_shared_lock "$1" 2
+  [ -n "$lock_was" ] || try_cfs_lock "$1" 2
   shift
   "$@"
   lock_ended=$?
-  [ -n "$lock_was" ] || drop_shared_lock
+  [ -n "$lock_was" ] || release_cfs_lock
   return "$lock_ended"
 }
 
 # $1 path, $2 what was done with it: somebody has written it since. What all nodes share others write at any moment: of that the deployer makes the new file once
 # more, and tries again.
-refuse_written() {
+refuse_concurrent_write() {
   case $1 in /etc/pve/*) written_code=shared ;; *) written_code=changed ;; esac
   refuse "$written_code" "$1 changed since it was $2"
 }
@@ -80,20 +80,20 @@ lock_pmxcfs() {
 unlock_pmxcfs() { exec 8>&-; }
 
 # $1 … a program that changes something below /etc/pve, where a write may hang.
-tell_pmxcfs() {
-  timeout -k 2 30 "$@" 2>"$T/err" </dev/null || refuse pmxcfs "/etc/pve does not take it: $(excerpt "$T/err")"
+change_pmxcfs() {
+  timeout -k 2 30 "$@" 2>"$T/err" </dev/null || refuse pmxcfs "/etc/pve does not take it: $(print_excerpt "$T/err")"
 }
 
 # $1 tenths of a second, then a function and its words: carried out by a process of its own, for what is asked of pmxcfs may hang for
 # minutes. Sets apart_said to what it printed; fails where that is not there in time.
-apart() {
+run_in_background() {
   apart_number=$((apart_number + 1))
   apart_file=$G/pmxcfs.$own_pid.$apart_number
   apart_tries=$1
   shift
   rm -f "$apart_file"
   {
-    unlock_revert
+    unlock_rollback
     trap - EXIT
     "$@" >"$apart_file.tmp" 2>/dev/null
     mv -fT "$apart_file.tmp" "$apart_file"

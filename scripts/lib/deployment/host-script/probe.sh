@@ -2,7 +2,7 @@
 
 # $1 seconds for each. Input: run ARGUMENT …  They do not wait for each other, so a slow one does not use up the others' time.
 verb_probe() {
-  scratch
+  ensure_temp_dir
   number=0
   batch=
   while IFS= read -r line; do
@@ -13,7 +13,7 @@ verb_probe() {
     [ $((number % 8)) -ne 0 ] || run_batch "$1"
   done
   [ -z "$batch" ] || run_batch "$1"
-  show_answers
+  show_probe_results
 }
 
 # $1 seconds. One time limit for all of them, as each that is set takes two programs.
@@ -60,7 +60,7 @@ wait
 
 # How each ended, with the lengths of what it said, and all that was said, in one piece, up to 64 KiB of each. How one ended is missing where
 # nothing could be written down: then what it said may be missing too.
-show_answers() {
+show_probe_results() {
   set --
   spoke=' ' said_length=65536
   index=0
@@ -82,9 +82,9 @@ show_answers() {
   index=0
   while [ "$index" -lt "$number" ]; do
     IFS= read -r ended <"$T/$index.exit"
-    next_length "$index.out"
+    read_next_length "$index.out"
     out_length=$length
-    next_length "$index.err"
+    read_next_length "$index.err"
     record ran "$index" "$ended" "$out_length" "$length"
     index=$((index + 1))
   done <"$T/lengths"
@@ -96,7 +96,7 @@ show_answers() {
 }
 
 # $1 name, in the order of the list on standard input: sets `length`.
-next_length() {
+read_next_length() {
   length=0
   case $spoke in *" $1 "*) read -r length _ && said_length=$length ;; esac
   [ "$length" -le 65536 ] || length=65536

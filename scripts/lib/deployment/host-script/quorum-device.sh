@@ -5,15 +5,15 @@ qdevice_folder=etc/corosync/qdevice/net
 # All nodes have the same certificate for the quorum device (corosync-qdevice-net-certutil(8)), so a new server can get it from a member.
 cluster_certificates() {
   [ -d "$R/$qdevice_folder/nssdb" ] || return 0
-  scratch
-  tar -C "$R/$qdevice_folder" -czf "$T/nssdb.tgz" nssdb 2>"$T/err" || refuse state "cannot read the quorum device's certificates: $(excerpt "$T/err")"
+  ensure_temp_dir
+  tar -C "$R/$qdevice_folder" -czf "$T/nssdb.tgz" nssdb 2>"$T/err" || refuse state "cannot read the quorum device's certificates: $(print_excerpt "$T/err")"
   record certificates "$(base64 -w0 <"$T/nssdb.tgz")"
 }
 
 # Input: certificates ARCHIVE, in base64. A node that has some keeps them.
 cluster_certify() {
   [ ! -f "$R/$qdevice_folder/nssdb/cert9.db" ] || return 0
-  scratch
+  ensure_temp_dir
   { (umask 022 && mkdir -p "$R/$qdevice_folder") && printf '%s' "${input##*"$TAB"}" | base64 -d | tar -C "$R/$qdevice_folder" -xzpf -; } 2>"$T/err" ||
-    refuse state "cannot write the quorum device's certificates: $(excerpt "$T/err")"
+    refuse state "cannot write the quorum device's certificates: $(print_excerpt "$T/err")"
 }

@@ -4,25 +4,25 @@
 # goes. Keys that were made here and bytes that were here before us may be their owner's only copy: they stay where they are. Whatever ends this
 # halfway, it can be asked for again.
 verb_release() {
-  list_state
-  show_kept
+  list_removable_state
+  show_retained_files
   [ -z "$state_left" ] || record state
   [ "$1" = apply ] || return 0
   check_fence
-  scratch
+  ensure_temp_dir
   lock
-  refuse_unless_over
-  ! read_ha_note || refuse pending 'HA is disarmed for a step, and armed again from here'
+  refuse_unfinished_work
+  ! read_rearm_marker || refuse pending 'HA is disarmed for a step, and armed again from here'
   # Of generations that are over a timer does nothing, and would look for a script that is not there any more.
   systemctl stop 'quorate-revert-*.timer' 'quorate-arm-*.timer' >/dev/null 2>&1 </dev/null 9>&-
-  remove_guard || refuse state "cannot remove the guard of the boot: $(excerpt "$T/err")"
-  remove_state || refuse state "cannot remove what is in /var/lib/quorate: $(excerpt "$T/err")"
+  remove_guard || refuse state "cannot remove the guard of the boot: $(print_excerpt "$T/err")"
+  remove_state || refuse state "cannot remove what is in /var/lib/quorate: $(print_excerpt "$T/err")"
   unlock
   record released
 }
 
 # Sets state_left to the names of all that we keep here but what stays; "guard" stands for the unit.
-list_state() {
+list_removable_state() {
   state_left=
   [ ! -e "$R$guard_file" ] || state_left=guard
   set +f
@@ -34,30 +34,30 @@ list_state() {
 }
 
 # What stays, and where it once was.
-show_kept() {
+show_retained_files() {
   set +f
   for each in "$S"/keys/*.pem; do
     [ ! -f "$each" ] || record kept "${each#"$R"}" -
   done
   set -f
   [ ! -f "$S/adopted/list" ] || while IFS=$TAB read -r kept_name kept_path; do
-    is_in_place || record kept "/var/lib/quorate/adopted/$kept_name" "$kept_path"
+    is_archived_file_live || record kept "/var/lib/quorate/adopted/$kept_name" "$kept_path"
   done <"$S/adopted/list"
 }
 
 # Whether what was kept of a file still stands there itself: quorate never replaced it. Its copy may be gone already.
-is_in_place() {
+is_archived_file_live() {
   [ ! -e "$S/adopted/$kept_name" ] || cmp -s "$S/adopted/$kept_name" "$R$kept_path"
 }
 
 # The copies of such files go.
-drop_copies() {
+prune_archive() {
   [ -f "$S/adopted/list" ] || return 0
   replaced=
   while IFS=$TAB read -r kept_name kept_path; do
-    if is_in_place; then rm -f "$S/adopted/$kept_name"; else replaced=$replaced$kept_name$TAB$kept_path$NL; fi
+    if is_archived_file_live; then rm -f "$S/adopted/$kept_name"; else replaced=$replaced$kept_name$TAB$kept_path$NL; fi
   done <"$S/adopted/list"
-  if [ -n "$replaced" ]; then printf '%s' "$replaced" | durable "$S/adopted/list"; else rm -f "$S/adopted/list" && { rmdir "$S/adopted" || :; }; fi
+  if [ -n "$replaced" ]; then printf '%s' "$replaced" | write_atomically "$S/adopted/list"; else rm -f "$S/adopted/list" && { rmdir "$S/adopted" || :; }; fi
 }
 
 remove_guard() {
@@ -70,8 +70,8 @@ remove_guard() {
 # What says that anything was deployed goes first, and the lock last. What host sides that were killed left in /run goes too.
 remove_state() {
   rm -rf "$S/copy" "$S/manifest.json" "$S/deployed" 2>"$T/err" && sync "$S" || return 1
-  drop_copies 2>"$T/err" || return 1
-  list_state
+  prune_archive 2>"$T/err" || return 1
+  list_removable_state
   for each in $state_left; do
     [ "$each" = lock ] || rm -rf "${S:?}/$each" 2>"$T/err" || return 1
   done

@@ -2,7 +2,7 @@
 
 # $1 "pve1,pve2~rate=10~schedule=*/5", or nothing: from where the guest is now to each other one of these. Proxmox VE makes the copies, and removes those of a job that
 # leaves. What was no one thing before stays as it is now. Of a job that somebody has switched off the copy is kept: it may be all that is left of something.
-set_copies() {
+sync_replication_jobs() {
   case $1 in *differing) return 0 ;; esac
   copy_nodes=,${1%%~*},
   copy_rate=${1#*rate=}
@@ -24,9 +24,9 @@ set_copies() {
     *",$copy_to,"*)
       copy_nodes=${copy_nodes%%",$copy_to,"*},${copy_nodes#*",$copy_to,"}
       if [ "$copy_rate" = all ]; then set -- --delete remove_job,rate; else set -- --rate "$copy_rate" --delete remove_job; fi
-      tell_copy set "/$copy_id" --schedule "$copy_schedule" "$@" || return 1
+      call_replication_api set "/$copy_id" --schedule "$copy_schedule" "$@" || return 1
       ;;
-    *) tell_copy delete "/$copy_id" --keep "$copy_off" || return 1 ;;
+    *) call_replication_api delete "/$copy_id" --keep "$copy_off" || return 1 ;;
     esac
   done <<JOBS
 $guest_jobs
@@ -38,12 +38,12 @@ JOBS
     copy_to=${copy_nodes%%,*}
     copy_nodes=${copy_nodes#"$copy_to"}
     case $copy_to in '' | "$guest_node") continue ;; esac
-    tell_copy create '' --id "$guest_id-$copy_number" --type local --target "$copy_to" --schedule "$copy_schedule" "$@" || return 1
+    call_replication_api create '' --id "$guest_id-$copy_number" --type local --target "$copy_to" --schedule "$copy_schedule" "$@" || return 1
     copy_number=$((copy_number + 1))
   done
 }
 
-tell_copy() {
+call_replication_api() {
   copy_call=$1 copy_path=$2
   shift 2
   run_pve 30 pvesh "$copy_call" "/cluster/replication$copy_path" "$@" >/dev/null 2>"$T/err" </dev/null

@@ -7,7 +7,7 @@
 # they are written: what switches an entry on comes first.
 plan_repository() {
   case $1 in enterprise | no-subscription) ;; *) refuse input 'a repository is enterprise or no-subscription' ;; esac
-  scratch
+  ensure_temp_dir
   # shellcheck disable=SC2016 # Perl's own variables
   repository_files=$(perl -e '
     use strict;
@@ -60,7 +60,7 @@ plan_repository() {
       my $file;
       open($file, ">", "$out/$name") and print $file $text and close $file or die "$out/$name: $!\n";
       print "$name\n" if $text ne ($old{$name} // "");
-    }' "$R" "$T/apt" "$1" 2>"$T/err" </dev/null) || refuse state "the package sources cannot be read: $(excerpt "$T/err")"
+    }' "$R" "$T/apt" "$1" 2>"$T/err" </dev/null) || refuse state "the package sources cannot be read: $(print_excerpt "$T/err")"
 }
 
 # $1 as above: one record for each file that would change.
@@ -77,13 +77,13 @@ verb_repository() {
   plan_repository "$1"
   # One malformed entry would make apt read no source at all.
   apt-get -q --print-uris -o "Dir::Etc::sourcelist=$T/apt/sources.list" -o "Dir::Etc::sourceparts=$T/apt/sources.list.d" update >/dev/null 2>"$T/err" </dev/null ||
-    refuse state "apt does not accept the package sources: $(excerpt "$T/err")"
+    refuse state "apt does not accept the package sources: $(print_excerpt "$T/err")"
   read_fence
   # shellcheck disable=SC2154 # set by read_fence
   repository_kept=$S/adopted/apt-sources.$fence_number
   IFS=$NL
   for repository_file in $repository_files; do
-    replace_source "$R/etc/apt/$repository_file" "$T/apt/$repository_file" 2>"$T/err" || refuse state "cannot write /etc/apt/$repository_file: $(excerpt "$T/err")"
+    replace_source "$R/etc/apt/$repository_file" "$T/apt/$repository_file" 2>"$T/err" || refuse state "cannot write /etc/apt/$repository_file: $(print_excerpt "$T/err")"
   done
   unset IFS
 }
@@ -93,5 +93,5 @@ replace_source() {
   [ ! -f "$1" ] || { mkdir -p "$repository_kept" && cp "$1" "$repository_kept/"; } || return 1
   (umask 022 && mkdir -p "${1%/*}" && cat "$2" >"$1.tmp") || return 1
   [ ! -f "$1" ] || chmod --reference="$1" "$1.tmp" || return 1
-  in_its_place "$1"
+  commit_temp_files "$1"
 }

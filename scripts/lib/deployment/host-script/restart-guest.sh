@@ -3,23 +3,23 @@
 # and qemu-server 9.2.6 (QemuServer.pm vm_reboot, which gives up; the start comes from qmeventd, some seconds later).
 
 # An act.
-is_restart() { case "$*" in 'pct reboot '* | 'qm reboot '*) ;; *) return 1 ;; esac }
+is_guest_reboot() { case "$*" in 'pct reboot '* | 'qm reboot '*) ;; *) return 1 ;; esac }
 
 # $1 seconds, $2 VMID. What does not run, has been started anew meanwhile, or is gone, is left alone. Sets is_guest_off if it is stopped.
 restart_guest() {
-  uptime_seconds
+  read_uptime
   restart_until=$((up_seconds + $1))
-  find_definition "$2"
+  find_guest_by_vmid "$2"
   [ -n "$guest_at" ] || return 0
-  case $(tell_power 20 "$2" status) in *stopped*) is_guest_off=yes ;; esac
-  { [ "$is_guest_off" = no ] && guest_waits; } || return 0
-  note "restarting $2" && tell_power "$1" "$2" reboot --timeout 60 && wait_for_restart "$2"
+  case $(run_power_command 20 "$2" status) in *stopped*) is_guest_off=yes ;; esac
+  { [ "$is_guest_off" = no ] && has_pending_changes; } || return 0
+  append_journal "restarting $2" && run_power_command "$1" "$2" reboot --timeout 60 && wait_for_restart "$2"
 }
 
 # $1 VMID. Waits until restart_until, because "qm reboot" returns before the VM is started again.
 wait_for_restart() {
-  while guest_waits || ! guest_runs "$1"; do
-    uptime_seconds
+  while has_pending_changes || ! is_guest_running "$1"; do
+    read_uptime
     [ "$up_seconds" -lt "$restart_until" ] || {
       echo "guest $1 was to start anew, and does not run with what it was given" >&2
       return 1
@@ -29,36 +29,36 @@ wait_for_restart() {
 }
 
 # $1 VMID, of a step that is taken back: what it had before is set again already, and holds from its next start on. Where that has brought it down it is started.
-restart_back() {
-  noted "restarting $1" || return 0
-  find_definition "$1"
+undo_guest_restart() {
+  journal_has "restarting $1" || return 0
+  find_guest_by_vmid "$1"
   [ -n "$guest_at" ] || return 0
-  if ! guest_runs "$1"; then
+  if ! is_guest_running "$1"; then
     # pvesh exits 0 if the start fails.
-    tell_power 100 "$1" start && guest_runs "$1"
-  elif guest_waits; then
-    uptime_seconds
+    run_power_command 100 "$1" start && is_guest_running "$1"
+  elif has_pending_changes; then
+    read_uptime
     restart_until=$((up_seconds + 100))
-    tell_power 100 "$1" reboot --timeout 60 && wait_for_restart "$1"
+    run_power_command 100 "$1" reboot --timeout 60 && wait_for_restart "$1"
   fi
 }
 
-# After find_definition. A VM's new address is never in [PENDING], but its old one is in [special:cloudinit].
-guest_waits() {
+# After find_guest_by_vmid. A VM's new address is never in [PENDING], but its old one is in [special:cloudinit].
+has_pending_changes() {
   [ -n "$guest_at" ] && awk '/^\[/ { section = $0 }
     section ~ /^\[(PENDING|pve:pending)\]/ || (section == "[special:cloudinit]" && /^(added: (.*,)?)?ipconfig[0-9]/) { waits = 1 }
     END { exit !waits }' "$guest_at"
 }
 
-guest_runs() {
-  case $(tell_power 20 "$1" status) in *running*) ;; *) return 1 ;; esac
+is_guest_running() {
+  case $(run_power_command 20 "$1" status) in *running*) ;; *) return 1 ;; esac
 }
 
 # $1 seconds, $2 VMID, $3 reboot, start or status, then options. By the API where another node has it.
-tell_power() {
+run_power_command() {
   power_limit=$1 power_id=$2 power_word=$3
   shift 3
-  if is_here "$guest_at"; then
+  if is_local_guest "$guest_at"; then
     run_pve "$power_limit" "$guest_kind" "$power_word" "$power_id" "$@" </dev/null
     return
   fi

@@ -4,35 +4,35 @@
 # there, under the number that all were told when they were armed: by the host that wrote the new one, or by any other where that one does
 # not. Where it cannot, for the change itself may have cost the quorum, every host puts its own copy back, and tells its daemon. Then pmxcfs
 # is looked at again for as long as it takes: it must not come back with the new content.
-restore_copies() {
+restore_local_copies() {
   copies_by=$1
   copies_grace=5
-  ! is_shared_planned || copies_grace=0
+  ! plan_has_pmxcfs_files || copies_grace=0
   read_plan
   for line in $plan; do
-    if ! file_line "$line" || [ "$f_op" != copy ]; then continue; fi
-    restore_copy || stuck="$stuck $f_path"
+    if ! parse_file_line "$line" || [ "$f_op" != copy ]; then continue; fi
+    restore_local_copy || stuck="$stuck $f_path"
   done
-  [ "$copies_by" = guard ] || ! noted 'copies to tell' || tell_copied
+  [ "$copies_by" = guard ] || ! journal_has 'copies to tell' || run_requested_reloads
 }
 
 # One copy of the plan. Fails where it has to be looked at again.
-restore_copy() {
-  read_old
-  fix_back
-  content_of "$G/old/$f_index.back" && [ -n "$content" ] || return 1
+restore_local_copy() {
+  read_old_file_status
+  repair_rollback_file
+  hash_file "$G/old/$f_index.back" && [ -n "$content" ] || return 1
   back_hash=$content
   copies_round=0
   if [ "$copies_by" = guard ]; then
     # Whatever number the others have by now, a daemon that starts with the highest is let in. What pmxcfs holds is seen later.
-    lay_copy "$G/old/$f_index.back"
+    replace_local_copy "$G/old/$f_index.back"
     return 1
   fi
   while :; do
     copies_round=$((copies_round + 1))
     shared='unknown ro'
-    ! apart 20 show_shared || shared=$apart_said
-    content_of "$f_live" || return 1
+    ! run_in_background 20 print_pmxcfs_file_state || shared=$apart_said
+    hash_file "$f_live" || return 1
     copy_content=$content
     case $content in "$old_hash") copy=old ;; "$back_hash") copy=back ;; *) copy=new ;; esac
     case $copy:$shared in
@@ -40,18 +40,18 @@ restore_copy() {
     old:old*) return 0 ;;
     # Raised by the guard, and nothing was ever shared.
     *:'old rw')
-      [ "$copy" = back ] || tell_later || return 1
-      lay_copy "$G/old/$f_index"
+      [ "$copy" = back ] || request_daemon_reload || return 1
+      replace_local_copy "$G/old/$f_index"
       return
       ;;
     back:back*)
-      note "copy $f_index shared"
+      append_journal "copy $f_index shared"
       return
       ;;
     # pmxcfs follows within a moment, and reloads.
     *:back*)
       if [ "$copies_round" -gt 5 ]; then
-        put_copy_back && note "copy $f_index shared"
+        roll_back_local_copy && append_journal "copy $f_index shared"
         return
       fi
       ;;
@@ -60,16 +60,16 @@ restore_copy() {
     *:other*) return 0 ;;
     *:'new rw')
       if [ "$copies_round" -gt 12 ]; then
-        put_copy_back
+        roll_back_local_copy
         return 1
       fi
       if [ "$copies_round" -gt "$copies_grace" ]; then
-        apart 30 share_back
+        run_in_background 30 write_rollback_to_pmxcfs
         continue
       fi
       ;;
     *:'new ro' | new:*)
-      put_copy_back
+      roll_back_local_copy
       return 1
       ;;
     *) return 1 ;;
@@ -79,16 +79,16 @@ restore_copy() {
 }
 
 # What a revert lays was made when the step was staged. Where it is damaged by now it is made anew, as long as its source is whole.
-fix_back() {
-  find_bytes "$old_file" "$old_hash" || return 0
-  with_serial "$found" "$f_prefix" "$f_serial" | cmp -s - "$old_file.back" ||
-    { with_serial "$found" "$f_prefix" "$f_serial" >"$old_file.back.tmp" && mv -fT "$old_file.back.tmp" "$old_file.back"; }
+repair_rollback_file() {
+  find_file_by_hash "$old_file" "$old_hash" || return 0
+  print_with_serial "$found" "$f_prefix" "$f_serial" | cmp -s - "$old_file.back" ||
+    { print_with_serial "$found" "$f_prefix" "$f_serial" >"$old_file.back.tmp" && mv -fT "$old_file.back.tmp" "$old_file.back"; }
 }
 
 # Prints what the shared file is, old, back, new or other, and whether it can be written, rw or ro.
-show_shared() {
+print_pmxcfs_file_state() {
   shared_path=$R$f_from
-  if ! pmxcfs_there || ! content_of "$shared_path" || [ ! -f "$shared_path" ]; then
+  if ! check_pmxcfs_mounted || ! hash_file "$shared_path" || [ ! -f "$shared_path" ]; then
     printf 'unknown ro'
     return
   fi
@@ -98,96 +98,96 @@ show_shared() {
   "$f_hash") shared_is=new ;;
   *)
     shared_is=other
-    serial_in "$shared_path" "$f_prefix"
+    read_serial "$shared_path" "$f_prefix"
     # Where bytes that another host keeps went back, they are known by their number only.
     if [ "$f_hash" = - ] && [ "$serial_found" = $((f_serial - 1)) ]; then shared_is=new; fi
     ;;
   esac
-  boot_id
+  read_boot_id
   shared_try=${shared_path%/*}/.quorate-try-$boot_word-$own_pid~
   if tee "$shared_try" </dev/null >/dev/null && rm -f "$shared_try"; then printf '%s rw' "$shared_is"; else printf '%s ro' "$shared_is"; fi
 }
 
-share_back() {
-  ! lock_pmxcfs 2 || under_shared_lock "$f_from" lay_shared "$G/old/$f_index.back" "$R$f_from"
+write_rollback_to_pmxcfs() {
+  ! lock_pmxcfs 2 || with_cfs_lock "$f_from" replace_pmxcfs_file "$G/old/$f_index.back" "$R$f_from"
   unlock_pmxcfs
 }
 
 # The old content under the agreed number, on this host alone. Bytes that are nobody's are kept aside.
-put_copy_back() {
+roll_back_local_copy() {
   case $copy in
   back) return 0 ;;
   new)
     if [ "$f_hash" != - ] && [ "$copy_content" != "$f_hash" ] && [ -f "$f_live" ]; then
-      keep_for_good "$f_live" "${G##*/}-$f_index-displaced" "$f_path" || return 1
+      archive_file "$f_live" "${G##*/}-$f_index-displaced" "$f_path" || return 1
     fi
-    tell_later || return 1
+    request_daemon_reload || return 1
     ;;
   esac
-  lay_copy "$G/old/$f_index.back"
+  replace_local_copy "$G/old/$f_index.back"
 }
 
 # $1 source.
-lay_copy() {
+replace_local_copy() {
   lock
-  lay "$1" "$old_mode" "$old_owner"
+  replace_file "$1" "$old_mode" "$old_owner"
   lay_ended=$?
   unlock
   return "$lay_ended"
 }
 
 # A daemon may have read what is replaced now. Written down first: whoever goes on from here tells it.
-tell_later() { note 'copies to tell'; }
+request_daemon_reload() { append_journal 'copies to tell'; }
 
 # Once for each time that something was replaced, however often the rest is tried.
-tell_copied() {
+run_requested_reloads() {
   copied_due=$(grep -cxF 'copies to tell' "$G/journal")
   [ "$copied_due" -gt "$(grep -cxF 'copies told' "$G/journal")" ] || return 0
   copied_trouble=$trouble
   read_plan
   for line in $plan; do
-    case $line in copied"$TAB"*) with_fields "${line#*"$TAB"}" tell_its_daemon ;; esac
+    case $line in copied"$TAB"*) with_fields "${line#*"$TAB"}" reload_daemon ;; esac
   done
   unset IFS
   [ "$trouble" = "$copied_trouble" ] || return 0
-  while [ "$(grep -cxF 'copies told' "$G/journal")" -lt "$copied_due" ]; do note 'copies told' || return 0; done
+  while [ "$(grep -cxF 'copies told' "$G/journal")" -lt "$copied_due" ]; do append_journal 'copies told' || return 0; done
 }
 
 # $1 … what is told where a copy was put back.
-tell_its_daemon() {
+reload_daemon() {
   if [ "$1" = systemctl ] && [ $# -eq 3 ]; then systemctl reset-failed "$3" >/dev/null 2>&1 </dev/null; fi
-  undo "$@"
+  run_rollback_command "$@"
 }
 
 # What went back under the next number is ours as the bytes before it were, and nobody's edit.
-own_what_is_back() {
-  find_known files
+adopt_restored_serials() {
+  find_state_file files
   [ -f "$known_at" ] || return 0
   lock
   read_plan
   for line in $plan; do
-    file_line "$line" || continue
+    parse_file_line "$line" || continue
     if [ "$f_prefix" = - ] || [ ! -f "$G/old/$f_index.back" ]; then continue; fi
     own_path=$f_path
     if [ "$f_op" = copy ]; then
-      noted "copy $f_index shared" || continue
+      journal_has "copy $f_index shared" || continue
       own_path=$f_from
     fi
     # By a file of its own: of a table that could not be written whole nothing may come into the real one.
-    if ! own_back >"$G/files" || ! durable "$S/files" <"$G/files"; then
+    if ! print_managed_files_after_rollback >"$G/files" || ! write_atomically "$S/files" <"$G/files"; then
       unlock
       return 1
     fi
     known_at=$S/files
-    [ ! -f "$S/deployed" ] || copy_known
+    [ ! -f "$S/deployed" ] || back_up_state_files
   done
   unlock
 }
 
 # The table of managed files with the number that is back.
-own_back() {
-  read_old
-  content_of "$G/old/$f_index.back" || return 1
+print_managed_files_after_rollback() {
+  read_old_file_status
+  hash_file "$G/old/$f_index.back" || return 1
   back_hash=$content
   while IFS=$TAB read -r path mode owner store render filled; do
     if [ "$path" = "$own_path" ] && [ "$filled" = "$old_hash" ]; then filled=$back_hash; fi

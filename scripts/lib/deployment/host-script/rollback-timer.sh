@@ -2,28 +2,28 @@
 
 # $1 generation, $2 seconds until it takes itself back. The timer runs before the marker is set: a timer without marker does nothing.
 verb_arm() {
-  choose_in_state "$1" staged
+  select_generation_in_state "$1" staged
   install_guard "$G/host.sh" || refuse state 'cannot install the guard that takes the step back after a reboot'
-  boot_id
-  uptime_seconds
-  durable_line "$G/deadline" "$((up_seconds + $2)) $boot_word $2" || refuse state 'cannot write the deadline'
-  start_timer "$1" "$2" '' '' || refuse timer "systemd does not start the timer: $(excerpt "$T/err")"
-  turn staged armed || refuse state "generation $1 cannot be armed"
+  read_boot_id
+  read_uptime
+  write_line_atomically "$G/deadline" "$((up_seconds + $2)) $boot_word $2" || refuse state 'cannot write the deadline'
+  start_rollback_timer "$1" "$2" '' '' || refuse timer "systemd does not start the timer: $(print_excerpt "$T/err")"
+  change_state staged armed || refuse state "generation $1 cannot be armed"
   record armed "$2"
 }
 
 # $1 generation, $2 seconds, $3 makes the unit's name unique, $4 guard: nothing that this boot has still to reach is waited for.
-start_timer() {
+start_rollback_timer() {
   early=
   [ "$4" != guard ] || early=$early_words
-  transient "quorate-revert-$1$3" "$2" "$early $keep_trying" "$S/generations/$1/host.sh" timer "$1"
+  start_transient_timer "quorate-revert-$1$3" "$2" "$early $keep_trying" "$S/generations/$1/host.sh" timer "$1"
 }
 early_words='--timer-property=DefaultDependencies=no --property=DefaultDependencies=no'
 keep_trying='--property=Restart=on-failure --property=RestartSec=10'
 
 # $1 unit, $2 seconds, $3 options, then this script and its words. AccuracySec is a minute unless told otherwise.
-transient() {
-  scratch
+start_transient_timer() {
+  ensure_temp_dir
   transient_unit=$1 transient_seconds=$2 transient_options=$3
   shift 3
   # What is started again where it fails has an end when the script is gone. Words on purpose.
@@ -33,6 +33,6 @@ transient() {
     systemctl is-active "$transient_unit.timer" >/dev/null 2>&1 5>&-
 }
 
-stop_timer() {
+stop_rollback_timer() {
   systemctl stop "quorate-revert-$1.timer" >/dev/null 2>&1 </dev/null
 }

@@ -1,7 +1,7 @@
 # Undoes the actions of a step.
 
 # $1 unit: sets was_active and was_enabled, and was_saved if they were recorded. Where that is not written down, or lost, units whose files were there before were at work.
-was() {
+read_saved_unit_state() {
   was_active=
   [ ! -f "$G/units" ] || while IFS=' ' read -r was_unit was_a was_e; do
     if [ "$was_unit" = "$1" ]; then was_active=$was_a was_enabled=$was_e; fi
@@ -14,7 +14,7 @@ was() {
 }
 
 # $1 … a function and its first words: called with the argument vector of every act behind them. act_name is what the journal calls the act.
-each_act() {
+for_each_action() {
   act_number=0 first_number=0
   read_plan
   for line in $plan; do
@@ -35,98 +35,98 @@ each_act() {
 }
 
 # With a number that may only rise, every host goes on to the agreed one, also where nothing was told yet.
-was_told() {
-  [ "$is_cut" = units ] || noted "$1 begin" || [ -e "$G/serial" ]
+was_action_started() {
+  [ "$is_cut" = units ] || journal_has "$1 begin" || [ -e "$G/serial" ]
 }
 
 # However often a revert is tried, a unit that did what it was told is left alone. While files are stuck it is told once all the same, for what
 # is back already may be what the others wait for. Whoever then began with files missing, or did not stop when it had to, is told once more.
-undo_once() {
-  was_told "$act_name" || return 0
-  if [ "$1:$2" = tell_again:guard ] && [ "$3" != systemctl ] && is_planned rerun; then
+undo_action_once() {
+  was_action_started "$act_name" || return 0
+  if [ "$1:$2" = rerun_action:guard ] && [ "$3" != systemctl ] && plan_has rerun; then
     has_deferred=yes
     return 0
   fi
   undo_phase=$1 undo_by=$2
   case $1:$stuck in
-  stop_what_was_not_there:*) undo_mark="$act_name stopped" ;;
-  tell_again:) undo_mark="$act_name told again" ;;
+  stop_new_unit:*) undo_mark="$act_name stopped" ;;
+  rerun_action:) undo_mark="$act_name told again" ;;
   *) undo_mark="$act_name told again, with files missing" ;;
   esac
-  if noted "$act_name told again"; then return 0; fi
-  if noted "$undo_mark" && { [ "$1" = tell_again ] || ! was_told_early; }; then return 0; fi
+  if journal_has "$act_name told again"; then return 0; fi
+  if journal_has "$undo_mark" && { [ "$1" = rerun_action ] || ! was_rerun_early; }; then return 0; fi
   shift 2
   undo_trouble=$trouble
   "$undo_phase" "$undo_by" "$@"
-  if [ -n "$stuck" ] || { [ "$trouble" = "$undo_trouble" ] && ! is_line "$act_name" "$unstopped"; }; then
-    note "$undo_mark"
+  if [ -n "$stuck" ] || { [ "$trouble" = "$undo_trouble" ] && ! has_line "$act_name" "$unstopped"; }; then
+    append_journal "$undo_mark"
   else
     unstopped=$unstopped$act_name$NL
   fi
 }
 
-was_told_early() { noted "$act_name told again, with files missing"; }
+was_rerun_early() { journal_has "$act_name told again, with files missing"; }
 
-acts_before() { each_act undo_once stop_what_was_not_there "$1"; }
-acts_after() { each_act undo_once tell_again "$1"; }
+undo_actions_before_files() { for_each_action undo_action_once stop_new_unit "$1"; }
+undo_actions_after_files() { for_each_action undo_action_once rerun_action "$1"; }
 
 # Units that were not running before stop while their files are still there; they may need them to stop. So do those that were stopped before
 # their files changed, and may have been started since.
-stop_what_was_not_there() {
+stop_new_unit() {
   [ "$2" = systemctl ] && [ $# -eq 4 ] || return 0
-  was "$4"
+  read_saved_unit_state "$4"
   case $3 in
-  stop) case $act_name in first*) undo systemctl stop "$4" ;; *) ! was_told_early || undo systemctl stop "$4" ;; esac ;;
-  start | restart | reload) [ "$was_active" = active ] || [ "$1" = guard ] || undo systemctl stop "$4" ;;
-  enable) [ "$was_enabled" = enabled ] || undo systemctl disable "$4" ;;
+  stop) case $act_name in first*) run_rollback_command systemctl stop "$4" ;; *) ! was_rerun_early || run_rollback_command systemctl stop "$4" ;; esac ;;
+  start | restart | reload) [ "$was_active" = active ] || [ "$1" = guard ] || run_rollback_command systemctl stop "$4" ;;
+  enable) [ "$was_enabled" = enabled ] || run_rollback_command systemctl disable "$4" ;;
   esac
   case $1:$3:$was_active:$was_enabled in
-  guard:enable:inactive:disabled | guard:*start:inactive:disabled) cancel_start "$4" ;;
+  guard:enable:inactive:disabled | guard:*start:inactive:disabled) cancel_start_job "$4" ;;
   esac
 }
 
 # $1 unit that was neither active nor enabled before the step. systemd queued its start before the guard ran, and disabling a unit leaves that job in the queue.
 # A unit that systemd does not know has no job.
-cancel_start() { systemctl --no-block stop "$1" >/dev/null 2>&1 </dev/null 7>&- || :; }
+cancel_start_job() { systemctl --no-block stop "$1" >/dev/null 2>&1 </dev/null 7>&- || :; }
 
 # Exactly those that were told are told again, now that the old files are back.
-tell_again() {
+rerun_action() {
   tell_by=$1
   shift
   if [ "$1" = systemctl ] && [ $# -eq 3 ]; then
-    was "$3"
+    read_saved_unit_state "$3"
     case $tell_by:$2 in
     # systemd queued this boot's jobs while the unit was disabled or its file was missing.
-    guard:disable) [ "$was_enabled" != enabled ] || { undo systemctl enable "$3" && undo systemctl --no-block start "$3"; } ;;
-    guard:stop) [ "$was_active:$was_saved" != active:active ] || undo systemctl --no-block start "$3" ;;
+    guard:disable) [ "$was_enabled" != enabled ] || { run_rollback_command systemctl enable "$3" && run_rollback_command systemctl --no-block start "$3"; } ;;
+    guard:stop) [ "$was_active:$was_saved" != active:active ] || run_rollback_command systemctl --no-block start "$3" ;;
     guard:*) ;;
-    *:disable) [ "$was_enabled" != enabled ] || undo systemctl enable "$3" ;;
+    *:disable) [ "$was_enabled" != enabled ] || run_rollback_command systemctl enable "$3" ;;
     *:start | *:stop | *:restart | *:reload)
       [ "$was_active" = active ] || return 0
       # A unit that died often lately is not started again unless this is forgotten.
       systemctl reset-failed "$3" >/dev/null 2>&1 </dev/null
       case $2 in
-      reload) again systemctl reload "$3" || undo systemctl restart "$3" ;;
-      restart) undo systemctl restart "$3" ;;
-      *) undo systemctl start "$3" ;;
+      reload) try_rollback_command systemctl reload "$3" || run_rollback_command systemctl restart "$3" ;;
+      restart) run_rollback_command systemctl restart "$3" ;;
+      *) run_rollback_command systemctl start "$3" ;;
       esac
       ;;
     esac
   elif [ "$tell_by" != guard ]; then
-    undo "$@"
+    run_rollback_command "$@"
   fi
 }
 
-again() {
-  if is_restart "$@"; then restart_back "$3" >/dev/null 2>"$T/err" 7>&-; else timeout -k 2 60 "$@" >/dev/null 2>"$T/err" </dev/null 7>&-; fi
+try_rollback_command() {
+  if is_guest_reboot "$@"; then undo_guest_restart "$3" >/dev/null 2>"$T/err" 7>&-; else timeout -k 2 60 "$@" >/dev/null 2>"$T/err" </dev/null 7>&-; fi
 }
 
-undo() {
-  if again "$@"; then
+run_rollback_command() {
+  if try_rollback_command "$@"; then
     record undid "$*"
   else
-    undo_why="$* ($(excerpt "$T/err"))"
-    note "could not: $*"
+    undo_why="$* ($(print_excerpt "$T/err"))"
+    append_journal "could not: $*"
     trouble="$trouble $undo_why"
     record trouble "$(printf '%s' "$undo_why" | base64 -w0)"
   fi
@@ -135,13 +135,13 @@ undo() {
 # After the actions of a rollback: systemctl may exit 0 although the unit has died since. Adds what differs to `trouble`.
 compare_units() {
   compared=$NL
-  each_act compare_unit
+  for_each_action compare_unit
 }
 
 # $1 … an action of the plan.
 compare_unit() {
-  [ "$1" = systemctl ] && [ $# -eq 3 ] && was_told "$act_name" || return 0
-  was "$3"
+  [ "$1" = systemctl ] && [ $# -eq 3 ] && was_action_started "$act_name" || return 0
+  read_saved_unit_state "$3"
   [ -n "$was_saved" ] || return 0
   case $2:$was_enabled:$was_active in
   enable:enabled:* | disable:enabled:*) restore_unit "$3" enabled yes enable ;;
@@ -153,10 +153,10 @@ compare_unit() {
 
 # $1 unit, $2 active or enabled, $3 yes or no: whether it was so before the step, $4 the systemctl command that restores that.
 restore_unit() {
-  ! is_line "$1 $2" "$compared" || return 0
+  ! has_line "$1 $2" "$compared" || return 0
   compared=$compared$1\ $2$NL
   ! is_unit_restored "$@" || return 0
-  again systemctl "$4" "$1"
+  try_rollback_command systemctl "$4" "$1"
   ! is_unit_restored "$@" || return 0
   if [ "$3" = yes ]; then unit_fault="it was $2 before the step, and is not now"; else unit_fault="it is $2, and was not before the step"; fi
   trouble="$trouble systemctl $4 $1 ($unit_fault)"

@@ -14,7 +14,7 @@ split_serial() {
 }
 
 # $1 file, $2 what stands before the number on its line: sets serial_found, 0 where there is none.
-serial_in() {
+read_serial() {
   serial_found=0
   if [ -f "$1" ]; then
     while IFS= read -r serial_line || [ -n "$serial_line" ]; do
@@ -24,7 +24,7 @@ serial_in() {
 }
 
 # $1 file, $2 prefix, $3 the number to put there instead; prints the whole text, the last line too where it has no end.
-with_serial() {
+print_with_serial() {
   serial_end=$NL
   while IFS= read -r serial_line || { serial_end='' && [ -n "$serial_line" ]; }; do
     ! split_serial "$serial_line" "$2" || serial_line=$serial_before$3$serial_after

@@ -3,7 +3,7 @@
 # Input: path P | access P. Of every file what it holds now, and what we wrote there last, where a generation still has it. Neither where it is too
 # long for a person. Of one that holds secrets its access is enough: its bytes stay here.
 verb_show() {
-  scratch
+  ensure_temp_dir
   shown=
   IFS=$NL
   for line in $input; do
@@ -11,16 +11,16 @@ verb_show() {
     [ -L "$path" ] || [ ! -f "$path" ] || shown=${shown}live$TAB$line$TAB$path$NL
   done
   unset IFS
-  find_written
+  find_deployed_content
   shown_files='' IFS=$NL
   for line in $shown; do shown_files=$shown_files${line##*"$TAB"}$NL; done
   # shellcheck disable=SC2086
   set -- $shown_files
   [ $# -gt 0 ] || return 0
-  shown_facts=$(stat -c '%a %U:%G %s' -- "$@" 2>"$T/err") || refuse state "what is in place cannot be read: $(excerpt "$T/err")"
+  shown_facts=$(stat -c '%a %U:%G %s' -- "$@" 2>"$T/err") || refuse state "what is in place cannot be read: $(print_excerpt "$T/err")"
   for line in $shown; do
     IFS=' ' read -r shown_mode shown_owner shown_size
-    [ "$shown_size" -gt 65536 ] || with_fields "$line" show_bytes
+    [ "$shown_size" -gt 65536 ] || with_fields "$line" show_file_content
   done <<FACTS
 $shown_facts
 FACTS
@@ -28,8 +28,8 @@ FACTS
 }
 
 # $1 live or written, $2 path or access, $3 path, $4 file. Of what was written, mode and owner are those of the copy, and say nothing.
-show_bytes() {
-  access_in_full "$shown_mode" "$shown_owner"
+show_file_content() {
+  format_access "$shown_mode" "$shown_owner"
   shown_text=
   [ "$2" != path ] || shown_text=$(base64 -w0 <"$4")
   record "$1" "$3" "${access% *}" "${access#* }" "${shown_text:--}"
@@ -37,8 +37,8 @@ show_bytes() {
 
 # Adds to `shown` where the bytes are still kept that the files were last written with: by a generation, or since the first day where they were taken over as they
 # were. Every list is read once, however many files are asked for.
-find_written() {
-  find_known files
+find_deployed_content() {
+  find_state_file files
   set -- part=asked -
   [ ! -f "$known_at" ] || set -- "$@" part=known "$known_at"
   list_generations

@@ -3,31 +3,31 @@
 # $1 generation: makes its folder, for the upload.
 verb_open() {
   check_fence
-  refuse_unless_over repair
+  refuse_unfinished_work repair
   case $1 in *[!a-z0-9-]* | '') refuse input 'not the name of a generation' ;; esac
   { { [ -d "$S/generations" ] || mkdir -p "$S/generations"; } && mkdir "$S/generations/$1" "$S/generations/$1/new" "$S/generations/$1/old"; } ||
     refuse state "cannot make generation $1"
-  choose "$1"
+  select_generation "$1"
   upload=$G
-  [ -n "$R" ] || [ -z "${SUDO_UID-}" ] || lend_folder
+  [ -n "$R" ] || [ -z "${SUDO_UID-}" ] || create_sudo_upload_folder
   record folder "$upload"
 }
 
 # Who comes by sudo has no way into /var/lib/quorate by SFTP. What belongs to the generation comes into a folder of his own, in memory, and is taken
 # from there.
-lend_folder() {
+create_sudo_upload_folder() {
   upload=/run/quorate-upload-${G##*/}
   { rm -rf "$upload" && mkdir "$upload" "$upload/new" && chown -R "$SUDO_UID:${SUDO_GID-}" "$upload"; } || refuse state "cannot make $upload"
 }
 
-take_uploads() {
+import_sudo_uploads() {
   upload=/run/quorate-upload-${G##*/}
   [ -z "$R" ] && [ -d "$upload" ] || return 0
   cp -rT --no-preserve=all "$upload" "$G" || refuse state 'what was sent cannot be taken over'
-  return_folder
+  remove_sudo_upload_folder
 }
 
-return_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/}"; }
+remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/}"; }
 
 # $1 generation. Input: file …, act ARGUMENT …, copied ARGUMENT … (what is told where a copy had to be put back without pmxcfs),
 # first ARGUMENT … (what is told before anybody's files change), lockstep (it changes in turn with other hosts), strange PATH (somebody edited it
@@ -35,11 +35,11 @@ return_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/}"; }
 # that it may change), rerun (its commands run again after a rollback at boot), undoes GENERATION (a confirmed one that it rolls back; after the acts, oldest first), sum NAME HASH. All of it is kept as the generation's plan.
 verb_stage() {
   check_fence
-  choose "$1"
-  take_uploads
+  select_generation "$1"
+  import_sudo_uploads
   : >"$G/plan"
-  scratch
-  gather_access
+  ensure_temp_dir
+  cache_input_access
   IFS=$NL
   for line in $input; do
     IFS=$TAB
@@ -48,20 +48,20 @@ verb_stage() {
     unset IFS
     case $1 in
     file)
-      file_line "$line"
+      parse_file_line "$line"
       # On disk every host has a copy of its own, and none may be left behind under a lower number.
       [ "$f_prefix" = - ] || [ "$f_store" != disk ] || [ "$f_op" = copy ] || : >"$G/serial"
       stage_file
-      file_plan >>"$G/plan" || refuse state 'the plan cannot be written down'
+      print_file_line >>"$G/plan" || refuse state 'the plan cannot be written down'
       ;;
     fence) ;;
-    sum) has_to_hold "$G/$2" "$3" ;;
+    sum) expect_hash "$G/$2" "$3" ;;
     undoes) stage_undo "$2" >>"$G/plan" || refuse state 'the plan cannot be written down' ;;
     act | copied | first | lockstep | made | strange | among | state | rerun) printf '%s\n' "$line" >>"$G/plan" || refuse state 'the plan cannot be written down' ;;
     *) refuse input 'stage knows file, act, copied, first, lockstep, made, strange, among, state, rerun, undoes and sum' ;;
     esac
   done
-  refuse_unless_whole
+  refuse_hash_mismatch
   set +f
   sync "$G"/new/* "$G"/old/* "$G"/*.sh "$G"/*.json "$G/plan" 2>/dev/null
   set -f
@@ -78,12 +78,12 @@ stage_undo() {
   case $1 in *[!a-z0-9-]*) return 1 ;; esac
   record undoes "$1" && print_unit_undo "$1" || return 1
   grep -s "^state$TAB" "$S/generations/$1/plan" | while IFS= read -r state_line; do
-    is_line "$state_line" "$NL$input$NL" || printf '%s\n' "$state_line" || exit 1
+    has_line "$state_line" "$NL$input$NL" || printf '%s\n' "$state_line" || exit 1
   done
 }
 
 # Sets up the modes and owners of the input's files, in order: one program for all of them.
-gather_access() {
+cache_input_access() {
   set --
   IFS=$NL
   for line in $input; do
@@ -97,45 +97,45 @@ gather_access() {
   [ $# -eq 0 ] || accesses=$(stat -c '%n %a %U:%G' -- "$@")
 }
 
-# What the files hold is looked at once for all of them, by refuse_unless_whole: whoever has changed one since it was inspected has changed its copy.
+# What the files hold is looked at once for all of them, by refuse_hash_mismatch: whoever has changed one since it was inspected has changed its copy.
 stage_file() {
-  ! is_guest "$f_path" || view_guests "$f_path" || refuse state "the definition of a guest cannot be looked through (is /run full?)"
+  ! is_guest_config "$f_path" || write_guest_views "$f_path" || refuse state "the definition of a guest cannot be looked through (is /run full?)"
   case $f_expect in
-  absent | other) holds "$f_live" "$f_expect" || refuse_written "$f_path" inspected ;;
-  *) if [ -L "$f_live" ] || [ ! -f "$f_live" ]; then refuse_written "$f_path" inspected; fi ;;
+  absent | other) has_hash "$f_live" "$f_expect" || refuse_concurrent_write "$f_path" inspected ;;
+  *) if [ -L "$f_live" ] || [ ! -f "$f_live" ]; then refuse_concurrent_write "$f_path" inspected; fi ;;
   esac
   # What is only written down is neither put in place nor taken back.
   if [ "$f_op" = keep ]; then
-    has_to_hold "$f_live" "$f_expect"
+    expect_hash "$f_live" "$f_expect"
     return
   fi
   case $f_expect in
   other) refuse changed "$f_path is no regular file" ;;
   absent) printf 'absent\n' >"$G/old/$f_index.is" || refuse state "what $f_path was cannot be written down" ;;
   *)
-    { cp "$f_live" "$G/old/$f_index" && { known_access "$f_live" || access_of "$f_live"; }; } || refuse changed "cannot keep the old $f_path"
+    { cp "$f_live" "$G/old/$f_index" && { next_cached_access "$f_live" || read_access "$f_live"; }; } || refuse changed "cannot keep the old $f_path"
     printf '%s %s\n' "$f_expect" "$access" >"$G/old/$f_index.is" || refuse state "what $f_path was cannot be written down"
-    has_to_hold "$G/old/$f_index" "$f_expect"
+    expect_hash "$G/old/$f_index" "$f_expect"
     ;;
   esac
-  ! is_guest "$f_path" || refuse_locked
-  [ "$f_op" != copy ] || stage_copy
+  ! is_guest_config "$f_path" || refuse_locked_guest
+  [ "$f_op" != copy ] || stage_local_copy
   [ "$f_op" = put ] || return 0
-  [ "$f_from" = - ] || stage_old
-  has_to_hold "$G/new/$f_index" "$f_hash"
+  [ "$f_from" = - ] || stage_from_host
+  expect_hash "$G/new/$f_index" "$f_hash"
 }
 
 # One program reads all that was kept and sent, and names what is not as it should be.
-refuse_unless_whole() {
+refuse_hash_mismatch() {
   if [ ! -f "$T/expected" ] || odd=$(sha256sum --check --quiet --strict "$T/expected" 2>/dev/null); then return 0; fi
   odd=${odd%%: FAILED*}
   [ -n "$odd" ] || refuse hash 'what was staged cannot be read back'
   read_plan
   for line in $plan; do
-    file_line "$line" || continue
+    parse_file_line "$line" || continue
     case $odd in
     "$G/new/$f_index") refuse hash "$f_path did not arrive as it was sent" ;;
-    "$G/old/$f_index" | "$f_live") refuse_written "$f_path" inspected ;;
+    "$G/old/$f_index" | "$f_live") refuse_concurrent_write "$f_path" inspected ;;
     esac
   done
   refuse hash "${odd##*/} did not arrive as it was sent"
@@ -143,7 +143,7 @@ refuse_unless_whole() {
 
 # What an earlier generation of this run found here goes back, a key that was made here comes, or what is in place stays: the bytes never left the
 # host. A number that may only rise is raised.
-stage_old() {
+stage_from_host() {
   case $f_from in
   *..* | /*) refuse input 'not a kept file' ;;
   keys/*)
@@ -153,22 +153,22 @@ stage_old() {
   esac
   if [ "$f_from" = live ]; then
     cp "$f_live" "$G/new/$f_index"
-  elif ! find_kept; then
+  elif ! find_saved_file; then
     false
   elif [ "$f_prefix" = - ]; then
     cp "$found" "$G/new/$f_index"
   else
-    serial_in "$f_live" "$f_prefix"
+    read_serial "$f_live" "$f_prefix"
     f_serial=$((serial_found + 1))
-    with_serial "$found" "$f_prefix" "$f_serial" >"$G/new/$f_index"
+    print_with_serial "$found" "$f_prefix" "$f_serial" >"$G/new/$f_index"
     f_serial=$((f_serial + 1))
   fi || refuse state "the old $f_path is not kept here any more"
-  content_of "$G/new/$f_index"
+  hash_file "$G/new/$f_index"
   f_hash=$content
 }
 
 # Sets found to what an earlier generation found here, whole, or to what a person saved in the moment when it was replaced.
-find_kept() {
+find_saved_file() {
   found=$S/generations/$f_from
   if [ -e "$found.edited" ]; then
     found=$found.edited
@@ -176,21 +176,21 @@ find_kept() {
   fi
   kept_hash=
   { IFS=' ' read -r kept_hash _ <"$found.is" && [ "${#kept_hash}" -eq 64 ]; } 2>/dev/null || return 0
-  find_bytes "$found" "$kept_hash"
+  find_file_by_hash "$found" "$kept_hash"
 }
 
 # What a revert would lay is made now: nothing may stand in its way then.
-stage_copy() {
+stage_local_copy() {
   [ "$f_expect" != absent ] || refuse changed "$f_path is not there"
   if [ "$f_serial" = 0 ]; then
-    serial_in "$f_live" "$f_prefix"
+    read_serial "$f_live" "$f_prefix"
     f_serial=$((serial_found + 2))
   fi
-  with_serial "$G/old/$f_index" "$f_prefix" "$f_serial" >"$G/old/$f_index.back" || refuse state "the old $f_path cannot be kept"
+  print_with_serial "$G/old/$f_index" "$f_prefix" "$f_serial" >"$G/old/$f_index.back" || refuse state "the old $f_path cannot be kept"
 }
 
 # In one piece: on a full disk half a line may be written, and only the piece that did not fit fails.
-file_plan() {
+print_file_line() {
   plan_place=$f_path$TAB$f_mode$TAB$f_owner$TAB$f_store
   printf '%s\n' "file$TAB$f_index$TAB$f_op$TAB$plan_place$TAB$f_hash$TAB$f_expect$TAB$f_render$TAB$f_prefix$TAB$f_serial$TAB$f_from"
 }
@@ -198,21 +198,21 @@ file_plan() {
 # $1 generation, never activated: gone, with the bytes that were sent.
 verb_discard() {
   check_fence
-  choose "$1"
-  state_of "$1"
+  select_generation "$1"
+  read_generation_state "$1"
   case $state in
-  open | staged) return_folder && rm -rf "$G" && sync "$S/generations" ;;
+  open | staged) remove_sudo_upload_folder && rm -rf "$G" && sync "$S/generations" ;;
   *) refuse state "generation $1 is $state" ;;
   esac || refuse state "cannot remove generation $1"
   record discarded
 }
 
 # Of every generation here. $1 repair: an update that has stopped is no obstacle, because it may be waiting for a corrected file.
-refuse_unless_over() {
+refuse_unfinished_work() {
   if is_task_running || { [ "${1-}" != repair ] && is_upkeep_open; }; then refuse pending 'an update is not finished: "quorate upkeep --apply" goes on with it'; fi
   list_generations
   for each in $generations; do
-    state_of "$each"
+    read_generation_state "$each"
     case $state in
     done | reverted) ;;
     *) refuse pending "generation $each is still $state" ;;
@@ -221,8 +221,8 @@ refuse_unless_over() {
 }
 
 # A backup, a migration or a snapshot is at work on it: the step is tried again for some time.
-refuse_locked() {
-  find_guest "$f_path" || return 0
+refuse_locked_guest() {
+  find_guest_by_path "$f_path" || return 0
   guest_lock=$(sed -n '/^\[/q;s/^lock: *//p' "$guest_at")
   [ -z "$guest_lock" ] || refuse held "$guest_tool $guest_id is locked ($guest_lock): Proxmox VE is at work on it"
 }

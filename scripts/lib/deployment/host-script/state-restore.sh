@@ -46,7 +46,7 @@ converge_state() {
   while :; do
     state_pass=$((state_pass + 1))
     compare_state "$@" || {
-      differences="the running state cannot be read ($(excerpt "$T/err"))"
+      differences="the running state cannot be read ($(print_excerpt "$T/err"))"
       return 1
     }
     differences=
@@ -56,10 +56,10 @@ converge_state() {
       sleep 1
     fi
     [ "$2" = rollback ] || [ -e "$G/armed" ] || refuse overtaken 'the step was taken back meanwhile'
-    each_difference repair_item
+    for_each_difference repair_item
   done
   described=0
-  each_difference describe_item
+  for_each_difference describe_item
   [ "$described" -le 8 ] || differences="$differences; and $((described - 8)) more"
 }
 
@@ -87,7 +87,7 @@ drop_read_only() {
 }
 
 # $1 function, called for each difference with item_… set, and with `repair` and `item_text` as find_repair sets them.
-each_difference() {
+for_each_difference() {
   while IFS=$TAB read -r item_kind item_device item_name item_now item_wanted item_snapshot item_options; do
     [ "$item_options" != - ] || item_options=
     find_repair
@@ -98,8 +98,8 @@ each_difference() {
 # The next comparison shows whether it worked.
 repair_item() {
   [ -n "$repair" ] || return 0
-  with_fields "$repair" again
-  note "restoring: $item_text"
+  with_fields "$repair" try_rollback_command
+  append_journal "restoring: $item_text"
 }
 
 describe_item() {

@@ -5,20 +5,20 @@
 
 # $1 generation: sets `snapshots` to its folder in this boot.
 find_snapshots() {
-  boot_id
+  read_boot_id
   snapshots=$R/run/quorate-state/$1.$boot_word
 }
 
 # Immediately before the step changes anything. Fails with the reason in $T/err.
 save_state() {
-  is_planned "state$TAB*" || return 0
+  plan_has "state$TAB*" || return 0
   find_snapshots "${G##*/}"
   [ -d "$snapshots/before" ] || take_snapshot "$snapshots/before"
 }
 
 # Immediately after the step's actions, so that later changes by others can be told from its own. If this fails, the rollback takes the snapshot.
 save_changed_state() {
-  is_planned "state$TAB*" || return 0
+  plan_has "state$TAB*" || return 0
   find_snapshots "${G##*/}"
   [ ! -e "$G/armed" ] || take_snapshot "$snapshots/after" || :
 }
@@ -80,20 +80,20 @@ read_wireguard() { wg show all dump >"$snapshot/wireguard" || [ ! -s "$snapshots
 
 # /etc/pve may hang.
 read_guest_settings() {
-  apart 100 copy_guest_views && [ "$apart_said" = copied ] && return
+  run_in_background 100 copy_guest_views && [ "$apart_said" = copied ] && return
   echo '/etc/pve does not answer' >&2
   return 1
 }
 
 copy_guest_views() {
-  pmxcfs_there || return 1
+  check_pmxcfs_mounted || return 1
   set --
   read_plan
   for line in $plan; do
-    if file_line "$line" && is_guest "$f_path"; then set -- "$@" "$f_path"; fi
+    if parse_file_line "$line" && is_guest_config "$f_path"; then set -- "$@" "$f_path"; fi
   done
   T=$snapshot
-  view_guests "$@" && echo copied
+  write_guest_views "$@" && echo copied
 }
 
 # $1 snapshot. Prints its items as "KIND DEVICE NAME VALUE [OPTIONS]" between tabs, with "-" for no device, and without whatever changes by itself.
@@ -187,7 +187,7 @@ list_peers() {
     }' "$1"
 }
 
-# $1 folder of view_guests. Disks and replicas are left out, because the plan lists them as irreversible.
+# $1 folder of write_guest_views. Disks and replicas are left out, because the plan lists them as irreversible.
 list_guest_settings() {
   set +f
   set -- "$1"/*.conf "$1"/*.waits

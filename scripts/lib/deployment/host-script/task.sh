@@ -14,7 +14,7 @@ is_upkeep_open() {
 
 # $1 seconds. Input: run ARGUMENT …, which changes nothing.
 verb_ask() {
-  scratch
+  ensure_temp_dir
   IFS=$TAB read -r _ line
   with_fields "$line" timeout -k 2 "$1" >"$T/out" 2>"$T/err" </dev/null
   record ended "$?" "$(base64 -w0 <"$T/out")" "$(tail -c 2000 "$T/err" | base64 -w0)"
@@ -24,13 +24,13 @@ verb_ask() {
 verb_task() {
   check_fence
   ! is_task_running || refuse busy "a command of an earlier run is still at work ($task_unit)"
-  scratch
+  ensure_temp_dir
   IFS=$TAB read -r _ line
   {
     mkdir -p "$task" && rm -f "$task/ended" && : >"$task/log" && printf '%s\n' "$line" >"$task/words" && printf '%s\n' "$task_script" >"$task/run"
   } || refuse state 'cannot write in /var/lib/quorate/task'
   systemd-run --quiet --collect "--unit=$task_unit" --property=KillMode=process --property=TimeoutStopSec=900 \
-    /bin/sh "$task/run" "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd does not start it: $(excerpt "$T/err")"
+    /bin/sh "$task/run" "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd does not start it: $(print_excerpt "$T/err")"
 }
 
 # shellcheck disable=SC2016 # that shell's own

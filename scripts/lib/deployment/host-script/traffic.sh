@@ -1,7 +1,7 @@
 # What a firewall could cut off: this host's sockets, and the configuration of Proxmox VE's own firewall.
 
 verb_sockets() {
-  scratch
+  ensure_temp_dir
   record_output sockets ss -Htuna
   record_output addresses ip -o addr show
   # sudo does not pass this variable on.
@@ -12,7 +12,7 @@ verb_sockets() {
 
 # Input: node NAME | guest VMID.
 verb_pvefirewall() {
-  scratch
+  ensure_temp_dir
   record_output addresses ip -o addr show
   [ ! -f "$R/etc/services" ] || record_output services cat "$R/etc/services"
   record_firewall_file /etc/pve/firewall/cluster.fw
@@ -22,7 +22,7 @@ verb_pvefirewall() {
       record_output resolved resolve_node_name "$firewall_name"
     elif [ -e "$R/etc/pve/firewall/$firewall_name.fw" ]; then
       record_firewall_file "/etc/pve/firewall/$firewall_name.fw"
-      find_guest "/etc/pve/nodes/any/lxc/$firewall_name.conf" || find_guest "/etc/pve/nodes/any/qemu-server/$firewall_name.conf" || continue
+      find_guest_by_path "/etc/pve/nodes/any/lxc/$firewall_name.conf" || find_guest_by_path "/etc/pve/nodes/any/qemu-server/$firewall_name.conf" || continue
       # Snapshots and pending changes follow the first section header.
       record_output "nics-$firewall_name" sed -n '/^\[/q; /^net[0-9]*:/p' "$guest_at"
     fi

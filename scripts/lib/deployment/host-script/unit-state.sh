@@ -1,7 +1,7 @@
 # Whether the units of a step are active and enabled: saved before activation, and compared after a rollback.
 
 # Which of the step's units are active and enabled now.
-remember_units() {
+save_unit_states() {
   [ ! -e "$G/units" ] || return 0
   remembered=$NL
   read_plan
@@ -11,12 +11,12 @@ remember_units() {
     set -- $line
     unset IFS
     case $1:${2-}:$# in act:systemctl:4 | first:systemctl:4) ;; *) continue ;; esac
-    ! is_line "$4" "$remembered" || continue
+    ! has_line "$4" "$remembered" || continue
     remembered=$remembered$4$NL
     if unit_is active "$4"; then unit_active=active; else unit_active=inactive; fi
     if unit_is enabled "$4"; then unit_enabled=enabled; else unit_enabled=disabled; fi
     printf '%s %s %s\n' "$4" "$unit_active" "$unit_enabled" || return 1
-  done >"$G/units.tmp" && in_its_place "$G/units"
+  done >"$G/units.tmp" && commit_temp_files "$G/units"
 }
 
 # $1 active or enabled, $2 unit.
@@ -28,15 +28,15 @@ print_unit_undo() {
   undone=$S/generations/$1
   [ -f "$undone/units" ] || return 0
   while IFS=' ' read -r undone_unit undone_active undone_enabled; do
-    ! is_line "$undone_unit" "$undone_units" || continue
+    ! has_line "$undone_unit" "$undone_units" || continue
     undone_units=$undone_units$undone_unit$NL
     case $undone_enabled in
-    enabled) will_run enable || ! { has_run disable || will_run disable; } || print_act enable ;;
-    *) will_run enable disable || ! has_run enable || print_act disable ;;
+    enabled) will_run enable || ! { has_run disable || will_run disable; } || print_unit_action enable ;;
+    *) will_run enable disable || ! has_run enable || print_unit_action disable ;;
     esac || return 1
     case $undone_active in
-    active) will_run start restart || ! { has_run stop || { will_run stop && unit_is active "$undone_unit"; }; } || print_act start ;;
-    *) will_run start restart reload stop || ! has_run start restart || ! unit_is active "$undone_unit" || print_act stop ;;
+    active) will_run start restart || ! { has_run stop || { will_run stop && unit_is active "$undone_unit"; }; } || print_unit_action start ;;
+    *) will_run start restart reload stop || ! has_run start restart || ! unit_is active "$undone_unit" || print_unit_action stop ;;
     esac || return 1
   done <"$undone/units"
 }
@@ -45,7 +45,7 @@ undone_units=$NL
 # $1 … systemctl commands: whether the staged generation runs one of them on undone_unit.
 will_run() {
   for unit_command; do
-    ! is_line "act${TAB}systemctl$TAB$unit_command$TAB$undone_unit" "$NL$input$NL" || return 0
+    ! has_line "act${TAB}systemctl$TAB$unit_command$TAB$undone_unit" "$NL$input$NL" || return 0
   done
   return 1
 }
@@ -58,4 +58,4 @@ has_run() {
   return 1
 }
 
-print_act() { record act systemctl "$1" "$undone_unit"; }
+print_unit_action() { record act systemctl "$1" "$undone_unit"; }

@@ -10,14 +10,14 @@
 
 # $1, $2 two texts of f_path, $3 forth or back: what they differ in is set as the second has it, where the guest still has it as the first. Leaves what somebody else has set
 # meanwhile in guest_theirs. Fails where Proxmox VE does not take it, with its words in $T/err.
-set_guest() {
+apply_guest_changes() {
   : >"$T/err"
   guest_theirs=
   # What is set is worked out from this, and refused where somebody has changed it since.
   guest_digest=
-  ! find_guest "$f_path" || { guest_digest=$(sha1sum <"$guest_at") && guest_digest=${guest_digest%% *}; }
+  ! find_guest_by_path "$f_path" || { guest_digest=$(sha1sum <"$guest_at") && guest_digest=${guest_digest%% *}; }
   # What cannot be seen would count as being as it should.
-  view_guests "$f_path" 2>"$T/err" || return 1
+  write_guest_views "$f_path" 2>"$T/err" || return 1
   # Whoever destroys a guest takes its options along.
   [ -n "$guest_at" ] || return 0
   guest_words=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$1" part=to "$2" part=now "$T/guests/${f_path##*/}" 2>"$T/err") || return 1
@@ -26,16 +26,16 @@ set_guest() {
   # Behind "|": disks that grow, "rootfs=10G", and the memory that a container gets less of.
   guest_sizes=${guest_theirs#*|}
   guest_theirs=${guest_theirs%%|*}
-  is_here "$guest_at" || :
+  is_local_guest "$guest_at" || :
   case $guest_tool in pct) guest_kind=lxc ;; *) guest_kind=qemu ;; esac
-  [ "$3" = back ] || { only_grows && has_room; } || return 1
+  [ "$3" = back ] || { check_no_disk_shrinks && check_memory_fits; } || return 1
   if [ -n "$guest_words" ]; then
     IFS=$NL
     # shellcheck disable=SC2086
     set -- $guest_words
     unset IFS
-    pending_before=" $(pending_keys) "
-    tell_guest set config "$@" --digest "$guest_digest" || {
+    pending_before=" $(print_pending_keys) "
+    run_guest_command set config "$@" --digest "$guest_digest" || {
       revert_pending "$@"
       return 1
     }
@@ -44,11 +44,11 @@ set_guest() {
     case $guest_size in
     memory=* | smaller=*) continue ;;
     copies=*)
-      set_copies "${guest_size#*=}" || return 1
+      sync_replication_jobs "${guest_size#*=}" || return 1
       continue
       ;;
     esac
-    tell_guest resize resize "${guest_size%%=*}" "${guest_size#*=}" && check_resize "${guest_size%%=*}" "${guest_size#*=}" || return 1
+    run_guest_command resize resize "${guest_size%%=*}" "${guest_size#*=}" && check_resize "${guest_size%%=*}" "${guest_size#*=}" || return 1
   done
   case $guest_tool:$guest_node:$guest_words in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
 }
@@ -59,7 +59,7 @@ is_digest_error() {
 }
 
 # The keys in the pending section of the file guest_at, on one line.
-pending_keys() {
+print_pending_keys() {
   awk '/^\[/ { is_pending = $0 ~ /^\[(PENDING|pve:pending)\]/ }
     is_pending && /^[a-z]/ { if ($1 == "delete:") { gsub(/[,;!]/, " ", $2); printf "%s ", $2 } else printf "%s ", substr($1, 1, length($1) - 1) }' "$guest_at"
 }
@@ -68,14 +68,14 @@ pending_keys() {
 revert_pending() {
   revert_keys=
   revert_words=$(printf '%s ' "$@" | tr ',' ' ')
-  for revert_key in $(pending_keys); do
+  for revert_key in $(print_pending_keys); do
     case $pending_before in *" $revert_key "*) continue ;; esac
     case " $revert_words" in *" --$revert_key "* | *" --delete"*" $revert_key "*) revert_keys=$revert_keys,$revert_key ;; esac
   done
   [ -n "$revert_keys" ] || return 0
   ! is_digest_error || return 0
   revert_said=$(cat "$T/err")
-  tell_guest set config --revert "${revert_keys#,}"
+  run_guest_command set config --revert "${revert_keys#,}"
   printf '%s\n' "$revert_said" >"$T/err"
 }
 
@@ -91,7 +91,7 @@ check_resize() {
 }
 
 # $1 what pct and qm call it, $2 the API; then its words. Where the guest is on another node it goes there by itself.
-tell_guest() {
+run_guest_command() {
   guest_call=$1 guest_api=$2
   shift 2
   if [ "$guest_node" = "$own_node" ]; then
@@ -108,7 +108,7 @@ tell_guest() {
   run_pve "$guest_limit" "$@" >/dev/null 2>"$T/err" </dev/null
 }
 
-only_grows() {
+check_no_disk_shrinks() {
   case " $guest_sizes" in *' smaller='*) ;; *) return 0 ;; esac
   guest_size=${guest_sizes##*smaller=}
   echo "a disk of guest $guest_id has ${guest_size%% *} already, and disks only grow: write that size into the lab" >"$T/err"
@@ -116,12 +116,12 @@ only_grows() {
 }
 
 # A container gets less memory at once, and what is too much for it is killed.
-has_room() {
+check_memory_fits() {
   case " $guest_sizes" in *' memory='*) ;; *) return 0 ;; esac
   guest_least=${guest_sizes##*memory=}
   guest_least=${guest_least%% *}
   guest_used=$(run_pve 30 pvesh get "/nodes/$guest_node/lxc/$guest_id/status/current" --output-format json 2>"$T/err" </dev/null) || {
-    printf 'the memory use of container %s is unknown: %s\n' "$guest_id" "$(excerpt "$T/err")" >"$T/unknown"
+    printf 'the memory use of container %s is unknown: %s\n' "$guest_id" "$(print_excerpt "$T/err")" >"$T/unknown"
     mv "$T/unknown" "$T/err"
     return 1
   }
@@ -214,21 +214,21 @@ END {
 }'
 
 # One guest of the plan, in the step.
-put_guest() {
-  begin_file || return 1
+update_guest() {
+  journal_file_begin || return 1
   [ "$f_op" = put ] || return 0
-  { sync "$G/journal" && set_guest "$G/old/$f_index" "$G/new/$f_index" forth; } || {
+  { sync "$G/journal" && apply_guest_changes "$G/old/$f_index" "$G/new/$f_index" forth; } || {
     # Then the step is carried out again, with what is there now.
     ! is_digest_error || overtaken=yes
     return 1
   }
-  [ "$guest_theirs" = theirs: ] || refuse_written "$f_path" staged
-  view_guests "$f_path"
+  [ "$guest_theirs" = theirs: ] || refuse_concurrent_write "$f_path" staged
+  write_guest_views "$f_path"
   check_applied || return 1
-  show_waiting "$T/guests/${f_path##*/}.waits"
+  show_pending_changes "$T/guests/${f_path##*/}.waits"
 }
 
-# Right after set_guest. Proxmox VE exits 0 for some changes that it did not apply, and a later comparison would blame another writer for them.
+# Right after apply_guest_changes. Proxmox VE exits 0 for some changes that it did not apply, and a later comparison would blame another writer for them.
 check_applied() {
   [ -n "$guest_at" ] || return 0
   guest_words=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$G/old/$f_index" part=to "$G/new/$f_index" part=now "$T/guests/${f_path##*/}") || return 1
@@ -242,11 +242,11 @@ check_applied() {
 # And when it is taken back: what somebody else has set since stays.
 restore_guest() {
   [ "$f_op" = put ] && [ -f "$G/old/$f_index" ] || return 0
-  set_guest "$G/new/$f_index" "$G/old/$f_index" back
+  apply_guest_changes "$G/new/$f_index" "$G/old/$f_index" back
 }
 
 # Prints how many guests the plan is about: each takes a second or more.
-planned_guests() {
+count_planned_guests() {
   find_plan
   grep -c "^file${TAB}[0-9]*${TAB}put${TAB}/etc/pve/nodes/[^/]*/[lq][^/]*/[0-9]*\.conf${TAB}" "$plan_file"
 }

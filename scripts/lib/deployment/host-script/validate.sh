@@ -3,8 +3,8 @@
 # $1 generation, $2 seconds for each. Input as for probe. The checkers see the staged files at their real paths, in a mount namespace of their own;
 # where mounts are denied they get a copy, and the answer says so.
 verb_validate() {
-  choose "$1"
-  scratch
+  select_generation "$1"
+  ensure_temp_dir
   cat >"$T/input"
   if unshare -m /bin/sh "$G/host.sh" inside "$1" "$2" "$T" </dev/null >"$T/answer" 2>/dev/null && [ -e "$T/mounted" ]; then
     record checked real
@@ -17,7 +17,7 @@ verb_validate() {
 
 # In the namespace. What is mounted here nobody else sees, and it ends with this process.
 verb_inside() {
-  choose "$1"
+  select_generation "$1"
   inside_seconds=$2
   outer=$3
   T=$3
@@ -28,15 +28,15 @@ verb_inside() {
   if [ -d "$R/etc/pve/." ] && [ ! -L "$R/etc/pve" ]; then mount --rbind "$T/over/pve" "$R/etc/pve" || exit 5; fi
   read_plan
   for line in $plan; do
-    file_line "$line" || continue
-    show_staged || exit 5
+    parse_file_line "$line" || continue
+    overlay_staged_file || exit 5
   done
   : >"$outer/mounted"
   verb_probe "$inside_seconds" <"$outer/input"
 }
 
 # One staged file at its real path: by the overlay below /etc, by a bind elsewhere.
-show_staged() {
+overlay_staged_file() {
   case $f_op:$f_store:$f_path in
   keep:* | copy:*) return 0 ;;
   remove:disk:/etc/*) rm -f "$f_live" ;;
@@ -50,32 +50,32 @@ show_staged() {
 
 # Without mounts: arguments that name a staged file, or a folder of one, are given a copy instead.
 verb_copied() {
-  choose "$1"
+  select_generation "$1"
   copied_seconds=$2
   T=$3
   rm -rf "$G/copy"
   # Once, and not by every subshell.
   read_plan
   unset IFS
-  while IFS= read -r line; do with_fields "$line" with_copies; done <"$T/input" >"$T/changed"
+  while IFS= read -r line; do with_fields "$line" rewrite_command_paths; done <"$T/input" >"$T/changed"
   verb_probe "$copied_seconds" <"$T/changed"
   rm -rf "$G/copy"
 }
 
 # $1 run, then a command: the same line, about the copies.
-with_copies() {
+rewrite_command_paths() {
   changed=$1
   shift
-  for argument; do changed=$changed$TAB$(copy_of "$argument"); done
+  for argument; do changed=$changed$TAB$(print_staged_copy_path "$argument"); done
   printf '%s\n' "$changed"
 }
 
 # $1 argument; prints it, or the path of its copy as the host sees it.
-copy_of() {
+print_staged_copy_path() {
   copy_argument=$1 copy_result=$1
   read_plan
   for plan_line in $plan; do
-    file_line "$plan_line" || continue
+    parse_file_line "$plan_line" || continue
     case $f_path in
     "$copy_argument") ;;
     "$copy_argument"/*)

@@ -2,7 +2,7 @@
 
 # Sets lay_temporary, and back_temporary for what a revert lays; was_temporary and off_temporary for what the one and the other take the place of. The
 # names start with a dot and end in "~": no daemon reads such a file.
-name_beside() {
+set_temp_paths() {
   lay_temporary=${f_live%/*}/.quorate-${G##*/}-$f_index~
   back_temporary=${lay_temporary%?}-back~
   was_temporary=${lay_temporary%?}-was~
@@ -10,7 +10,7 @@ name_beside() {
 }
 
 # $1 mode, $2 owner, $3 file, $4 where its copy comes. Only root can give files away.
-copy_with() {
+copy_with_access() {
   copy_mode=$1 copy_owner=$2
   shift 2
   [ "$AM_ROOT" = no ] || set -- -o "${copy_owner%:*}" -g "${copy_owner#*:}" "$@"
@@ -19,7 +19,7 @@ copy_with() {
 
 # Under the lock, so that a revert sees the journal's line or the step sees the revert. The line has to last before anything is in place: whoever puts it
 # there sees to that.
-begin_file() {
+journal_file_begin() {
   [ "$f_store" = disk ] || lock
   [ -e "$G/armed" ] || refuse overtaken 'the step was taken back meanwhile'
   printf '%s\n' "file $f_index begin" >>"$G/journal" || return 1
@@ -28,16 +28,16 @@ begin_file() {
 
 # $1 source, $2 mode, $3 owner: becomes $f_live by one rename, with a fresh modification time. $4 what was seen there, where a person may be writing: if it
 # is something else by now, it is kept for good.
-lay() {
-  make_folder "${f_live%/*}" || return 1
+replace_file() {
+  create_folder "${f_live%/*}" || return 1
   if [ "$f_store" = pmxcfs ]; then
-    under_shared_lock "$f_path" lay_shared "$1" "$f_live"
+    with_cfs_lock "$f_path" replace_pmxcfs_file "$1" "$f_live"
     return
   fi
-  name_beside
-  copy_with "$2" "$3" "$1" "$back_temporary" && sync "$back_temporary" && not_overtaken "$f_live" || return 1
+  set_temp_paths
+  copy_with_access "$2" "$3" "$1" "$back_temporary" && sync "$back_temporary" && check_no_concurrent_write "$f_live" || return 1
   if [ -n "${4-}" ]; then
-    take_place "$back_temporary" "$f_live" "$off_temporary" && look_at_taken_off "$4"
+    swap_into_place "$back_temporary" "$f_live" "$off_temporary" && preserve_displaced_file "$4"
   else
     mv -fT "$back_temporary" "$f_live"
   fi && sync "${f_live%/*}"
@@ -47,8 +47,8 @@ lay_over=
 lay_after=
 
 # $1 path. Of a file that others write too, right before it is replaced: whether it is still the one that the new one was made of, lay_over.
-not_overtaken() {
-  [ -z "$lay_over" ] || holds "$1" "$lay_over" || {
+check_no_concurrent_write() {
+  [ -z "$lay_over" ] || has_hash "$1" "$lay_over" || {
     overtaken=yes
     printf 'somebody else wrote it at the same moment\n' >&2
     return 1
@@ -56,48 +56,48 @@ not_overtaken() {
 }
 
 # $1 source, $2 where: the same on pmxcfs, which decides mode and owner, and refuses any other.
-lay_shared() {
-  temporary_shared "$2"
-  pmxcfs_there && { [ -z "$lay_after" ] || sync "$lay_after"; } && tee "$lay_temporary" <"$1" >/dev/null && not_overtaken "$2" && mv -fT "$lay_temporary" "$2" && cmp -s "$1" "$2"
+replace_pmxcfs_file() {
+  set_pmxcfs_temp_path "$2"
+  check_pmxcfs_mounted && { [ -z "$lay_after" ] || sync "$lay_after"; } && tee "$lay_temporary" <"$1" >/dev/null && check_no_concurrent_write "$2" && mv -fT "$lay_temporary" "$2" && cmp -s "$1" "$2"
 }
 
 # $1 path on pmxcfs: sets lay_temporary. Another host may write the same file at this moment.
-temporary_shared() {
-  boot_id
+set_pmxcfs_temp_path() {
+  read_boot_id
   lay_temporary=${1%/*}/.quorate-${G##*/}-$f_index-$boot_word~
 }
 
 # Folders that had to be made are written down, so that a revert leaves none behind.
-make_folder() {
+create_folder() {
   [ ! -d "$1" ] || return 0
-  make_folder "${1%/*}" || return 1
-  note "folder ${1#"$R"}" && (umask 022 && mkdir "$1") && sync "${1%/*}"
+  create_folder "${1%/*}" || return 1
+  append_journal "folder ${1#"$R"}" && (umask 022 && mkdir "$1") && sync "${1%/*}"
 }
 
 # $1 what was seen in f_live last. What a revert took the place of is that, or what the step had put there, or somebody has saved it since.
-look_at_taken_off() {
+preserve_displaced_file() {
   [ -e "$off_temporary" ] || return 0
-  content_of "$off_temporary" || return 1
+  hash_file "$off_temporary" || return 1
   case $content in
   "$1" | "$f_hash" | "$old_hash") ;;
-  *) keep_for_good "$off_temporary" "${G##*/}-$f_index-displaced" "$f_path" || return 1 ;;
+  *) archive_file "$off_temporary" "${G##*/}-$f_index-displaced" "$f_path" || return 1 ;;
   esac
   rm -f "$off_temporary"
 }
 
 # $1 index: what a person saved in the moment of the step, in was_temporary. A revert brings it back, and once the step is confirmed it is kept for good.
-keep_edit() {
-  cp -pT "$was_temporary" "$G/old/$1.edited.tmp" && in_its_place "$G/old/$1.edited"
+save_concurrent_edit() {
+  cp -pT "$was_temporary" "$G/old/$1.edited.tmp" && commit_temp_files "$G/old/$1.edited"
 }
 
 # $1 file, $2 name, $3 the path it stood at. Kept for good: nobody else has these bytes. Sets kept_as to the name, which is another one where other bytes
 # are kept under it already.
-keep_for_good() {
+archive_file() {
   kept_as=$2 kept_count=1
   while [ -e "$S/adopted/$kept_as" ]; do
     ! cmp -s "$1" "$S/adopted/$kept_as" || return 0
     kept_count=$((kept_count + 1))
     kept_as=$2-$kept_count
   done
-  mkdir -p "$S/adopted" && printf '%s\t%s\n' "$kept_as" "$3" >>"$S/adopted/list" && durable "$S/adopted/$kept_as" <"$1" && sync "$S/adopted/list" "$S"
+  mkdir -p "$S/adopted" && printf '%s\t%s\n' "$kept_as" "$3" >>"$S/adopted/list" && write_atomically "$S/adopted/$kept_as" <"$1" && sync "$S/adopted/list" "$S"
 }
