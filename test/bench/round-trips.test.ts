@@ -55,9 +55,9 @@ async function askedOf(lab: OpenSshLab, target: Rendering, token: string): Promi
     const remote = await connect(host, way)
     return {
       ...remote,
-      exec: (command, stdin, ms) => {
-        note(/\nmain '([a-z-]+)/.exec(stdin)?.[1] ?? command)
-        return remote.exec(command, stdin, ms)
+      exec: (command, stdin, ms, parts) => {
+        note(/^main '([a-z-]+)/.exec(stdin)?.[1] ?? command)
+        return remote.exec(command, stdin, ms, parts)
       },
       put: (files, ms) => {
         note('put')

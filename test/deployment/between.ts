@@ -29,7 +29,8 @@ export function between(connect: Connect, act: Between): Connect {
     const remote = await connect(host, way)
     return {
       ...remote,
-      exec: (command, input, ms) => act(message(host, callIn(input)), () => remote.exec(command, input, ms), remote),
+      exec: (command, input, ms, parts) =>
+        act(message(host, callIn(input)), () => remote.exec(command, input, ms, parts), remote),
       put: (files, ms) => act(message(host, 'put'), () => remote.put(files, ms), remote),
     }
   }
@@ -38,8 +39,8 @@ export function between(connect: Connect, act: Between): Connect {
 /** For a test that cannot go on: it never does. */
 export const never = new Promise<never>(() => {})
 
-/** The first line of the call that follows the host side's script. */
+/** The first line of a call of the host script. */
 function callIn(input: string): string {
-  const call = input.slice(input.lastIndexOf("\nmain '") + "\nmain '".length)
+  const call = input.slice("main '".length)
   return call.slice(0, call.indexOf('\n'))
 }

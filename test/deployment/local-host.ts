@@ -85,7 +85,7 @@ export async function localHost(like?: LocalHost): Promise<LocalHost> {
 function remoteOf(root: string, bin: string): Remote {
   return {
     entry: { address: 'here', port: 22, user: 'root' },
-    exec: (command, stdin) =>
+    exec: (command, stdin, _ms, parts = []) =>
       new Promise((resolve, reject) => {
         // A group of its own, so that a tripwire can end it whole, and nothing else.
         const child = spawn('/bin/sh', ['-c', command], {
@@ -101,7 +101,7 @@ function remoteOf(root: string, bin: string): Remote {
         child.on('close', (exit) =>
           resolve({ exit, stdout: Buffer.concat(out).toString(), stderr: Buffer.concat(err).toString() }),
         )
-        child.stdin.end(stdin)
+        child.stdin.end(parts.map(({ text }) => text).join('') + stdin)
       }),
     put(files) {
       for (const { path, content } of files) writeFileSync(path, content, { flag: 'wx', mode: 0o600 })

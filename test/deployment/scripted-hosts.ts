@@ -35,7 +35,7 @@ export const answering = ({ exit = 0, stdout = '', stderr = '' }: Partial<Answer
 export function scriptedHosts(script: Script, hosts: readonly string[] = ['n1', 'n2', 'n3']) {
   const verbs: string[] = []
   const answer = (host: string, stdin: string) => {
-    const lines = stdin.slice(stdin.lastIndexOf("\nmain '") + "\nmain '".length).split('\n')
+    const lines = stdin.slice("main '".length).split('\n')
     const [verb = '', ...words] = lines[0]?.split(' ') ?? []
     const input = lines.slice(1, -2).map((line) => line.split('\t'))
     // Code that has lost its way out of a loop would never yield to a timeout.

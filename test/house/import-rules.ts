@@ -18,8 +18,8 @@ const stages = [
 
 /** The rooms of the deployment, likewise. What all of them use stands directly in its folder, beside the verbs. */
 const deploymentRooms = [
-  'host-script',
   'ssh',
+  'host-script',
   'host',
   'secrets',
   'state',

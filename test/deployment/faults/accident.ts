@@ -153,7 +153,10 @@ function environmentOf(pid: string): string {
 function sturdy(connect: Connect): Connect {
   return async (host, way) => {
     const remote = await connect(host, way)
-    return { ...remote, exec: (command, input, ms) => remote.exec(`trap '' XFSZ; exec ${command}`, input, ms) }
+    return {
+      ...remote,
+      exec: (command, input, ms, parts) => remote.exec(`trap '' XFSZ; exec ${command}`, input, ms, parts),
+    }
   }
 }
 

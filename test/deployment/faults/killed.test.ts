@@ -37,7 +37,7 @@ function mortal(connect: Connect, at: number): { readonly connect: Connect; read
     const remote = await connect(host, way)
     const dying: Remote = {
       ...remote,
-      exec: (command, stdin, ms) => guarded(() => remote.exec(command, stdin, ms)),
+      exec: (command, stdin, ms, parts) => guarded(() => remote.exec(command, stdin, ms, parts)),
       put: (files, ms) => guarded(() => remote.put(files, ms)),
     }
     return dying

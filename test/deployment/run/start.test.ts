@@ -18,9 +18,9 @@ function spied(connect: Connect, before: (call: string) => Promise<void>): Conne
     const remote = await connect(host, way)
     return {
       ...remote,
-      exec: async (command, input, ms) => {
-        await before(input.slice(input.lastIndexOf('\nmain ') + 1))
-        return remote.exec(command, input, ms)
+      exec: async (command, input, ms, parts) => {
+        await before(input)
+        return remote.exec(command, input, ms, parts)
       },
       put: (files, ms) => remote.put(files, ms),
       close: () => remote.close(),

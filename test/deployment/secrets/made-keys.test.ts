@@ -42,8 +42,8 @@ function overheard(connect: Connect, heard: string[]): Connect {
     const remote = await connect(host, way)
     return {
       ...remote,
-      async exec(command, stdin, ms) {
-        const ran = await remote.exec(command, stdin, ms)
+      async exec(command, stdin, ms, parts) {
+        const ran = await remote.exec(command, stdin, ms, parts)
         heard.push(command, stdin, ran.stdout, ran.stderr)
         return ran
       },

@@ -22,12 +22,21 @@ function local(command: string): Promise<Running> {
   return Promise.resolve(Object.assign(channel, { stderr: child.stderr }))
 }
 
-function once() {
-  const texts = ['name=host\nsay() { printf "%s\\n" "$1"; }\n']
-  return () => texts.pop() ?? ''
+const say = { name: 'say', text: 'name=host\nsay() { printf "%s\\n" "$1"; }\n' }
+
+function shells() {
+  const run = keptShells(local, 1000)
+  return (command: string, text: string) => run(command, text, [say])
 }
 
-const shells = () => keptShells(local, once, 1000)
+test('a shell gets each part once, before the first call that needs it, and a new shell gets it again', async () => {
+  const run = keptShells(local, 1000)
+  const part = (name: string) => ({ name, text: `got="$got ${name}"\n` })
+  const got = async (...names: readonly string[]) => (await run('sh -s', 'echo $got\n', names.map(part))).stdout
+  assert.equal([await got('a'), await got('a', 'b'), await got('b')], ['a\n', 'a b\n', 'a b\n'])
+  await run('sh -s', 'kill -9 $$\n', [])
+  assert.is(await got('b'), 'b\n')
+})
 
 test('one shell carries out call after call, and nothing of one is left for the next', async () => {
   const tell = shells()

@@ -80,7 +80,7 @@ test('the way in for files is begun when a generation is opened, and not before'
     Promise.resolve({
       entry: { address: '192.0.2.1', port: 22, user: 'root' },
       exec: (_, text) => {
-        begun.push(/\nmain '([a-z]+)/.exec(text)?.[1] ?? '')
+        begun.push(/^main '([a-z]+)/.exec(text)?.[1] ?? '')
         return Promise.resolve({ exit: 0, stdout: 'end\n', stderr: '' })
       },
       put: () => Promise.resolve(),

@@ -103,9 +103,9 @@ test('the last confirmation gets lost: who had let go already has what was put b
     const remote = await bench.connect(host, way)
     return {
       ...remote,
-      exec: (command, stdin, ms) => {
-        const isLast = !lost && host === 'pve1' && stdin.includes("\nmain 'confirm ")
-        if (!isLast) return remote.exec(command, stdin, ms)
+      exec: (command, stdin, ms, parts) => {
+        const isLast = !lost && host === 'pve1' && stdin.startsWith("main 'confirm ")
+        if (!isLast) return remote.exec(command, stdin, ms, parts)
         lost = true
         return Promise.reject(new FailureError({ what: 'lost', where: host, now: '-', next: '-' }, 4))
       },
@@ -236,7 +236,7 @@ async function abandoned(bench: Bench, target: Rendering, at: Phase, then = () =
     const remote = await alive(() => bench.connect(host, way))
     return {
       ...remote,
-      exec: (command, stdin, ms) => alive(() => remote.exec(command, stdin, ms)),
+      exec: (command, stdin, ms, parts) => alive(() => remote.exec(command, stdin, ms, parts)),
       put: (files, ms) => alive(() => remote.put(files, ms)),
     }
   }

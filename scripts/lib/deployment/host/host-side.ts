@@ -1,7 +1,7 @@
-/** Calls of the host side: one exec of the shell, fed with host.sh, the call and its input; nothing of it is in a process's arguments. */
+/** Calls of the host side: a shell reads the verb's parts of the script, the call and its input. None of that appears in a process's arguments. */
 import { FailureError } from '../../failure.ts'
 import { clipped } from './clip.ts'
-import { hostScript } from '../host-script/host-script.ts'
+import { partsForVerb } from '../host-script/host-script.ts'
 import type { Remote } from '../ssh/remote.ts'
 import { rootShell } from '../ssh/root-shell.ts'
 
@@ -30,7 +30,7 @@ export async function callHost(
   input: readonly Fields[],
   ms: number,
 ): Promise<HostAnswer> {
-  const ran = await remote.exec(rootShell(remote.entry), `${hostScript}\n${callText(verb, args, input)}`, ms)
+  const ran = await remote.exec(rootShell(remote.entry), callText(verb, args, input), ms, partsForVerb(verb))
   const lines = ran.stdout.split('\n').filter((line) => line !== '')
   if (lines.at(-1) !== 'end') {
     throw new FailureError(

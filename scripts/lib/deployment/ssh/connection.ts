@@ -4,8 +4,6 @@ import type { Client, ClientChannel } from 'ssh2'
 import type { Entry } from '../../bundle/entry.ts'
 import type { Connection } from './connector.ts'
 import { keptShells } from './kept-shells.ts'
-import { asNeeded } from '../host-script/as-needed.ts'
-import { hostScript } from '../host-script/host-script.ts'
 import { FailureError } from '../../failure.ts'
 import { notReached, plain } from './unreached.ts'
 import type { Ran } from './remote.ts'
@@ -30,7 +28,7 @@ export function connection(
   let uploads: Promise<Uploads> | null = null
   const uploading = () => (uploads ??= openUploads())
   const begin = (command: string) => settled<ClientChannel>((done) => ssh.exec(command, done))
-  const tell = keptShells(begin, asNeeded, mostOutput)
+  const runInShell = keptShells(begin, mostOutput)
   const closing: (() => void)[] = []
   /** The library never answers a call that the connection's end cut off, so each has a deadline and a race of its own. */
   const call = async <T>(doing: string, ms: number, start: () => Promise<T>): Promise<T> => {
@@ -43,10 +41,10 @@ export function connection(
   }
   return {
     entry,
-    exec: (command, stdin, ms) =>
+    exec: (command, stdin, ms, parts) =>
       limit(() =>
         call('the command was cut off', ms, async () =>
-          isHostCall(stdin) ? tell(command, stdin.slice(hostScript.length + 1)) : run(await begin(command), stdin),
+          parts === undefined ? run(await begin(command), stdin) : runInShell(command, stdin, parts),
         ),
       ),
     put: async (files, ms) => {
@@ -98,10 +96,4 @@ export function within<T>(promise: Promise<T>, ms: number, late: () => Error): P
     timer = setTimeout(() => reject(late()), ms)
   })
   return Promise.race([promise, deadline]).finally(() => clearTimeout(timer))
-}
-
-/** startsWith compares character by character, which takes a millisecond of every call. */
-function isHostCall(stdin: string): boolean {
-  const head = stdin.slice(0, hostScript.length)
-  return head === hostScript
 }

@@ -1,39 +1,35 @@
 /** Shells on a host that go on: what they are told once need not be sent again, and a call takes one round trip where a new shell takes three. */
 import type { Duplex, Readable } from 'node:stream'
-import type { Ran } from './remote.ts'
+import type { Ran, ScriptPart } from './remote.ts'
 
 /** A command that runs on a host: its standard input and output, and what it complains of. */
 export interface Running extends Duplex {
   readonly stderr: Readable
 }
 
-/** Runs a text in one of the shells that `command` begins, as a shell of its own would. */
-type Tell = (command: string, text: string) => Promise<Ran>
+/** Runs `text` in a shell that `command` has started, after sending the `parts` that this shell has not read yet. */
+type RunInShell = (command: string, text: string, parts: readonly ScriptPart[]) => Promise<Ran>
 
-/** Of one shell: what it has to read before a text, and keeps for later ones. */
-type Before = (text: string) => string
-
-/** `beforeOf`: is called for each new shell; `most`: bytes that an answer may have. */
-export function keptShells(open: (command: string) => Promise<Running>, beforeOf: () => Before, most: number): Tell {
+/** `most`: the maximum size of an answer, in bytes. */
+export function keptShells(open: (command: string) => Promise<Running>, most: number): RunInShell {
   const waiting = new Map<string, Shell[]>()
-  return async (command, text) => {
+  return async (command, text, parts) => {
     const idle = waiting.get(command) ?? []
     waiting.set(command, idle)
     let known = idle.pop()
     // One that somebody ended meanwhile would never answer.
     while (known?.isOver() === true) known = idle.pop()
-    const shell = known ?? shellOn(await open(command), beforeOf(), most)
-    const ran = await shell.tell(text, shell.before(text))
+    const shell = known ?? shellOn(await open(command), most)
+    const ran = await shell.tell(text, parts)
     // Its last complaints may come behind its last word; behind the answer to one more question they are all there.
-    if (ran.exit !== 0 && !shell.isOver()) await shell.tell(':\n', '')
+    if (ran.exit !== 0 && !shell.isOver()) await shell.tell(':\n', [])
     if (!shell.isOver()) idle.push(shell)
     return { ...ran, stderr: shell.complaints() }
   }
 }
 
 interface Shell {
-  readonly before: Before
-  tell(text: string, first: string): Promise<Omit<Ran, 'stderr'>>
+  tell(text: string, parts: readonly ScriptPart[]): Promise<Omit<Ran, 'stderr'>>
   /** What it has complained of since it was asked for that before. */
   complaints(): string
   isOver(): boolean
@@ -42,7 +38,8 @@ interface Shell {
 /** Around the exit code, behind all that a call prints: no variable of a shell can hold it. */
 const mark = 0
 
-function shellOn(channel: Running, before: Before, most: number): Shell {
+function shellOn(channel: Running, most: number): Shell {
+  const sentParts = new Set<string>()
   let output: Buffer[] = []
   let errors: Buffer[] = []
   let size = 0
@@ -74,14 +71,16 @@ function shellOn(channel: Running, before: Before, most: number): Shell {
     answer?.resolve({ exit, stdout: said().toString() })
   })
   return {
-    before,
-    tell: (text, first) =>
+    tell: (text, parts) =>
       new Promise((resolve, reject) => {
         output = []
         size = 0
         answer = { resolve, reject }
+        const missing = parts.filter(({ name }) => !sentParts.has(name))
+        for (const { name } of missing) sentParts.add(name)
+        const definitions = missing.map((part) => part.text).join('')
         // In a shell within the shell: whatever it sets, or ends, is gone with it.
-        channel.write(`${first}(\n${text}) </dev/null\nprintf '\\0%s\\0' "$?"\n`)
+        channel.write(`${definitions}(\n${text}) </dev/null\nprintf '\\0%s\\0' "$?"\n`)
       }),
     complaints() {
       const all = Buffer.concat(errors).toString()

@@ -11,10 +11,10 @@ export interface Remote {
   /** By which it was reached. */
   readonly entry: Entry
   /**
-   * Runs a command with standard input. Never waits longer than `ms`; rejects when the connection is lost. A shell that has read the host side's script
-   * is told the next call, too.
+   * Runs a command with standard input. Never waits longer than `ms`; rejects when the connection is lost.
+   * With `parts`, the command must start a shell, which reads them before `stdin`. That shell is reused for later calls, and gets each part only once.
    */
-  exec(command: string, stdin: string, ms: number): Promise<Ran>
+  exec(command: string, stdin: string, ms: number, parts?: readonly ScriptPart[]): Promise<Ran>
   /** Writes files that did not exist, mode 0600; the folder has to be there. */
   put(files: readonly Upload[], ms: number): Promise<void>
   /** Begins what the first `put` would begin with. */
@@ -22,6 +22,13 @@ export interface Remote {
   /** The public keys that may have let us in, in base64, as a line of authorized_keys holds them. */
   keys(): Promise<readonly string[]>
   close(): void
+}
+
+/** Shell text that defines functions and variables. Parts with the same name must have the same text. */
+export interface ScriptPart {
+  readonly name: string
+  /** Ends with a newline. */
+  readonly text: string
 }
 
 export interface Ran {

@@ -1,0 +1,139 @@
+/** The parts of the host script, one for each .sh file. test/deployment/host-script/parts.test.ts checks this table against the shell code. */
+import activate from './activate.sh'
+import base from './base.sh'
+import bootGuard from './boot-guard.sh'
+import cluster from './cluster.sh'
+import clusterConfig from './cluster-config.sh'
+import clusterLeave from './cluster-leave.sh'
+import clusterReplaceNode from './cluster-replace-node.sh'
+import clusterSettings from './cluster-settings.sh'
+import clusterSshKeys from './cluster-ssh-keys.sh'
+import clusterStatus from './cluster-status.sh'
+import confirm from './confirm.sh'
+import containerMtu from './container-mtu.sh'
+import createGuest from './create-guest.sh'
+import fileStatus from './file-status.sh'
+import generations from './generations.sh'
+import guestConfig from './guest-config.sh'
+import guestStatus from './guest-status.sh'
+import haStatus from './ha-status.sh'
+import highAvailability from './high-availability.sh'
+import inspect from './inspect.sh'
+import inspectFiles from './inspect-files.sh'
+import journal from './journal.sh'
+import keys from './keys.sh'
+import lease from './lease.sh'
+import lockstep from './lockstep.sh'
+import main from './main.sh'
+import managedFiles from './managed-files.sh'
+import packageStatus from './package-status.sh'
+import packages from './packages.sh'
+import plan from './plan.sh'
+import pmxcfsLocks from './pmxcfs-locks.sh'
+import probe from './probe.sh'
+import quorumDevice from './quorum-device.sh'
+import record from './record.sh'
+import release from './release.sh'
+import replication from './replication.sh'
+import repository from './repository.sh'
+import restartGuest from './restart-guest.sh'
+import rollback from './rollback.sh'
+import rollbackAtBoot from './rollback-at-boot.sh'
+import rollbackFiles from './rollback-files.sh'
+import rollbackLocalCopies from './rollback-local-copies.sh'
+import rollbackTimer from './rollback-timer.sh'
+import rollbackUnits from './rollback-units.sh'
+import serials from './serials.sh'
+import showFiles from './show-files.sh'
+import stage from './stage.sh'
+import stateDifferences from './state-differences.sh'
+import stateRestore from './state-restore.sh'
+import stateSnapshot from './state-snapshot.sh'
+import swapFiles from './swap-files.sh'
+import task from './task.sh'
+import traffic from './traffic.sh'
+import unitState from './unit-state.sh'
+import updateGuest from './update-guest.sh'
+import validate from './validate.sh'
+import writeFiles from './write-files.sh'
+
+interface PartDeclaration {
+  readonly file: { readonly text: string }
+  /** The verbs that this part implements, as `dispatch` in main.sh spells them. */
+  readonly verbs?: readonly string[]
+  /** The parts whose functions or variables it uses, except those in `alwaysSent`. */
+  readonly requires?: readonly string[]
+}
+
+export const alwaysSent = ['base', 'journal', 'main']
+
+/** In the order in which a shell reads them. That order only matters to top-level assignments that use another part's variable. */
+// prettier-ignore
+export const partDeclarations: Readonly<Record<string, PartDeclaration>> = {
+  // Always sent, like main.
+  base: { file: base },
+  journal: { file: journal },
+  // Shared by many verbs.
+  'managed-files': { file: managedFiles },
+  'file-status': { file: fileStatus },
+  serials: { file: serials },
+  generations: { file: generations, requires: ['lease'] },
+  lease: { file: lease, verbs: ['fence', 'lease'], requires: ['generations', 'managed-files'] },
+  'guest-config': { file: guestConfig },
+  plan: { file: plan, requires: ['guest-config'] },
+  'pmxcfs-locks': { file: pmxcfsLocks, requires: ['generations'] },
+  task: { file: task, verbs: ['ask', 'task', 'tasked'], requires: ['lease'] },
+  // Reading the state of a host.
+  'package-status': { file: packageStatus },
+  'guest-status': { file: guestStatus, requires: ['guest-config'] },
+  'ha-status': { file: haStatus, verbs: ['fencing'] },
+  'cluster-status': { file: clusterStatus },
+  'inspect-files': { file: inspectFiles, verbs: ['look'], requires: ['file-status', 'guest-config', 'guest-status', 'keys', 'managed-files', 'package-status', 'repository', 'serials'] },
+  inspect: { file: inspect, verbs: ['inspect'], requires: ['cluster-status', 'generations', 'guest-config', 'guest-status', 'ha-status', 'inspect-files', 'lease', 'managed-files', 'package-status', 'plan', 'task'] },
+  'show-files': { file: showFiles, verbs: ['show'], requires: ['file-status', 'generations', 'managed-files'] },
+  probe: { file: probe, verbs: ['probe'] },
+  traffic: { file: traffic, verbs: ['sockets', 'pvefirewall'], requires: ['guest-config'] },
+  'cluster-config': { file: clusterConfig, verbs: ['volumes', 'parse'] },
+  // A step.
+  stage: { file: stage, verbs: ['open', 'stage', 'discard'], requires: ['file-status', 'generations', 'guest-config', 'lease', 'plan', 'pmxcfs-locks', 'serials', 'task', 'unit-state'] },
+  validate: { file: validate, verbs: ['validate', 'inside', 'copied'], requires: ['generations', 'plan', 'probe'] },
+  'boot-guard': { file: bootGuard },
+  'rollback-timer': { file: rollbackTimer, verbs: ['arm'], requires: ['boot-guard', 'generations'] },
+  'unit-state': { file: unitState, requires: ['plan'] },
+  'state-snapshot': { file: stateSnapshot, requires: ['guest-config', 'plan', 'pmxcfs-locks'] },
+  'swap-files': { file: swapFiles, requires: ['file-status'] },
+  'write-files': { file: writeFiles, requires: ['file-status', 'pmxcfs-locks', 'swap-files'] },
+  activate: { file: activate, verbs: ['begin', 'activate'], requires: ['file-status', 'generations', 'guest-config', 'plan', 'pmxcfs-locks', 'restart-guest', 'state-restore', 'state-snapshot', 'swap-files', 'unit-state', 'update-guest', 'write-files'] },
+  confirm: { file: confirm, verbs: ['prepare', 'confirm', 'settle', 'prune'], requires: ['file-status', 'generations', 'lease', 'lockstep', 'managed-files', 'plan', 'rollback-timer', 'write-files'] },
+  lockstep: { file: lockstep, verbs: ['hold'], requires: ['generations', 'lease', 'plan', 'rollback-units'] },
+  record: { file: record, verbs: ['record', 'failed'], requires: ['confirm', 'generations', 'lease', 'plan'] },
+  // Rollback.
+  rollback: { file: rollback, verbs: ['revert', 'timer'], requires: ['generations', 'lease', 'lockstep', 'plan', 'rollback-at-boot', 'rollback-files', 'rollback-local-copies', 'rollback-timer', 'rollback-units', 'state-restore'] },
+  'rollback-files': { file: rollbackFiles, requires: ['file-status', 'guest-config', 'plan', 'pmxcfs-locks', 'serials', 'swap-files', 'update-guest', 'write-files'] },
+  'rollback-units': { file: rollbackUnits, requires: ['plan', 'restart-guest', 'unit-state'] },
+  'rollback-local-copies': { file: rollbackLocalCopies, requires: ['file-status', 'managed-files', 'plan', 'pmxcfs-locks', 'rollback-files', 'rollback-units', 'serials', 'write-files'] },
+  'rollback-at-boot': { file: rollbackAtBoot, verbs: ['early', 'guard'], requires: ['generations', 'ha-status', 'lockstep', 'plan', 'rollback', 'rollback-files', 'rollback-timer', 'rollback-units'] },
+  'state-differences': { file: stateDifferences },
+  'state-restore': { file: stateRestore, requires: ['plan', 'rollback-units', 'state-differences', 'state-snapshot'] },
+  // Guests.
+  'create-guest': { file: createGuest, verbs: ['make', 'making', 'made', 'seen', 'stop'], requires: ['container-mtu', 'guest-config', 'guest-status', 'lease', 'rollback-timer', 'update-guest'] },
+  'update-guest': { file: updateGuest, requires: ['container-mtu', 'guest-config', 'plan', 'pmxcfs-locks', 'replication', 'write-files'] },
+  'restart-guest': { file: restartGuest, requires: ['guest-config'] },
+  replication: { file: replication },
+  'container-mtu': { file: containerMtu, requires: ['guest-config'] },
+  // The cluster.
+  'high-availability': { file: highAvailability, verbs: ['note-ha', 'disarm-ha', 'arm-ha', 'drop-ha', 'forget-ha', 'timer-ha'], requires: ['boot-guard', 'ha-status', 'lease', 'rollback-timer'] },
+  cluster: { file: cluster, verbs: ['moving', 'cluster-*'], requires: ['boot-guard', 'cluster-leave', 'cluster-replace-node', 'cluster-settings', 'cluster-ssh-keys', 'cluster-status', 'lease', 'quorum-device', 'rollback-timer'] },
+  'cluster-ssh-keys': { file: clusterSshKeys, requires: ['pmxcfs-locks'] },
+  'cluster-settings': { file: clusterSettings, requires: ['lease', 'pmxcfs-locks'] },
+  'cluster-leave': { file: clusterLeave, requires: ['cluster-settings', 'cluster-status', 'lease'] },
+  'cluster-replace-node': { file: clusterReplaceNode, requires: ['cluster-ssh-keys', 'pmxcfs-locks'] },
+  'quorum-device': { file: quorumDevice },
+  // Other changes outside of steps.
+  keys: { file: keys, verbs: ['keys'], requires: ['file-status', 'lease'] },
+  packages: { file: packages, verbs: ['packages', 'installing', 'installer', 'holding', 'held'], requires: ['lease', 'package-status'] },
+  repository: { file: repository, verbs: ['repository'], requires: ['lease'] },
+  release: { file: release, verbs: ['release'], requires: ['boot-guard', 'ha-status', 'lease', 'stage'] },
+  // Last, because it runs the verb if the script is called as a file.
+  main: { file: main },
+}
