@@ -8,12 +8,13 @@ import { labSources, type LabQuestion } from '../../scripts/lib/bench/lab-source
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { define } from '../../scripts/lib/definition/definition.ts'
 import { lookAt } from '../../scripts/lib/deployment/state/inspect.ts'
-import { stage, type StagedFile } from '../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type StagedFile } from '../../scripts/lib/deployment/host/client/stage.ts'
 import { localHost, manifest } from '../deployment/local-host.ts'
 import { apart } from './apart.ts'
 import type { Counts } from './counted-previews.ts'
 import { changes, few, many, preview, registry } from './previews.ts'
 import { someOf } from '../tools/cases.ts'
+import { rawWrite } from '../deployment/raw-calls.ts'
 
 /** What twice as many may cost. 2 is linear, 4 is every pair. */
 const most = 2.3
@@ -91,7 +92,7 @@ async function stepTimes(files: number): Promise<Map<string, number>> {
     return { ...place, path, expect, hash: sha(text), renderHash: sha(text), source: Buffer.from(text) }
   }
   const told = { host: 'host', acts: [], copied: [], record: { manifest, deployed: '{}\n' } }
-  const call = (verb: string, ...args: string[]) => host.session.write('host', verb, args, [], 600_000)
+  const call = (verb: string, ...args: string[]) => rawWrite(host.session, 'host', verb, args, [], 600_000)
   for (const [generation, last] of [
     ['g1', 'confirm'],
     ['g2', 'revert'],

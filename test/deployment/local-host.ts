@@ -8,6 +8,7 @@ import type { Remote } from '../../scripts/lib/deployment/ssh/remote.ts'
 import { openSession, type Session } from '../../scripts/lib/deployment/host/session.ts'
 import { wallClock } from '../../scripts/lib/deployment/wall-clock.ts'
 import { memoryFolder } from '../memory-folder.ts'
+import { rawQuery, rawWrite } from './raw-calls.ts'
 
 export interface LocalHost {
   readonly root: string
@@ -53,7 +54,7 @@ export async function localHost(like?: LocalHost): Promise<LocalHost> {
   )
   session.setFence(1)
   if (like === undefined) {
-    const raised = await session.ask('host', 'fence', [], [['raise', '1', 'token']], 10_000)
+    const raised = await rawQuery(session, 'host', 'fence', [], [['raise', '1', 'token']], 10_000)
     if (raised.refused !== null) throw new Error(raised.refused.text)
   }
   const at = (path: string) => join(root, path)
@@ -136,7 +137,7 @@ export const sha = (content: string) => createHash('sha256').update(content).dig
 
 /** A verb that writes, with the fence. */
 export const call = (host: LocalHost, verb: string, ...args: string[]) =>
-  host.session.write('host', verb, args, [], 60_000)
+  rawWrite(host.session, 'host', verb, args, [], 60_000)
 
 /** From now on `before` is done, in Perl, right before two files are swapped; $place is the one that is replaced. */
 export function beforeSwap(host: LocalHost, before: string): void {

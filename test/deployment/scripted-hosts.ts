@@ -4,6 +4,7 @@ import type { Answered } from '../../scripts/lib/deployment/host/probe-fault.ts'
 import { openSession } from '../../scripts/lib/deployment/host/session.ts'
 import type { Connect } from '../../scripts/lib/deployment/ssh/remote.ts'
 import { hastyClock } from './labs/stand-in-cluster.ts'
+import { completeReply } from './raw-calls.ts'
 
 export interface Call {
   readonly host: string
@@ -11,7 +12,7 @@ export interface Call {
   readonly input: readonly Fields[]
 }
 
-/** The records of the answer, by verb. Every other verb succeeds without records. */
+/** The records of the answer, by verb. Records that a successful reply needs are added. */
 export type Script = Readonly<Record<string, readonly Fields[] | ((call: Call) => readonly Fields[])>>
 
 export const base64 = (text: string) => Buffer.from(text).toString('base64')
@@ -42,7 +43,7 @@ export function scriptedHosts(script: Script, hosts: readonly string[] = ['n1', 
     if (verbs.push(verb) > 5000) throw new Error(`the calls of "${verb}" do not end`)
     const scripted = script[verb] ?? { probe: probing({}), ask: answering({}) }[verb] ?? []
     const records = typeof scripted === 'function' ? scripted({ host, words, input }) : scripted
-    return [...records, ['end']].map((record) => `${record.join('\t')}\n`).join('')
+    return [...completeReply(verb, records), ['end']].map((record) => `${record.join('\t')}\n`).join('')
   }
   const connect: Connect = (host) =>
     Promise.resolve({

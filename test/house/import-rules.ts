@@ -36,6 +36,8 @@ const deploymentRooms = [
   'relocation',
 ]
 
+const hostClient = 'scripts/lib/deployment/host/'
+
 /** Each outside system is imported in one place. */
 const outside: Readonly<Record<string, readonly RegExp[]>> = {
   '@actions/core': [/^scripts\/lib\/review\/github\/github\.ts$/],
@@ -90,6 +92,8 @@ function outsideProblem(from: string, target: string): string | null {
 
 function insideProblem(from: string, to: string, isDynamic: boolean): string | null {
   if (from.startsWith('renderers/')) return rendererProblem(from, to)
+  if (to.startsWith(`${hostClient}protocol/`) && from.startsWith('scripts/') && !from.startsWith(hostClient))
+    return 'raw calls are private to the host client'
   if (!from.startsWith('scripts/lib/')) return null
   if (to.startsWith('scripts/lib/')) return stageProblem(roomOf(from), roomOf(to)) ?? deploymentProblem(from, to)
   if (openToLib.includes(to)) return null

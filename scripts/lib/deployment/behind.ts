@@ -1,7 +1,7 @@
 /** Hosts that lack what was deployed, because they were reinstalled, restored from a backup or left out. Their own records show no drift. */
 import { compare } from '../bundle/compare.ts'
 import type { Bundle, Rendering } from '../bundle/rendering.ts'
-import type { Facts } from './state/inspect.ts'
+import type { Facts } from './state/facts.ts'
 
 export interface History {
   /** The commit that all hosts were last brought to, as far as this clone knows. */

@@ -4,13 +4,15 @@ import { newerOf } from './run/refusals/refuse-newer.ts'
 import type { Rendering } from '../bundle/rendering.ts'
 import { FailureError, type Failure, type Exit } from '../failure.ts'
 import { allOf } from './all-of.ts'
-import type { Facts } from './state/inspect.ts'
-import { dropLease, raiseFence, renewLease, takeLease, type Holder } from './run/lease/lease.ts'
+import type { Facts } from './state/facts.ts'
+import { dropLease, raiseFence, renewLease, takeLease } from './run/lease/lease.ts'
+import type { Holder } from './host/client/lease.ts'
 import { pending } from './run/after-failure/finish-killed-run.ts'
 import type { Connect } from './ssh/remote.ts'
-import { openSession, refusal, type Session } from './host/session.ts'
+import { openSession, type Session } from './host/session.ts'
 import { survey } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
+import { previewRelease, releaseHost } from './host/client/host-state.ts'
 
 export interface ReleaseRequest extends Pick<Ownership, 'isInHistory'> {
   readonly rendering: Rendering
@@ -105,7 +107,7 @@ async function release(session: Session, request: ReleaseRequest, { nodes, bare,
       await raiseFence(session, host, lease.fence, holder)
       const before = ends.get(host)
       if (before !== undefined) ends.set(host, { ...before, outcome: 'unknown' })
-      await session.write(host, 'release', ['apply'], [], 60_000)
+      await releaseHost(session, host)
       if (before !== undefined) ends.set(host, { ...before, outcome: 'released' })
       // Whoever asks it for the lease again makes its folder anew.
       leased = leased.filter((node) => node !== host)
@@ -120,13 +122,9 @@ async function release(session: Session, request: ReleaseRequest, { nodes, bare,
 }
 
 async function look(session: Session, host: string, facts: ReadonlyMap<string, Facts>): Promise<LetGo> {
-  const { records, refused } = await session.ask(host, 'release', ['look'], [], 30_000)
-  if (refused !== null) throw refusal(host, 'say what it keeps', refused)
-  const kept = records
-    .filter(([kind]) => kind === 'kept')
-    .map(([, path = '', was = '-']) => ({ path, was: was === '-' ? null : was }))
+  const { hasState, kept } = await previewRelease(session, host)
   const files = (facts.get(host)?.managed ?? []).map(({ path }) => path)
-  return { outcome: records.some(([kind]) => kind === 'state') ? 'held' : 'nothing', files, kept }
+  return { outcome: hasState ? 'held' : 'nothing', files, kept }
 }
 
 function nodesIn({ hosts }: Rendering): readonly string[] {

@@ -1,7 +1,8 @@
 /** A server that is gone for good is taken out of its cluster, so that a new one can join under its name. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import { refusedRun, FailureError } from '../failure.ts'
-import { inspect, type Facts } from './state/inspect.ts'
+import { inspect } from './state/inspect.ts'
+import type { Facts } from './state/facts.ts'
 import { noExceptions, type DeployRequest } from './request.ts'
 import type { Session } from './host/session.ts'
 import { otherKeysOf } from './step/files/made-keys.ts'
@@ -15,6 +16,8 @@ import { leftBy, rescue, type Left } from './cluster/rescue.ts'
 import { refuseRunning } from './cluster/still-runs.ts'
 import { vacancyOf, type Vacancy } from './cluster/vacancy.ts'
 import { untilVoting } from './cluster/until-voting.ts'
+import { exportQdeviceCertificates, importQdeviceCertificates } from './host/client/proxmox-cluster.ts'
+import { queryHostStatus } from './host/client/inspection.ts'
 
 type Means = 'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
 
@@ -93,9 +96,8 @@ function runFor(request: ReplaceRequest, without: readonly string[]): Run {
 
 /** With them the quorum device stays in the cluster, and the others keep their quorum while the new server joins. */
 async function copyDeviceCertificates(session: Session, { node, living }: Vacancy): Promise<void> {
-  const { records } = await session.write(living[0] ?? '', 'cluster-certificates', [], [], 30_000)
-  const archive = records.find(([kind]) => kind === 'certificates')
-  if (archive !== undefined) await session.write(node, 'cluster-certify', [], [archive], 30_000)
+  const archive = await exportQdeviceCertificates(session, living[0] ?? '')
+  if (archive !== null) await importQdeviceCertificates(session, node, archive)
 }
 
 async function forget(run: Run, { node, living }: Vacancy): Promise<void> {
@@ -132,8 +134,8 @@ async function look(
 
 /** What is in /etc/pve/replaced. */
 async function asideOn(session: Session, host: string): Promise<readonly string[]> {
-  const { records } = await session.ask(host, 'inspect', [], [], 30_000)
-  return records.filter(([kind]) => kind === 'replaced').map(([, path = '']) => path)
+  const { replaced } = await queryHostStatus(session, host, {})
+  return replaced.map(({ path }) => path)
 }
 
 /** Guests of the lab that were on the node, and do not answer. */

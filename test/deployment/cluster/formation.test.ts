@@ -6,7 +6,7 @@ import type { Renderer } from '../../../renderers/renderer.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import { formationOf, refuseHalf } from '../../../scripts/lib/deployment/cluster/formation.ts'
 import type { PveFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
-import type { Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { newLab } from '../labs/new-lab.ts'
 

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert'
 import { forgetDead } from '../../../scripts/lib/deployment/cluster/leave.ts'
 import { localHost, type LocalHost } from '../local-host.ts'
 import { closing } from '../../tools/closing.ts'
+import { rawWrite } from '../raw-calls.ts'
 
 const files = {
   '/etc/corosync/corosync.conf': 'totem {}\n',
@@ -33,7 +34,7 @@ esac`,
 }
 
 const running = ({ root }: LocalHost) => readdirSync(join(root, 'units')).toSorted()
-const leave = ({ session }: LocalHost) => session.write('host', 'cluster-leave', [], [['node', 'host']], 60_000)
+const leave = ({ session }: LocalHost) => rawWrite(session, 'host', 'cluster-leave', [], [['node', 'host']], 60_000)
 const kept = ({ root }: LocalHost) => join(root, 'var/lib/quorate/adopted/left-cluster.1')
 
 test('what it had of the cluster is kept, and only /etc/pve runs again', () =>
@@ -73,7 +74,7 @@ test('the key on a dead server’s disks opens no other one any more, and the de
     host.write(keys, `${dead}\n${own}\n${other}\n`)
     host.write('/etc/pve/nodes/gone/lxc/110.conf', 'hostname: wiki\n')
     // Again, as after a run that was killed.
-    for (const _ of ['first', 'again']) await host.session.write('host', 'cluster-rescue', [], input, 60_000)
+    for (const _ of ['first', 'again']) await rawWrite(host.session, 'host', 'cluster-rescue', [], input, 60_000)
     assert.is(host.read(keys), `${own}\n${other}\n`)
     assert.is(host.read('/etc/pve/replaced/gone/authorized_keys'), `${dead}\n`)
     assert.is(host.read('/etc/pve/replaced/gone/guests'), '120 db whole\n')

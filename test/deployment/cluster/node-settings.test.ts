@@ -8,6 +8,7 @@ import { findPruned, parseRetention } from '../../../scripts/lib/deployment/clus
 import { planJoins, saveBeforeJoin, type NodeSettings } from '../../../scripts/lib/deployment/cluster/join-losses.ts'
 import { closing } from '../../tools/closing.ts'
 import { localHost, type LocalHost } from '../local-host.ts'
+import { rawWrite } from '../raw-calls.ts'
 
 const empty = Object.fromEntries(configNames.map((name) => [name, ''])) as Config
 const settingsOf = (node: string, files: Partial<Config>, keys: readonly string[] = []): NodeSettings => ({
@@ -55,7 +56,7 @@ test('an ID that the cluster uses otherwise, users, permissions and keys are lis
 })
 
 const call = ({ session }: LocalHost, verb: string, input: readonly string[][] = []) =>
-  session.write('host', verb, [], input, 90_000)
+  rawWrite(session, 'host', verb, [], input, 90_000)
 
 /** Stopping pve-cluster empties /etc/pve, as it is once its database is gone. HA releases the watchdog when its LRM stops. */
 async function member(files: Readonly<Record<string, string>>): Promise<LocalHost> {

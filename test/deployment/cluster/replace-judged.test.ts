@@ -5,7 +5,7 @@ import type { PveFacts } from '../../../scripts/lib/deployment/state/pve-facts.t
 import { addressesIn } from '../../../scripts/lib/deployment/cluster/still-runs.ts'
 import { strandedOf, type Fate } from '../../../scripts/lib/deployment/cluster/stranded.ts'
 import { vacancyOf, type Vacancy } from '../../../scripts/lib/deployment/cluster/vacancy.ts'
-import type { Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 
 const alone: PveFacts = { isMounted: true, cluster: null, nodes: [], guests: {}, formed: null, move: 'none' }

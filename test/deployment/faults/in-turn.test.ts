@@ -2,24 +2,24 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { Facts, GenerationState } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { Facts, GenerationState } from '../../../scripts/lib/deployment/state/facts.ts'
 import { armTogether } from '../../../scripts/lib/deployment/step/revert-timer.ts'
 import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
-import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
+import { fakeSession, completeReply } from '../raw-calls.ts'
 
 /** What is told to whom where the hosts are found like this. */
 async function told(states: Readonly<Record<string, GenerationState>>): Promise<readonly string[]> {
   const calls: string[] = []
-  const write: Session['write'] = (host, verb) => {
+  const session = fakeSession((host, verb) => {
     calls.push(`${verb} ${host}`)
-    return Promise.resolve({ records: [], refused: null })
-  }
+    return Promise.resolve({ records: completeReply(verb), refused: null })
+  })
   const facts = Object.entries(states).map(([host, state]) => {
     return { host, generations: [{ name: 'g1', state, timerSeconds: 0 }] } as unknown as Facts
   })
-  await finishKilledRun({ session: { write } as unknown as Session, clock: wallClock, report: () => {} }, facts)
+  await finishKilledRun({ session, clock: wallClock, report: () => {} }, facts)
   return calls
 }
 

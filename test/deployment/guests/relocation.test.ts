@@ -10,7 +10,7 @@ import { findObstacles, type MigrationFacts } from '../../../scripts/lib/deploym
 import { planRelocations, relocate } from '../../../scripts/lib/deployment/relocation/relocate.ts'
 import type { Run } from '../../../scripts/lib/deployment/run/run.ts'
 import { findGuestEdits, withRenames } from '../../../scripts/lib/deployment/state/guest-edits.ts'
-import type { Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { merged, type LabFiles } from '../../keys/lab-files.ts'
 import { renderingOf } from '../../keys/state.ts'
 import { everydayLab, wiki } from '../../review/everyday-lab.ts'
@@ -20,6 +20,7 @@ import { succeeded } from '../../tools/succeeded.ts'
 import { fileOf, startBench } from '../bench.ts'
 import { guestLab } from '../labs/guest-lab.ts'
 import { hastyClock } from '../labs/stand-in-cluster.ts'
+import { fakeSession } from '../raw-calls.ts'
 
 const edited = (edit: LabFiles) => renderingOf(merged(everydayLab, edit))
 const moved = edited({ [wiki]: { node: 'pve2' } })
@@ -92,7 +93,14 @@ function runFor(rendering: Rendering, more: Partial<Run> = {}): Run {
     return Promise.resolve({ refused: null, records: [['ended', '0', Buffer.from(text).toString('base64'), '']] })
   }
   const asked = { only: [], without: [], acceptOutage: [], relocatesGuests: true, progress: {}, report() {} }
-  return { target: rendering, renderers, session: { ask }, clock: hastyClock(), ...asked, ...more } as unknown as Run
+  return {
+    target: rendering,
+    renderers,
+    session: fakeSession(ask),
+    clock: hastyClock(),
+    ...asked,
+    ...more,
+  } as unknown as Run
 }
 
 test('a guest does not migrate to a node that cannot take it', () =>

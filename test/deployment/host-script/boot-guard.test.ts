@@ -4,9 +4,9 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import type { Act } from '../../../renderers/renderer.ts'
-import { stuckIn } from '../../../scripts/lib/deployment/state/stuck.ts'
-import { stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { call, manifest, sha, suiteWithHost, type LocalHost } from '../local-host.ts'
+import { stuckRollback } from '../raw-calls.ts'
 
 const test = suiteWithHost('boot guard')
 
@@ -99,7 +99,10 @@ test('a unit that dies after it was restarted with the old files is reported, al
   await activate(host, ['/etc/web/web.conf'], { acts: [{ unit: 'web.service', do: 'restart' }] })
   host.replace('systemctl', '[ "$1 $2" != "is-active web.service" ]')
   const { records } = await call(host, 'revert', 'g1')
-  assert.is(stuckIn(records)?.what, 'systemctl start web.service (it was active before the step, and is not now)')
+  assert.is(
+    stuckRollback(records)?.problem,
+    'systemctl start web.service (it was active before the step, and is not now)',
+  )
   assert.not.ok(isReverted(host))
 })
 

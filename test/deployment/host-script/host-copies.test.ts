@@ -2,9 +2,10 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { sha, localHost, type LocalHost } from '../local-host.ts'
 import { closing } from '../../tools/closing.ts'
+import { rawQuery, rawWrite } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('copies of what is shared')
 
@@ -24,7 +25,7 @@ const copy: StagedFile = {
   serial: { prefix: 'version: ', onRevert: 3 },
 }
 const state = async (host: LocalHost) => (await inspect('host', host.session)).generations[0]?.state
-const timer = (host: LocalHost) => host.session.ask('host', 'timer', ['g1'], [], 60_000)
+const timer = (host: LocalHost) => rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
 const readOnly = (host: LocalHost) =>
   host.replace('tee', 'case $1 in */etc/pve/*) exit 1 ;; esac\nexec /usr/bin/tee "$@"')
 const writable = (host: LocalHost) => host.replace('tee', 'exec /usr/bin/tee "$@"')
@@ -35,7 +36,7 @@ async function armed(host: LocalHost, file: StagedFile = copy): Promise<void> {
   const copied = [{ unit: 'votes.service', do: 'restart' }] as const
   await stage(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied, record: null })
   for (const verb of ['arm', 'activate'])
-    await host.session.write('host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
+    await rawWrite(host.session, 'host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
 }
 
 function changed(host: LocalHost): void {
@@ -60,7 +61,7 @@ test('what was never changed is left alone', async ({ host }) => {
 test('it is not put in place, and nothing of it is written down, when the step is confirmed', async ({ host }) => {
   await armed(host)
   changed(host)
-  await host.session.write('host', 'confirm', ['g1'], [], 60_000)
+  await rawWrite(host.session, 'host', 'confirm', ['g1'], [], 60_000)
   assert.equal([...both(host), await state(host)], [young, young, 'done'])
   assert.is(host.read('/var/lib/quorate/files'), '')
   assert.is(host.read('/var/lib/quorate/manifest.json'), null)
@@ -108,7 +109,7 @@ test('at boot it goes back under the agreed number, and no unit is told; what is
   host,
 }) => {
   await armed(host)
-  await host.session.ask('host', 'guard', [], [], 60_000)
+  await rawQuery(host.session, 'host', 'guard', [], [], 60_000)
   assert.equal([...both(host), await state(host), restarts(host)], [old, back, 'reverting', 0])
   readOnly(host)
   await timer(host)

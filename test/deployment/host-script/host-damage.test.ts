@@ -7,12 +7,13 @@ import * as assert from 'uvu/assert'
 import { driftOf } from '../../../scripts/lib/deployment/state/assess.ts'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
 import { closing } from '../../tools/closing.ts'
 import { someOf } from '../../tools/cases.ts'
+import { rawQuery } from '../raw-calls.ts'
 
 const test = suite('a disk that has lost something')
 
@@ -124,7 +125,7 @@ for (const [turn, [how, damage]] of Object.entries(damages).entries()) {
         assert.equal(drift, [{ host: 'host', path: pathOf('b'), kind: 'edited' }], `${name} ${how}`)
         assert.equal([after.manifest, after.deployed], [before.manifest, before.deployed], `${name} ${how}`)
         host.write(pathOf('b'), text('b', 2))
-        const raised = await host.session.ask('host', 'fence', [], [['raise', '3', 'token']], 10_000)
+        const raised = await rawQuery(host.session, 'host', 'fence', [], [['raise', '3', 'token']], 10_000)
         assert.is(raised.refused, null, `${name} ${how}`)
         host.session.setFence(3)
         await activated(host, 3)
@@ -136,7 +137,7 @@ for (const [turn, [how, damage]] of Object.entries(damages).entries()) {
 
 test('a run that was overtaken is not let in by a fence that is lost', () =>
   closing(deployed(2), async (host) => {
-    await host.session.ask('host', 'fence', [], [['raise', '2', 'other']], 10_000)
+    await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'other']], 10_000)
     writeFileSync(join(host.root, state, 'fence'), '')
     const refused = await call(host, 'prune').then(
       () => null,

@@ -10,14 +10,16 @@ import { FailureError } from '../../../scripts/lib/failure.ts'
 import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
 import { callText } from '../../../scripts/lib/deployment/host/host-side.ts'
 import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
+import { runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
 import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { suiteWithHost, beforeSwap, call, sha, manifest, type LocalHost } from '../local-host.ts'
 import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
 import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
 import { failureOf } from '../../tools/failure-of.ts'
+import { rawWrite, rawQuery, fakeSession } from '../raw-calls.ts'
+import { runProbeCommands } from '../../../scripts/lib/deployment/host/client/commands.ts'
 
 const test = suiteWithHost('host side in trouble', { '/etc/web/web.conf': 'old\n' })
 
@@ -130,7 +132,7 @@ for (const [what, name] of [
       [...file, '-', '-'],
       ['act', 'systemctl', 'restart', 'web.service'],
     ]
-    const error = await failureOf(host.session.write('host', 'stage', ['g1'], lines, 60_000))
+    const error = await failureOf(rawWrite(host.session, 'host', 'stage', ['g1'], lines, 60_000))
     assert.match(error.message, 'cannot be written down')
     assert.is(await state(host), 'open')
   })
@@ -141,7 +143,7 @@ test('a timer that finds the lock taken waits for it, however long', async ({ ho
   // What would give up after 30 s gives up at once.
   host.replace('flock', '[ "$1" != -w ] || exit 1\nexec /usr/bin/flock "$@"')
   const holder = await holding(host, 'lock')
-  const timer = host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  const timer = rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   await sleep(300)
   await releaseHosts(holder)
   assert.is((await timer).refused, null)
@@ -184,7 +186,7 @@ for (const [what, file, after] of [
     const { records } = await call(host, 'revert', 'g1')
     assert.equal(records.at(-1)?.slice(0, 2), ['stuck', Buffer.from(` ${file.path}`).toString('base64')])
     mountAgain()
-    await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+    await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     assert.equal([host.read(file.path), await state(host)], [before, 'reverted'])
   })
 }
@@ -195,14 +197,14 @@ test('while a write to /etc/pve hangs, files on disk go back and their units are
   host.replace('flock', '[ "$1 $3" != "-w 8" ] || set -- -w 1 8\nexec /usr/bin/flock "$@"')
   const holder = await holding(host, 'lock.pmxcfs')
   const before = count(host, 'restart web.service')
-  const first = await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  const first = await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   assert.ok(first.records.some(([kind]) => kind === 'stuck'))
   assert.equal([host.read('/etc/web/web.conf'), host.read('/etc/pve/shared.cfg')], ['old\n', 'new\n'])
   assert.is(count(host, 'restart web.service'), before + 1)
-  await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   assert.is(count(host, 'restart web.service'), before + 1, 'told once, however often it is tried')
   await releaseHosts(holder)
-  await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   assert.equal([host.read('/etc/pve/shared.cfg'), await state(host)], ['old\n', 'reverted'])
   assert.is(count(host, 'restart web.service'), before + 2, 'and once more with all files back')
 })
@@ -224,9 +226,9 @@ test('a step that is taken back while its write to /etc/pve hangs ends with the 
     'mv',
     'case $3 in */etc/pve/shared.cfg) [ -e "$QUORATE_ROOT/slow" ] || { : >"$QUORATE_ROOT/slow"; sleep 2; } ;; esac\nexec /bin/mv "$@"',
   )
-  const activation = host.session.write('host', 'activate', ['g1'], [], 60_000).catch((error: unknown) => error)
+  const activation = rawWrite(host.session, 'host', 'activate', ['g1'], [], 60_000).catch((error: unknown) => error)
   while (!existsSync(join(host.root, 'slow'))) await sleep(20)
-  await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   await activation
   assert.equal([host.read('/etc/pve/shared.cfg'), await state(host)], ['old\n', 'reverted'])
 })
@@ -253,8 +255,9 @@ test('of commands that run side by side the slow ones are ended in time, also on
   const stubborn = 'trap : TERM; echo $$ >"$QUORATE_ROOT/pid"; while :; do sleep 1; done'
   const slow = ['exit 3', 'sleep 60', stubborn, 'sleep 0.2; echo said; exit 7'].map((text) => ['run', 'sh', '-c', text])
   const all = [...slow, ['run', 'no-such-program'], ...Array.from({ length: 5 }, () => ['run', 'echo', 'more'])]
-  const { records } = await host.session.ask('host', 'probe', ['1'], all, 60_000)
-  const answers = answersOf('host', records, all.length)
+  const { records } = await rawQuery(host.session, 'host', 'probe', ['1'], all, 60_000)
+  const replayed = fakeSession(() => Promise.resolve({ records, refused: null }))
+  const answers = await runProbeCommands(replayed, 'host', all)
   assert.equal(
     answers.map(({ exit }) => exit),
     [3, 124, 124, 7, 127, 0, 0, 0, 0, 0],
@@ -273,7 +276,7 @@ test('two guests can be made at the same time, and leave the guard for the boot 
   await armed(host, [web])
   host.write('/var/lib/quorate/host.sh', 'of an earlier version\n')
   const script = ['script', Buffer.from(hostScript).toString('base64')]
-  const make = (id: string) => host.session.write('host', 'make', [id], [script, ['name', 'wiki']], 60_000)
+  const make = (id: string) => rawWrite(host.session, 'host', 'make', [id], [script, ['name', 'wiki']], 60_000)
   const answers = await Promise.all([make('110'), make('111')])
   assert.equal(
     answers.flatMap(({ records }) => records),
@@ -345,7 +348,7 @@ test('an act that cannot be undone is not reverted: it is tried again, and those
   assert.is(await state(host), 'reverting')
   assert.match(readFileSync(join(host.root, 'timers'), 'utf8'), /--on-active=10/)
   host.replace('ifreload', 'exit 0')
-  await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   assert.is(await state(host), 'reverted')
   assert.is(count(host, 'restart web.service'), before + 1)
 })
@@ -353,7 +356,7 @@ test('an act that cannot be undone is not reverted: it is tried again, and those
 /** The host's own tries, one after the other; gives the seconds that it waits before each next one. */
 async function triesOf(host: LocalHost, times: number): Promise<readonly number[]> {
   for (let time = 0; time < times; time += 1) {
-    await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+    await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     host.write('/var/lib/quorate/generations/g1/again', '0 past\n')
   }
   return [...(host.read('/timers') ?? '').matchAll(/--on-active=(\d+)/g)].map(([, seconds]) => Number(seconds))
@@ -410,12 +413,12 @@ test('where systemd answers late, the next try does not take its own mark for th
   // By the time that it has answered, the timer has fired.
   host.replace('systemctl', 'case $2 in *-again-*) echo "110.00 0.00" >"$QUORATE_ROOT/proc/uptime" ;; esac')
   const timers = () => (host.read('/timers') ?? '').split('\n').length - 1
-  await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   assert.is(timers(), 1)
-  await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   assert.is(timers(), 2)
   at(115)
-  await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   assert.is(timers(), 2, 'one is on its way')
 })
 
@@ -425,7 +428,7 @@ test('where systemd takes no timer for another try, it starts the one that faile
   await activated(host, [web])
   host.replace('install', 'exit 1')
   host.replace('systemd-run', 'exit 1')
-  const { records } = await host.session.ask('host', 'revert', ['g1'], [['fence', '1', 'token']], 60_000)
+  const { records } = await rawQuery(host.session, 'host', 'revert', ['g1'], [['fence', '1', 'token']], 60_000)
   assert.is(records.find(([kind]) => kind === 'stuck')?.[3], '0')
   const timer = (generation: string) =>
     spawnSync('/bin/sh', ['-s'], {
@@ -472,7 +475,7 @@ test('a revert that succeeds at its second try, on the host, counts as reverted'
   host.replace('ifreload', '[ -e "$QUORATE_ROOT/once" ] || { : >"$QUORATE_ROOT/once"; exit 89; }')
   const { clock, ...rest } = tools(host)
   const timer = async (ms: number) => {
-    await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+    await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     await clock.sleep(ms)
   }
   const ends = await revertHosts({ ...rest, clock: { ...clock, sleep: timer } }, job, 0)
@@ -489,7 +492,7 @@ test('a deployer that comes in while the timer takes the step back waits for it,
     ': >"$QUORATE_ROOT/slow"\nuntil [ -e "$QUORATE_ROOT/gate" ]; do sleep 0.05; done\necho >>"$QUORATE_ROOT/reloads"',
   )
   const before = count(host, 'restart web.service')
-  const timer = host.session.ask('host', 'timer', ['g1'], [], 60_000)
+  const timer = rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   while (!existsSync(join(host.root, 'slow'))) await sleep(20)
   const ends = revertHosts(tools(host), job, 0)
   await sleep(300)
@@ -512,7 +515,7 @@ test('a deployer that cannot wait for the timer’s work any longer looks again'
   )
   const goesOn = async (ms: number) => {
     await releaseHosts(holder)
-    await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+    await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     await clock.sleep(ms)
   }
   const ends = await revertHosts({ ...rest, clock: { ...clock, sleep: goesOn } }, job, 0)
@@ -533,7 +536,7 @@ test('bytes that we did not write are kept for good, however many deployments fo
     await call(host, 'arm', generation, '600')
     await call(host, 'activate', generation)
     await call(host, 'confirm', generation)
-    await host.session.write('host', 'prune', [], [['keep', generation]], 60_000)
+    await rawWrite(host.session, 'host', 'prune', [], [['keep', generation]], 60_000)
   }
   assert.is(host.read('/var/lib/quorate/generations/g1/old/0'), null)
   assert.is(host.read('/var/lib/quorate/adopted/g1-0'), 'old\n')
@@ -581,7 +584,7 @@ test('a manifest that is no JSON makes its host one that cannot be understood', 
 test('state without a number is what the first version left, and is numbered by the next run', async ({ host }) => {
   await activated(host, [web])
   rmSync(join(host.root, 'var/lib/quorate/format'))
-  assert.is((await host.session.ask('host', 'fence', [], [['raise', '1', 'token']], 10_000)).refused, null)
+  assert.is((await rawQuery(host.session, 'host', 'fence', [], [['raise', '1', 'token']], 10_000)).refused, null)
   assert.is(host.read('/var/lib/quorate/format'), '1\n')
 })
 
@@ -593,7 +596,7 @@ test('state of a later version is left alone, and says so', async ({ host }) => 
     ['garbage', 'state', 'is not what was written there'],
   ] as const) {
     host.write('/var/lib/quorate/format', form)
-    const { refused } = await host.session.ask('host', 'inspect', [], [], 10_000)
+    const { refused } = await rawQuery(host.session, 'host', 'inspect', [], [], 10_000)
     assert.is(refused?.code, code)
     assert.match(refused?.text ?? '', said)
   }

@@ -8,6 +8,7 @@ import { hostScript } from '../../../scripts/lib/deployment/host-script/host-scr
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { simulateHa, type Ha } from '../labs/ha-lab.ts'
 import { localHost, type LocalHost } from '../local-host.ts'
+import { rawWrite, rawQuery } from '../raw-calls.ts'
 
 interface Node {
   readonly host: LocalHost
@@ -28,10 +29,10 @@ async function freshNode(): Promise<Node> {
 }
 
 const write = ({ host }: Node, [word, ...words]: readonly string[], input: readonly (readonly string[])[] = []) =>
-  host.session.write('host', `${word}-ha`, words, input, 60_000)
+  rawWrite(host.session, 'host', `${word}-ha`, words, input, 60_000)
 const note = (node: Node, of = step) => write(node, ['note', of, '300'], script)
 const disarm = (node: Node) => write(node, ['disarm', step, '200'])
-const timer = ({ host }: Node, of = step) => host.session.ask('host', 'timer-ha', [of], [], 60_000)
+const timer = ({ host }: Node, of = step) => rawQuery(host.session, 'host', 'timer-ha', [of], [], 60_000)
 const looked = ({ host }: Node) => inspect('host', host.session)
 const isNoted = ({ host }: Node) => host.read('/var/lib/quorate/ha') !== null
 
@@ -54,7 +55,7 @@ function watchSystemdRun({ host }: Node): () => readonly string[] {
 /** What systemd does after a power cut: the guard at boot, then the timers that it started. */
 async function boot(node: Node): Promise<void> {
   const before = watchSystemdRun(node)().length
-  await node.host.session.ask('host', 'guard', [], [], 60_000)
+  await rawQuery(node.host.session, 'host', 'guard', [], [], 60_000)
   for (const line of watchSystemdRun(node)().slice(before)) {
     const of = / timer-ha (\S+)$/.exec(line)?.[1]
     if (of !== undefined) await timer(node, of)
@@ -239,7 +240,9 @@ test('killed anywhere while it arms by itself, HA is armed after the next boot',
     await disarm(each)
   }
   assert.ok((await killedAnywhere((each) => timer(each), disarmed)) > 2)
-  assert.ok((await killedAnywhere((each) => each.host.session.ask('host', 'guard', [], [], 60_000), disarmed)) > 0)
+  assert.ok(
+    (await killedAnywhere((each) => rawQuery(each.host.session, 'host', 'guard', [], [], 60_000), disarmed)) > 0,
+  )
 })
 
 test.run()

@@ -2,9 +2,10 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { HostRefusal } from '../../../scripts/lib/deployment/host/session.ts'
-import { stage, type Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
+import { stage, type Stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { rawQuery } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('host side in lockstep')
 
@@ -31,7 +32,8 @@ const wanted: Stage = {
   record: { manifest, deployed: '{"commit":null}\n' },
 }
 
-const unfenced = (host: LocalHost, verb: string, ...args: string[]) => host.session.ask('host', verb, args, [], 60_000)
+const unfenced = (host: LocalHost, verb: string, ...args: string[]) =>
+  rawQuery(host.session, 'host', verb, args, [], 60_000)
 const file = (host: LocalHost) => host.read('/etc/web/web.conf')?.trim()
 const state = async (host: LocalHost) => (await inspect('host', host.session)).generations[0]?.state
 
@@ -160,7 +162,7 @@ test('confirmed in time, a prepared unit is told nothing', async ({ host }) => {
 test('a run that is overtaken tells nobody to begin, to hold still or to wait for others', async ({ host }) => {
   await call(host, 'begin', 'g1')
   await call(host, 'activate', 'g1')
-  await host.session.ask('host', 'fence', [], [['raise', '2', 'other']], 10_000)
+  await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'other']], 10_000)
   for (const verb of ['begin', 'hold', 'prepare']) {
     const error = await call(host, verb, 'g1').catch((thrown: unknown) => thrown)
     assert.is(error instanceof HostRefusal ? error.exit : error, 5, verb)

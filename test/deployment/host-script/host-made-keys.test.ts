@@ -3,18 +3,20 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:cry
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { inspect, type MadeKey } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { HostRefusal } from '../../../scripts/lib/deployment/host/session.ts'
-import { stage, type Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { MadeKey } from '../../../scripts/lib/deployment/state/facts.ts'
+import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
+import { stage, type Stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { suiteWithHost, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import { closing } from '../../tools/closing.ts'
+import { rawWrite } from '../raw-calls.ts'
 
 const test = suiteWithHost('keys that a host makes')
 
 const id = 'tinc.mesh.n1'
 const place = `/var/lib/quorate/keys/${id}.pem`
 
-const make = (host: LocalHost, name = id) => host.session.write('host', 'keys', [], [['key', name]], 60_000)
+const make = (host: LocalHost, name = id) => rawWrite(host.session, 'host', 'keys', [], [['key', name]], 60_000)
 const known = async (host: LocalHost): Promise<MadeKey | undefined> =>
   (await inspect('host', host.session, { paths: [], needs: [], serials: [], keys: [id] })).keys[id]
 
@@ -66,7 +68,7 @@ test('a key that somebody made there by hand is taken over, unless it is too sho
     ['key', 'short', '/etc/web/short.priv'],
     ['key', 'none', '/etc/web/none.priv'],
   ]
-  await host.session.write('host', 'keys', [], input, 60_000)
+  await rawWrite(host.session, 'host', 'keys', [], input, 60_000)
   const made = ['good', 'short', 'none'].map((name) => host.read(`/var/lib/quorate/keys/${name}.pem`) ?? '')
   assert.is(made[0], byHand)
   assert.equal(
@@ -109,11 +111,11 @@ test('its private half comes into a file on the host itself, and outlives what i
   await make(host)
   const pem = host.read(place) ?? ''
   await stage(host.session, wanted(sha(pem)))
-  await host.session.write('host', 'discard', ['g1'], [], 10_000)
+  await rawWrite(host.session, 'host', 'discard', ['g1'], [], 10_000)
   assert.is(host.read(place), pem)
   await stage(host.session, wanted(sha(pem)))
   for (const verb of ['arm', 'activate', 'confirm'])
-    await host.session.write('host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
+    await rawWrite(host.session, 'host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
   assert.is(host.read('/etc/web/key.priv'), pem)
 })
 

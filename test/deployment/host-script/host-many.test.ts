@@ -1,7 +1,8 @@
 /** What hundreds of files on one host cost it: programs that are started, for nothing else there takes as long. */
 import * as assert from 'uvu/assert'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { suiteWithHost, call, sha, manifest, type LocalHost } from '../local-host.ts'
+import { rawQuery } from '../raw-calls.ts'
 
 const test = suiteWithHost('many files on a host')
 
@@ -86,7 +87,8 @@ test('where files are shown, the lists of what was written are read once', async
   const show = (count: number) =>
     started(host, async () => {
       const shown = files.filter(({ op }) => op === 'put').slice(0, count)
-      const { records } = await host.session.ask(
+      const { records } = await rawQuery(
+        host.session,
         'host',
         'show',
         [],

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { beforeSwap, call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import { refusalOf } from '../../tools/failure-of.ts'
 

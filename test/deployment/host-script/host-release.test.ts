@@ -3,9 +3,10 @@ import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import { closing } from '../../tools/closing.ts'
+import { rawQuery } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('host side that is let go')
 
@@ -106,7 +107,7 @@ test('killed at any program that changes something, it is let go by the next cal
         assert.is(host.read('/etc/web/web.conf'), 'ours\n')
         assert.is(host.read('/var/lib/quorate/keys/vpn.host.pem'), key)
         assert.is(host.read(adopted), 'somebody\n')
-        await host.session.ask('host', 'fence', [], [['raise', '1', 'token']], 10_000)
+        await rawQuery(host.session, 'host', 'fence', [], [['raise', '1', 'token']], 10_000)
         await call(host, 'release', 'apply')
       }
       assertLetGo(host)

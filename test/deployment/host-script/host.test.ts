@@ -5,10 +5,12 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { HostRefusal } from '../../../scripts/lib/deployment/host/session.ts'
-import { stage, validate, type Stage, type StagedFile } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
+import { stage, type Stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { validate } from '../../../scripts/lib/deployment/step/files/validate.ts'
 import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
 import { failureOf } from '../../tools/failure-of.ts'
+import { rawQuery } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('host side')
 
@@ -192,7 +194,7 @@ test('a step that a deployer was taking back when it was killed is taken back by
     kills += 1
     const isOver = (await state(host)) === 'reverted'
     assert.ok(isOver || !host.told().includes('stop quorate-revert-g1.timer'), `killed at call ${at}: no timer is left`)
-    await host.session.ask('host', 'timer', ['g1'], [], 60_000)
+    await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     assert.is(look(host), 'old', `killed at call ${at}`)
     at += 2
   }
@@ -262,7 +264,7 @@ test('a timer that fires after the confirmation does nothing', async ({ host }) 
   await armed(host)
   await call(host, 'activate', 'g1')
   await call(host, 'confirm', 'g1')
-  const answer = await host.session.ask('host', 'timer', ['g1'], [], 10_000)
+  const answer = await rawQuery(host.session, 'host', 'timer', ['g1'], [], 10_000)
   assert.is(answer.refused?.code, 'overtaken')
   assert.is(look(host), 'new')
 })
@@ -271,7 +273,7 @@ test('the boot guard takes an armed generation back, and tells no unit that has 
   await armed(host)
   await call(host, 'activate', 'g1')
   const told = host.told().length
-  await host.session.ask('host', 'guard', [], [], 10_000)
+  await rawQuery(host.session, 'host', 'guard', [], [], 10_000)
   assert.is(look(host), 'old')
   assert.equal(
     host
@@ -284,7 +286,7 @@ test('the boot guard takes an armed generation back, and tells no unit that has 
 
 test('an older fence is refused at every write', async ({ host }) => {
   await stage(host.session, wanted)
-  await host.session.ask('host', 'fence', [], [['raise', '2', 'other']], 10_000)
+  await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'other']], 10_000)
   for (const [verb, ...args] of [
     ['open', 'g2'],
     ['stage', 'g1'],
@@ -300,14 +302,14 @@ test('an older fence is refused at every write', async ({ host }) => {
     const error = await failureOf(call(host, verb, ...args))
     assert.is(error.exit, 5, verb)
   }
-  const lower = await host.session.ask('host', 'fence', [], [['raise', '1', 'token']], 10_000)
+  const lower = await rawQuery(host.session, 'host', 'fence', [], [['raise', '1', 'token']], 10_000)
   assert.is(lower.refused?.code, 'fenced')
 })
 
 test('nobody raises the fence on a host whose lease somebody else holds', async ({ host }) => {
   const lease = ['lease', '60', 'other', 'b3RoZXI=', 'LQ==']
-  await host.session.ask('host', 'lease', ['take'], [lease], 10_000)
-  const raise = (token: string) => host.session.ask('host', 'fence', [], [['raise', '2', token]], 10_000)
+  await rawQuery(host.session, 'host', 'lease', ['take'], [lease], 10_000)
+  const raise = (token: string) => rawQuery(host.session, 'host', 'fence', [], [['raise', '2', token]], 10_000)
   assert.is((await raise('token')).refused?.code, 'held')
   assert.is((await raise('other')).refused, null)
 })
@@ -446,7 +448,7 @@ test('intact tells edited, mode and missing apart', async ({ host }) => {
 
 test('a lease is refused to a second token, and given when it has run out', async ({ host }) => {
   const take = (token: string, seconds: string) =>
-    host.session.ask('host', 'lease', ['take'], [['lease', seconds, token, 'b3duZXI=', 'cnVu']], 10_000)
+    rawQuery(host.session, 'host', 'lease', ['take'], [['lease', seconds, token, 'b3duZXI=', 'cnVu']], 10_000)
   assert.is((await take('a', '100')).refused, null)
   const second = await take('b', '100')
   assert.is(second.refused?.code, 'held')
@@ -457,7 +459,14 @@ test('a lease is refused to a second token, and given when it has run out', asyn
 
 test('a lease is not given while a timer can still fire', async ({ host }) => {
   await armed(host)
-  const answer = await host.session.ask('host', 'lease', ['take'], [['lease', '100', 'b', 'Yg==', 'Yg==']], 10_000)
+  const answer = await rawQuery(
+    host.session,
+    'host',
+    'lease',
+    ['take'],
+    [['lease', '100', 'b', 'Yg==', 'Yg==']],
+    10_000,
+  )
   assert.is(answer.refused?.code, 'pending')
 })
 

@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stuckIn } from '../../../scripts/lib/deployment/state/stuck.ts'
-import { stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { failureOf } from '../../tools/failure-of.ts'
 import { unless } from '../../tools/unless.ts'
 import { kernelHost, kernelHostSkip, type KernelHost } from '../kernel-host.ts'
 import { call, manifest, sha } from '../local-host.ts'
+import { stuckRollback } from '../raw-calls.ts'
 
 const all = suite<{ host: KernelHost }>('running state')
 const test = unless(kernelHostSkip, all)
@@ -43,7 +43,7 @@ async function activate(
 
 async function rollBack(host: KernelHost, generation = 'g1'): Promise<void> {
   const { records } = await call(host, 'revert', generation)
-  assert.is(stuckIn(records)?.what, undefined)
+  assert.is(stuckRollback(records)?.problem, undefined)
   assert.ok(records.some(([kind]) => kind === 'reverted'))
 }
 
@@ -175,7 +175,7 @@ test('the state is restored if the action fails halfway, and also if the old com
   const before = observe(host)
   await failureOf(activate(host, 'ip -4 address flush dev eno1; exit 1', { old: 'exit 1' }))
   const { records } = await call(host, 'revert', 'g1')
-  assert.is(stuckIn(records)?.are, 'units')
+  assert.is(stuckRollback(records)?.on, 'units')
   assert.equal(observe(host), before)
 })
 
@@ -185,12 +185,12 @@ test('a difference that cannot be repaired is reported with a command that works
   await activate(host, "sysctl -w 'net.ipv4.tcp_rmem=4096 65536 999999'")
   host.replace('sysctl', `[ "$1" = -a ] && echo 'net.ipv4.tcp_rmem = 4096 65536 999999'`)
   const { records } = await call(host, 'revert', 'g1')
-  const stuck = stuckIn(records)
-  assert.is(stuck?.are, 'state')
+  const stuck = stuckRollback(records)
+  assert.is(stuck?.on, 'state')
   assert.not.ok(records.some(([kind]) => kind === 'reverted'))
   assert.ok(existsSync(join(host.root, 'var/lib/quorate/generations/g1/reverting')))
   const [, wanted, command = ''] =
-    /^net.ipv4.tcp_rmem is 4096 65536 999999 instead of ([\d ]+) \(run: (.*)\)$/.exec(stuck?.what ?? '') ?? []
+    /^net.ipv4.tcp_rmem is 4096 65536 999999 instead of ([\d ]+) \(run: (.*)\)$/.exec(stuck?.problem ?? '') ?? []
   host.run(command)
   assert.is(host.run('sysctl -n net.ipv4.tcp_rmem').replaceAll('\t', ' '), `${wanted}\n`)
   host.replace('sysctl', `echo 'net.ipv4.tcp_rmem = ${wanted}'`)
@@ -203,7 +203,7 @@ test('a state that cannot be read is not taken for a restored one, and removing 
   await activate(host, 'ip address add 192.0.2.12/24 dev eno1')
   host.replace('ip', 'echo "Cannot open netlink socket" >&2; exit 1')
   const { records } = await call(host, 'revert', 'g1')
-  assert.is(stuckIn(records)?.what, 'the running state cannot be read (Cannot open netlink socket)')
+  assert.is(stuckRollback(records)?.problem, 'the running state cannot be read (Cannot open netlink socket)')
   host.run(`rm -r ${host.root}/run/quorate-state`)
   await rollBack(host)
 })

@@ -18,12 +18,6 @@ export const table: Table = {
   'cluster/backups.ts': [
     ['runningOn', 'deployment/refusals/cluster', 'a list of guests that is cut off'],
   ],
-  'cluster/config/parser-check.ts': [
-    ['checkWithParsers', 'deployment/refusals/identity', 'parsers cannot be loaded'],
-  ],
-  'cluster/config/storage-loss.ts': [
-    ['listGuestVolumes', 'deployment/refusals/identity', 'volumes cannot be listed'],
-  ],
   'cluster/finish-moves.ts': [
     ['finish', 'deployment/refusals/cluster', 'a join of an earlier run that'],
   ],
@@ -432,41 +426,55 @@ export const table: Table = {
   'host-script/write-files.sh': [
     ['journal_file_begin', 'deployment/host-script/refusals/activate', 'no file is written once the rollback'],
   ],
+  'host/client/commands.ts': [
+    ['splitOutput: results.length !== count', 'deployment/ssh/probe', 'too few answers'],
+    ['splitOutput: offset !== output.length', 'deployment/ssh/probe', 'no words where some should be'],
+  ],
+  'host/client/generation.ts': [
+    ['rollBackGeneration', 'deployment/refusals/answers', 'a rollback without a result'],
+  ],
+  'host/client/host-state.ts': [
+    ['releaseHost', 'deployment/refusals/answers', 'a release without a result'],
+  ],
+  'host/client/packages.ts': [
+    ['queryAptJob', 'deployment/refusals/answers', 'an installation without an exit code'],
+  ],
+  'host/client/proxmox-ha.ts': [
+    ['requestHaDisarm', 'deployment/refusals/answers', 'a request to disarm HA without a result'],
+  ],
+  'host/client/stage.ts': [
+    ['stage: «throw new Error»', 'deployment/refusals/step', 'nothing is uploaded to a folder'],
+  ],
   'host/commands.ts': [
-    ['commandsOver: refusal', 'deployment/refusals/answers', 'a command that the host refuses fails'],
-    ['commandsOver: unfinished', 'deployment/refusals/answers', 'a long command that vanishes without a'],
+    ['commandsOver', 'deployment/refusals/answers', 'a long command that vanishes without a'],
     ['followTask', 'deployment/refusals/answers', 'a long command is given up after'],
     ['printed', 'deployment/refusals/answers', 'a command that exits with an error fails'],
-    ['endOf', 'deployment/refusals/answers', 'a command without an exit code has'],
   ],
   'host/host-side.ts': [
     ['callHost', 'deployment/ssh/host-side', 'an answer that breaks off is never'],
     ['callText: «throw new Error»', 'deployment/ssh/host-side', 'the word '],
     ['field: «throw new Error»', 'deployment/ssh/host-side', 'is refused, not escaped'],
   ],
-  'host/probe.ts': [
-    ['call', 'deployment/refusals/answers', 'a probe that the host refuses'],
-    ['answersOf: answers.length !== count', 'deployment/ssh/probe', 'too few answers'],
-    ['answersOf: at !== said.length', 'deployment/ssh/probe', 'no words where some should be'],
-    ['lengthOf', 'deployment/refusals/answers', 'a length of output that is not a number'],
-    ['exitOf', 'deployment/ssh/probe', 'no exit code'],
+  'host/protocol/call.ts': [
+    ['call: «throw result.refusal»', 'deployment/refusals/answers', 'a probe that the host refuses'],
   ],
-  'host/session.ts': [
-    ['openSession', 'deployment/host-script/host-made-keys', 'is no name of a key'],
+  'host/protocol/records.ts': [
+    ['decodeReply: found.length > 1', 'deployment/refusals/answers', 'a record that appears twice'],
+    ['decodeReply: is missing', 'deployment/refusals/answers', 'a reply without a required record'],
+    ['decodeRecord: instead of', 'deployment/refusals/answers', 'a record with too many fields'],
+    ['decodeRecord: value === undefined', 'deployment/refusals/answers', 'a fence that is not a number'],
   ],
   'only.ts': [
     ['onlyAsked', 'deployment/refusals/run', '--only is refused for a host that is not in the lab'],
   ],
   'packages/install.ts': [
     ['installLacked', 'deployment/refusals/packages', 'an installation fails if apt succeeds and'],
-    ['askFor', 'deployment/refusals/packages', 'a host that refuses to list missing'],
     ['install: planned.exit !== 0', 'deployment/upkeep/packages', 'what apt complains of is named, with'],
     ['install: objection !== null', 'deployment/upkeep/packages', 'what apt would remove, or change beside'],
     ['install: otherPlan', 'deployment/refusals/packages', 'an installation that apt fails is not'],
   ],
   'packages/work.ts': [
     ['followWork', 'deployment/refusals/packages', 'stops answering during an installation'],
-    ['endIn', 'deployment/refusals/packages', 'an installation in an unknown state is'],
   ],
   'release.ts': [
     ['releaseHosts: refuseForeignHosts', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
@@ -474,7 +482,6 @@ export const table: Table = {
     ['releaseHosts: refuseUnfinished', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
     ['releaseHosts: refuseMajority', 'deployment/release', 'two of three nodes are not released'],
     ['release', 'deployment/refusals/run', 'a host is not released while a'],
-    ['look', 'deployment/refusals/run', 'a host that refuses to list its'],
     ['refuseAway', 'deployment/refusals/run', 'a host that does not answer is'],
     ['refuseUnfinished: unfinished', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
     ['refuseUnfinished: wait for that run', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
@@ -548,10 +555,10 @@ export const table: Table = {
     ['keepLease: «throw lost»', 'deployment/run/keep-lease', 'stays lost when the nodes stop answering'],
   ],
   'run/lease/lease.ts': [
-    ['takeLease: heldBy', 'deployment/run/ahead', 'while somebody else holds the lease nobody'],
+    ['takeLease: denialError', 'deployment/run/ahead', 'while somebody else holds the lease nobody'],
     ['takeLease: the lease is held', 'deployment/run/start', 'two of three nodes do not answer'],
     ['raiseFence', 'deployment/refusals/run', 'a run ends if a host refuses'],
-    ['renewLease', 'deployment/run/keep-lease', 'where another run has it, the next'],
+    ['renewLease: «error instanceof HostRefusal» → false', 'deployment/run/keep-lease', 'where another run has it, the next'],
     ['takeLease: «held.length >= needed» → held.length >= 1', 'deployment/run/start', 'two of three nodes do not answer'],
     ['takeLease: «await dropLease» #2', 'deployment/run/start', 'two of three nodes do not answer'],
   ],
@@ -659,25 +666,21 @@ export const table: Table = {
   'state/disabled.ts': [
     ['refuseDisabled', 'deployment/state/equal-meaning', 'a unit that runs and that the'],
   ],
-  'state/edits.ts': [
-    ['bytesOf', 'deployment/refusals/run', 'a plan is refused if a host'],
-  ],
   'state/held.ts': [
     ['heldRendering', 'deployment/state/held', 'hosts of a lab that got another'],
     ['refuseRenamed', 'deployment/state/held', 'hosts of a lab that got another'],
     ['checked', 'deployment/refusals/run', 'a host that belongs to another lab'],
   ],
   'state/inspect.ts': [
-    ['asked', 'deployment/guests/guest-options', 'a definition that cannot be looked through'],
-    ['keysIn', 'deployment/refusals/answers', 'a public key that cannot be parsed'],
-    ['json: what, error,', 'deployment/refusals/answers', 'a record that is not JSON'],
-    ['json: what, undefined,', 'deployment/host-script/host-faults', 'a manifest that is no JSON makes'],
-    ['manifestOf', 'deployment/state/inspect', 'is told of, and not planned with'],
-    ['oneOf', 'deployment/refusals/answers', 'a generation in an unknown state is'],
-    ['number', 'deployment/refusals/answers', 'a fence that is not a number'],
+    ['toPathFact', 'deployment/refusals/answers', 'a file without a mode'],
   ],
-  'state/pve-facts.ts': [
-    ['numberOf', 'deployment/refusals/answers', 'a count of guests that is not'],
+  'state/key-pairs.ts': [
+    ['keysIn', 'deployment/refusals/answers', 'a public key that cannot be parsed'],
+  ],
+  'state/state-files.ts': [
+    ['parseStateFile: what, error,', 'deployment/refusals/answers', 'a record that is not JSON'],
+    ['parseStateFile: what, undefined,', 'deployment/host-script/host-faults', 'a manifest that is no JSON makes'],
+    ['parseManifest', 'deployment/state/inspect', 'is told of, and not planned with'],
   ],
   'state/survey.ts': [
     ['refuseUnfit: gone.length > 0', 'deployment/state/survey', 'only a host that says nothing may'],
@@ -696,10 +699,9 @@ export const table: Table = {
     ['refuseStray: there is no other', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
     ['refuseUnknown', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
   ],
-  'step/files/stage.ts': [
-    ['validate: answer.refused !== null', 'deployment/refusals/answers', 'new files are not accepted if the'],
+  'step/files/validate.ts': [
+    ['validate: error.detail', 'deployment/refusals/answers', 'new files are not accepted if the'],
     ['validate: faults.length > 0', 'deployment/host-script/host', 'checkers see the staged bytes at their'],
-    ['stage: «throw new Error»', 'deployment/refusals/step', 'nothing is uploaded to a folder'],
   ],
   'step/files/staged-files.ts': [
     ['stagedAmong', 'deployment/state/shared-entries', 'between planning and staging'],

@@ -1,14 +1,20 @@
 /** An answer that is a refusal, or that cannot be parsed, is never taken for a fact about the host. */
 import { test } from 'uvu'
+import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
 import { liveGuests, rowsIn } from '../../../scripts/lib/deployment/cluster/api.ts'
 import { commandsOver, printed } from '../../../scripts/lib/deployment/host/commands.ts'
-import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
+import { runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { validate } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { validate } from '../../../scripts/lib/deployment/step/files/validate.ts'
 import { failureOf } from '../../tools/failure-of.ts'
 import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.ts'
+import { fakeSession, completeReply } from '../raw-calls.ts'
+import { rollBackGeneration } from '../../../scripts/lib/deployment/host/client/generation.ts'
+import { releaseHost } from '../../../scripts/lib/deployment/host/client/host-state.ts'
+import { queryAptJob } from '../../../scripts/lib/deployment/host/client/packages.ts'
+import { requestHaDisarm } from '../../../scripts/lib/deployment/host/client/proxmox-ha.ts'
 
 function commandsOn(script: Script) {
   const { session, clock, keepLease } = scriptedHosts(script)
@@ -18,7 +24,7 @@ function commandsOn(script: Script) {
 const inspected = (record: readonly string[]) => inspect('n1', scriptedHosts({ inspect: [record] }).session)
 
 test('a generation in an unknown state is refused', () =>
-  assertRefused(inspected(['generation', 'g1', 'paused', '0']), 'its generation is said to be "paused"'))
+  assertRefused(inspected(['generation', 'g1', 'paused', '0']), 'state in the "generation" record is "paused"'))
 
 test('a command that exits with an error fails', () =>
   assertRefused(
@@ -27,10 +33,13 @@ test('a command that exits with an error fails', () =>
   ))
 
 test('a fence that is not a number is refused', () =>
-  assertRefused(inspected(['fence', '-1']), 'its fence is said to be "-1"'))
+  assertRefused(inspected(['fence', '-1']), 'number in the "fence" record is "-1"'))
 
 test('a count of guests that is not a number is refused', () =>
-  assertRefused(inspected(['pve', 'mounted', '-', '-', 'n1:many', '-', 'none']), 'of its cluster it says "many"'))
+  assertRefused(
+    inspected(['pve', 'mounted', '-', '-', 'n1:many', '-', 'none']),
+    'guests in the "pve" record is "n1:many"',
+  ))
 
 test('a public key that cannot be parsed is refused', () =>
   assertRefused(inspected(['key', 'vpn', 'a'.repeat(64), 'AAAA']), 'its key "vpn" is no RSA key'))
@@ -42,7 +51,10 @@ test('a record that is not JSON is refused with the error of the parser', async 
 })
 
 test('a length of output that is not a number is refused', () =>
-  assertRefused(() => answersOf('n1', [['ran', '0', '0', 'many', '0']], 1), 'is said to have printed "many" bytes'))
+  assertRefused(
+    runOn('n1', scriptedHosts({ probe: [['ran', '0', '0', 'many', '0']] }).session, [['true']]),
+    'stdoutBytes in the "ran" record is "many"',
+  ))
 
 test('new files are not accepted if the host refuses to check them', () => {
   const { session } = scriptedHosts({ validate: refusing('no room') })
@@ -59,7 +71,7 @@ test('a command that the host refuses fails with the reason of the host', () =>
   assertRefused(commandsOn({ ask: refusing('no room') }).ask('n1', ['true']), 'n1 refuses to answer: no room'))
 
 test('a command without an exit code has not succeeded', () =>
-  assertRefused(commandsOn({ ask: [['ended', '']] }).ask('n1', ['true']), 'it does not say how a command ended'))
+  assertRefused(commandsOn({ ask: [['ended', '']] }).ask('n1', ['true']), 'exit in the "ended" record is ""'))
 
 test('a long command that vanishes without a result has not succeeded', () =>
   assertRefused(commandsOn({ tasked: [] }).run('n1', ['true']), 'a command has not come to its end'))
@@ -74,8 +86,50 @@ test('output of pvesh that is not JSON is refused', () =>
   assertRefused(() => rowsIn('n1', 'ipcc_send_rec'), 'it is not JSON'))
 
 test('a guest without a node is refused', () => {
-  const commands = commandsOn({ ask: [['ended', '0', base64('[{"vmid":100,"type":"lxc"}]')]] })
+  const commands = commandsOn({ ask: [['ended', '0', base64('[{"vmid":100,"type":"lxc"}]'), '']] })
   return assertRefused(liveGuests(commands, 'n1'), 'a guest has no number, kind or node')
 })
+
+/** A host that replies with exactly these records. */
+const replying = (...records: readonly Fields[]) => fakeSession(() => Promise.resolve({ records, refused: null }))
+
+test('a reply without a required record is refused', async () => {
+  const complete = completeReply('inspect')
+  assert.is((await inspect('n1', replying(...complete))).fence, 0)
+  for (const record of complete) {
+    const session = replying(...complete.filter((other) => other !== record))
+    await assertRefused(inspect('n1', session), `the "${record[0]}" record is missing`)
+  }
+})
+
+test('a record that appears twice is refused', () =>
+  assertRefused(inspect('n1', replying(...completeReply('inspect'), ['fence', '7'])), 'it has 2 "fence" records'))
+
+test('a record with too many fields is refused', () =>
+  assertRefused(inspected(['fence', '7', '8']), 'the "fence" record has 2 fields instead of 1'))
+
+test('a file without a mode is refused', () =>
+  assertRefused(inspected(['path', '/etc/motd', 'a'.repeat(64)]), 'the mode or owner of /etc/motd is missing'))
+
+test('a long malformed field is not quoted, because it may contain a secret', async () => {
+  const { message } = await failureOf(inspected(['text', '/etc/pve/user.cfg', `s3cret! ${'x'.repeat(40)}`]))
+  assert.not.match(message, 's3cret')
+})
+
+test('a greeting from the login shell is ignored', async () => {
+  assert.is((await inspect('n1', replying(['Welcome to n1'], ...completeReply('inspect', [['fence', '7']])))).fence, 7)
+})
+
+test('a rollback without a result has not succeeded', () =>
+  assertRefused(rollBackGeneration(replying(), { host: 'n1', generation: 'g1' }), 'neither a finished nor a stuck'))
+
+test('a release without a result has not succeeded', () =>
+  assertRefused(releaseHost(replying(['state']), 'n1'), 'the "released" record is missing'))
+
+test('an installation without an exit code has not succeeded', () =>
+  assertRefused(queryAptJob(replying(['installing', 'install']), 'n1', { skipLines: 0 }), 'exit in the "installing"'))
+
+test('a request to disarm HA without a result has not succeeded', () =>
+  assertRefused(requestHaDisarm(replying(), 'n1', { step: 's1', neededSeconds: 60 }), 'the "told" record is missing'))
 
 test.run()

@@ -35,7 +35,7 @@ const founding = {
 const pve = (nodes?: string, move = 'none') => [
   'pve',
   'mounted',
-  nodes === undefined ? '-' : 'K',
+  nodes === undefined ? '-' : 'c'.repeat(64),
   nodes ?? '-',
   '-',
   '-',

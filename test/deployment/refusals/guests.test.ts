@@ -18,12 +18,12 @@ import { base64, refusing, scriptedHosts } from '../scripted-hosts.ts'
 const wiki: NewGuest = { node: 'n1', tool: 'pct', vmid: 110, template: null, commands: [], needs: [], title: 'a wiki' }
 
 test('the creation of a guest is given up after half an hour', () => {
-  const hosts = scriptedHosts({ made: [['making', 'running']] }, ['n1', 'wiki'])
+  const hosts = scriptedHosts({ made: [['making', 'running', '-']] }, ['n1', 'wiki'])
   return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'n1 is still making wiki after half an hour')
 })
 
 test('a new guest that does not answer stops the run', () => {
-  const hosts = scriptedHosts({ made: [['making', '0']], probe: refusing('no shell') }, ['n1', 'wiki'])
+  const hosts = scriptedHosts({ made: [['making', '0', '-']], probe: refusing('no shell') }, ['n1', 'wiki'])
   return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'wiki was made, and does not answer')
 })
 
@@ -38,7 +38,7 @@ test('a guest is not created on a node that is left out of the run', async () =>
 
 test('a new guest gets no files if its disk is full', () => {
   const hosts = scriptedHosts(
-    { ask: [['ended', '0', base64('[]')]], made: [['making', '0']], inspect: [['free', '12']] },
+    { ask: [['ended', '0', base64('[]'), '']], made: [['making', '0', '-']], inspect: [['free', '12']] },
     ['n1', 'wiki'],
   )
   const facts = new Map([

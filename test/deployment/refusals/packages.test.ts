@@ -39,7 +39,10 @@ test('a host that refuses to list missing packages is not taken to have them all
   assertRefused(installing(0, { look: refusing('no room') }).ended, 'n1 refuses to be inspected: no room'))
 
 test('an installation in an unknown state is refused', () =>
-  assertRefused(installing(0, { installing: [['installing', 'paused']] }).ended, 'packages is said to be "paused"'))
+  assertRefused(
+    installing(0, { installing: [['installing', 'paused']] }).ended,
+    'state in the "installing" record is "paused"',
+  ))
 
 test('a host that stops answering during an installation is given up', () => {
   const timedOut = () => {

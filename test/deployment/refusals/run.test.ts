@@ -11,7 +11,8 @@ import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failu
 import { raiseFence } from '../../../scripts/lib/deployment/run/lease/lease.ts'
 import { withLock } from '../../../scripts/lib/deployment/run/lease/locked.ts'
 import { heldRendering } from '../../../scripts/lib/deployment/state/held.ts'
-import { inspect, type Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { quickSecrets } from '../../quick-secrets.ts'
 import { failureOf } from '../../tools/failure-of.ts'
@@ -21,7 +22,6 @@ import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.
 
 const target = smallRendering({ body: 'one' })
 const holder = { owner: 'test', run: 'by hand', token: 'token', seconds: 60 }
-const room = ['free', '1000000']
 const pendingTimer = [['pending', '30'], ...refusing('a timer may fire')]
 
 /** Asserts that a deployment stops for this reason without staging anything. `said`: what the hosts say when inspected. */
@@ -31,7 +31,7 @@ async function assertStops(
   more: Partial<DeployRequest> = {},
 ): Promise<void> {
   const { connect, clock, report, verbs } = scriptedHosts({
-    inspect: ({ host }) => [...said(host, verbs.includes('lease')), room],
+    inspect: ({ host }) => said(host, verbs.includes('lease')),
     show: refusing('no room'),
     look: ({ input }) => input.map(([, path = '']) => ['path', path, 'absent']),
   })
@@ -62,7 +62,7 @@ test('a deployment is refused if a newer commit was deployed just before it got 
 const reinstalled = (host: string) => [
   host === 'n2'
     ? ['pve', 'mounted', '-', '-', '-', '-', 'none']
-    : ['pve', 'mounted', 'K', 'n1,n2,n3', '-', '-', 'none'],
+    : ['pve', 'mounted', 'c'.repeat(64), 'n1,n2,n3', '-', '-', 'none'],
 ]
 const cluster = { target: await newLab(['n1', 'n2', 'n3']), renderers }
 const needsReplace = ['n1, n3 count on n2, and the server in its place is in no cluster', 4] as const

@@ -5,7 +5,7 @@ import { assertRefused } from '../../tools/assert-refused.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
 import { withCopies } from '../../../scripts/lib/deployment/step/files/copies.ts'
-import { stage, type Stage } from '../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type Stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
 import { armTogether } from '../../../scripts/lib/deployment/step/revert-timer.ts'
 import { doorsOf } from '../../../scripts/lib/deployment/step/ways-in.ts'
 import { HostKeyError } from '../../../scripts/lib/deployment/ssh/unreached.ts'
@@ -27,7 +27,7 @@ test('hosts that change in lockstep have to be armed within the time that the se
 
 test('a file in /etc/pve is not changed while the local copy on a node differs from it', () => {
   const [path, local] = ['/etc/pve/corosync.conf', '/etc/corosync/corosync.conf']
-  const { session } = scriptedHosts({ look: [['path', local, 'other bytes', '0644', 'root:root']] })
+  const { session } = scriptedHosts({ look: [['path', local, '0'.repeat(64), '0644', 'root:root']] })
   const n1 = { parts: [{ files: [{ path, copy: { path: local, acts: [] } }] }] }
   const course = { facts: new Map([['n1', { host: 'n1' }]]), lost: new Set(), target: { hosts: { n1 } }, before: {} }
   const file = { path, op: 'put', store: 'pmxcfs', expect: 'old bytes', serial: { prefix: 'version', onRevert: 3 } }

@@ -4,13 +4,12 @@ import * as assert from 'uvu/assert'
 import { optionalOutput, requiredOutput } from '../../../scripts/lib/deployment/traffic/command-output.ts'
 import { parseAddresses } from '../../../scripts/lib/deployment/traffic/parse-addresses.ts'
 import { parseSockets } from '../../../scripts/lib/deployment/traffic/parse-sockets.ts'
-import { base64 } from '../scripted-hosts.ts'
 
 const sshd = 'tcp LISTEN 0 128 0.0.0.0:22 0.0.0.0:*\n'
 
 test('a command that failed has no output', () => {
-  const records = [['output', 'sockets', '1', '-', base64('no netlink')]]
-  assert.throws(() => optionalOutput(records, 'sockets', 'ss'), /ss failed \(exit 1\): no netlink/)
+  const outputs = [{ name: 'sockets', exit: 1, stdout: '', stderr: 'no netlink' }]
+  assert.throws(() => optionalOutput(outputs, 'sockets', 'ss'), /ss failed \(exit 1\): no netlink/)
 })
 
 test('a required output has to be in the answer', () => {
@@ -18,7 +17,7 @@ test('a required output has to be in the answer', () => {
 })
 
 test('a host without any address is not believed', () => {
-  assert.throws(() => parseAddresses([['output', 'addresses', '0', '-', '-']]), /lists no address/)
+  assert.throws(() => parseAddresses([{ name: 'addresses', exit: 0, stdout: '', stderr: '' }]), /lists no address/)
 })
 
 test('a socket of an unknown protocol is not skipped', () => {

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
 import { keepLease } from '../../../scripts/lib/deployment/run/lease/keep-lease.ts'
-import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
+import { completeReply, fakeSession } from '../raw-calls.ts'
 
 const holder = { owner: 'somebody', run: 'by hand', token: 't', seconds: 60 }
 
@@ -12,7 +12,8 @@ function bench() {
   let now = 0
   let waiting: { readonly at: number; readonly act: () => void }[] = []
   const asked: string[] = []
-  let answer = () => Promise.resolve({ records: [], refused: null as { code: string; text: string } | null })
+  let answer = () =>
+    Promise.resolve({ records: completeReply('lease'), refused: null as { code: string; text: string } | null })
   const clock: Clock = {
     now: () => now,
     sleep: () => Promise.resolve(),
@@ -22,12 +23,10 @@ function bench() {
       return () => (waiting = waiting.filter((each) => each !== one))
     },
   }
-  const session = {
-    ask: (host: string, verb: string, [word]: readonly string[]) => {
-      asked.push(`${now / 1000} ${host} ${verb} ${word}`)
-      return answer()
-    },
-  } as unknown as Session
+  const session = fakeSession((host: string, verb: string, [word]: readonly string[]) => {
+    asked.push(`${now / 1000} ${host} ${verb} ${word}`)
+    return answer()
+  })
   return {
     asked,
     clock,
@@ -140,10 +139,8 @@ test('a lease that another run has taken stays lost when the nodes stop answerin
 
 test('nobody waits for a node that is slow while the others have renewed it', async () => {
   const { clock, pass } = bench()
-  const answer = { records: [], refused: null }
-  const session = {
-    ask: (host: string) => (host === 'n3' ? new Promise(() => {}) : Promise.resolve(answer)),
-  } as unknown as Session
+  const answer = { records: completeReply('lease'), refused: null }
+  const session = fakeSession((host: string) => (host === 'n3' ? new Promise(() => {}) : Promise.resolve(answer)))
   const kept = keepLease(session, clock, ['n1', 'n2', 'n3'], 3, holder)
   for (const seconds of [15, 21, 59]) {
     await pass(seconds)

@@ -1,15 +1,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { settledOrNot } from '../../../scripts/lib/deployment/step/soak.ts'
+import { fakeSession } from '../raw-calls.ts'
 
 /** Seconds until a group is known to have been well for its soak, whose daemon answers after so many seconds. */
 async function waited(answersAfter: number, soakSeconds: number): Promise<number> {
   let now = 0
-  const session = {
-    ask: () =>
-      Promise.resolve({ records: [['ran', '0', now < answersAfter * 1000 ? '1' : '0', '0', '0']], refused: null }),
-  } as unknown as Session
+  const session = fakeSession(() =>
+    Promise.resolve({ records: [['ran', '0', now < answersAfter * 1000 ? '1' : '0', '0', '0']], refused: null }),
+  )
   const clock = {
     now: () => now,
     sleep: (ms: number) => Promise.resolve(void (now += ms)),

@@ -4,12 +4,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { deployedAs } from '../../../scripts/lib/bundle/made-key.ts'
 import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
-import type { Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { withMadeKeys } from '../../../scripts/lib/deployment/step/files/made-keys.ts'
 import { noExceptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { meshRendering } from '../labs/mesh-lab.ts'
 import { failureOf } from '../../tools/failure-of.ts'
+import { fakeSession } from '../raw-calls.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
 const target = meshRendering(hosts, {}, { keys: 'on-host' })
@@ -41,7 +41,7 @@ function says(host: keyof typeof halves, half: string | null = halves[host], man
   return [host, { host, manifest, keys } as unknown as Facts] as const
 }
 
-const silent = { write: () => assert.unreachable('a host was written to') } as unknown as Session
+const silent = fakeSession(() => Promise.reject(new Error('a host was written to')))
 
 async function asked(facts: readonly (readonly [string, Facts])[], more: Partial<DeployRequest> = {}) {
   const request = { ...noExceptions, target, secrets: null, apply: false, ...more } as DeployRequest

@@ -3,11 +3,12 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
 import { matched } from '../../../scripts/lib/deployment/host/pattern.ts'
-import { answersOf, runOn } from '../../../scripts/lib/deployment/host/probe.ts'
+import { runOn } from '../../../scripts/lib/deployment/host/probe.ts'
 import { fault } from '../../../scripts/lib/deployment/host/probe-fault.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { localHost } from '../local-host.ts'
 import { closing } from '../../tools/closing.ts'
+import { fakeSession } from '../raw-calls.ts'
 
 for (const [title, records] of [
   ['no exit code', [['ran', '0', '', '0', '0']]],
@@ -31,9 +32,13 @@ for (const [title, records] of [
     ],
   ],
 ] as const) {
-  test(`an answer with ${title} is a failure to be told, and no success`, () => {
+  test(`an answer with ${title} is a failure to be told, and no success`, async () => {
     try {
-      answersOf('n1', records, 1)
+      await runOn(
+        'n1',
+        fakeSession(() => Promise.resolve({ records, refused: null })),
+        [['true']],
+      )
       assert.unreachable()
     } catch (error) {
       assert.instance(error, FailureError)
@@ -60,7 +65,7 @@ function echo(): { readonly session: Session; readonly calls: (readonly [string,
     const all = Buffer.from(words.join('')).toString('base64')
     return Promise.resolve({ records: [...records, ['said', all]], refused: null })
   }
-  return { session: { ask } as unknown as Session, calls }
+  return { session: fakeSession(ask), calls }
 }
 
 test('what is asked of a host in the same moment goes in one call, each command once, and everybody gets his own answers', async () => {

@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert'
 import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { openSession } from '../../../scripts/lib/deployment/host/session.ts'
 import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
+import { rawQuery, rawWrite } from '../raw-calls.ts'
 
 const ways = { n1: { addresses: ['192.0.2.1'], port: 22, user: 'root', via: [] } }
 const turn = () => new Promise((resolve) => setImmediate(resolve))
@@ -28,12 +29,12 @@ function bench() {
 
 test('a connection that is renewed is closed only when nobody is at work on it any more', async () => {
   const { connections, session } = bench()
-  const probe = session.ask('n1', 'probe', [], [], 1000)
+  const probe = rawQuery(session, 'n1', 'probe', [], [], 1000)
   await turn()
   session.renew('n1')
   await turn()
   assert.is(connections[0]?.closed, false)
-  const next = session.ask('n1', 'probe', [], [], 1000)
+  const next = rawQuery(session, 'n1', 'probe', [], [], 1000)
   await turn()
   assert.is(connections.length, 2)
   connections[0]?.waiting[0]?.()
@@ -61,15 +62,15 @@ test('however many hosts there are, few connections wait for their turn', async 
     })
   }
   const session = openSession(connect, Object.fromEntries(names.map((name) => [name, ways.n1])), 'token', wallClock)
-  for (const name of names) await session.ask(name, 'probe', [], [], 1000)
-  for (const name of names.slice(-60)) await session.ask(name, 'probe', [], [], 1000)
+  for (const name of names) await rawQuery(session, name, 'probe', [], [], 1000)
+  for (const name of names.slice(-60)) await rawQuery(session, name, 'probe', [], [], 1000)
   assert.is(opened, names.length, 'those that were used last are kept')
   assert.is(most, 65)
-  await session.ask('n0', 'probe', [], [], 1000)
+  await rawQuery(session, 'n0', 'probe', [], [], 1000)
   assert.is(opened, names.length + 1)
-  for (const name of names) await session.ask(name, 'lease', ['take'], [], 1000)
+  for (const name of names) await rawQuery(session, name, 'lease', ['take'], [], 1000)
   const before = opened
-  for (const name of names) await session.ask(name, 'lease', ['renew'], [], 1000)
+  for (const name of names) await rawQuery(session, name, 'lease', ['renew'], [], 1000)
   assert.is(opened, before, 'nodes that hold the lease are not logged in to again')
   session.close()
 })
@@ -89,19 +90,19 @@ test('the way in for files is begun when a generation is opened, and not before'
       close: () => {},
     })
   const session = openSession(connect, ways, 'token', wallClock)
-  await session.ask('n1', 'inspect', [], [], 1000)
-  await session.write('n1', 'open', ['g1'], [], 1000)
-  await session.write('n1', 'stage', ['g1'], [], 1000)
+  await rawQuery(session, 'n1', 'inspect', [], [], 1000)
+  await rawWrite(session, 'n1', 'open', ['g1'], [], 1000)
+  await rawWrite(session, 'n1', 'stage', ['g1'], [], 1000)
   assert.equal(begun, ['inspect', 'files', 'open', 'stage'])
   session.close()
 })
 
 test('at the end everything is closed, also what was retired', async () => {
   const { connections, session } = bench()
-  void session.ask('n1', 'probe', [], [], 1000)
+  void rawQuery(session, 'n1', 'probe', [], [], 1000)
   await turn()
   session.renew('n1')
-  void session.ask('n1', 'probe', [], [], 1000)
+  void rawQuery(session, 'n1', 'probe', [], [], 1000)
   await turn()
   session.close()
   await turn()

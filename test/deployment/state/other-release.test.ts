@@ -1,7 +1,8 @@
 /** What hosts run, held against what the lab says. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { noQuestions, inspect, type Facts } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { otherReleases } from '../../../scripts/lib/deployment/run/other-release.ts'
 import { renderEdited } from '../../twin/edited-lab.ts'
 import { localHost } from '../local-host.ts'

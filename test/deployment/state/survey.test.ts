@@ -4,10 +4,10 @@ import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { AnsweredError } from '../../../scripts/lib/deployment/ssh/answered.ts'
 import { garbled } from '../../../scripts/lib/deployment/host/garbled.ts'
-import { refusal } from '../../../scripts/lib/deployment/host/session.ts'
 import { refuseUnfit } from '../../../scripts/lib/deployment/state/survey.ts'
 import { smallRendering } from '../labs/small-lab.ts'
 import { HostKeyError } from '../../../scripts/lib/deployment/ssh/unreached.ts'
+import { hostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
 
 const lost = new FailureError({ what: 'n1 cannot be reached', where: 'n1', now: '-', next: '-' }, 4)
 const strange = new HostKeyError({ what: 'the key of n1 is not pinned', where: 'n1', now: '-', next: '-' }, 4)
@@ -26,14 +26,14 @@ function toldTo(error: FailureError): string {
 
 test('only a host that says nothing may be counted as lost', () => {
   assert.match(toldTo(lost), '--without n1 counts it as lost')
-  for (const error of [strange, full, refusal('n1', 'be inspected', { code: 'state', text: 'x' })])
+  for (const error of [strange, full, hostRefusal('n1', 'be inspected', { code: 'state', text: 'x' })])
     assert.not.match(toldTo(error), '--without')
 })
 
 test('a host that answers is got back by what it says', () => {
   assert.match(toldTo(strange), 'quorate trust')
   assert.is(toldTo(full), 'on n1: rm /var/lib/quorate/files; then deploy again')
-  assert.match(toldTo(refusal('n1', 'be inspected', { code: 'state', text: 'x' })), 'fix what n1 says')
+  assert.match(toldTo(hostRefusal('n1', 'be inspected', { code: 'state', text: 'x' })), 'fix what n1 says')
 })
 
 test.run()

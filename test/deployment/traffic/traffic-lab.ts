@@ -9,6 +9,7 @@ import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import { noExceptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
 import { plan } from '../../../scripts/lib/rollout/plan.ts'
+import { completeReply, fakeSession } from '../raw-calls.ts'
 
 export type Files = Readonly<Record<string, string>>
 
@@ -75,8 +76,8 @@ export function checkArguments(scene: Scene): readonly [DeployRequest & { readon
   })
   if (planned.kind !== 'rollout') throw new Error(planned.refusals.map(({ why }) => why).join('\n'))
   const ask = (host: string, verb: string): Promise<HostAnswer> =>
-    Promise.resolve({ records: scene.answer(host, verb), refused: null })
-  const request = { ...noExceptions, target, renderers, session: { ask }, ...scene.request }
+    Promise.resolve({ records: completeReply(verb, scene.answer(host, verb)), refused: null })
+  const request = { ...noExceptions, target, renderers, session: fakeSession(ask), ...scene.request }
   const facts = new Map(nodes.map((host) => [host, { host, hasPveFirewall, deployed: { commit: 'a'.repeat(40) } }]))
   const course = { rollout: planned.rollout, before: before.hosts, assumed: before.hosts, target, facts }
   return [request as unknown as DeployRequest & { readonly session: Session }, course as unknown as Course]

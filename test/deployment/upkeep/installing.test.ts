@@ -4,12 +4,13 @@ import { readlinkSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
 import { suiteWithHost, type LocalHost } from '../local-host.ts'
+import { rawQuery } from '../raw-calls.ts'
 
 const packages = '/var/lib/quorate/packages'
 const test = suiteWithHost('an installation', { [`${packages}/wanted`]: 'app\n', [`${packages}/fresh`]: '' })
 
 const ask = async (host: LocalHost, ...[verb = '', ...words]: readonly string[]) =>
-  (await host.session.ask('host', verb, words, [], 60_000)).records.flat()
+  (await rawQuery(host.session, 'host', verb, words, [], 60_000)).records.flat()
 
 test('a task is not taken for lost while systemd re-executes itself', async ({ host }) => {
   host.write('/var/lib/quorate/task/log', '')

@@ -1,5 +1,5 @@
 /** What the hosts will say once their cluster is formed: a node that joins gives up its own /etc/pve for that of the others. */
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import type { Formation } from './formation.ts'
 
 /** To plan with, while nothing is formed yet. */

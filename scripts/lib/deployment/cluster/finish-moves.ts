@@ -1,10 +1,11 @@
 /** What a run left that was killed while a cluster was formed: brought to its end, or taken back. */
 import { FailureError } from '../../failure.ts'
 import type { Report } from '../event.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import { inspect } from '../state/inspect.ts'
 import { hasJoined, type Joining } from './join.ts'
-import { ended, settleMove } from './move.ts'
+import { ended } from './move.ts'
+import { closeClusterJob, restartClusterServices } from '../host/client/proxmox-cluster.ts'
 import { leaveCluster } from './leave.ts'
 import { untilVoting } from './until-voting.ts'
 
@@ -42,8 +43,8 @@ async function finish(
   const tell = (detail: string) => report({ kind: 'recovered', host, detail })
   if (peer === null && pve.nodes.length <= 1) {
     // It was to make the cluster, and nobody else is in it. Behind corosync.conf only a restart was still to come.
-    if (pve.nodes.length === 1 && pve.cluster === null) await session.write(host, 'cluster-restart', [], [], 120_000)
-    await settleMove(session, host)
+    if (pve.nodes.length === 1 && pve.cluster === null) await restartClusterServices(session, host)
+    await closeClusterJob(session, host)
     tell(
       pve.nodes.length === 1
         ? 'it makes a cluster, as an earlier run began'
@@ -56,7 +57,7 @@ async function finish(
   const isIn =
     pve.cluster !== null &&
     (hasJoined(said) || (await untilVoting(session, clock, [...inside, host], 0, 60_000)) === null)
-  if (isIn) await settleMove(session, host)
+  if (isIn) await closeClusterJob(session, host)
   else await leaveCluster(tools, host, { peer: peer?.host ?? null, inside, as: 'joined' })
   tell(
     isIn

@@ -7,10 +7,10 @@ import type { Formation } from './formation.ts'
 import { join, wordsFor, type Joining } from './join.ts'
 import { saveBeforeJoin } from './join-losses.ts'
 import { leaveCluster } from './leave.ts'
-import { beginMove, ended, settleMove } from './move.ts'
+import { startClusterJob, closeClusterJob, preserveDeployerKey } from '../host/client/proxmox-cluster.ts'
+import { ended } from './move.ts'
 import { readOnlyOn } from './read-only.ts'
 import { untilVoting } from './until-voting.ts'
-import { keepWayIn } from './keep-way-in.ts'
 
 const votingMs = 300_000
 
@@ -22,7 +22,7 @@ export async function form(
   const { session, report } = tools
   const { cluster, founder, peer, joins, inside, leaves } = formation
   // Before anything else: nobody may be locked out by what becomes of /etc/pve.
-  await allOf([peer.host, ...joins.map(({ host }) => host), ...leaves], (host) => keepWayIn(session, host))
+  await allOf([peer.host, ...joins.map(({ host }) => host), ...leaves], (host) => preserveDeployerKey(session, host))
   tools.begins()
   if (founder !== null) {
     report({ kind: 'waiting', detail: `${founder.host} makes the cluster "${cluster.name}"` })
@@ -38,7 +38,7 @@ export async function form(
     await join(tools, node, peer, members)
     members.push(node.host)
     await voting(tools, members, Math.max(0, others))
-    await allOf(members, (host) => settleMove(session, host))
+    await allOf(members, (host) => closeClusterJob(session, host))
   }
   for (const host of leaves) {
     report({ kind: 'waiting', detail: `${host} leaves the cluster "${cluster.name}"` })
@@ -51,7 +51,7 @@ export async function form(
 
 async function create(tools: Joining, { cluster, peer }: Formation): Promise<void> {
   const { session, clock, keepLease } = tools
-  await beginMove(session, peer.host, ['pvecm', 'create', cluster.name, ...withPriorities(wordsFor(peer), peer)])
+  await startClusterJob(session, peer.host, ['pvecm', 'create', cluster.name, ...withPriorities(wordsFor(peer), peer)])
   const { said } = await ended(session, clock, peer.host, keepLease)
   // pvecm ends with 0 also where its task failed.
   const { pve } = await inspect(peer.host, session)
@@ -67,7 +67,7 @@ async function create(tools: Joining, { cluster, peer }: Formation): Promise<voi
     )
   }
   await voting(tools, [peer.host], 0)
-  await settleMove(session, peer.host)
+  await closeClusterJob(session, peer.host)
 }
 
 /** Only who makes the cluster says which link is preferred. */

@@ -2,7 +2,7 @@
 import type { ClusterMember, NodeCluster, Renderer } from '../../../../renderers/renderer.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
 import { refusedRun, FailureError } from '../../failure.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import type { PveFacts } from '../state/pve-facts.ts'
 import type { JoinPlan } from './join-losses.ts'
 

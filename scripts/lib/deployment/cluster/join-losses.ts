@@ -1,11 +1,19 @@
 /** A join replaces the node's /etc/pve with the cluster's (pve-cluster 9.1.6, Setup.pm finish_join). What is carried over, and what is lost. */
 import { sections } from '../../bundle/entries/sections.ts'
-import type { Fields } from '../host/host-side.ts'
 import type { Session } from '../host/session.ts'
 import { lookAt } from '../state/inspect.ts'
-import { abbreviate, parseRecords, parseSections, readConfig, splitList } from './config/config-files.ts'
-import type { Config, Objection, Section } from './config/config-files.ts'
+import {
+  abbreviate,
+  parseRecords,
+  parseSections,
+  readConfig,
+  splitList,
+  type Config,
+  type Objection,
+  type Section,
+} from './config/config-files.ts'
 import { isOnNode, parseStorages, storageLocation } from './config/storages.ts'
+import { saveNodeSettings } from '../host/client/proxmox-cluster.ts'
 
 /** What a node has in its /etc/pve. */
 export interface NodeSettings {
@@ -115,8 +123,5 @@ function describeKey(line: string): string {
 
 /** Has the node save its /etc/pve, and note the storages that it adds to the cluster once it is a member. */
 export async function saveBeforeJoin(session: Session, node: string, { carried }: JoinPlan): Promise<void> {
-  const input = (carried.get(node) ?? []).map(({ id, text }): Fields => {
-    return ['carry', id, Buffer.from(text, 'latin1').toString('base64')]
-  })
-  await session.write(node, 'cluster-save', [], input, 60_000)
+  await saveNodeSettings(session, node, carried.get(node) ?? [])
 }

@@ -2,11 +2,11 @@
 import type { ClusterMember } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
-import { text } from '../host/host-side.ts'
 import { lookAt } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
 import { askProxmox } from './ask-proxmox.ts'
-import { beginMove, ended } from './move.ts'
+import { startClusterJob, authorizeRootKey, ensureRootKey, setJoinHostKeys } from '../host/client/proxmox-cluster.ts'
+import { ended } from './move.ts'
 import { leaveCluster } from './leave.ts'
 
 export interface Joining {
@@ -24,7 +24,7 @@ export async function join(
 ): Promise<void> {
   const address = peer.links[0]?.address ?? ''
   await introduce({ session, clock }, node.host, peer.host, address)
-  await beginMove(session, node.host, ['pvecm', 'add', address, '--use_ssh', '1', ...wordsFor(node)])
+  await startClusterJob(session, node.host, ['pvecm', 'add', address, '--use_ssh', '1', ...wordsFor(node)])
   const { move, said } = await ended(session, clock, node.host, keepLease)
   if (move === 'running') throw stillJoining(node.host, peer.host)
   if (!hasJoined(said)) {
@@ -68,21 +68,15 @@ async function introduce(
   peer: string,
   address: string,
 ): Promise<void> {
-  const { records } = await session.write(node, 'cluster-key', [], [], 120_000)
-  const key = text(records.find(([kind]) => kind === 'key')?.[1]).trim()
-  await session.write(
-    node,
-    'cluster-known',
-    [],
-    (await hostKeysOf(session, peer)).map((words) => ['known', address, ...words]),
-    30_000,
-  )
+  const key = await ensureRootKey(session, node)
+  const hostKeys = (await hostKeysOf(session, peer)).map(([type, hostKey]) => ({ address, type, key: hostKey }))
+  await setJoinHostKeys(session, node, hostKeys)
   const login = ['ssh', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=8', '-i', '/root/.ssh/id_rsa', `root@${address}`]
   let said = ''
   for (let tried = 0; tried < tries; tried += 1) {
     if (tried > 0) await clock.sleep(pauseMs)
     // Each time anew: while the peer's /etc/pve comes back, what was written there may be gone.
-    await session.write(peer, 'cluster-let', [], [['let', Buffer.from(key).toString('base64')]], 30_000)
+    await authorizeRootKey(session, peer, key)
     const answer = await askProxmox(session, node, [...login, 'pvecm', 'apiver'])
     if (answer.exit === 0) return
     said = answer.stderr.trim().split('\n').at(-1) ?? ''
@@ -111,7 +105,7 @@ async function hostKeysOf(session: Session, host: string): Promise<readonly (rea
 }
 
 async function forget(session: Session, node: string): Promise<void> {
-  await session.write(node, 'cluster-known', [], [], 30_000)
+  await setJoinHostKeys(session, node, [])
 }
 
 function stillJoining(node: string, peer: string): FailureError {

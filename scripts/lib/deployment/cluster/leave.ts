@@ -1,10 +1,9 @@
 /** A node is taken out of its cluster, on both sides: one that leaves, or whose join broke off; or on the others' side only, where it is gone for good. */
 import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
-import { text } from '../host/host-side.ts'
 import { inspect, lookAt } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
-import { settleMove } from './move.ts'
+import { closeClusterJob, revokeNodeKey, runPvecm, separateNode } from '../host/client/proxmox-cluster.ts'
 
 export interface Leaving {
   readonly session: Session
@@ -28,7 +27,7 @@ export async function leaveCluster(tools: Leaving, node: string, { peer, inside,
   const { session } = tools
   const { pve } = await inspect(node, session)
   if (pve === null || pve.cluster !== null || pve.nodes.length > 0 || !pve.isMounted)
-    await session.write(node, 'cluster-leave', [], [[as === 'joined' ? 'joined' : 'node', node]], 600_000)
+    await separateNode(session, node, { afterFailedJoin: as === 'joined' })
   if (peer !== null && (await isListed(session, peer, node))) {
     const now = `${node} is in no cluster, its corosync is stopped, and ${peer} still counts on it`
     // Of two votes one is there, and nothing could be written. With more members than one that would make two clusters of a divided one.
@@ -36,7 +35,7 @@ export async function leaveCluster(tools: Leaving, node: string, { peer, inside,
     await revokeKey(session, node, peer)
     await remove(tools, peer, node, now)
   }
-  await settleMove(session, node)
+  await closeClusterJob(session, node)
 }
 
 /** The others forget a node that is off for good; a person has said so, for nobody can ask it. They have their quorum without it. */
@@ -48,9 +47,7 @@ export async function forgetDead(tools: Leaving, node: string, peer: string): Pr
 async function revokeKey(session: Session, node: string, peer: string): Promise<void> {
   const path = '/root/.ssh/id_rsa.pub'
   const key = (await lookAt(node, session, [], [path])).texts[path]?.split(/\s+/)[1] ?? ''
-  const own = (await session.ownKeys(peer)).map((each) => ['own', each])
-  const input = [['server', node], ...own, ...(/^[A-Za-z0-9+/=]+$/.test(key) ? [['key', key]] : [])]
-  await session.write(peer, 'cluster-revoke', [], input, 120_000)
+  await revokeNodeKey(session, peer, { node, rootKey: /^[A-Za-z0-9+/=]+$/.test(key) ? key : null })
 }
 
 async function isListed(session: Session, peer: string, node: string): Promise<boolean> {
@@ -74,17 +71,16 @@ async function tell(
   now: string,
   isDone: () => Promise<boolean> = () => Promise.resolve(false),
 ): Promise<void> {
-  let said: string | undefined
+  let said = ''
   for (let tried = 0; tried < tries; tried += 1) {
     if (tried > 0) await clock.sleep(pauseMs)
-    const { records } = await session.write(peer, 'cluster-tell', [], [['run', ...words]], 90_000)
-    const [, exit, answer] = records.find(([kind]) => kind === 'told') ?? []
-    if (exit === '0' || (await isDone())) return
-    said = answer
+    const { exit, output } = await runPvecm(session, peer, words)
+    if (exit === 0 || (await isDone())) return
+    said = output
   }
   throw new FailureError(
     {
-      what: `pvecm ${words.join(' ')} failed on ${peer}: ${text(said)}`,
+      what: `pvecm ${words.join(' ')} failed on ${peer}: ${said}`,
       where: peer,
       now,
       next: `on ${peer}: pvecm ${words.join(' ')}; then run quorate again`,

@@ -1,6 +1,6 @@
 /** A server in the place of a node that the others still count on. */
 import { refusedRun } from '../../failure.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import type { DeployRequest } from '../request.ts'
 
 /**

@@ -1,7 +1,8 @@
 /** Whether what is below /etc/pve can be changed: a node without quorum keeps what it had, and takes nothing. */
 import type { Clock } from '../clock.ts'
 import { allOf } from '../all-of.ts'
-import { lookAt, type Facts } from '../state/inspect.ts'
+import { lookAt } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import type { Session } from '../host/session.ts'
 import { sharing } from '../state/stores.ts'
 

@@ -1,10 +1,10 @@
 /** The guests that a dead node has left: who they are, and their definitions brought to where they are of use. */
-import type { Fields } from '../host/host-side.ts'
 import { lookAt } from '../state/inspect.ts'
 import type { Session } from '../host/session.ts'
 import { backupsOf, runningOn, type Backup } from './backups.ts'
 import { strandedOf, type Fate, type Stranded } from './stranded.ts'
 import type { Vacancy } from './vacancy.ts'
+import { rescueGuestConfigs } from '../host/client/proxmox-cluster.ts'
 
 export interface Rescued extends Stranded {
   /** Where its definition is, below /etc/pve. */
@@ -89,9 +89,9 @@ async function notedBy(
   })
 }
 
-function noteOf({ id, name, fate }: Rescued): readonly Fields[] {
+function noteOf({ id, name, fate }: Rescued): readonly string[] {
   if (fate.kind === 'lost') return []
-  return [['left', `${id} ${name === '' ? '-' : name} ${fate.kind}${fate.kind === 'copied' ? ` ${fate.node}` : ''}`]]
+  return [`${id} ${name === '' ? '-' : name} ${fate.kind}${fate.kind === 'copied' ? ` ${fate.node}` : ''}`]
 }
 
 /**
@@ -108,11 +108,8 @@ function placeFor({ id, kind, fate }: Stranded, node: string, from: string): str
  * disks.
  */
 export async function rescue(session: Session, { node, living }: Vacancy, guests: readonly Rescued[]): Promise<void> {
-  const moves = guests.filter(({ from, to }) => from !== to).map(({ from, to }): Fields => ['definition', from, to])
-  const peer = living[0] ?? ''
-  const keys = (await session.ownKeys(peer)).map((key): Fields => ['own', key])
-  const input = [['server', node], ...keys, ...guests.flatMap(noteOf), ...moves]
-  await session.write(peer, 'cluster-rescue', [], input, 90_000 + moves.length * 5000)
+  const moves = guests.filter(({ from, to }) => from !== to)
+  await rescueGuestConfigs(session, living[0] ?? '', { node, notes: guests.flatMap(noteOf), moves })
 }
 
 const kinds: Readonly<Record<string, Stranded['kind']>> = { lxc: 'lxc', qemu: 'qemu-server' }

@@ -1,6 +1,6 @@
 /** The place of a node that is gone for good, and the server that is to take it. Pure. */
 import { refusedRun } from '../../failure.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import { parseMembers } from './members-file.ts'
 
 export interface Vacancy {

@@ -4,14 +4,17 @@ import { FailureError } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import type { Report } from '../event.ts'
 import { commandsOver, type Commands } from '../host/commands.ts'
-import { text, type Fields } from '../host/host-side.ts'
 import { runOn } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
-import { hostScript } from '../host-script/host-script.ts'
-import { guestFactsIn } from '../state/guest-facts.ts'
 import { keepHostKeys } from './keep-host-keys.ts'
 import { kindOf } from './unmade.ts'
 import { imageBytes, volumesOf } from './volumes.ts'
+import {
+  queryGuestCreation,
+  shutDownNewGuest,
+  startGuestCreation,
+  type GuestRecord,
+} from '../host/client/proxmox-guests.ts'
 
 export interface Making {
   readonly session: Session
@@ -28,7 +31,7 @@ const bootMs = 180_000
 /** `isThere`: it exists, and is only started. Throws a FailureError; then its node says what there is of it, and the next run goes on from there. */
 export async function makeGuest(tools: Making, host: string, guest: NewGuest, isThere: boolean): Promise<void> {
   const { session, report } = tools
-  const { node, vmid } = guest
+  const { node } = guest
   const begun = tools.clock.now()
   if (!isThere) {
     const commands = commandsOver(session, tools.clock, tools.keepLease)
@@ -37,7 +40,7 @@ export async function makeGuest(tools: Making, host: string, guest: NewGuest, is
     await tools.keepLease()
   }
   report({ kind: 'guest', host, detail: isThere ? `is started on ${node}` : `is made: ${guest.title}` })
-  await session.write(node, 'make', [String(vmid)], plan(host, guest), 60_000)
+  await startGuestCreation(session, host, guest)
   await ended(tools, host, guest)
   session.renew(host)
   await reached(tools, host, guest)
@@ -47,31 +50,19 @@ export async function makeGuest(tools: Making, host: string, guest: NewGuest, is
 
 /** What a run has brought nothing to is stopped, and stays. */
 export async function stopGuest({ session, report }: Making, host: string, guest: NewGuest): Promise<void> {
-  const { node, tool, vmid } = guest
-  await session.write(node, 'stop', [tool, String(vmid)], [['name', host]], 120_000)
+  const { node } = guest
+  await shutDownNewGuest(session, host, guest)
   const detail = `was made by this run, and holds nothing: it is stopped, and stays on ${node} as ${kindOf(guest)} for the next one`
   report({ kind: 'guest', host, detail })
-}
-
-function plan(host: string, { tool, template, commands, settings }: NewGuest): readonly Fields[] {
-  return [
-    ['script', Buffer.from(hostScript).toString('base64')],
-    ['name', host],
-    ['tool', tool],
-    ...(template === null ? [] : [['template', template.name, template.storage]]),
-    ...commands.map((words) => ['run', ...words]),
-    ...(settings === undefined ? [] : [['set', ...settings]]),
-  ]
 }
 
 async function ended({ session, clock, keepLease }: Making, host: string, guest: NewGuest): Promise<void> {
   const { node, vmid } = guest
   const began = clock.now()
   for (;;) {
-    const { records } = await session.write(node, 'made', [String(vmid)], [], 30_000)
-    const [, how = '', said] = records.find(([kind]) => kind === 'making') ?? []
-    if (how === '0') return
-    if (how !== 'running') throw notMade(host, guest, text(said).trim(), records)
+    const { state, output, guest: found } = await queryGuestCreation(session, guest)
+    if (state === 0) return
+    if (state !== 'running') throw notMade(host, guest, output.trim(), found)
     if (clock.now() > began + patienceMs) {
       const next = `see on ${node}: cat /var/lib/quorate/making/${vmid}.log; then deploy again: it waits for the end`
       throw failure(host, `${node} is still making ${host} after half an hour`, `it goes on there by itself`, next)
@@ -81,14 +72,13 @@ async function ended({ session, clock, keepLease }: Making, host: string, guest:
   }
 }
 
-function notMade(host: string, guest: NewGuest, said: string, records: readonly Fields[]): FailureError {
-  const what = `${guest.node} did not make ${host} (${kindOf(guest)}): ${said}; ${whatExists(guest, records)}`
+function notMade(host: string, guest: NewGuest, said: string, found: GuestRecord | undefined): FailureError {
+  const what = `${guest.node} did not make ${host} (${kindOf(guest)}): ${said}; ${whatExists(guest, found)}`
   const next = `fix that in guests/${host}.yaml or on ${guest.node}, and deploy again`
   return failure(host, what, `nothing was deployed to ${host}`, next)
 }
 
-function whatExists(guest: NewGuest, records: readonly Fields[]): string {
-  const [fact] = guestFactsIn(records).guests ?? []
+function whatExists(guest: NewGuest, fact: GuestRecord | undefined): string {
   if (fact === undefined)
     return `whether ${kindOf(guest)} exists is not known, because /etc/pve is not mounted on ${guest.node}`
   if (fact.node === null) return `${kindOf(guest)} does not exist`

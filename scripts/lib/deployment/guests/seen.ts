@@ -2,7 +2,8 @@
 import type { Rendering } from '../../bundle/rendering.ts'
 import { allOf } from '../all-of.ts'
 import type { Session } from '../host/session.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
+import { recordExistingGuests } from '../host/client/proxmox-guests.ts'
 
 /** By node, number and name of those of which nothing is written down yet, or only an old name. */
 export function unseenGuests(
@@ -22,13 +23,5 @@ export function unseenGuests(
 }
 
 export async function noteGuests(session: Session, unseen: ReturnType<typeof unseenGuests>): Promise<void> {
-  await allOf([...unseen], async ([node, guests]) => {
-    await session.write(
-      node,
-      'seen',
-      [],
-      guests.map(([vmid, name]) => ['seen', String(vmid), name]),
-      60_000,
-    )
-  })
+  await allOf([...unseen], ([node, guests]) => recordExistingGuests(session, node, guests))
 }

@@ -4,7 +4,7 @@ import type { Rendering, Way } from '../../bundle/rendering.ts'
 import { refusedRun, FailureError } from '../../failure.ts'
 import type { Backups } from '../cluster/backups.ts'
 import type { GuestFact } from '../state/guest-facts.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import type { Survey } from '../state/survey.ts'
 
 /** What is known of a guest that the lab says how to make. */

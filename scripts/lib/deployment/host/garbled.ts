@@ -1,10 +1,10 @@
-/** A host whose answer cannot be understood. */
-import type { FailureError } from '../../failure.ts'
 import { AnsweredError } from '../ssh/answered.ts'
 
-/** `what`: what is wrong with it; `next`: what fixes it, where that is known. */
-export function garbled(host: string, what: string, cause?: unknown, next?: string): FailureError {
-  return new AnsweredError(
+export class MalformedReplyError extends AnsweredError {}
+
+/** The error for a reply that cannot be decoded. `next` says how to fix it, if that is known. */
+export function garbled(host: string, what: string, cause?: unknown, next?: string): MalformedReplyError {
+  return new MalformedReplyError(
     {
       what: `the answer of ${host} cannot be understood: ${what}`,
       where: host,

@@ -1,10 +1,9 @@
 /** Runs probes on a host. */
 import type { Probe } from '../../../../renderers/renderer.ts'
-import { garbled } from './garbled.ts'
 import type { Fields } from './host-side.ts'
-import { commandSeconds, fault, type Answered } from './probe-fault.ts'
-import { refusal, type Session } from './session.ts'
-import { fieldsOf } from './words.ts'
+import { fault, type Answered } from './probe-fault.ts'
+import type { Session } from './session.ts'
+import { runProbeCommands } from './client/commands.ts'
 
 /** Questions to a host that were asked at the same time. */
 interface Batch {
@@ -44,42 +43,8 @@ function batchFor(host: string, session: Session): Batch {
 }
 
 async function call(host: string, session: Session, runs: ReadonlyMap<string, Fields>) {
-  const input = [...runs.values()].map((run) => ['run', ...fieldsOf(run)])
-  const answer = await session.ask(host, 'probe', [String(commandSeconds)], input, millisecondsFor(runs.size))
-  if (answer.refused !== null) throw refusal(host, 'probe', answer.refused)
-  const answers = answersOf(host, answer.records, runs.size)
+  const answers = await runProbeCommands(session, host, [...runs.values()])
   return new Map([...runs.keys()].map((key, index) => [key, answers[index] as Answered]))
-}
-
-/** How long `count` commands may take, eight at a time, with the way there and back. */
-export function millisecondsFor(count: number): number {
-  return Math.ceil(count / 8) * (commandSeconds + 2) * 1000 + 10_000
-}
-
-/** The answers in the records of "probe" and "validate". Throws a FailureError where they are not what was asked for. */
-export function answersOf(host: string, records: readonly Fields[], count: number): readonly Answered[] {
-  const said = Buffer.from(records.find(([kind]) => kind === 'said')?.[1] ?? '', 'base64')
-  let at = 0
-  const next = (length: string | undefined) => said.subarray(at, (at += lengthOf(host, length))).toString()
-  const answers = records
-    .filter(([kind]) => kind === 'ran')
-    .map(([, , exit, out, err]) => ({ exit: exitOf(host, exit), stdout: next(out), stderr: next(err) }))
-  if (answers.length !== count) throw garbled(host, `${count} commands were sent, and ${answers.length} answers came`)
-  // Whatever went on writing meanwhile has moved all that follows: nobody can say any more who said what.
-  if (at !== said.length)
-    throw garbled(host, `the commands are said to have printed ${at} bytes, and ${said.length} came`)
-  return answers
-}
-
-function lengthOf(host: string, length: string | undefined): number {
-  if (length !== undefined && /^\d{1,5}$/.test(length)) return Number(length)
-  throw garbled(host, `a command is said to have printed ${JSON.stringify(length ?? '')} bytes`)
-}
-
-/** What is no number must not pass for 0. */
-function exitOf(host: string, exit: string | undefined): number {
-  if (exit !== undefined && /^\d{1,3}$/.test(exit)) return Number(exit)
-  throw garbled(host, `a command is said to have exited with ${JSON.stringify(exit ?? '')}`)
 }
 
 /** Every probe that is not well. */

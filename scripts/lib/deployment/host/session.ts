@@ -1,17 +1,14 @@
 /** All connections of one run: one per host, opened when it is first needed and again after it was lost. */
 import { FailureError } from '../../failure.ts'
 import { type Entry, entriesIn, entriesOf } from '../../bundle/entry.ts'
-import { AnsweredError } from '../ssh/answered.ts'
 import type { Clock } from '../clock.ts'
-import { callHost, type Fields, type HostAnswer } from './host-side.ts'
+import { callHost } from './host-side.ts'
 import type { Connect, Remote, Upload } from '../ssh/remote.ts'
 import type { Route } from '../ssh/addresses.ts'
+import { sendRawCall, type RawCallSender } from './protocol/raw-call.ts'
 
-export interface Session {
-  /** Calls a verb that changes nothing. */
-  ask(host: string, verb: string, args: Fields, input: readonly Fields[], ms: number): Promise<HostAnswer>
-  /** Calls a verb that writes: with this run's fence. Throws a FailureError where the host refuses, with its reason. */
-  write(host: string, verb: string, args: Fields, input: readonly Fields[], ms: number): Promise<HostAnswer>
+/** The functions in client/ send the calls. */
+export interface Session extends RawCallSender {
   put(host: string, files: readonly Upload[], ms: number): Promise<void>
   /** The public keys that this run may come in by, as authorized_keys holds them. */
   ownKeys(host: string): Promise<readonly string[]>
@@ -112,23 +109,18 @@ export function openSession(
     idle.delete(longest)
     renew(longest)
   }
-  const ask: Session['ask'] = (host, verb, args, input, ms) => {
-    if (verb === 'lease') leased.add(host)
-    return through(host, (current) => callHost(host, current, verb, args, input, ms))
-  }
 
   return {
-    ask,
-    async write(host, verb, args, input, ms) {
-      // A generation is opened for files, whose own way in takes longer than this call.
-      const receiving = verb === 'open' ? open.get(host) : undefined
-      receiving?.then(
+    [sendRawCall](host, { verb, args, input, timeoutMs, isFenced }) {
+      if (verb === 'lease') leased.add(host)
+      // An upload follows "open", and its SFTP connection takes longer to set up than this call.
+      const uploading = verb === 'open' ? open.get(host) : undefined
+      uploading?.then(
         (current) => current.expectFiles?.(),
         () => {},
       )
-      const answer = await ask(host, verb, args, [['fence', String(fence), token], ...input], ms)
-      if (answer.refused !== null) throw refusal(host, verb, answer.refused)
-      return answer
+      const lines = isFenced ? [['fence', String(fence), token], ...input] : input
+      return through(host, (current) => callHost(host, current, verb, args, lines, timeoutMs))
     },
     ownKeys: (host) => through(host, (current) => current.keys()),
     put: (host, files, ms) => through(host, (current) => current.put(files, ms)),
@@ -168,37 +160,5 @@ function closeNow(connection: Promise<Remote>): void {
   connection.then(
     (opened) => opened.close(),
     () => {},
-  )
-}
-
-/** The host answered, and would not do it. Any other FailureError of a call means that nobody knows what it did. */
-export class HostRefusal extends AnsweredError {
-  /** One word of the host side for the kind of reason. */
-  readonly code: string
-
-  constructor(code: string, ...error: ConstructorParameters<typeof AnsweredError>) {
-    super(...error)
-    this.code = code
-  }
-}
-
-/** What the host side would not do, in its own words. A fence that another run has raised ends everything. */
-export function refusal(
-  host: string,
-  verb: string,
-  refused: { readonly code: string; readonly text: string },
-): HostRefusal {
-  return new HostRefusal(
-    refused.code,
-    {
-      what: `${host} refuses to ${verb}: ${refused.text}`,
-      where: host,
-      now: `the host side changed nothing after that (${refused.code})`,
-      next:
-        refused.code === 'fenced'
-          ? 'see with "quorate status" which run holds the lease'
-          : 'fix what it says, and deploy again',
-    },
-    refused.code === 'fenced' ? 5 : 4,
   )
 }

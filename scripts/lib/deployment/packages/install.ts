@@ -1,12 +1,12 @@
 /** The packages that one host lacks for its services: installed there, or the command for a person and why. */
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import type { Fields } from '../host/host-side.ts'
-import { refusal } from '../host/session.ts'
 import { lackedPackages } from '../state/needs.ts'
 import { notBrought, notInstalled, refused } from './not-installed.ts'
 import { objectionTo } from './objection.ts'
 import { simulationIn } from './simulation.ts'
 import { carryOutWork, type Ended, followWork, type Installer } from './work.ts'
+import { queryFileStatus } from '../host/client/inspection.ts'
+import type { AptJob } from '../host/client/packages.ts'
 
 export interface Installed {
   readonly host: string
@@ -43,26 +43,23 @@ export async function installLacked(tools: Installer, target: Rendering, host: s
 
 async function askFor({ session }: Installer, target: Rendering, { host, parts }: Bundle) {
   const paths = new Set(parts.flatMap(({ needs }) => Object.values(needs.packages)))
-  const input = [...paths].map((path) => ['need', path])
-  const { records, refused: unwilling } = await session.ask(host, 'look', [], input, 30_000)
-  if (unwilling !== null) throw refusal(host, 'be inspected', unwilling)
-  const missing = records.flatMap(([kind, path = '']) => (kind === 'missing' ? [path] : []))
+  const status = await queryFileStatus(session, host, { needs: [...paths] })
+  const missing = status.missing.map(({ path }) => path)
   return {
     lacked: lackedPackages({ host, missing }, target),
-    isHalfDone: records.some(([kind]) => kind === 'half-installed'),
+    isHalfDone: status['half-installed'] !== undefined,
   }
 }
 
 async function install(tools: Installer, bundle: Bundle, wanted: readonly string[]): Promise<Installed> {
   const { host } = bundle
-  const names = wanted.map((name) => ['package', name])
   for (let left = tries; ; left -= 1) {
-    const planned = await carryOutWork(tools, host, 'plan', names)
+    const planned = await carryOutWork(tools, host, { action: 'plan', packages: wanted })
     if (planned.exit !== 0) throw notInstalled(host, wanted, planned.log)
     const would = simulationIn(planned.plan)
     const objection = wanted.length === 0 ? null : objectionTo(would, wanted, planned, replacedBy(bundle, wanted))
     if (objection !== null) throw refused(host, wanted, objection)
-    const ended: Ended = await carryOutWork(tools, host, 'install', [...names, ...placesOf(bundle)])
+    const ended: Ended = await carryOutWork(tools, host, { action: 'install', packages: wanted, ...placesOf(bundle) })
     if (ended.exit === 0) return { host, packages: would.installed, heldBack: ended.heldBack }
     if (ended.exit !== otherPlan || left <= 1) throw notInstalled(host, wanted, ended.log)
   }
@@ -76,7 +73,7 @@ function replacedBy({ parts }: Bundle, wanted: readonly string[]): readonly stri
 }
 
 /** What the lab has a say in, and a package may bring as well: units that are told something, and files. Of a template's instance no package knows. */
-function placesOf({ parts }: Bundle): readonly Fields[] {
+function placesOf({ parts }: Bundle): Pick<AptJob, 'startAtOnce' | 'units' | 'paths'> {
   const acts = parts
     // It does at once what the other one did.
     .filter(({ needs }) => needs.replaces === undefined)
@@ -84,9 +81,5 @@ function placesOf({ parts }: Bundle): readonly Fields[] {
   const units = acts.flatMap((act) => ('unit' in act && !act.unit.includes('@') ? [act.unit] : []))
   const files = parts.flatMap((part) => part.files).filter(({ store, own }) => store === 'disk' && own === undefined)
   const starting = parts.flatMap(({ needs }) => (needs.replaces === undefined ? [] : Object.keys(needs.packages)))
-  return [
-    ...starting.map((name) => ['starts', name]),
-    ...[...new Set(units)].map((unit) => ['unit', unit]),
-    ...[...new Set(files.map(({ path }) => path))].map((path) => ['path', path]),
-  ]
+  return { startAtOnce: starting, units: [...new Set(units)], paths: [...new Set(files.map(({ path }) => path))] }
 }

@@ -13,7 +13,7 @@ import { reportWarnings } from '../run/report-warnings.ts'
 import type { Begun, Run } from '../run/run.ts'
 import { findGuestEdits, renamesIn, type GuestEdit } from '../state/guest-edits.ts'
 import { heldRendering } from '../state/held.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import { healthBy } from '../upkeep/gate.ts'
 import { findObstacles, type MigrationFacts } from './obstacles.ts'
 

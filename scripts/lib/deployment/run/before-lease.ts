@@ -1,7 +1,7 @@
 /** What can be told of a run before it takes the lease: all of one that only looks, or that finds everything up to date. */
 import { agree } from './agree.ts'
 import { refuseNewcomer } from '../cluster/newcomer.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import { withMadeKeys } from '../step/files/made-keys.ts'
 import { unseenGuests } from '../guests/seen.ts'
 import { lackingHosts } from './packages.ts'

@@ -2,7 +2,7 @@
 import type { Rendering } from '../../bundle/rendering.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import { liveSerials } from '../state/assess.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import { withDone } from '../state/assumed-state.ts'
 import { survey } from '../state/survey.ts'
 import { isShared } from '../cluster/as-joined.ts'

@@ -1,7 +1,7 @@
 /** Which release of Debian hosts run, held against what the lab says: rehearsals build their copies of the lab's. */
 import { unsaidRelease, type Release } from '../../../../renderers/shared/model/lab.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 
 export interface OtherRelease {
   /** "13". */

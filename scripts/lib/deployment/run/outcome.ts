@@ -1,7 +1,7 @@
 /** What has happened so far in a run, and the outcome that follows from it. */
 import { grouped } from '../../rollout/grouped.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import type { Progress, Run } from './run.ts'
 import { logsOf } from './after-failure/logs-to-read.ts'
 import { packagesOf } from './packages-outcome.ts'

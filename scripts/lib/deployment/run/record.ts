@@ -5,15 +5,16 @@ import type { Bundle } from '../../bundle/rendering.ts'
 import { allOf } from '../all-of.ts'
 import { isSharedFile, liveOn } from '../state/shared-entries.ts'
 import { isThere, liveSerials } from '../state/assess.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import { generationName } from '../step/generation-name.ts'
 import type { Run } from './run.ts'
 import type { Session } from '../host/session.ts'
-import { stage } from '../step/files/stage.ts'
+import { stage } from '../host/client/stage.ts'
 import { atOnce, survey } from '../state/survey.ts'
 import { wantedFile, type WantedFile } from '../state/wanted.ts'
 import { keptFile, theirPaths } from '../step/files/staged-files.ts'
 import type { Course } from '../step/course.ts'
+import { pruneGenerations, recordGeneration } from '../host/client/generation.ts'
 
 /** Writes manifests that are behind, and removes generations that nobody needs any more. A host that is up to date is left alone. */
 export async function recordAll({ session, progress }: Run, course: Course): Promise<void> {
@@ -32,7 +33,7 @@ export async function recordAll({ session, progress }: Run, course: Course): Pro
       const words = { manifest: `${canonicalJson(late.bundle)}\n`, deployed: `${canonicalJson(deployed)}\n` }
       const staged = { files: late.files.map(keptFile), unmanaged: theirPaths(late.files), acts: [], copied: [] }
       await stage(session, { host, generation, ...staged, record: words })
-      await session.write(host, 'record', [generation], [], 60_000)
+      await recordGeneration(session, { host, generation })
       progress.recorded.add(host)
     }
     if (written.has(host) || progress.recorded.has(host)) await prune(session, host, fact)
@@ -101,13 +102,7 @@ async function prune(session: Session, host: string, { generations }: Facts): Pr
   const own = generationName(session.fence, 0, false)
   const last = names.findLast((name) => runOf(name) !== runOf(own))
   const keep = names.filter((name) => runOf(name) === runOf(own) || (last !== undefined && runOf(name) === runOf(last)))
-  await session.write(
-    host,
-    'prune',
-    [],
-    [...keep, own].map((name) => ['keep', name]),
-    60_000,
-  )
+  await pruneGenerations(session, host, { keep: [...keep, own] })
 }
 
 /** The fencing number: a run has one of its own. */

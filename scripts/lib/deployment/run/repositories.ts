@@ -2,8 +2,9 @@
 import { allOf } from '../all-of.ts'
 import { isAsked } from '../only.ts'
 import type { DeployRequest } from '../request.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import type { Begun } from './run.ts'
+import { setProxmoxRepository } from '../host/client/packages.ts'
 
 export interface RepositoryChange {
   readonly host: string
@@ -30,7 +31,7 @@ export async function setRepositories(
   changes: readonly RepositoryChange[],
 ): Promise<void> {
   await allOf(changes, async ({ host, repository, files }) => {
-    await session.write(host, 'repository', [repository], [], 60_000)
+    await setProxmoxRepository(session, host, repository)
     progress.recorded.add(host)
     report({
       kind: 'installing',

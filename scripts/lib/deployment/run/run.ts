@@ -8,7 +8,7 @@ import type { DeployRequest } from '../request.ts'
 import { waysTo } from '../ssh/addresses.ts'
 import type { Adopted } from '../state/adopted.ts'
 import type { Edit } from '../state/edits.ts'
-import type { Facts } from '../state/inspect.ts'
+import type { Facts } from '../state/facts.ts'
 import type { StepEnd } from '../step/step-end.ts'
 import type { Tools } from '../step/tools.ts'
 

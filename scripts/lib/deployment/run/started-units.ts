@@ -4,6 +4,7 @@ import { allOf } from '../all-of.ts'
 import type { Course } from '../step/course.ts'
 import { unstarted } from './packages-outcome.ts'
 import type { Run } from './run.ts'
+import { updateHeldBackUnits } from '../host/client/packages.ts'
 
 /**
  * Those that this run has brought, and whose steps were taken back, are stopped and disabled once more: a service may leave its unit running. A host that does
@@ -14,8 +15,8 @@ export async function endHoldingBack({ session, progress }: Run, { facts }: Cour
   const known = [...facts.values(), ...progress.installed].filter(({ heldBack = [] }) => heldBack.length > 0)
   await allOf([...new Set(known.map(({ host }) => host))], async (host) => {
     const brought = progress.installed.flatMap((each) => (each.host === host ? each.heldBack : []))
-    const off = unstarted(host, brought, progress).map((unit) => ['off', unit])
-    await session.write(host, 'held', [], off, 60_000).catch((error: unknown) => {
+    const disable = unstarted(host, brought, progress)
+    await updateHeldBackUnits(session, host, { disable }).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
     })
   })

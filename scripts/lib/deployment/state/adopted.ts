@@ -1,7 +1,7 @@
 /** What was on the hosts before us, and is taken over as it is. */
 import { isSharedFile } from './shared-entries.ts'
 import type { Assessment } from './assess.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 
 export interface Adopted {
   readonly host: string

@@ -6,7 +6,7 @@ import type { FileManifest, PartManifest, Rendering } from '../../bundle/renderi
 import { claimedBy, isSharedFile, liveOn, waits } from './shared-entries.ts'
 import { fileIn } from './file-in.ts'
 import { sharing, storeOf } from './stores.ts'
-import type { Facts, Managed } from './inspect.ts'
+import type { Facts, Managed } from './facts.ts'
 import { wantedFile, type WantedFile } from './wanted.ts'
 
 export interface Assessment {

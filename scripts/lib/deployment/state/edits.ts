@@ -7,10 +7,10 @@ import { FailureError } from '../../failure.ts'
 import { filledAmong, isSharedFile, liveOn, namesOf, shownAmong } from './shared-entries.ts'
 import type { Drift } from './assess.ts'
 import { fileIn } from './file-in.ts'
-import { text } from '../host/host-side.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 import { masked } from '../secrets/mask.ts'
-import { refusal, type Session } from '../host/session.ts'
+import type { Session } from '../host/session.ts'
+import { readFileVersions } from '../host/client/inspection.ts'
 
 export interface Edit {
   readonly host: string
@@ -58,7 +58,7 @@ export async function editsOf(
     const bytes = await bytesOf(
       session,
       host,
-      own.map(({ file, sides }) => [hasSecrets(sides) ? 'access' : 'path', file.path]),
+      own.map(({ file, sides }) => ({ path: file.path, withContent: !hasSecrets(sides) })),
     )
     return own.map(({ file, sides: whole }): Edit => {
       const there = bytes.get(file.path) ?? { live: null, written: null }
@@ -158,33 +158,30 @@ function linesOf(
   return { from: deployed === null ? 'wanted' : 'deployed', hunks: masked(hunks, values), why: null }
 }
 
-/** `input`: by path whether its bytes are asked for ("path"), or its mode and owner only ("access"). */
 async function bytesOf(
   session: Session,
   host: string,
-  input: readonly (readonly ['path' | 'access', string])[],
+  files: readonly { readonly path: string; readonly withContent: boolean }[],
 ): Promise<ReadonlyMap<string, Bytes>> {
-  const answer = await session.ask(host, 'show', [], input, 30_000)
-  if (answer.refused !== null) throw refusal(host, 'show files', answer.refused)
-  const one = (kind: string, path: string) => answer.records.find((record) => record[0] === kind && record[1] === path)
+  const versions = await readFileVersions(session, host, files)
   return new Map(
-    input.map(([, path]) => {
-      const live = one('live', path)
-      const written = one('written', path)
+    files.map(({ path }) => {
+      const live = versions.live.find((file) => file.path === path)
+      const written = versions.written.find((file) => file.path === path)
       return [
         path,
         {
-          live: live === undefined ? null : { mode: live[2] ?? '', owner: live[3] ?? '', text: plainText(live[4]) },
-          written: written === undefined ? null : plainText(written[4]),
+          live: live === undefined ? null : { mode: live.mode, owner: live.owner, text: plainText(live.content) },
+          written: written === undefined ? null : plainText(written.content),
         },
       ]
     }),
   )
 }
 
-/** Null for what is no UTF-8 text. */
-function plainText(base64: string | undefined): string | null {
-  const decoded = base64 === '-' ? '' : text(base64)
+/** Returns null if the content is not UTF-8 text. */
+function plainText(content: Buffer): string | null {
+  const decoded = content.toString()
   return /[\0\uFFFD]/.test(decoded) ? null : decoded
 }
 

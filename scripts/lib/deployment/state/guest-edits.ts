@@ -2,7 +2,7 @@
 import type { NewGuest } from '../../../../renderers/renderer.ts'
 import { renameInBundle, type Renames } from '../../bundle/renames.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 
 export interface GuestEdit {
   readonly host: string

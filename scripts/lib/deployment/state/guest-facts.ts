@@ -1,5 +1,5 @@
 /** What a node knows of a guest that a deployment makes where it does not exist. */
-import type { Fields } from '../host/host-side.ts'
+import type { GuestRecord } from '../host/client/proxmox-guests.ts'
 
 export interface GuestFact {
   readonly vmid: number
@@ -19,22 +19,13 @@ export interface GuestFact {
   readonly isMaking: boolean
 }
 
-const tools = ['pct', 'qm'] as const
 const notes = ['making', 'made', 'stopped'] as const
 
-export function guestFactsIn(records: readonly Fields[]): { readonly guests?: readonly GuestFact[] } {
-  const own = records.filter(([kind]) => kind === 'guest')
-  if (own.length === 0) return {}
-  const said = (word: string | undefined) => (word === undefined || word === '-' ? null : word)
-  const guests = own.map(([, vmid, note, called, node, tool, name, lock, making]) => ({
-    vmid: Number(vmid),
+export function toGuestFact({ note, notedName, creation, ...guest }: GuestRecord): GuestFact {
+  return {
+    ...guest,
     note: notes.find((each) => each === note) ?? null,
-    called: said(called),
-    node: said(node),
-    tool: tools.find((each) => each === tool) ?? null,
-    name: said(name),
-    lock: said(lock),
-    isMaking: making === 'running',
-  }))
-  return { guests }
+    called: notedName,
+    isMaking: creation === 'running',
+  }
 }

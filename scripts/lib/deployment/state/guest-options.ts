@@ -1,6 +1,6 @@
 /** What is set of guests by qm(1) and pct(1): how long that takes, and what of it their next start brings. */
 import { fileId } from '../../bundle/guest-file.ts'
-import type { Fields } from '../host/host-side.ts'
+import type { PendingGuestChange } from '../host/client/generation.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */
 interface WrittenFile {
@@ -24,13 +24,7 @@ export function secondsForGuests(files: readonly WrittenFile[]): number {
   }, 0)
 }
 
-/** Of the answer of a host that has set them, a sentence for each guest that goes on as it was. */
-export function waitingIn(records: readonly Fields[]): readonly string[] {
-  return records.flatMap(([kind, tool = '', vmid = '', keys = '']) => {
-    if (kind !== 'waits') return []
-    const what = tool === 'pct' ? 'container' : 'VM'
-    return [
-      `${what} ${vmid} is running, and gets ${keys.replaceAll(' ', ', ')} when it is started next: ${tool} reboot ${vmid}`,
-    ]
-  })
+export function describePendingChange({ tool, vmid, keys }: PendingGuestChange): string {
+  const kind = tool === 'pct' ? 'container' : 'VM'
+  return `${kind} ${vmid} is running, and gets ${keys.replaceAll(' ', ', ')} when it is started next: ${tool} reboot ${vmid}`
 }

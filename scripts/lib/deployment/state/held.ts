@@ -2,7 +2,7 @@
 import type { Group, Member } from '../../../../renderers/renderer.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
 import { refusedRun } from '../../failure.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 import { isOwn, memberBetween } from './member-between.ts'
 
 /** A host that nothing was ever deployed to holds nothing. Contents are not kept on hosts, so there are none. */

@@ -1,6 +1,6 @@
 /** What a host lacks of all that its services need, and how it gets there: by the deployment itself, or by a person. Pure. */
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 
 /** What the host said. `missing`: paths that are not there. */
 type Lacking = Pick<Facts, 'host' | 'missing'>

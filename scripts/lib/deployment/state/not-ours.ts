@@ -6,7 +6,7 @@ import { isSharedFile } from './shared-entries.ts'
 import { driftOf, isForeign } from './assess.ts'
 import { sharing } from './stores.ts'
 import { fileIn } from './file-in.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 
 /**
  * Files of these steps that were adopted, or that somebody had edited since they were deployed: "host:path", sorted.

@@ -2,7 +2,7 @@
 import { compare } from '../../bundle/compare.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
 import { driftOf } from './assess.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 
 /** A file that is not as the definition has it, and whose it is; null where it is nobody's any more. */
 export interface Differing {

@@ -1,7 +1,6 @@
 /** What a node of Proxmox VE says of the cluster that it is in. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import { garbled } from '../host/garbled.ts'
-import type { Fields } from '../host/host-side.ts'
+import type { HostStatusReply } from '../host/client/inspection.ts'
 
 export interface PveFacts {
   /** Whether /etc/pve is there: without pve-cluster.service it is not. */
@@ -21,30 +20,6 @@ export interface PveFacts {
 /** broken: it began, and nothing of it runs any more. */
 export type Move = 'none' | 'running' | 'broken' | number
 
-/** Of the record "pve"; null for a host without Proxmox VE. */
-export function pveFactsOf(host: string, record: Fields | undefined): PveFacts | null {
-  if (record === undefined) return null
-  const [, mounted, cluster = '-', nodes = '-', guests, formed = '-', move] = record
-  return {
-    isMounted: mounted === 'mounted',
-    cluster: cluster === '-' ? null : cluster,
-    nodes: nodes === '-' ? [] : nodes.split(','),
-    guests: guestsOf(host, guests),
-    formed: formed === '-' ? null : formed,
-    move: moveOf(host, move),
-  }
-}
-
-function guestsOf(host: string, text = '-'): PerHost<number> {
-  const counts = text === '-' ? [] : text.split(',').map((each) => each.split(':'))
-  return Object.fromEntries(counts.map(([node = '', count]) => [node, numberOf(host, count)]))
-}
-
-export function moveOf(host: string, text: string | undefined): Move {
-  return text === 'none' || text === 'running' || text === 'broken' ? text : numberOf(host, text)
-}
-
-function numberOf(host: string, text: string | undefined): number {
-  if (text !== undefined && /^\d{1,9}$/.test(text)) return Number(text)
-  throw garbled(host, `of its cluster it says ${JSON.stringify(text ?? '')}`)
+export function toPveFacts({ mount, guests, ...facts }: NonNullable<HostStatusReply['pve']>): PveFacts {
+  return { ...facts, isMounted: mount === 'mounted', guests: Object.fromEntries(guests) }
 }

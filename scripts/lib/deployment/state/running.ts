@@ -1,6 +1,6 @@
 /** Which parts work on hosts that we never wrote them on: what is there already has something to lose. */
 import type { PartManifest, Rendering } from '../../bundle/rendering.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 import { faultsOn } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 

@@ -8,7 +8,8 @@ import { merged, type Versions } from '../../bundle/entries/merged.ts'
 import type { Bundle, FileManifest } from '../../bundle/rendering.ts'
 import { sharing } from './stores.ts'
 import { fileIn } from './file-in.ts'
-import { lookAt, type Facts, type Managed } from './inspect.ts'
+import { lookAt } from './inspect.ts'
+import type { Facts, Managed } from './facts.ts'
 import type { Session } from '../host/session.ts'
 
 /** A file as it stands on a host. */

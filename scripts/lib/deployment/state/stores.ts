@@ -1,6 +1,6 @@
 /** Whose /etc/pve is one and the same: that of the members of one cluster. A node that is in none has its own. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
-import type { Facts } from './inspect.ts'
+import type { Facts } from './facts.ts'
 
 /** Equal for hosts that share what is below /etc/pve. */
 export function storeOf({ host, pve }: Facts): string {

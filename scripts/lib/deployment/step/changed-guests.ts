@@ -6,7 +6,6 @@ import { FailureError } from '../../failure.ts'
 import type { Joint } from '../../rollout/steps/joint.ts'
 import type { GroupView } from '../groups/groups.ts'
 import { keepHostKeys, saveHostKeys } from '../guests/keep-host-keys.ts'
-import type { Fields } from '../host/host-side.ts'
 import { runOn } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import { worldOf, type Course } from './course.ts'
@@ -59,9 +58,8 @@ export function readdressedMembers({ readdresses = [], interrupts }: Joint): rea
   )
 }
 
-/** Guests that the node did not restart, because they are switched off. `records`: its answer to "activate". */
-export function stoppedGuests(guests: readonly ChangedGuest[], records: readonly Fields[]): readonly string[] {
-  const vmids = records.flatMap(([kind, vmid]) => (kind === 'off' ? [Number(vmid)] : []))
+/** The names of the guests that the node did not restart because they are stopped. */
+export function stoppedGuests(guests: readonly ChangedGuest[], vmids: readonly number[]): readonly string[] {
   return guests.flatMap(({ host, vmid }) => (vmids.includes(vmid) ? [host] : []))
 }
 

@@ -6,9 +6,10 @@ import { FailureError } from '../../failure.ts'
 import type { Lockstep } from '../../rollout/rollout.ts'
 import { allOf } from '../all-of.ts'
 import { confirm } from './confirm.ts'
-import type { Stage } from './files/stage.ts'
+import type { Stage } from '../host/client/stage.ts'
 import type { Job } from './job.ts'
 import type { Tools } from './tools.ts'
+import { activateGeneration, beginLockstep, prepareGeneration } from '../host/client/generation.ts'
 
 /** Who changes before the others or after them, and the others. What that one ends as decides for all. */
 export interface Turn {
@@ -30,12 +31,10 @@ export async function activateInTurn(
   { chief, others, isLast }: Turn,
   seconds: number,
 ): Promise<void> {
-  const call = (verb: string, { host, generation }: Stage) =>
-    session.write(host, verb, [generation], [], seconds * 1000)
   const first = [chief, ...others].filter(({ inTurn }) => (inTurn?.first.length ?? 0) > 0)
-  await allOf(first, (stage) => call('begin', stage))
+  await allOf(first, (stage) => beginLockstep(session, stage, { seconds }))
   for (const stages of isLast ? [others, [chief]] : [[chief], others]) {
-    await allOf(stages, (stage) => call('activate', stage))
+    await allOf(stages, (stage) => activateGeneration(session, stage, { seconds }))
   }
 }
 
@@ -45,7 +44,7 @@ export async function activateInTurn(
  */
 export async function confirmInTurn(tools: Tools, { chief, others }: Turn): Promise<void> {
   const { session } = tools
-  await allOf(others, ({ host, generation }) => session.write(host, 'prepare', [generation], [], 30_000))
+  await allOf(others, (stage) => prepareGeneration(session, stage))
   await confirm(tools, chief)
   await allOf(others, (stage) =>
     confirm(tools, stage).catch((error: unknown) => {

@@ -4,13 +4,12 @@ import type { Lockstep } from '../../rollout/rollout.ts'
 import { allOf } from '../all-of.ts'
 import type { Job } from './job.ts'
 import type { Tools } from './tools.ts'
+import { armRollbackTimer } from '../host/client/generation.ts'
 
 /** `seconds`: until they fire. Throws a FailureError where a host does not arm its own. */
 export async function armRevertTimers(tools: Tools, job: Job, seconds: number): Promise<void> {
   const all = async () => {
-    await allOf(job.stages, ({ host, generation }) =>
-      tools.session.write(host, 'arm', [generation, String(seconds)], [], 30_000),
-    )
+    await allOf(job.stages, (stage) => armRollbackTimer(tools.session, stage, { seconds }))
   }
   return job.step.lockstep === undefined ? all() : armTogether(tools, job.step.lockstep, all)
 }

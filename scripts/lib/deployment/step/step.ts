@@ -4,7 +4,6 @@ import { FailureError } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
 import { readBack } from '../cluster/config/read-back.ts'
 import { preserveHostKeys, restartFailedUnits, stoppedGuests } from './changed-guests.ts'
-import { waitingIn } from '../state/guest-options.ts'
 import { isDisturbance, overwritten } from './files/shared-files.ts'
 import { confirm } from './confirm.ts'
 import { confirmSeconds } from './deadline.ts'
@@ -17,7 +16,7 @@ import { passGate, UnhealthyError } from './quorum-gate.ts'
 import { armRevertTimers } from './revert-timer.ts'
 import { revertHosts } from './take-back.ts'
 import { revertInTurn } from './take-back-in-turn.ts'
-import { HostRefusal } from '../host/session.ts'
+import { HostRefusal } from '../host/host-refusal.ts'
 import { settledOrNot } from './soak.ts'
 import { checkStep, discardStep, stageStep } from './files/stage-step.ts'
 import { watch } from '../groups/watch.ts'
@@ -25,6 +24,8 @@ import { doorsOf, shutDoors, type Doors } from './ways-in.ts'
 import type { Tools } from './tools.ts'
 import { type Job, numbersOf } from './job.ts'
 import type { StepEnd } from './step-end.ts'
+import { activateGeneration } from '../host/client/generation.ts'
+import { describePendingChange } from '../state/guest-options.ts'
 
 /** Carries a step out, or leaves no trace of it. Never throws for what a host does; for a defect of ours only once the step is undone. */
 export function carryOut(tools: Tools, job: Job): Promise<StepEnd> {
@@ -187,10 +188,10 @@ async function activate(tools: Tools, job: Job, seconds: number): Promise<Activa
   }
   for (const { host, generation } of job.stages) {
     try {
-      const { records } = await tools.session.write(host, 'activate', [generation], [], seconds * 1000)
-      stopped.push(...stoppedGuests(job.guests, records))
+      const result = await activateGeneration(tools.session, { host, generation }, { seconds })
+      stopped.push(...stoppedGuests(job.guests, result.stoppedGuests))
       // A guest that has just been started anew has all of it.
-      const waits = job.step.restarts === undefined ? waitingIn(records) : []
+      const waits = job.step.restarts === undefined ? result.pendingChanges.map(describePendingChange) : []
       for (const detail of waits) tools.report({ kind: 'waiting', detail })
     } catch (error) {
       if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error

@@ -4,10 +4,11 @@ import type { Lockstep } from '../../rollout/rollout.ts'
 import { allOf } from '../all-of.ts'
 import { turnOf } from './lockstep.ts'
 import { revertHosts, stateOf, type Reverted } from './take-back.ts'
-import { HostRefusal } from '../host/session.ts'
-import type { Stage } from './files/stage.ts'
+import { HostRefusal } from '../host/host-refusal.ts'
+import type { Stage } from '../host/client/stage.ts'
 import type { Job } from './job.ts'
 import type { Tools } from './tools.ts'
+import { confirmGeneration, stopGenerationUnits } from '../host/client/generation.ts'
 
 /**
  * By host. Where somebody does not answer, nobody is touched: all timers fire at the same moment, `until`. Where the chief turns out to be confirmed, the
@@ -33,9 +34,9 @@ export async function revertInTurn(
 }
 
 /** Whether its units are stopped, or it has taken the step back already. */
-async function hold({ session }: Tools, { host, generation }: Stage): Promise<boolean> {
+async function hold({ session }: Tools, stage: Stage): Promise<boolean> {
   try {
-    await session.write(host, 'hold', [generation], [], 60_000)
+    await stopGenerationUnits(session, stage)
     return true
   } catch (error) {
     if (error instanceof HostRefusal) return true
@@ -53,9 +54,8 @@ async function allTimers({ clock, report }: Tools, at: number): Promise<void> {
 }
 
 async function confirm({ session }: Tools, stage: Stage, chief: string): Promise<Reverted> {
-  const { host, generation } = stage
   try {
-    await session.write(host, 'confirm', [generation], [], 30_000)
+    await confirmGeneration(session, stage)
     return { state: 'confirmed', detail: `confirmed, as ${chief} is` }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error

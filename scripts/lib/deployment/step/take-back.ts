@@ -1,12 +1,17 @@
 /** Takes a step back on its own hosts: by the deployer, or by their timers where they cannot be reached. */
 import { FailureError } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
-import type { Fields } from '../host/host-side.ts'
-import { inspect, type GenerationState } from '../state/inspect.ts'
-import { HostRefusal } from '../host/session.ts'
-import { remedyFor, standsText, stuckIn, triesText, type Stuck } from '../state/stuck.ts'
+import { inspect } from '../state/inspect.ts'
+import type { GenerationState } from '../state/facts.ts'
+import { HostRefusal } from '../host/host-refusal.ts'
+import { remedyFor, standsText, triesText } from '../state/stuck.ts'
 import { type Job, numbersOf } from './job.ts'
-import type { Laid } from './files/stage.ts'
+import {
+  type GenerationRef,
+  rollBackGeneration,
+  type CompletedRollback,
+  type StuckRollback,
+} from '../host/client/generation.ts'
 import type { Tools } from './tools.ts'
 
 export interface Reverted {
@@ -42,7 +47,7 @@ function releaseHosts(job: Job, ends: readonly (readonly [string, Reverted])[], 
 }
 
 /** `until`: when its timer fires, by the clock. */
-export async function revertHost(tools: Tools, stage: Laid, until: number): Promise<Reverted> {
+export async function revertHost(tools: Tools, stage: GenerationRef, until: number): Promise<Reverted> {
   const { clock, report, session } = tools
   const { host } = stage
   const asked = await ask(tools, stage)
@@ -74,11 +79,11 @@ export async function revertHost(tools: Tools, stage: Laid, until: number): Prom
 }
 
 /** The host goes on by itself. What stood in its way, another ifreload or a lost quorum, may be over soon. */
-async function ownTries(tools: Tools, stage: Laid, stuck: Stuck): Promise<Reverted> {
+async function ownTries(tools: Tools, stage: GenerationRef, stuck: StuckRollback): Promise<Reverted> {
   const { clock, report } = tools
   const { host } = stage
   const latest = clock.now() + graceSeconds * 1000
-  const detail = `${host} cannot take the step back yet: ${stuck.what}; ${triesText(host, stuck)}`
+  const detail = `${host} cannot take the step back yet: ${stuck.problem}; ${triesText(host, stuck)}`
   report({ kind: 'waiting', detail })
   let isBack = false
   while (!isBack && clock.now() < latest) {
@@ -92,32 +97,30 @@ async function ownTries(tools: Tools, stage: Laid, stuck: Stuck): Promise<Revert
   return stillStuck(stage, last?.why ?? stuck)
 }
 
-function stillStuck({ host, generation }: Laid, why: Stuck): Reverted {
+function stillStuck({ host, generation }: GenerationRef, why: StuckRollback): Reverted {
   return {
     state: 'unknown',
     stuck: generation,
-    detail: `cannot be taken back yet: ${why.what}; ${standsText(why)}; ${triesText(host, why)}. ${remedyFor(host, why)}`,
+    detail: `cannot be taken back yet: ${why.problem}; ${standsText(why)}; ${triesText(host, why)}. ${remedyFor(host, why)}`,
   }
 }
 
 /** What the host could not do. */
 interface StuckThere {
   readonly state: 'stuck'
-  readonly why: Stuck
+  readonly why: StuckRollback
 }
 
 /** Null where the host does not answer. */
-async function ask(tools: Tools, stage: Laid): Promise<Reverted | StuckThere | null> {
-  const { host, generation } = stage
+async function ask(tools: Tools, stage: GenerationRef): Promise<Reverted | StuckThere | null> {
+  const { host } = stage
   for (let attempt = 0; attempt < 2; attempt += 1) {
     try {
-      const { records } = await tools.session.write(host, 'revert', [generation], [], 120_000)
-      const why = stuckIn(records)
-      if (why !== null) return { state: 'stuck', why }
-      const but = notBack(host, records)
+      const result = await rollBackGeneration(tools.session, stage)
+      if (result.kind === 'stuck') return { state: 'stuck', why: result }
+      const but = notBack(host, result)
       if (but !== null) return { state: 'unknown', detail: `reverted, but for ${but}` }
-      const how = records.find(([kind]) => kind === 'reverted')?.[1]
-      return how === 'deployer' ? { state: 'reverted', detail: 'reverted by the deployer' } : byItself
+      return result.wasAlreadyDone ? byItself : { state: 'reverted', detail: 'reverted by the deployer' }
     } catch (error) {
       if (error instanceof HostRefusal) return byState(tools, stage, error)
       if (!(error instanceof FailureError)) throw error
@@ -128,9 +131,8 @@ async function ask(tools: Tools, stage: Laid): Promise<Reverted | StuckThere | n
 }
 
 /** What is not as before on a host that has taken a step back, in words; null where everything is. */
-export function notBack(host: string, records: readonly Fields[]): string | null {
-  const paths = (word: string) => records.flatMap(([kind, path = '']) => (kind === word ? [path] : []))
-  const [left, lost] = [paths('left'), paths('lost')]
+export function notBack(host: string, rollback: CompletedRollback): string | null {
+  const { conflictingFiles: left, unrestorableFiles: lost } = rollback
   const texts = [
     ...(left.length === 0
       ? []
@@ -145,18 +147,22 @@ export function notBack(host: string, records: readonly Fields[]): string | null
 }
 
 /** The host does not take it back because of this call: what it is in decides. */
-async function byState(tools: Tools, stage: Laid, refused: FailureError): Promise<Reverted | StuckThere> {
+async function byState(tools: Tools, stage: GenerationRef, refused: FailureError): Promise<Reverted | StuckThere> {
   const state = await stateOf(tools, stage)
   if (state === 'staged' || state === 'open') return { state: 'reverted', detail: 'nothing was put in place' }
   if (state === 'confirmed' || state === 'done')
     return { state: 'confirmed', detail: 'confirmed before it could be taken back' }
   if (state === 'reverted') return byItself
-  if (state === 'reverting') return { state: 'stuck', why: { what: refused.failure.what, are: 'files', pause: 10 } }
+  if (state === 'reverting')
+    return { state: 'stuck', why: { problem: refused.failure.what, on: 'files', retrySeconds: 10 } }
   return { state: 'unknown', detail: refused.failure.what }
 }
 
 /** What the generation is in; null where the host does not answer. */
-export async function stateOf({ session }: Tools, { host, generation }: Laid): Promise<GenerationState | null> {
+export async function stateOf(
+  { session }: Tools,
+  { host, generation }: GenerationRef,
+): Promise<GenerationState | null> {
   try {
     const facts = await inspect(host, session)
     return facts.generations.find(({ name }) => name === generation)?.state ?? 'open'

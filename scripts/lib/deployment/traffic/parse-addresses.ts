@@ -1,6 +1,6 @@
 /** The output of `ip -o addr show`. */
-import type { Fields } from '../host/host-side.ts'
 import { requiredOutput, UnreadableError } from './command-output.ts'
+import type { NamedOutputs } from '../host/client/traffic.ts'
 
 export interface InterfaceAddress {
   readonly interface: string
@@ -10,8 +10,8 @@ export interface InterfaceAddress {
 }
 
 /** The addresses in a host's answer. Throws an UnreadableError if there are none. */
-export function parseAddresses(records: readonly Fields[]): readonly InterfaceAddress[] {
-  const output = requiredOutput(records, 'addresses', '"ip -o addr show"')
+export function parseAddresses(outputs: NamedOutputs): readonly InterfaceAddress[] {
+  const output = requiredOutput(outputs, 'addresses', '"ip -o addr show"')
   const lines = output.matchAll(/^\d+: (\S+)\s+inet6? ([\da-f.:]+)(\/\d+)?(?: peer ([\da-f.:/]+))?/gm)
   const addresses = Array.from(lines, ([, name = '', ip = '', prefix = '', peer]) => ({
     interface: name,

@@ -17,6 +17,7 @@ import {
   stateFolder,
   type Setup,
 } from './refusal-cases.ts'
+import { rawQuery } from '../../raw-calls.ts'
 
 const { test, refuses } = refusalSuite('host script: fence and lease')
 
@@ -27,10 +28,10 @@ const writingCalls =
   )
 
 test('every verb that writes refuses a run whose fence is stale', async ({ host }) => {
-  await host.session.ask('host', 'fence', [], [['raise', '2', 'later']], 60_000)
+  await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'later']], 60_000)
   for (const call of writingCalls) {
     const [verb = '', ...words] = call.split(' ')
-    const { refused } = await host.session.ask('host', verb, words, [['fence', '1', 'token']], 60_000)
+    const { refused } = await rawQuery(host.session, 'host', verb, words, [['fence', '1', 'token']], 60_000)
     assert.is(refused?.code, 'fenced', `${call} is not fenced`)
   }
 })
@@ -44,7 +45,7 @@ refuses('a line that is not a fence does not count as one', {
 })
 
 const leasedByAnother: Setup = (host) =>
-  host.session.ask('host', 'lease', ['take'], [['lease', '600', 'other', 'LQ==', 'LQ==']], 60_000)
+  rawQuery(host.session, 'host', 'lease', ['take'], [['lease', '600', 'other', 'LQ==', 'LQ==']], 60_000)
 
 refuses('the fence is not raised while another run holds the lease', {
   given: [leasedByAnother],

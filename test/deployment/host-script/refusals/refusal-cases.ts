@@ -2,8 +2,9 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { stage, type Stage, type StagedFile } from '../../../../scripts/lib/deployment/step/files/stage.ts'
+import { stage, type Stage, type StagedFile } from '../../../../scripts/lib/deployment/host/client/stage.ts'
 import { call, manifest, sha, suiteWithHost, type LocalHost } from '../../local-host.ts'
+import { rawQuery } from '../../raw-calls.ts'
 
 export type Setup = (host: LocalHost) => unknown
 
@@ -40,7 +41,7 @@ export function refusalSuite(title: string) {
       const before = snapshot(host)
       const [[verb = '', ...words] = [], ...input] = [lines].flat().map((line) => line.split(' '))
       const fence = withoutFence ? [] : [['fence', '1', 'token']]
-      const { refused } = await host.session.ask('host', verb, words, [...fence, ...input], 60_000)
+      const { refused } = await rawQuery(host.session, 'host', verb, words, [...fence, ...input], 60_000)
       const answer = refused === null ? 'not refused' : `${refused.code}: ${refused.text.replaceAll(host.root, '')}`
       assert.ok(answer.startsWith(says), `expected "${says}", got "${answer}"`)
       assert.equal(snapshot(host), { ...before, ...changes })

@@ -1,11 +1,11 @@
 /** Runs Proxmox VE's own parsers and HA rule checks on the merged files, before any is written. */
 import { clipped } from '../../host/clip.ts'
-import { text } from '../../host/host-side.ts'
 import { runOn } from '../../host/probe.ts'
-import { refusal, type Session } from '../../host/session.ts'
+import type { Session } from '../../host/session.ts'
 import { allOf } from '../../all-of.ts'
 import { configNames, type ConfigChange, type Objection, type Section } from './config-files.ts'
 import { isOnNode, parseStorages, storageLocation } from './storages.ts'
+import { runConfigParsers } from '../../host/client/proxmox-cluster.ts'
 
 export interface Verdict {
   readonly objections: readonly Objection[]
@@ -22,15 +22,11 @@ export async function checkWithParsers(
   nodes: readonly string[],
 ): Promise<Verdict | null> {
   const { node, before, after } = change
-  const encode = (file: string) => Buffer.from(`${file}\n`, 'latin1').toString('base64')
   const changed = configNames.filter((name) => before[name] !== after[name])
-  const input = changed.map((name) => ['file', name, encode(before[name]), encode(after[name])])
-  const { records, refused } = await session.ask(node, 'parse', nodes, input, 150_000)
-  if (refused !== null) throw refusal(node, "run Proxmox VE's parsers", refused)
-  if (!records.some(([kind]) => kind === 'parsed')) return null
-  const complaints = records
-    .filter(([kind]) => kind === 'complaint')
-    .map(([, name, message]) => ({ name, message: clipped(text(message).trim(), 300) }))
+  const files = changed.map((name) => ({ name, before: before[name], after: after[name] }))
+  const messages = await runConfigParsers(session, node, { nodes, files })
+  if (messages === null) return null
+  const complaints = messages.map(({ file, message }) => ({ name: file, message: clipped(message.trim(), 300) }))
   const objections = complaints
     .filter(({ message }) => !harmless.test(message))
     .map(({ name, message }) => ({

@@ -1,7 +1,8 @@
 /** Guests and backup jobs that a change of storage.cfg would cut off from their storage. */
-import { refusal, type Session } from '../../host/session.ts'
+import type { Session } from '../../host/session.ts'
 import { abbreviate, parseSections, type ConfigChange, type Objection, type Section } from './config-files.ts'
 import { isOnNode, parseStorages, storageLocation } from './storages.ts'
+import { queryGuestVolumes } from '../../host/client/proxmox-guests.ts'
 
 /** A volume that a guest's configuration, or one of its snapshots, refers to. */
 export interface GuestVolume {
@@ -15,11 +16,10 @@ export interface GuestVolume {
 
 /** Of all guests of the node's cluster, in the lab or not. */
 export async function listGuestVolumes(session: Session, node: string): Promise<readonly GuestVolume[]> {
-  const { records, refused } = await session.ask(node, 'volumes', [], [], 60_000)
-  if (refused !== null) throw refusal(node, "list the guests' volumes", refused)
-  return records.flatMap(([kind, home = '', folder, vmid = '', volume = '']) => {
+  return (await queryGuestVolumes(session, node)).map(({ folder, ...found }) => {
+    const { volume } = found
     const content = volume.includes(':iso/') ? null : folder === 'lxc' ? 'rootdir' : 'images'
-    return kind === 'volume' ? [{ node: home, vmid, volume, content }] : []
+    return { ...found, content }
   })
 }
 

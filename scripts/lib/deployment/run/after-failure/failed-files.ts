@@ -5,10 +5,11 @@ import { compare } from '../../../bundle/compare.ts'
 import type { Bundle, Sha256 } from '../../../bundle/rendering.ts'
 import { FailureError } from '../../../failure.ts'
 import { allOf } from '../../all-of.ts'
-import type { Facts } from '../../state/inspect.ts'
+import type { Facts } from '../../state/facts.ts'
 import type { Run } from '../run.ts'
 import type { Course } from '../../step/course.ts'
 import type { StepEnd } from '../../step/step-end.ts'
+import { storeFailedRun } from '../../host/client/host-state.ts'
 
 export interface FailedRun {
   /** The commit that was to be deployed. */
@@ -35,10 +36,10 @@ export async function keepFailed(
   const steps = changes.map((each) =>
     Object.fromEntries(each.map(({ host, path, after }) => [`${host}:${path}`, after])),
   )
-  const words = Buffer.from(`${canonicalJson({ commit, fence: session.fence, steps })}\n`).toString('base64')
+  const json = `${canonicalJson({ commit, fence: session.fence, steps })}\n`
   const kept = await allOf([...new Set(changes.flat().map(({ host }) => host))], async (host) => {
     try {
-      await session.write(host, 'failed', [], [['failed', words]], 30_000)
+      await storeFailedRun(session, host, json)
       return true
     } catch (error) {
       if (error instanceof FailureError) return false

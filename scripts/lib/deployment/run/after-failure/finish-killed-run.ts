@@ -2,10 +2,19 @@
 import { FailureError } from '../../../failure.ts'
 import { armLeft } from '../../step/ha/arm-ha-again.ts'
 import { movesIn } from '../../cluster/finish-moves.ts'
-import type { Facts, Generation, GenerationState } from '../../state/inspect.ts'
+import type { Facts, Generation, GenerationState } from '../../state/facts.ts'
 import { notBack } from '../../step/take-back.ts'
 import type { Tools } from '../../step/tools.ts'
-import { remedyFor, standsText, stuckIn, triesText } from '../../state/stuck.ts'
+import { remedyFor, standsText, triesText } from '../../state/stuck.ts'
+import {
+  confirmGeneration,
+  discardGeneration,
+  rollBackGeneration,
+  settleGeneration,
+  type RollbackResult,
+  type GenerationRef,
+} from '../../host/client/generation.ts'
+import type { Session } from '../../host/session.ts'
 
 const verbs = { open: 'discard', staged: 'discard', armed: 'revert', reverting: 'revert', confirmed: 'settle' } as const
 type Verb = (typeof verbs)[keyof typeof verbs] | 'confirm'
@@ -65,21 +74,31 @@ async function finish(
   { name, state }: Generation,
   verb: Verb,
 ): Promise<void> {
-  const { records } = await session.write(host, verb, [name], [], 120_000)
-  const stuck = stuckIn(records)
-  if (stuck !== null) {
+  const result = await resume(session, { host, generation: name }, verb)
+  if (result?.kind === 'stuck') {
     throw new FailureError(
       {
-        what: `${host} cannot take back what an earlier run left: ${stuck.what}`,
+        what: `${host} cannot take back what an earlier run left: ${result.problem}`,
         where: host,
-        now: `${standsText(stuck)}; ${triesText(host, stuck)}`,
-        next: remedyFor(host, stuck),
+        now: `${standsText(result)}; ${triesText(host, result)}`,
+        next: remedyFor(host, result),
       },
       4,
     )
   }
   const did = { discard: 'discarded', revert: 'taken back', settle: 'finished', confirm: 'finished' }[verb]
-  const but = notBack(host, records)
+  const but = result === null ? null : notBack(host, result)
   const detail = `generation ${name} of an earlier run was ${state}: ${did}${but === null ? '' : `, but for ${but}`}`
   report({ kind: 'recovered', host, detail })
+}
+
+/** Returns null unless the generation is rolled back. */
+async function resume(session: Session, ref: GenerationRef, verb: Verb): Promise<RollbackResult | null> {
+  if (verb === 'revert') return await rollBackGeneration(session, ref)
+  // The host may still be busy with the killed run's last call.
+  const limit = { timeoutMs: 120_000 }
+  if (verb === 'discard') await discardGeneration(session, ref, limit)
+  else if (verb === 'confirm') await confirmGeneration(session, ref, limit)
+  else await settleGeneration(session, ref)
+  return null
 }

@@ -1,7 +1,8 @@
 /** Keeps a short lease alive while a run is at work, so that a killed one blocks nobody for long. */
 import { FailureError } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import { dropLease, majorityOf, renewLease, type Holder } from './lease.ts'
+import { dropLease, majorityOf, renewLease } from './lease.ts'
+import type { Holder } from '../../host/client/lease.ts'
 import type { Session } from '../../host/session.ts'
 
 export interface KeptLease {

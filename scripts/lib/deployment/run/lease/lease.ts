@@ -2,19 +2,17 @@
 import pLimit from 'p-limit'
 import { refusedRun, FailureError } from '../../../failure.ts'
 import { allOf } from '../../all-of.ts'
-import { text, type HostAnswer } from '../../host/host-side.ts'
-import { refusal, type Session } from '../../host/session.ts'
+import type { Session } from '../../host/session.ts'
 import { atOnce } from '../../state/survey.ts'
-
-export interface Holder {
-  /** Who, in a few words; shown to whoever comes second. */
-  readonly owner: string
-  /** Where to look: the workflow run's address, or "by hand". */
-  readonly run: string
-  /** Random, new for every run. [a-z0-9]. */
-  readonly token: string
-  readonly seconds: number
-}
+import {
+  dropHostLease,
+  raiseHostFence,
+  renewHostLease,
+  takeHostLease,
+  type LeaseDenial,
+  type Holder,
+} from '../../host/client/lease.ts'
+import { HostRefusal } from '../../host/host-refusal.ts'
 
 export type LeaseAnswer =
   | { readonly kind: 'held'; readonly hosts: readonly string[]; readonly fence: number }
@@ -31,19 +29,19 @@ export async function takeLease(session: Session, nodes: readonly string[], hold
   const needed = majorityOf(sorted.length)
   const held: string[] = []
   const away: string[] = []
-  const refusals: { readonly node: string; readonly answer: HostAnswer }[] = []
+  const refusals: { readonly node: string; readonly denial: LeaseDenial }[] = []
   let fence = 0
   const take = async (node: string): Promise<void> => {
     if (refusals.length > 0) return
-    const answer = await session.ask(node, 'lease', ['take'], [line(holder)], 15_000).catch((error: unknown) => {
+    const answer = await takeHostLease(session, node, holder).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
       away.push(`${node}: ${error.failure.what}`)
       return null
     })
     if (answer === null) return
-    if (answer.refused !== null) return void refusals.push({ node, answer })
+    if (answer.kind !== 'granted') return void refusals.push({ node, denial: answer })
     held.push(node)
-    fence = Math.max(fence, Number(answer.records.find(([kind]) => kind === 'fence')?.[1] ?? 0))
+    fence = Math.max(fence, answer.fence)
   }
   let asked = 0
   while (held.length === 0 && refusals.length === 0 && asked < sorted.length) await take(sorted[asked++]!)
@@ -51,11 +49,10 @@ export async function takeLease(session: Session, nodes: readonly string[], hold
   await allOf(sorted.slice(asked), (node) => limit(take, node))
   const [refused] = refusals
   if (refused !== undefined) {
-    const { node, answer } = refused
+    const { node, denial } = refused
     await dropLease(session, held, holder)
-    const pending = answer.records.find(([kind]) => kind === 'pending')
-    if (pending !== undefined) return { kind: 'wait', host: node, seconds: Number(pending[1]) }
-    throw heldBy(node, answer) ?? refusal(node, 'give the lease', answer.refused!)
+    if (denial.kind === 'timer-pending') return { kind: 'wait', host: node, seconds: denial.seconds }
+    throw denialError(node, denial)
   }
   if (held.length >= needed) return { kind: 'held', hosts: held.toSorted(), fence: fence + 1 }
   await dropLease(session, held, holder)
@@ -71,8 +68,8 @@ export async function takeLease(session: Session, nodes: readonly string[], hold
  * holds the host's lease.
  */
 export async function raiseFence(session: Session, host: string, fence: number, holder: Holder): Promise<void> {
-  const answer = await session.ask(host, 'fence', [], [['raise', String(fence), holder.token]], 15_000)
-  if (answer.refused !== null) throw heldBy(host, answer) ?? refusal(host, 'raise the fence', answer.refused)
+  const denial = await raiseHostFence(session, host, { fence, token: holder.token })
+  if (denial !== null) throw denialError(host, denial)
 }
 
 export interface Renewal {
@@ -87,11 +84,14 @@ export function renewLease(session: Session, hosts: readonly string[], holder: H
   let answered = 0
   let enough = () => {}
   const soon = new Promise<void>((resolve) => (enough = resolve))
-  const ask = askerFor(session, 'renew', holder)
+  const limit = pLimit(atOnce)
   const asked = hosts.map(async (host) => {
-    const answer = await ask(host)
-    if (answer === null) return
-    if (answer.refused !== null) throw refusal(host, 'renew the lease', answer.refused)
+    try {
+      await limit(renewHostLease, session, host, holder)
+    } catch (error) {
+      if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error
+      return
+    }
     answered += 1
     if (answered >= needed) enough()
   })
@@ -105,31 +105,19 @@ export function majorityOf(nodes: number): number {
 
 /** Gives the lease back. What cannot be given back runs out by itself. */
 export async function dropLease(session: Session, hosts: readonly string[], holder: Holder): Promise<void> {
-  await Promise.all(hosts.map(askerFor(session, 'drop', holder)))
-}
-
-/** Null for a host that does not answer. Few at a time: of hundreds at once none may be in time. */
-function askerFor(session: Session, verb: 'renew' | 'drop', holder: Holder) {
   const limit = pLimit(atOnce)
-  return (host: string) =>
-    limit(() => session.ask(host, 'lease', [verb], [line(holder)], 15_000)).catch((error: unknown) => {
+  await allOf(hosts, (host) =>
+    limit(dropHostLease, session, host, holder).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
-      return null
-    })
+    }),
+  )
 }
 
-function line({ seconds, token, owner, run }: Holder): readonly string[] {
-  const encode = (value: string) => Buffer.from(value === '' ? '-' : value).toString('base64')
-  return ['lease', String(seconds), token, encode(owner), encode(run)]
-}
-
-/** Null where the host did not say that somebody holds the lease. */
-function heldBy(node: string, { records }: HostAnswer): FailureError | null {
-  const other = records.find(([kind]) => kind === 'held')
-  if (other === undefined) return null
-  const seconds = Number(other[1])
+function denialError(node: string, denial: Exclude<LeaseDenial, { readonly kind: 'timer-pending' }>): FailureError {
+  if (denial.kind === 'refused') return denial.refusal
+  const { owner, run, leftSeconds: seconds } = denial
   return refusedRun(
-    `${text(other[2])} is deploying, and holds the lease on ${node} (${text(other[3])}); it runs out in ${seconds} s unless that run renews it`,
+    `${owner} is deploying, and holds the lease on ${node} (${run}); it runs out in ${seconds} s unless that run renews it`,
     node,
     `wait for that run to end; if it was killed, run again in ${seconds} s: what it left is finished or taken back first`,
     5,

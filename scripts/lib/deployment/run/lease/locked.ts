@@ -7,7 +7,8 @@ import type { Session } from '../../host/session.ts'
 import { inspect } from '../../state/inspect.ts'
 import { pending } from '../after-failure/finish-killed-run.ts'
 import { keepLease } from './keep-lease.ts'
-import { raiseFence, takeLease, type Holder } from './lease.ts'
+import { raiseFence, takeLease } from './lease.ts'
+import type { Holder } from '../../host/client/lease.ts'
 
 /** What such work is done with. */
 export interface Workplace {

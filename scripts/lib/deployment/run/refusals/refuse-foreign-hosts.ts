@@ -1,5 +1,5 @@
 /** What every verb checks before it changes a host: that the host is this lab's, and that this clone is not behind it. */
-import type { Facts } from '../../state/inspect.ts'
+import type { Facts } from '../../state/facts.ts'
 import { heldRendering } from '../../state/held.ts'
 import type { DeployRequest } from '../../request.ts'
 import { refuseNewer } from './refuse-newer.ts'

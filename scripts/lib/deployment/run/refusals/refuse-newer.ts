@@ -1,7 +1,7 @@
 /** Hosts that are at a commit which what is checked out does not contain: mostly somebody has forgotten "git pull". */
 import { FailureError } from '../../../failure.ts'
 import { few } from '../arrival.ts'
-import type { Facts } from '../../state/inspect.ts'
+import type { Facts } from '../../state/facts.ts'
 import { isHeld } from '../record.ts'
 import type { DeployRequest } from '../../request.ts'
 

@@ -1,7 +1,7 @@
 /** Hosts on which no step could take itself back. */
 import { refusedRun } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
-import type { Facts } from '../../state/inspect.ts'
+import type { Facts } from '../../state/facts.ts'
 
 /** Throws a FailureError (exit 4) where a step would write on a host that systemd does not run: a timer of systemd's takes a step back. */
 export function refuseWithoutSystemd(facts: ReadonlyMap<string, Facts>, rollout: Rollout): void {

@@ -4,7 +4,7 @@ import { FailureError } from '../../../failure.ts'
 import { fileIn } from '../../state/file-in.ts'
 import { lookAt } from '../../state/inspect.ts'
 import type { Session } from '../../host/session.ts'
-import type { Stage, StagedFile } from './stage.ts'
+import type { Stage, StagedFile } from '../../host/client/stage.ts'
 import type { Course } from '../course.ts'
 
 type Put = Extract<StagedFile, { readonly op: 'put' }>

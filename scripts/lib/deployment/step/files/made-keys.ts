@@ -7,10 +7,12 @@ import { refusedRun } from '../../../failure.ts'
 import { allOf } from '../../all-of.ts'
 import { isAsked } from '../../only.ts'
 import { noSecrets } from '../../state/assess.ts'
-import { keysIn, type Facts, type MadeKey } from '../../state/inspect.ts'
+import { keysIn } from '../../state/key-pairs.ts'
+import type { Facts, MadeKey } from '../../state/facts.ts'
 import { fingerprintOf } from '../../ssh/known-hosts.ts'
 import type { DeployRequest } from '../../request.ts'
 import type { Tools } from '../tools.ts'
+import { generateKeyPairs, type KeyPairRequest } from '../../host/client/host-state.ts'
 
 /** A pair that the files to be deployed need. */
 interface Asked {
@@ -96,13 +98,12 @@ async function made(
   const hosts = [...new Set(missing.map(({ host }) => host))]
   const all = await allOf(hosts, async (host) => {
     const ids = missing.filter((each) => each.host === host).map(({ id }) => id)
-    const input = ids.map((id) => [
-      target.secrets[id]?.kind === 'x25519-key-pair' ? 'x25519' : 'key',
+    const requests = ids.map((id): KeyPairRequest => ({
       id,
-      ...madeByHand(id, facts.get(host), target),
-    ])
-    const { records } = await session.write(host, 'keys', [], input, 30_000 * ids.length)
-    const answer = keysIn(host, records)
+      algorithm: target.secrets[id]?.kind === 'x25519-key-pair' ? 'x25519' : 'rsa',
+      adoptFrom: madeByHand(id, facts.get(host), target),
+    }))
+    const answer = keysIn(host, await generateKeyPairs(session, host, requests))
     return ids.map((id) => {
       const key = answer[id]
       if (key === undefined) throw new Error(`${host} does not say which key "${id}" it made`)
@@ -114,11 +115,11 @@ async function made(
 }
 
 /** Where a host that we take over has the key already: its peers know it by that one. Never a file that we wrote, with a key that was in the lab. */
-function madeByHand(id: Id, fact: Facts | undefined, { hosts, contents }: Rendering): readonly string[] {
+function madeByHand(id: Id, fact: Facts | undefined, { hosts, contents }: Rendering): string | null {
   const files = hosts[fact?.host ?? '']?.parts.flatMap((part) => part.files) ?? []
   const path = files.find(({ secrets, content }) => id in secrets && madeKeyIn(contents[content] ?? []) === id)?.path
-  if (path === undefined || fact?.paths[path]?.kind !== 'file') return []
-  return fact.managed.some((file) => file.path === path) ? [] : [path]
+  if (path === undefined || fact?.paths[path]?.kind !== 'file') return null
+  return fact.managed.some((file) => file.path === path) ? null : path
 }
 
 /** Every file names the public halves that it is about. */

@@ -4,7 +4,8 @@ import type { Versions } from '../../../bundle/entries/merged.ts'
 import { allOf } from '../../all-of.ts'
 import { isSameAmong } from '../../state/shared-entries.ts'
 import { lookAt } from '../../state/inspect.ts'
-import { HostRefusal, type Session } from '../../host/session.ts'
+import { HostRefusal } from '../../host/host-refusal.ts'
+import type { Session } from '../../host/session.ts'
 import type { StepEnd } from '../step-end.ts'
 import type { Tools } from '../tools.ts'
 
@@ -30,7 +31,7 @@ const maxPauseMs = 40_000
 
 /** Whether the host met somebody else at a shared file: it said so itself, and put nothing of ours there. */
 export function isDisturbance(error: unknown): boolean {
-  return error instanceof HostRefusal && ['shared', 'held'].includes(error.code)
+  return error instanceof HostRefusal && ['shared', 'held'].includes(error.reason)
 }
 
 /**

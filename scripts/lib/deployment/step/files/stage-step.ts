@@ -1,9 +1,11 @@
 /** The files of a step on all its hosts: sent, accepted by the checkers there, or removed again. Nothing of them is in place. */
 import { FailureError } from '../../../failure.ts'
 import { allOf } from '../../all-of.ts'
-import { HostRefusal } from '../../host/session.ts'
+import { HostRefusal } from '../../host/host-refusal.ts'
 import type { Job } from '../job.ts'
-import { stage, validate, type Laid } from './stage.ts'
+import { stage } from '../../host/client/stage.ts'
+import { validate } from './validate.ts'
+import { type GenerationRef, discardGeneration } from '../../host/client/generation.ts'
 import type { Tools } from '../tools.ts'
 
 /** How the checkers saw the files. */
@@ -20,14 +22,14 @@ export async function checkStep({ session }: Tools, { stages, checks }: Job): Pr
 }
 
 /** What cannot be removed now is removed by the next run. */
-export async function discardStep(tools: Tools, stages: readonly Laid[]): Promise<void> {
+export async function discardStep(tools: Tools, stages: readonly GenerationRef[]): Promise<void> {
   await allOf(stages, (laid) => discard(tools, laid))
 }
 
-async function discard({ session }: Tools, { host, generation }: Laid): Promise<void> {
+async function discard({ session }: Tools, { host, generation }: GenerationRef): Promise<void> {
   for (const isLast of [false, true]) {
     try {
-      await session.write(host, 'discard', [generation], [], 30_000)
+      await discardGeneration(session, { host, generation })
       return
     } catch (error) {
       if (!(error instanceof FailureError)) throw error

@@ -3,7 +3,7 @@ import type { Session } from '../../host/session.ts'
 import { after, changedParts, type Course } from '../course.ts'
 import type { Joint } from '../../../rollout/steps/joint.ts'
 import type { Write } from '../../../rollout/rollout.ts'
-import type { Stage, StagedFile } from './stage.ts'
+import type { Stage, StagedFile } from '../../host/client/stage.ts'
 import {
   isSharedFile,
   liveOn,

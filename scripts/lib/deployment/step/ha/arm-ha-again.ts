@@ -1,15 +1,15 @@
 /** HA armed again after it was disarmed for a step, and seen armed. */
 import { FailureError, type Failure } from '../../../failure.ts'
 import { allOf } from '../../all-of.ts'
-import type { Facts } from '../../state/inspect.ts'
+import type { Facts } from '../../state/facts.ts'
 import type { Tools } from '../tools.ts'
+import { completeHaRearm, requestHaArm } from '../../host/client/proxmox-ha.ts'
 
 /** The master reads what it was told every 10 s (PVE/HA/CRM.pm). Seconds. */
 const limitSeconds = 60
 /** Once HA was seen armed, so long the other hosts are waited for, that have only to drop their notes. Seconds. */
 const restSeconds = 15
 const againMs = 2000
-const callMs = 90_000
 
 /**
  * `step`: the name under which `hosts` have noted it. Null where one of them, with quorum, saw HA armed, else why none did; a host that keeps
@@ -24,9 +24,9 @@ export async function armAgain(
   const left = new Set(hosts)
   const faults = new Map<string, FailureError>()
   let seen: number | null = null
-  const call = async (host: string, verb: 'arm-ha' | 'drop-ha'): Promise<boolean> => {
+  const call = async (host: string, send: typeof requestHaArm): Promise<boolean> => {
     try {
-      await session.write(host, verb, [step], [], callMs)
+      await send(session, host, step)
       faults.delete(host)
       return true
     } catch (error) {
@@ -36,9 +36,9 @@ export async function armAgain(
     }
   }
   for (;;) {
-    if (seen !== null || (await first(hosts, (host) => call(host, 'arm-ha')))) {
+    if (seen !== null || (await first(hosts, (host) => call(host, requestHaArm)))) {
       await allOf([...left], async (host) => {
-        if (!(await call(host, 'drop-ha'))) return
+        if (!(await call(host, completeHaRearm))) return
         left.delete(host)
         seen ??= clock.now()
       })

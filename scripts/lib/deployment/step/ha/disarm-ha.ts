@@ -7,13 +7,12 @@ import { secondsToReadBack } from '../../cluster/config/read-back.ts'
 import { secondsForGuests } from '../../state/guest-options.ts'
 import { deadlineOf, isAtRisk, type Deadline } from '../deadline.ts'
 import { fencing, haNow, type HaFact } from './ha-now.ts'
-import { hostScript } from '../../host-script/host-script.ts'
-import { text } from '../../host/host-side.ts'
-import { HostRefusal } from '../../host/session.ts'
+import { HostRefusal } from '../../host/host-refusal.ts'
 import { type Job, numbersOf } from '../job.ts'
 import type { StepEnd } from '../step-end.ts'
 import type { Tools } from '../tools.ts'
 import type { Ending } from '../../outcome.ts'
+import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../host/client/proxmox-ha.ts'
 
 export type HaEnd = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }
 
@@ -38,7 +37,6 @@ const beforeSeconds = disarmSeconds + 90
 /** For arming the step, and for taking it back after its deadline, besides the units' own time. Seconds. */
 const afterSeconds = 90
 const againMs = 2000
-const callMs = 90_000
 
 /** Carries a step out, and arms HA again where that disarmed it: also where it throws. */
 export async function withHa(tools: Tools, job: Job, carryOut: (ha: HaWindow) => Promise<StepEnd>): Promise<StepEnd> {
@@ -117,8 +115,7 @@ function haWindow(tools: Tools, job: Job) {
   /** Also where it fails a note may be there. */
   const note = async (seconds: number) => {
     until = clock.now() + seconds * 1000
-    const script = [['script', Buffer.from(hostScript).toString('base64')]]
-    await allOf(managers, (host) => session.write(host, 'note-ha', [name, String(seconds)], script, callMs))
+    await allOf(managers, (host) => scheduleHaRearm(session, host, { step: name, seconds }))
   }
 
   /** One host is enough, and what it was told holds for all. */
@@ -127,11 +124,10 @@ function haWindow(tools: Tools, job: Job) {
     const faults: string[] = []
     for (const host of managers.toSorted((a, b) => isApart(a) - isApart(b))) {
       try {
-        const { records } = await session.write(host, 'disarm-ha', [name, String(left)], [], callMs)
+        const error = await requestHaDisarm(session, host, { step: name, neededSeconds: left })
         told = true
-        const failed = records.find(([kind]) => kind === 'failed')
-        if (failed === undefined) return null
-        faults.push(`${host}: ${text(failed[1])}`)
+        if (error === null) return null
+        faults.push(`${host}: ${error}`)
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
         // Nobody knows how far that one got: it will be seen.
@@ -185,7 +181,7 @@ function haWindow(tools: Tools, job: Job) {
       if (until === null) return null
       if (!told) {
         await allOf(managers, (host) =>
-          session.write(host, 'forget-ha', [name], [], callMs).catch((error: unknown) => {
+          cancelHaRearm(session, host, name).catch((error: unknown) => {
             if (!(error instanceof FailureError)) throw error
           }),
         )

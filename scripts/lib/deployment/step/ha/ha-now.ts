@@ -1,6 +1,7 @@
 /** Where a lost quorum may make a watchdog reset a node at this moment. */
 import { FailureError } from '../../../failure.ts'
-import { haOn, type Facts } from '../../state/inspect.ts'
+import { haOn } from '../../state/inspect.ts'
+import type { Facts } from '../../state/facts.ts'
 import type { Session } from '../../host/session.ts'
 
 export interface HaFact extends Pick<Facts, 'host' | 'ha' | 'canDisarm'> {

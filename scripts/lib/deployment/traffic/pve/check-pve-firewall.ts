@@ -1,8 +1,6 @@
 /** Compares the lab's flows with Proxmox VE's own firewall. A packet has to pass that firewall whatever the lab's own accepts. */
-import type { LabTraffic } from '../../../bundle/lab-traffic.ts'
 import type { Rendering } from '../../../bundle/rendering.ts'
 import { shownText } from '../../../bundle/text.ts'
-import type { Fields } from '../../host/host-side.ts'
 import type { Session } from '../../host/session.ts'
 import type { DeployRequest } from '../../request.ts'
 import { fileIn } from '../../state/file-in.ts'
@@ -14,6 +12,7 @@ import { droppedFlowFindings } from './dropped-flow-findings.ts'
 import { droppedFlows } from './dropped-flows.ts'
 import { clusterFile, filteredHosts } from './filtered-hosts.ts'
 import { introductionTest } from './introduced.ts'
+import { queryPveFirewall } from '../../host/client/traffic.ts'
 
 /** Asks only the nodes on which that firewall is enabled. */
 export async function checkPveFirewall(
@@ -26,10 +25,11 @@ export async function checkPveFirewall(
     .filter(({ host, hasPveFirewall }) => hasPveFirewall === true || plannedText(target, host, clusterFile) !== null)
     .map(({ host }) => host)
   if (traffic === undefined || traffic.flows.length === 0 || nodes.length === 0) return noFindings
-  const inputs = new Map(nodes.map((node) => [node, questionsFor(node, traffic)]))
-  const { answers, unreadable } = await askHosts(session, 'pvefirewall', inputs, (records, node) =>
-    filteredHosts(node, records, traffic, (path) => plannedText(target, node, path)),
-  )
+  const { answers, unreadable } = await askHosts(nodes, async (node) => {
+    const vmids = Object.values(traffic.guests).flatMap((guest) => (guest.node === node ? [guest.vmid] : []))
+    const outputs = await queryPveFirewall(session, node, vmids)
+    return filteredHosts(node, outputs, traffic, (path) => plannedText(target, node, path))
+  })
   const hosts = [...answers.values()].flat()
   const drops = droppedFlows(traffic, hosts)
   const changed = new Set(course.rollout.waves.flat().map(({ service }) => service))
@@ -46,11 +46,6 @@ export async function checkPveFirewall(
       `the Proxmox VE firewall on ${node} may drop the lab's flows, and could not be checked: ${reason}; see "pve-firewall compile" there`,
   )
   return { ...found, warnings: [...found.warnings, ...unchecked] }
-}
-
-function questionsFor(node: string, { guests }: LabTraffic): readonly Fields[] {
-  const own = Object.values(guests).filter((guest) => guest.node === node)
-  return [['node', node], ...own.map(({ vmid }) => ['guest', String(vmid)])]
 }
 
 /** A lab may deploy the firewall's files itself. */

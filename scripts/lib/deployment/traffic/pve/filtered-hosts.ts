@@ -1,12 +1,12 @@
 /** From a node's answer to the rulesets of the node and its guests. Pure. */
 import type { LabAddress, LabTraffic } from '../../../bundle/lab-traffic.ts'
-import type { Fields } from '../../host/host-side.ts'
 import { optionalOutput, UnreadableError } from '../command-output.ts'
 import { parseAddresses, type InterfaceAddress } from '../parse-addresses.ts'
 import { addressKey, isWithin } from '../ranges.ts'
 import type { RuleScope } from './compile-rules.ts'
 import { parseConfig, type PveConfig } from './parse-config.ts'
 import { guestRuleset, nodeRuleset, type Ruleset } from './ruleset.ts'
+import type { NamedOutputs } from '../../host/client/traffic.ts'
 
 export const clusterFile = '/etc/pve/firewall/cluster.fw'
 
@@ -25,22 +25,22 @@ export interface FilteredHost {
 /** `planned`: the text of a file if the lab itself deploys it. Throws an UnreadableError if the answer is incomplete. */
 export function filteredHosts(
   node: string,
-  records: readonly Fields[],
+  outputs: NamedOutputs,
   traffic: LabTraffic,
   planned: (path: string) => string | null,
 ): readonly FilteredHost[] {
   const read = (path: string): PveConfig =>
-    parseConfig(path, planned(path) ?? optionalOutput(records, path, `reading ${path}`) ?? '')
+    parseConfig(path, planned(path) ?? optionalOutput(outputs, path, `reading ${path}`) ?? '')
   const cluster = read(clusterFile)
   if (cluster.options.get('enable') !== '1') return []
   const own = read(`/etc/pve/nodes/${node}/host.fw`)
-  const addresses = parseAddresses(records)
+  const addresses = parseAddresses(outputs)
   const scope: RuleScope = {
     variant: own.options.get('nftables') === '1' ? 'nftables' : 'iptables',
     cluster,
     guest: null,
-    localNetwork: localNetworkOf(node, records, addresses, traffic),
-    portNames: parsePortNames(optionalOutput(records, 'services', 'reading /etc/services')),
+    localNetwork: localNetworkOf(node, outputs, addresses, traffic),
+    portNames: parsePortNames(optionalOutput(outputs, 'services', 'reading /etc/services')),
   }
   const nodeAddresses = traffic.addresses.filter(({ host }) => host !== null && !Object.hasOwn(traffic.guests, host))
   const ruleset = nodeRuleset(
@@ -57,7 +57,7 @@ export function filteredHosts(
     .flatMap(([host, { vmid }]): readonly FilteredHost[] => {
       const config = read(`/etc/pve/firewall/${vmid}.fw`)
       const rules = guestRuleset(scope, config)
-      const nics = optionalOutput(records, `nics-${vmid}`, `reading the configuration of guest ${vmid}`) ?? ''
+      const nics = optionalOutput(outputs, `nics-${vmid}`, `reading the configuration of guest ${vmid}`) ?? ''
       return rules === null
         ? []
         : [{ host, node, file: config.path, ruleset: rules, interfacesAt: (address) => filteredNics(nics, address) }]
@@ -68,12 +68,12 @@ export function filteredHosts(
 /** The subnet of the address that the node's name resolves to; if it does not resolve, that of the node's first address in the lab. */
 function localNetworkOf(
   node: string,
-  records: readonly Fields[],
+  outputs: NamedOutputs,
   addresses: readonly InterfaceAddress[],
   traffic: LabTraffic,
 ): string | null {
   const candidates = [
-    ...resolvedAddresses(records),
+    ...resolvedAddresses(outputs),
     ...traffic.addresses.filter(({ host }) => host === node).map(({ ip }) => ip),
   ]
   const subnets = [...addresses.map(({ subnet }) => subnet), ...Object.values(traffic.networks).flat()]
@@ -84,9 +84,9 @@ function localNetworkOf(
   )
 }
 
-function resolvedAddresses(records: readonly Fields[]): readonly string[] {
+function resolvedAddresses(outputs: NamedOutputs): readonly string[] {
   try {
-    return optionalOutput(records, 'resolved', 'getent')?.match(/^\S+/gm) ?? []
+    return optionalOutput(outputs, 'resolved', 'getent')?.match(/^\S+/gm) ?? []
   } catch (error) {
     if (error instanceof UnreadableError) return []
     throw error

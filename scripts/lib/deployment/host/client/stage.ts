@@ -1,19 +1,16 @@
-/** Puts what a host will hold beside what it holds: uploaded, verified on the host, made to last. Nothing is in place yet. */
+/** Uploads a generation, which the host verifies and syncs to disk. No file is moved into place yet. */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path/posix'
-import type { Act, Probe, Rollback } from '../../../../../renderers/renderer.ts'
-import { FailureError } from '../../../failure.ts'
+import type { Act, Rollback } from '../../../../../renderers/renderer.ts'
 import { hostScript } from '../../host-script/host-script.ts'
-import type { Fields } from '../../host/host-side.ts'
-import { answersOf, millisecondsFor } from '../../host/probe.ts'
-import { fault, type Answered } from '../../host/probe-fault.ts'
-import type { Session } from '../../host/session.ts'
-import { fieldsOf } from '../../host/words.ts'
+import type { Fields } from '../host-side.ts'
+import { call } from '../protocol/call.ts'
+import type { Session } from '../session.ts'
+import { fieldsOf } from '../words.ts'
+import type { GenerationRef } from './generation.ts'
 
 /** One generation on one host. */
-export interface Stage {
-  readonly host: string
-  readonly generation: string
+export interface Stage extends GenerationRef {
   readonly files: readonly StagedFile[]
   readonly acts: readonly Act[]
   /** The running state that the host saves before the step. */
@@ -31,9 +28,6 @@ export interface Stage {
   /** What is written down on the host once it is confirmed; null on one that is only armed. */
   readonly record: HostRecord | null
 }
-
-/** What was laid on a host. */
-export type Laid = Pick<Stage, 'host' | 'generation'>
 
 export interface HostRecord {
   /** What the host will hold, as its manifest.json. */
@@ -82,8 +76,7 @@ const stageMs = 60_000
 /** Uploads and stages. Throws a FailureError; then nothing is in place, and the next run discards what was sent. */
 export async function stage(session: Session, wanted: Stage): Promise<void> {
   const { host, generation } = wanted
-  const opened = await session.write(host, 'open', [generation], [], stageMs)
-  const folder = opened.records.find(([kind]) => kind === 'folder')?.[1] ?? ''
+  const folder = (await call(session, host, 'open', { args: [generation], timeoutMs: stageMs })).folder.path
   const isOwn = folder.endsWith(`/var/lib/quorate/generations/${generation}`)
   if (!isOwn && folder !== `/run/quorate-upload-${generation}`) {
     throw new Error(`${host} names "${folder}" as the folder of generation ${generation}`)
@@ -117,24 +110,7 @@ export async function stage(session: Session, wanted: Stage): Promise<void> {
     ...among,
     ...sums,
   ]
-  await session.write(host, 'stage', [generation], lines, stageMs)
-}
-
-/** Runs the daemons' own checkers on the staged files. `real`: they saw them at their real paths; otherwise as a copy. */
-export async function validate(
-  session: Session,
-  host: string,
-  generation: string,
-  checks: readonly Probe[],
-): Promise<{ readonly real: boolean }> {
-  if (checks.length === 0) return { real: true }
-  const input = checks.map((check) => ['run', ...fieldsOf(check.run)])
-  const answer = await session.ask(host, 'validate', [generation, '20'], input, 2 * millisecondsFor(checks.length))
-  if (answer.refused !== null) throw refused(host, answer.refused.text)
-  const answers = answersOf(host, answer.records, checks.length)
-  const faults = checks.flatMap((check, index) => fault(check, answers[index] as Answered) ?? [])
-  if (faults.length > 0) throw refused(host, faults.join('; '))
-  return { real: answer.records.some(([kind, how]) => kind === 'checked' && how === 'real') }
+  await call(session, host, 'stage', { args: [generation], input: lines, timeoutMs: stageMs })
 }
 
 /** An act as the argument vector that the host runs. */
@@ -174,16 +150,4 @@ function fileLine(file: StagedFile, index: number): Fields {
 
 function sha256(content: string): string {
   return createHash('sha256').update(content).digest('hex')
-}
-
-function refused(host: string, why: string): FailureError {
-  return new FailureError(
-    {
-      what: `${host} does not accept the new files: ${why}`,
-      where: host,
-      now: 'they were sent, but nothing was put in place',
-      next: 'fix what it says in the lab, and deploy again',
-    },
-    3,
-  )
 }

@@ -1,0 +1,91 @@
+/** Runs commands on a host. */
+import { garbled } from '../garbled.ts'
+import { commandSeconds, type Answered } from '../probe-fault.ts'
+import { call, type VerbReply } from '../protocol/call.ts'
+import type { Session } from '../session.ts'
+import { fieldsOf } from '../words.ts'
+import type { GenerationRef } from './generation.ts'
+
+type Argv = readonly string[]
+
+export type TaskStatus =
+  | { readonly kind: 'running' }
+  /** The task never started, or a reboot ended it. */
+  | { readonly kind: 'unknown' }
+  /** Both of its output streams are in `stdout`. */
+  | { readonly kind: 'ended'; readonly result: Answered }
+
+const querySeconds = 300
+const checkerSeconds = 20
+
+/** Runs short read-only commands, eight at a time. The results are in the order of the commands. */
+export async function runProbeCommands(
+  session: Session,
+  host: string,
+  commands: readonly Argv[],
+): Promise<readonly Answered[]> {
+  const options = { args: [commandSeconds], input: commands.map(runLine), timeoutMs: batchTimeoutMs(commands.length) }
+  return splitOutput(host, await call(session, host, 'probe', options), commands.length)
+}
+
+/** Runs the daemons' own checkers on staged files. `atRealPaths` is false if the host denies mounts, so that they saw a copy. */
+export async function runCheckers(
+  session: Session,
+  { host, generation }: GenerationRef,
+  commands: readonly Argv[],
+): Promise<{ readonly results: readonly Answered[]; readonly atRealPaths: boolean }> {
+  const timeoutMs = 2 * batchTimeoutMs(commands.length)
+  const reply = await call(session, host, 'validate', {
+    args: [generation, checkerSeconds],
+    input: commands.map(runLine),
+    timeoutMs,
+  })
+  return { results: splitOutput(host, reply, commands.length), atRealPaths: reply.checked.on === 'real' }
+}
+
+/** Runs one read-only command for up to five minutes. */
+export async function runQueryCommand(session: Session, host: string, command: Argv): Promise<Answered> {
+  const options = { args: [querySeconds], input: [runLine(command)], timeoutMs: (querySeconds + 15) * 1000 }
+  return (await call(session, host, 'ask', options)).ended
+}
+
+/** Starts a command in a systemd unit that outlives the connection. A host runs one task at a time. */
+export async function startTask(
+  session: Session,
+  host: string,
+  { name, command }: { readonly name: string; readonly command: Argv },
+): Promise<void> {
+  await call(session, host, 'task', { args: [name], input: [runLine(command)], timeoutMs: 30_000 })
+}
+
+/** The status is "running" while any task runs, whatever its name. */
+export async function queryTask(session: Session, host: string, name: string): Promise<TaskStatus> {
+  const { running, ended } = await call(session, host, 'tasked', { args: [name], timeoutMs: 30_000 })
+  if (running !== undefined) return { kind: 'running' }
+  if (ended === undefined) return { kind: 'unknown' }
+  return { kind: 'ended', result: { exit: ended.exit, stdout: ended.output, stderr: '' } }
+}
+
+function runLine(command: Argv): Argv {
+  return ['run', ...fieldsOf(command)]
+}
+
+function batchTimeoutMs(count: number): number {
+  return Math.ceil(count / 8) * (commandSeconds + 2) * 1000 + 10_000
+}
+
+function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: number): readonly Answered[] {
+  const output = said?.output ?? Buffer.alloc(0)
+  let offset = 0
+  const take = (length: number) => output.subarray(offset, (offset += length)).toString()
+  const results = ran.map(({ exit, stdoutBytes, stderrBytes }) => ({
+    exit,
+    stdout: take(stdoutBytes),
+    stderr: take(stderrBytes),
+  }))
+  if (results.length !== count) throw garbled(host, `${count} commands were sent, and ${results.length} answers came`)
+  // A background process that kept writing has shifted the rest, so the output cannot be assigned to commands.
+  if (offset !== output.length)
+    throw garbled(host, `the commands are said to have printed ${offset} bytes, and ${output.length} came`)
+  return results
+}

@@ -1,0 +1,32 @@
+import { AnsweredError } from '../ssh/answered.ts'
+
+/** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
+export class HostRefusal extends AnsweredError {
+  /** The host script's word for the kind of reason, such as "busy" or "fenced". */
+  readonly reason: string
+  /** The host script's message. */
+  readonly detail: string
+
+  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof AnsweredError>) {
+    super(...error)
+    this.reason = code
+    this.detail = text
+  }
+}
+
+interface ScriptRefusal {
+  readonly code: string
+  readonly text: string
+}
+
+/** `purpose` completes "pve1 refuses to …". The exit code is 5 if another run has raised the fence. */
+export function hostRefusal(host: string, purpose: string, refused: ScriptRefusal): HostRefusal {
+  const isFenced = refused.code === 'fenced'
+  const failure = {
+    what: `${host} refuses to ${purpose}: ${refused.text}`,
+    where: host,
+    now: `the host side changed nothing after that (${refused.code})`,
+    next: isFenced ? 'see with "quorate status" which run holds the lease' : 'fix what it says, and deploy again',
+  }
+  return new HostRefusal(refused, failure, isFenced ? 5 : 4)
+}
