@@ -7,7 +7,6 @@ import type { Event } from '../lib/deployment/event.ts'
 import { commandsOver } from '../lib/deployment/host/commands.ts'
 import { openSession, type Session } from '../lib/deployment/host/session.ts'
 import { withLock, type Workplace } from '../lib/deployment/run/lease/locked.ts'
-import { refuseForeignHosts } from '../lib/deployment/run/refusals/refuse-foreign-hosts.ts'
 import { hostsToAsk, survey } from '../lib/deployment/state/survey.ts'
 import { waysTo } from '../lib/deployment/ssh/addresses.ts'
 import type { AccessOptions } from '../lib/deployment/trust/access.ts'
@@ -15,6 +14,7 @@ import { repoRootOf } from '../lib/roots.ts'
 import { historyOf } from './history.ts'
 import { thisRun, type Reach } from './reach.ts'
 import type { Terminal } from './terminal.ts'
+import { refuseIfCheckFails } from '../lib/deployment/run/preflight.ts'
 
 export interface WorkOptions extends AccessOptions {
   readonly apply: boolean
@@ -41,7 +41,7 @@ export async function atWork(options: WorkOptions, terminal: Terminal, { connect
       const { facts } = await survey(session, { ...target, hosts: {} }, hosts)
       const warn = (event: Event) => terminal.note('detail' in event ? `${harmless(event.detail)}\n` : '')
       const ownership = { target, apply: options.apply, report: warn, ...(await historyOf(folder)) }
-      await refuseForeignHosts(facts, ownership, '"git pull", then run again')
+      await refuseIfCheckFails('ownership', { request: ownership, facts, pullAdvice: '"git pull", then run again' })
       if (options.apply) return await withLock({ session, clock, target, holder }, (place) => work(place, session))
       return await work({ commands: commandsOver(session, clock, () => Promise.resolve()), clock }, session)
     } finally {

@@ -1,14 +1,12 @@
 /** A rollout, carried out on the hosts: what it takes to begin, the waves one after the other, and what follows when one fails. */
 import { FailureError } from '../failure.ts'
 import type { Rollout } from '../rollout/rollout.ts'
-import { agree } from './run/agree.ts'
+import { planDeployment } from './run/plan-deployment.ts'
 import { backUpFirst } from './run/back-up-first.ts'
 import { aheadOfLease } from './run/before-lease.ts'
-import { refuseNewcomer } from './cluster/newcomer.ts'
 import { carryOutAll } from './run/waves.ts'
 import { withMadeKeys } from './step/files/made-keys.ts'
 import { refuseClosingStep } from './run/refusals/refuse-blocked-traffic.ts'
-import { refuseForeignHosts } from './run/refusals/refuse-foreign-hosts.ts'
 import type { Outcome } from './outcome.ts'
 import { outcomeOf } from './run/outcome.ts'
 import { endHoldingBack } from './run/started-units.ts'
@@ -28,9 +26,8 @@ import { noteGuests, unseenGuests } from './guests/seen.ts'
 import { newGuests } from './run/new-guests.ts'
 import { isTakenBack } from './run/after-failure/hold.ts'
 import { leftToDo } from './run/exit-code.ts'
-import { refuseUnopened } from './step/unopened.ts'
-import { refuseShut, refuseUnpinned } from './step/ways-in.ts'
 import type { Course } from './step/course.ts'
+import { refuseIfCheckFails } from './run/preflight.ts'
 
 /**
  * Deploys, or says what would be deployed. Never throws for what hosts do or say: the outcome tells, per host and per step.
@@ -48,10 +45,11 @@ async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise
   let release = () => Promise.resolve()
   try {
     const seen = await firstLook(run)
-    await refuseForeignHosts(seen, run)
+    await refuseIfCheckFails('ownership', { request: run, facts: seen })
     const ahead = await aheadOfLease(run, seen)
     if (ahead !== null) {
-      await refuseLockedOut(run, ahead)
+      reportPlan(run, ahead)
+      await refuseIfCheckFails('access', { run, state: ahead })
       for (const each of apply ? [] : await planRelocations(run, seen)) noteRelocation(run, each)
       if (apply) report({ kind: 'done', detail: 'nothing has to be done, and nothing was written' })
       return outcomeOf(run, apply ? leftToDo(ahead.rollout) : null)
@@ -60,11 +58,12 @@ async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise
     const begun = await start(run)
     release = begun.release
     // Somebody may have deployed until the lease was taken.
-    await refuseForeignHosts(begun.facts, run)
-    refuseNewcomer(begun.facts, run)
+    await refuseIfCheckFails('ownership', { request: run, facts: begun.facts })
+    await refuseIfCheckFails('membership', { run, facts: begun.facts })
     const facts = await withRelocations(begun, await withPackages(begun))
-    const course = await agree(await withMadeKeys(run, facts), facts)
-    await refuseLockedOut(run, course)
+    const course = await planDeployment(await withMadeKeys(run, facts), facts)
+    reportPlan(run, course)
+    await refuseIfCheckFails('access', { run, state: course })
     if (run.backupFirst === true) await backUpFirst(begun, course)
     const guests = newGuests(begun, course)
     await noteGuests(session, unseenGuests(facts, run.target))
@@ -102,22 +101,16 @@ async function deployRun(run: Run, spent: ReturnType<typeof timeSpent>): Promise
 async function withRelocations(run: Begun, facts: ReadonlyMap<string, Facts>): Promise<ReadonlyMap<string, Facts>> {
   const relocations = await planRelocations(run, facts)
   if (relocations.length === 0) return facts
-  await agree(await withMadeKeys({ ...run, apply: false }, facts), facts)
+  await planDeployment(await withMadeKeys({ ...run, apply: false }, facts), facts)
   run.progress.rollout = null
   const commands = commandsOver(run.session, run.clock, run.keepLease)
   for (const relocation of relocations) await relocate(run, commands, facts, relocation)
   return await run.look()
 }
 
-/** Tells what is planned. Throws a FailureError where it would leave the deployer no way in to a host. */
-async function refuseLockedOut(run: Run, { rollout, before, target }: Course): Promise<void> {
-  const { session, report, formerWays } = run
-  report({ kind: 'planned', rollout, steps: rollout.waves.flat().length })
+function reportPlan(run: Run, { rollout }: Course): void {
+  run.report({ kind: 'planned', rollout, steps: rollout.waves.flat().length })
   tellOwn(run, rollout)
-  const held = Object.values(before).map(({ host, way }) => [host, way] as const)
-  await refuseUnopened(session, rollout, { ...formerWays, ...Object.fromEntries(held) }, target.hosts)
-  await refuseUnpinned(session, rollout)
-  await refuseShut(session, rollout, before, target.hosts)
 }
 
 /** A deployer that dies with its own host, or behind it, is as one that was killed: that is to be known before. */

@@ -1,5 +1,5 @@
 /** Lets hosts go as they are: what was deployed stays and runs on, and quorate's own state is removed. */
-import { refuseForeignHosts, type Ownership } from './run/refusals/refuse-foreign-hosts.ts'
+import { type OwnershipRequest, refuseIfCheckFails } from './run/preflight.ts'
 import { newerOf } from './run/refusals/refuse-newer.ts'
 import type { Rendering } from '../bundle/rendering.ts'
 import { FailureError, type Failure, type Exit } from '../failure.ts'
@@ -14,7 +14,7 @@ import { survey } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
 import { previewRelease, releaseHost } from './host/client/host-state.ts'
 
-export interface ReleaseRequest extends Pick<Ownership, 'isInHistory'> {
+export interface ReleaseRequest extends Pick<OwnershipRequest, 'isInHistory'> {
   readonly rendering: Rendering
   /** Names of hosts in it, at least one. */
   readonly hosts: readonly string[]
@@ -66,11 +66,11 @@ export async function releaseHosts(request: ReleaseRequest): Promise<ReleaseOutc
     const commits = released.map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
     const strangers = await newerOf(commits, request.isInHistory ?? (() => Promise.resolve(true)))
     const ownership = { ...request, target: rendering, report: () => {} }
-    await refuseForeignHosts(
-      new Map(strangers.map(({ host, fact }) => [host, fact])),
-      ownership,
-      '"git pull", then run again',
-    )
+    await refuseIfCheckFails('ownership', {
+      request: ownership,
+      facts: new Map(strangers.map(({ host, fact }) => [host, fact])),
+      pullAdvice: '"git pull", then run again',
+    })
     const found = new Map(await allOf(hosts, async (host) => [host, await look(session, host, facts)] as const))
     const bare = nodes.filter((node) => facts.get(node)?.fence === 0)
     refuseMajority(nodes, bare, hosts)

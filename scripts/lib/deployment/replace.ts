@@ -7,7 +7,6 @@ import { noExceptions, type DeployRequest } from './request.ts'
 import type { Session } from './host/session.ts'
 import { otherKeysOf } from './step/files/made-keys.ts'
 import { openRun, type Run } from './run/run.ts'
-import { refuseForeignHosts } from './run/refusals/refuse-foreign-hosts.ts'
 import { firstLook, start } from './run/start.ts'
 import { survey } from './state/survey.ts'
 import { forgetDead } from './cluster/leave.ts'
@@ -18,6 +17,7 @@ import { vacancyOf, type Vacancy } from './cluster/vacancy.ts'
 import { untilVoting } from './cluster/until-voting.ts'
 import { exportQdeviceCertificates, importQdeviceCertificates } from './host/client/proxmox-cluster.ts'
 import { queryHostStatus } from './host/client/inspection.ts'
+import { refuseIfCheckFails } from './run/preflight.ts'
 
 type Means = 'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
 
@@ -45,7 +45,7 @@ export async function findWay(request: ReplaceRequest): Promise<Replaced> {
     await refuseAway(session, node)
     const without = [...new Set([...request.without, ...(await awayWith(session, request))])]
     const facts = await firstLook({ ...run, without })
-    await refuseForeignHosts(facts, request, '"git pull", then run again')
+    await refuseIfCheckFails('ownership', { request, facts, pullAdvice: '"git pull", then run again' })
     const found = await look(session, node, facts, request)
     if (apply && found.vacancy.place === 'taken' && !isOff) throw unsaid(node)
     return { ...found, without, otherKeys: otherKeysOf(node, run, facts) }

@@ -1,6 +1,5 @@
 /** What can be told of a run before it takes the lease: all of one that only looks, or that finds everything up to date. */
-import { agree } from './agree.ts'
-import { refuseNewcomer } from '../cluster/newcomer.ts'
+import { planDeployment } from './plan-deployment.ts'
 import type { Facts } from '../state/facts.ts'
 import { withMadeKeys } from '../step/files/made-keys.ts'
 import { unseenGuests } from '../guests/seen.ts'
@@ -10,6 +9,7 @@ import { pending } from './after-failure/finish-killed-run.ts'
 import { findRepositoryChanges } from './repositories.ts'
 import type { Run } from './run.ts'
 import type { Course } from '../step/course.ts'
+import { refuseIfCheckFails } from './preflight.ts'
 
 /**
  * Null where something has to be written, or where another run may be at work: then only the lease makes what the hosts say something to build on.
@@ -23,10 +23,10 @@ export async function aheadOfLease(run: Run, facts: ReadonlyMap<string, Facts>):
     findRepositoryChanges(facts, run).length > 0 ||
     lackingHosts(facts, run).length > 0
   if (run.apply && (!isQuiet(all) || hasToCome)) return null
-  refuseNewcomer(facts, run)
+  await refuseIfCheckFails('membership', { run, facts })
   const keyed = await withMadeKeys({ ...run, apply: false }, facts)
   if (run.apply && !all.every((fact) => isHeld(fact, keyed.target.hosts[fact.host]))) return null
-  const course = await agree(keyed, facts)
+  const course = await planDeployment(keyed, facts)
   const isThrough = course.rollout.waves.length === 0 && behindOf(course, facts).length === 0
   return run.apply && !isThrough ? null : course
 }

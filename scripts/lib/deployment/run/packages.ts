@@ -11,7 +11,7 @@ import type { Facts } from '../state/facts.ts'
 import { lackedPackages } from '../state/needs.ts'
 import { atOnce } from '../state/survey.ts'
 import { withMadeKeys } from '../step/files/made-keys.ts'
-import { agree } from './agree.ts'
+import { planDeployment } from './plan-deployment.ts'
 import { findRepositoryChanges, setRepositories } from './repositories.ts'
 import type { Begun } from './run.ts'
 
@@ -41,7 +41,7 @@ export async function withPackages(run: Begun): Promise<ReadonlyMap<string, Fact
   const lacking = lackingHosts(facts, run)
   const repositories = findRepositoryChanges(facts, run)
   if (lacking.length + repositories.length === 0) return facts
-  const { rollout } = await agree(await withMadeKeys({ ...run, apply: false }, facts), facts)
+  const { rollout } = await planDeployment(await withMadeKeys({ ...run, apply: false }, facts), facts)
   // It is planned anew with what the packages have brought.
   run.progress.rollout = null
   await setRepositories(run, repositories)

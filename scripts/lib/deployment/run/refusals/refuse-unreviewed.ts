@@ -1,0 +1,30 @@
+import { refusedRun } from '../../../failure.ts'
+import type { Rollout } from '../../../rollout/rollout.ts'
+import type { DeployRequest } from '../../request.ts'
+import { planOrRefuse, type PlannerInput } from '../plan-or-refuse.ts'
+
+/**
+ * Throws a FailureError if --reviewed names another rollout. `input` has all changes, because the review could not know which files are already up to date.
+ */
+export function refuseUnreviewed(request: DeployRequest, rollout: Rollout, input: PlannerInput): void {
+  const { reviewed } = request
+  if (reviewed === null || reviewed === rollout.digest) return
+  const asReviewed = { ...request, postponeRestarts: false }
+  // The review could not ask the nodes whether they share /etc/pve, or which guests exist.
+  const { stores, existing, settled } = input.observed
+  const variants = [
+    input.observed,
+    { settled, existing },
+    { settled, stores },
+    { settled },
+  ] as PlannerInput['observed'][]
+  if (variants.some((observed) => planOrRefuse(asReviewed, { ...input, observed }).rollout.digest === reviewed)) return
+  const steps = rollout.waves
+    .flat()
+    .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
+  throw refusedRun(
+    `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; it would do ${steps.join('; ') || 'nothing'}`,
+    '--reviewed',
+    'look at "quorate plan" again, and deploy with its digest',
+  )
+}
