@@ -1,11 +1,12 @@
-# Runs commands as if this machine were a host of the lab: on the host's files at their real paths, with its interfaces and addresses. In mount,
-# network and process namespaces of its own, which end with it: nothing is left, and no packet gets out.
+# Runs commands as if this machine were a host of the lab, with the host's files at their real paths and with its interfaces and addresses. It runs in private
+# mount, network and PID namespaces, so nothing is left behind and no packet gets out.
 #
 #   unshare … sh as-host.sh FOLDER SECONDS
 #
-# FOLDER/files holds the host's files by path; FOLDER/interfaces a line for each interface: its name, its kind ("bridge" or "veth") and its addresses;
-# FOLDER/commands a line for each command: its words, with tabs between them, none of them empty. How the command of line N ended and what it printed is
-# in FOLDER/N.exit, N.out and N.err afterwards.
+# FOLDER/files has the host's files by path.
+# FOLDER/interfaces has one line per interface: name, kind ("bridge" or "veth") and addresses.
+# FOLDER/commands has one line per command: its non-empty arguments, separated by tabs.
+# The exit code and output of the command in line N are written to FOLDER/N.exit, N.out and N.err.
 set -eu
 folder=$1
 seconds=$2
@@ -14,15 +15,15 @@ mkdir "$folder/stage"
 mount -t tmpfs tmpfs "$folder/stage"
 stage=$folder/stage
 
-# What this machine's daemons keep is none of the host's business, and may belong to somebody else than who runs this.
+# Hide the state of this machine's daemons. It is not the host's, and may belong to another user.
 set -- "$stage/state"
 for place in /var/lib/*/; do set -- "$@" "$stage/state${place#/var/lib}"; done
 mkdir "$@"
 mount --bind "$stage/state" /var/lib
 
-# The kernel takes no folder for an overlay that something is mounted in, and every container has /etc/hosts mounted. /etc is small enough to be copied; owners
-# other than root are not known here.
-whole() {
+# $1 a top-level folder for which the overlay failed. The kernel refuses an overlay on a folder that contains a mount point, and every container mounts
+# /etc/hosts. /etc is small enough to copy instead. Ownership is not kept, because root is the only user in this namespace.
+bind_copy() {
   if [ "$1" != etc ]; then
     cat "$stage/why" >&2
     echo "nothing can be laid over /$1 here: is something mounted in it?" >&2
@@ -39,7 +40,7 @@ for top in "$folder/files"/*/; do
   [ -d "/$top" ] || continue
   mkdir -p "$stage/over" "$stage/aside/$top"
   cp -a "$folder/files/$top" "$stage/over"
-  mount -t overlay overlay -o "lowerdir=/$top,upperdir=$stage/over/$top,workdir=$stage/aside/$top" "/$top" 2>"$stage/why" || whole "$top"
+  mount -t overlay overlay -o "lowerdir=/$top,upperdir=$stage/over/$top,workdir=$stage/aside/$top" "/$top" 2>"$stage/why" || bind_copy "$top"
 done
 
 number=0
@@ -55,22 +56,23 @@ while read -r name kind addresses; do
 done <"$folder/interfaces"
 ip link set lo up
 
-# Nobody answers here, and some would wait for it.
+# No DNS server is reachable here, and some programs would wait for one.
 [ ! -f /etc/nsswitch.conf ] || sed -i 's/^hosts:.*/hosts: files/' /etc/nsswitch.conf
 
-# What an administrator gives to every member of a cluster, and what comes with a host.
+# Generate the keys that a real host already has: the cluster key and an SSH host key.
 [ ! -d /etc/corosync ] || head -c 1024 /dev/urandom >/etc/corosync/authkey
 if [ -d /etc/ssh ]; then
   rm -f /etc/ssh/ssh_host_*
   ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
 fi
 
-# Folders that units make for their daemons; ifupdown2's package makes its own.
+# Create the runtime directories that systemd would create for units, and the one that ifupdown2's package creates.
 mount -t tmpfs tmpfs /run
 # shellcheck disable=SC2046 # a unit may name several
 (cd /run && mkdir -p network $(sed -n 's/^RuntimeDirectory=//p' /lib/systemd/system/*.service | grep -v %))
 
-# "corosync -t" names files there after its process id, and aborts where one in another namespace has the same. FOLDER may lie there itself.
+# "corosync -t" names files in /dev/shm after its PID, and aborts if a process in another namespace has the same PID. So /dev/shm gets a private tmpfs. FOLDER
+# is bind-mounted elsewhere first, because it may be in /dev/shm.
 mkdir /run/quorate-check
 mount --rbind "$folder" /run/quorate-check
 folder=/run/quorate-check

@@ -275,7 +275,7 @@ export const table: Table = {
   ],
   'host-script/lockstep.sh': [
     ['verb_hold: overtaken "generation', 'deployment/host-script/refusals/confirm', 'the units of a confirmed step are'],
-    ['verb_hold: $trouble', 'deployment/host-script/refusals/confirm', 'a step is not reported as held'],
+    ['verb_hold: $action_errors', 'deployment/host-script/refusals/confirm', 'a step is not reported as held'],
     ['verb_hold: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
   ],
   'host-script/main.sh': [
@@ -388,7 +388,7 @@ export const table: Table = {
     ['refuse_hash_mismatch: what was staged cannot', 'deployment/host-script/host-faults', 'where nothing can be compared, nothing is'],
     ['refuse_hash_mismatch: $f_path did not arrive', 'deployment/host-script/refusals/stage', 'a damaged upload of a file'],
     ['refuse_hash_mismatch: refuse_concurrent_write', 'deployment/host-script/host-copies', 'one that differs from what was seen'],
-    ['refuse_hash_mismatch: ${odd##*/}', 'deployment/host-script/refusals/stage', 'a damaged upload of the rollback script'],
+    ['refuse_hash_mismatch: ${mismatches##*/}', 'deployment/host-script/refusals/stage', 'a damaged upload of the rollback script'],
     ['stage_from_host: not a kept file', 'deployment/host-script/refusals/stage', 'saved content is not read from outside'],
     ['stage_from_host: is not here any', 'deployment/host-script/refusals/stage', 'a file is not staged if its key'],
     ['stage_from_host: is not kept here', 'deployment/host-script/refusals/stage', 'a rollback is not staged if the'],

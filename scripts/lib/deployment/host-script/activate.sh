@@ -1,6 +1,6 @@
-# What was laid beside takes its place, and units are told.
+# Activation: moves the staged files into place and runs the step's actions.
 
-# $1 generation. What comes first, before anybody's files change.
+# $1 generation. Runs the "first" actions, which precede the file changes on all hosts.
 verb_begin() {
   trap '' HUP PIPE
   select_generation_in_state "$1" armed
@@ -12,9 +12,9 @@ verb_begin() {
   record begun
 }
 
-# $1 generation. Files, then units; each is in the journal before it begins.
+# $1 generation. Writes the files, then runs the actions. Each is recorded in the journal before it starts.
 verb_activate() {
-  # What is told may cut the very connection that this came by; it is finished all the same.
+  # An action may cut this SSH connection, and the activation must still finish.
   trap '' HUP PIPE
   select_generation_in_state "$1" armed
   ensure_temp_dir
@@ -44,7 +44,7 @@ verb_activate() {
     esac
     [ "$f_store" = disk ] || require_cfs_lock "$f_path"
     apply_file || {
-      [ "$f_store:$overtaken" != pmxcfs:yes ] || refuse_changed "$f_live"
+      [ "$f_store:$has_concurrent_write" != pmxcfs:yes ] || refuse_changed "$f_live"
       refuse failed "$f_path cannot be written: $(print_excerpt "$T/err")"
     }
     release_cfs_lock
@@ -68,7 +68,7 @@ save_running_state() {
   save_state || refuse state "cannot save the running state for a rollback: $(print_excerpt "$T/err")"
 }
 
-# Folders that units need and no package brings. A revert leaves them: it tells the same units.
+# Creates folders that units need and no package provides. A rollback keeps them, because it runs the same units.
 create_required_folders() {
   read_plan
   for line in $plan; do
@@ -78,9 +78,9 @@ create_required_folders() {
   unset IFS
 }
 
-# $1 act or first: the lines of the plan that are meant.
+# $1 act or first: which lines of the plan to run.
 run_unit_actions() {
-  told_kind=$1
+  action_kind=$1
   number=0
   read_plan
   for line in $plan; do
@@ -88,11 +88,11 @@ run_unit_actions() {
     # shellcheck disable=SC2086
     set -- $line
     unset IFS
-    [ "$1" = "$told_kind" ] || continue
+    [ "$1" = "$action_kind" ] || continue
     shift
     [ -e "$G/armed" ] || refuse overtaken 'the step was taken back meanwhile'
-    append_journal "$told_kind $number begin" || refuse state 'cannot write the journal'
-    # What is begun here is over before the timer fires: two at once could undo each other.
+    append_journal "$action_kind $number begin" || refuse state 'cannot write the journal'
+    # An action must end before the rollback timer fires, because the two could undo each other.
     read_deadline "${G##*/}"
     left=$((deadline_left - 3))
     [ "$left" -gt 0 ] || refuse late 'no time is left before the timer fires'
@@ -102,14 +102,14 @@ run_unit_actions() {
     else
       timeout -k 1 "$left" "$@" </dev/null >"$T/out" 2>"$T/err"
     fi
-    told=$?
+    action_exit=$?
     [ "$is_guest_off" = no ] || record off "$3"
-    said=
-    [ ! -s "$T/err" ] || said=$(head -c 4096 "$T/err" | base64 -w0)
-    record told "$number" "$told" "$said"
-    [ "$told" -ne 124 ] || fail_action "$* exited with 124: it did not finish in the $left s that were left before the rollback timer"
-    [ "$told" -eq 0 ] || fail_action "$* exited with $told: $(print_excerpt "$T/err")"
-    append_journal "$told_kind $number done" || refuse state 'cannot write the journal'
+    output=
+    [ ! -s "$T/err" ] || output=$(head -c 4096 "$T/err" | base64 -w0)
+    record told "$number" "$action_exit" "$output"
+    [ "$action_exit" -ne 124 ] || fail_action "$* exited with 124: it did not finish in the $left s that were left before the rollback timer"
+    [ "$action_exit" -eq 0 ] || fail_action "$* exited with $action_exit: $(print_excerpt "$T/err")"
+    append_journal "$action_kind $number done" || refuse state 'cannot write the journal'
     number=$((number + 1))
   done
 }
@@ -120,89 +120,89 @@ fail_action() {
   refuse failed "$1"
 }
 
-# Files on disk come into place together: each is laid beside its place, the disk is waited for once, and where nobody is seen to have changed anything
-# since, all are renamed. So the host stands between two states for no longer than that takes. What still lies beside its place at a revert never came
-# there: the place is left alone.
+# Files on disk are installed as a batch, which keeps the time between the old and the new state short. This function writes each to a temporary file next to
+# its target. install_temp_files then syncs once, checks for concurrent changes and renames them all. If a rollback finds the temporary file, the target was
+# never replaced and is left alone.
 write_temp_file() {
   set_temp_paths
-  { journal_file_begin && create_folder "${f_live%/*}" && copy_with_access "$f_mode" "$f_owner" "$G/new/$f_index" "$lay_temporary"; } 2>"$T/err" || return 1
-  expect_hash "$lay_temporary" "$f_hash"
+  { journal_file_begin && create_folder "${f_live%/*}" && copy_with_access "$f_mode" "$f_owner" "$G/new/$f_index" "$new_temp"; } 2>"$T/err" || return 1
+  expect_hash "$new_temp" "$f_hash"
   if [ "$f_expect" != absent ]; then
     expect_hash "$f_live" "$f_expect"
-    expect_hash "$was_temporary" "$f_expect" replaced
+    expect_hash "$replaced_temp" "$f_expect" replaced
   fi
-  laid=$laid$lay_temporary$TAB$f_expect$TAB$f_live$NL
+  temp_files=$temp_files$new_temp$TAB$f_expect$TAB$f_live$NL
 }
-laid=
+temp_files=
 
-# Everything that was laid since the last time.
+# Installs the files that write_temp_file has written since the last call.
 install_temp_files() {
-  [ -n "$laid" ] || return 0
+  [ -n "$temp_files" ] || return 0
   set -- "$G/journal"
   IFS=$NL
-  for line in $laid; do set -- "$@" "${line%%"$TAB"*}"; done
+  for line in $temp_files; do set -- "$@" "${line%%"$TAB"*}"; done
   sync "$@" 2>"$T/err" || refuse failed "the new files cannot be made to last: $(print_excerpt "$T/err")"
   [ ! -s "$T/expected" ] || changed=$(sha256sum --check --quiet --strict "$T/expected" 2>/dev/null) || refuse_changed "${changed%%: FAILED*}"
   set --
-  for line in $laid; do
-    laid_live=${line##*"$TAB"}
-    laid_beside=${line%%"$TAB"*}
-    if [ -L "$laid_live" ]; then refuse_changed "$laid_live"; fi
-    case $line in *"${TAB}absent$TAB"*) ;; *) set -- "$@" "$laid_beside" "${laid_beside%?}-was~" "$laid_live" ;; esac
+  for line in $temp_files; do
+    install_target=${line##*"$TAB"}
+    install_source=${line%%"$TAB"*}
+    if [ -L "$install_target" ]; then refuse_changed "$install_target"; fi
+    case $line in *"${TAB}absent$TAB"*) ;; *) set -- "$@" "$install_source" "${install_source%?}-was~" "$install_target" ;; esac
   done
   [ $# -eq 0 ] || exchange_files "$@" 2>"$T/err" || refuse failed "the new files cannot be put in place: $(print_excerpt "$T/err")"
   set --
-  for line in $laid; do
-    laid_live=${line##*"$TAB"}
-    laid_beside=${line%%"$TAB"*}
-    if [ -L "$laid_live" ]; then refuse_changed "$laid_live"; fi
-    case $line in *"${TAB}absent$TAB"*) [ ! -e "$laid_live" ] || refuse_changed "$laid_live" ;; esac
-    swap_into_place "$laid_beside" "$laid_live" "${laid_beside%?}-was~" 2>"$T/err" ||
-      refuse failed "${laid_live#"$R"} cannot be written: $(print_excerpt "$T/err")"
-    record wrote "${laid_live#"$R"}"
-    [ "${1-}" = "${laid_live%/*}" ] || set -- "${laid_live%/*}" "$@"
+  for line in $temp_files; do
+    install_target=${line##*"$TAB"}
+    install_source=${line%%"$TAB"*}
+    if [ -L "$install_target" ]; then refuse_changed "$install_target"; fi
+    case $line in *"${TAB}absent$TAB"*) [ ! -e "$install_target" ] || refuse_changed "$install_target" ;; esac
+    swap_into_place "$install_source" "$install_target" "${install_source%?}-was~" 2>"$T/err" ||
+      refuse failed "${install_target#"$R"} cannot be written: $(print_excerpt "$T/err")"
+    record wrote "${install_target#"$R"}"
+    [ "${1-}" = "${install_target%/*}" ] || set -- "${install_target%/*}" "$@"
   done
   unset IFS
   sync "$@" 2>"$T/err" || refuse failed "the new files cannot be made to last: $(print_excerpt "$T/err")"
   check_replaced_files
   : >"$T/expected"
-  laid=
+  temp_files=
 }
 
-# What was replaced a moment ago. Between the last comparison and the rename a person may have saved it.
+# Checks the files that were just replaced, because a user may have saved one between the last comparison and the rename.
 check_replaced_files() {
   [ -s "$T/replaced" ] || return 0
   replaced=$(sha256sum --check --quiet --strict "$T/replaced" 2>/dev/null) || [ -n "$replaced" ] || refuse failed 'what was replaced cannot be compared with what was staged for it'
   set --
-  looked_for=$f_path
+  saved_f_path=$f_path
   IFS=$NL
-  for line in $laid; do
+  for line in $temp_files; do
     f_path=${line##*"$TAB$R"}
     line=${line%%"$TAB"*}
-    was_temporary=${line%?}-was~
+    replaced_temp=${line%?}-was~
     line=${line##*-}
-    set -- "$@" "$was_temporary"
-    case $NL$replaced in *"$NL$was_temporary: FAILED"*) ;; *) continue ;; esac
-    [ -e "$was_temporary" ] || continue
+    set -- "$@" "$replaced_temp"
+    case $NL$replaced in *"$NL$replaced_temp: FAILED"*) ;; *) continue ;; esac
+    [ -e "$replaced_temp" ] || continue
     save_concurrent_edit "${line%?}" 2>"$T/err" || refuse failed "what somebody saved in $f_path in this moment cannot be kept: $(print_excerpt "$T/err")"
-    # The new file was made of what others had written before.
+    # The new version of a co-managed file was derived from its earlier content, so it is out of date.
     ! is_co_managed || refuse_changed "$R$f_path"
   done
   unset IFS
-  f_path=$looked_for
+  f_path=$saved_f_path
   rm -f "$@" "$T/replaced"
 }
 
-# $1 live file; nothing where sha256sum itself came to no end.
+# $1 the live file that has changed, or empty if sha256sum itself failed.
 refuse_changed() {
   [ -n "$1" ] || refuse failed 'what is in place cannot be compared with what was staged for it'
   refuse_concurrent_write "${1#"$R"}" staged
 }
 
-# One file of the plan, whole or not at all.
+# Writes or removes the current file of the plan atomically.
 apply_file() {
   : >"$T/err"
-  overtaken=
+  has_concurrent_write=
   [ "$f_store" = disk ] || check_pmxcfs_mounted 2>"$T/err" || return 1
   if is_guest_config "$f_path"; then
     update_guest
@@ -210,9 +210,9 @@ apply_file() {
   fi
   has_hash "$f_live" "$f_expect" || refuse_changed "$f_live"
   journal_file_begin || return 1
-  lay_over='' lay_after=$G/journal
-  # pmxcfs knows no links: there it is looked at once more right before.
-  if is_co_managed || [ "$f_store:$f_prefix" = pmxcfs:- ]; then lay_over=$f_expect; fi
+  expected_live_hash='' sync_first=$G/journal
+  # pmxcfs has no hard links to keep the replaced file, so the file is checked again right before the rename.
+  if is_co_managed || [ "$f_store:$f_prefix" = pmxcfs:- ]; then expected_live_hash=$f_expect; fi
   if [ "$f_op" = remove ]; then
     [ "$f_expect" = absent ] || { sync "$G/journal" && check_no_concurrent_write "$f_live" && remove_file; } 2>"$T/err" || fail_unwritten || return 1
     [ ! -d "${f_live%/*}" ] || sync "${f_live%/*}" || return 1
@@ -221,23 +221,23 @@ apply_file() {
   fi
 }
 
-# Whatever stands there goes, and a person may be saving it: so it is moved first, and looked at then.
+# A user may be saving the file right now, so it is renamed first and checked afterwards.
 remove_file() {
   if [ "$f_store" = pmxcfs ]; then
     rm -f "$f_live"
     return
   fi
   set_temp_paths
-  mv -fT "$f_live" "$was_temporary" || return 1
-  has_hash "$was_temporary" "$f_expect" || { save_concurrent_edit "$f_index" && ! is_co_managed; } || {
+  mv -fT "$f_live" "$replaced_temp" || return 1
+  has_hash "$replaced_temp" "$f_expect" || { save_concurrent_edit "$f_index" && ! is_co_managed; } || {
     printf 'somebody saved it at the same moment\n' >&2
     return 1
   }
-  rm -f "$was_temporary"
+  rm -f "$replaced_temp"
 }
 
-# Always fails. Where nothing was put in place a revert has nothing to take out.
+# Always fails. After a concurrent write it records that the file was not changed, so that a rollback leaves the file alone.
 fail_unwritten() {
-  [ -z "$overtaken" ] || append_journal "free of ours $f_index"
+  [ -z "$has_concurrent_write" ] || append_journal "free of ours $f_index"
   return 1
 }

@@ -1,17 +1,19 @@
 #!/bin/sh
-# The host side of a deployment: POSIX sh, coreutils, util-linux (flock, unshare, mount), perl-base and systemd; nothing has to be installed for it.
+# The host script: the part of quorate that runs on hosts. It needs only POSIX sh, coreutils, util-linux (flock, unshare, mount), perl-base and systemd, so
+# nothing has to be installed.
 #
-# Its parts are the files beside this one, joined by host-script.ts.
+# Each .sh file in this folder is a part of it. parts.ts declares which parts a verb needs.
 #
-# It arrives on the standard input of `sh -s`, followed by "main TEXT": the verb and its words in the first line, then the input, and "end" as
-# the last line. Input and answer are lines of fields between tabs, no field empty. The last line of an answer is "end" too, so one that
-# broke off is never taken for a whole one. Free text is base64.
+# The script arrives on the standard input of `sh -s`, followed by "main TEXT". TEXT has the verb and its arguments in the first line, then the input, and "end"
+# as the last line. Input and answer are lines of non-empty fields separated by tabs. An answer also ends with "end", so a truncated answer can be detected.
+# Free text is base64.
 #
-# Every program that is started takes its time, and a subshell is one: what a function finds out it leaves in a variable.
+# Functions return their results in global variables, because every subshell costs a fork. The common ones are R (the root folder, empty on a real host), S (the
+# state folder), G (the folder of the selected generation) and T (the temporary folder of this call).
 #
-# What a generation is in is told by the one marker file in its folder: (none) open, staged, armed, confirmed, done; reverting, reverted.
-# Every way from one to the next is one rename, so confirming and reverting cannot both happen. Where several hosts change in lockstep, all but
-# one are prepared between armed and confirmed: what that one does decides for them, and without its word their units are stopped.
+# The state of a generation is the name of the one marker file in its folder: open (no marker), staged, armed, confirmed and done, or reverting and reverted.
+# Every transition is one rename, so a generation cannot be both confirmed and rolled back. In a lockstep step, all hosts but one have the state "prepared"
+# between armed and confirmed. The outcome on that one host decides for all of them, and they stop their units if they do not learn it.
 
 set -fu
 umask 077
@@ -23,11 +25,11 @@ S=$R/var/lib/quorate
 TAB='	'
 NL='
 '
-# On a real host PATH is what sshd was built with, and that may lack the sbin folders.
+# On a real host, PATH is sshd's built-in default, which may lack the sbin folders.
 [ -n "$R" ] || PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH
 T=
-patient=
+waits_forever=
 activating=
 input=
 own_uid=unknown
@@ -36,7 +38,7 @@ while read -r status_name _ status_uid _; do
   own_uid=$status_uid
   break
 done </proc/self/status
-# An embedded node whose own programs write down who owns what says that everybody is root there.
+# On a simulated host whose programs record file ownership themselves, every user counts as root.
 if [ "$own_uid" = 0 ] || [ "${R:+${QUORATE_OWNERS-}}" = noted ]; then AM_ROOT=yes; else AM_ROOT=no; fi
 
 record() {
@@ -46,7 +48,7 @@ record() {
   printf '\n'
 }
 
-# $1 a line of fields, then a function and its first words: calls it with the fields behind them.
+# $1 a line of fields, then a command. Runs the command with the fields appended as arguments.
 with_fields() {
   fields=$1
   shift
@@ -57,7 +59,7 @@ with_fields() {
   "$@"
 }
 
-# $1 code, $2 what is the matter. Ends the run.
+# $1 refusal code, $2 message. Ends the call.
 refuse() {
   release_cfs_lock
   [ -z "$activating" ] || append_journal stopped
@@ -67,22 +69,22 @@ refuse() {
 }
 refused_exit=3
 
-# What a command said, cut where no word is cut: the beginning of a secret could not be told from other text any more.
+# $1 a file with a command's output. Prints up to 300 bytes of it. It cuts between words, because a partial secret could not be recognised and masked.
 print_excerpt() {
   excerpt_text=$(head -c 301 "$1" | tr '\t\n' '  ')
   [ "${#excerpt_text}" -le 300 ] || case $excerpt_text in
-  # An ellipsis. One character outside ASCII would double the size of the whole script in the deployer's memory, for every call.
+  # An ellipsis. A literal non-ASCII character would double the size of the script in the deployer's memory.
   *' '*) excerpt_text="${excerpt_text% *} $(printf '\342\200\246')" ;;
   *) excerpt_text='(one word of more than 300 bytes)' ;;
   esac
   printf '%s' "${excerpt_text% }"
 }
 
-# $1 seconds, then a program of Proxmox VE that changes something. They create folders with their caller's umask, and under 077 an unprivileged container cannot
-# enter its own root (pve-container 6.1.10).
+# $1 timeout in seconds, then a Proxmox VE command that changes something. These commands create folders with the caller's umask, and with 077 an unprivileged
+# container cannot enter its own root (pve-container 6.1.10).
 run_pve() { (umask 022 && exec timeout -k 2 "$@"); }
 
-# $1 unit. While systemd re-executes itself, as it does in an update of libc6, systemctl only prints an error. Then the unit may still be running.
+# $1 unit. While systemd re-executes itself, as in an update of libc6, systemctl only prints an error. The unit may still be running then.
 may_be_running() {
   unit_answer=$(systemctl is-active "$1" 2>&1 </dev/null) && return 0
   case $unit_answer in '' | inactive | failed | unknown) return 1 ;; esac
@@ -94,29 +96,29 @@ ensure_temp_dir() {
   trap 'rm -rf "$T"' EXIT
 }
 
-# Sets up_seconds, whole seconds since the host was started: the one clock that nobody sets.
+# Sets up_seconds to the whole seconds since boot. Unlike the wall clock, uptime cannot be set.
 read_uptime() {
   if [ -n "$R" ] && [ -r "$R/proc/uptime" ]; then up_file=$R/proc/uptime; else up_file=/proc/uptime; fi
   IFS='. ' read -r up_seconds _ <"$up_file"
 }
 
-# What a damaged disk has left of a file may be no number.
+# Values from state files are checked with this, because a disk error may have corrupted them.
 is_number() {
   case $1 in '' | *[!0-9]*) return 1 ;; esac
 }
 
-# Sets boot_word.
+# Sets boot_id.
 read_boot_id() {
   boot_file=/proc/sys/kernel/random/boot_id
   [ -z "$R" ] || [ ! -r "$R$boot_file" ] || boot_file=$R$boot_file
-  IFS= read -r boot_word <"$boot_file"
+  IFS= read -r boot_id <"$boot_file"
 }
 
-# The lock is held only while files on disk and markers are changed, never while a unit is told something: no daemon can inherit it.
-# A timer and the guard wait for as long as it takes: nobody would call them again.
+# The state lock is held only while files on disk and markers change. It is never held during a unit action, so no daemon can inherit it. Timers and the boot
+# guard wait without a limit, because nothing would call them again.
 lock() {
   exec 9>"$S/lock"
-  if [ -n "$patient" ]; then flock 9; else flock -w 30 9; fi || refuse busy 'another process has held /var/lib/quorate/lock for 30 s'
+  if [ -n "$waits_forever" ]; then flock 9; else flock -w 30 9; fi || refuse busy 'another process has held /var/lib/quorate/lock for 30 s'
   is_locked=yes
 }
 unlock() {
@@ -125,7 +127,7 @@ unlock() {
 }
 is_locked=
 
-# Where /etc/pve is not mounted nothing of it is seen, though all may be there; and a file written there is hidden later, or keeps pmxcfs from mounting it again.
+# While /etc/pve is not mounted, its files look absent. A file written there is hidden later, or prevents pmxcfs from mounting.
 check_pmxcfs_mounted() {
   [ -e "$R/etc/pve/.version" ] || {
     echo '/etc/pve is not mounted (systemctl status pve-cluster)' >&2
@@ -137,15 +139,15 @@ ensure_state_dir() {
   [ -d "$S" ] || mkdir -p "$S" || refuse state 'cannot make /var/lib/quorate'
 }
 
-# In which form everything in /var/lib/quorate is kept. Whoever raises it has write_state_format bring there what earlier versions left.
+# The format version of /var/lib/quorate. If you raise it, make write_state_format migrate the state of earlier versions.
 STATE_FORMAT=1
 
-# With the lock. What was kept before there were numbers is in the first form.
+# Needs the state lock. State without a format file has format 1.
 write_state_format() {
   [ -f "$S/format" ] || write_line_atomically "$S/format" "$STATE_FORMAT" || refuse state 'cannot write in /var/lib/quorate'
 }
 
-# What a later version keeps here could mean something else to us. What a step left to be taken back is not asked: its own version does that.
+# This version could misread the state of a newer one. Timers and the boot guard skip this check, because they run the script version that stored their state.
 refuse_newer_state() {
   [ -f "$S/format" ] || return 0
   state_format=
@@ -157,17 +159,17 @@ refuse_newer_state() {
   esac
 }
 
-# Standard input becomes the file, whole or not at all, and lasts.
+# $1 file. Replaces it with standard input, atomically and durably.
 write_atomically() {
   cat >"$1.tmp" && commit_temp_files "$1"
 }
 
-# $1 file, $2 its one line: the same.
+# $1 file, $2 its only line. Like write_atomically.
 write_line_atomically() {
   printf '%s\n' "$2" >"$1.tmp" && commit_temp_files "$1"
 }
 
-# $1 … files of one folder, each written whole with ".tmp" behind its name. The disk is waited for once, however many they are.
+# $1 … files in one folder, each already written as FILE.tmp. Syncs them all at once and renames them into place.
 commit_temp_files() {
   place_folder=${1%/*}
   for place; do
@@ -179,7 +181,7 @@ commit_temp_files() {
   sync "$place_folder"
 }
 
-# $1 lines, then a command, which gets them as its last words. Without lines it is not called.
+# $1 lines, then a command. Runs the command with the lines appended as arguments, unless there are none.
 with_lines() {
   lines=$1
   shift
@@ -190,13 +192,14 @@ with_lines() {
   [ -z "$lines" ] || "$@"
 }
 
-# $1 line, $2 lines, with a line end before the first one and behind each.
+# $1 line, $2 a list of lines that starts and ends with a newline.
 has_line() {
   case $2 in *"$NL$1$NL"*) ;; *) return 1 ;; esac
 }
 
+# It is here and not in pmxcfs-locks.sh, because refuse calls it.
 release_cfs_lock() {
-  [ -z "$shared_lock" ] || rmdir "$shared_lock" 2>/dev/null
-  shared_lock=
+  [ -z "$held_cfs_lock" ] || rmdir "$held_cfs_lock" 2>/dev/null
+  held_cfs_lock=
 }
-shared_lock=
+held_cfs_lock=

@@ -1,4 +1,4 @@
-# What is checked before Proxmox VE's cluster-wide files are written. Nothing here changes anything.
+# Read-only checks that run before Proxmox VE's cluster-wide files are written.
 
 # One record for each volume that a guest or one of its snapshots refers to: node, folder, VMID, volume.
 verb_volumes() {
@@ -19,8 +19,8 @@ verb_volumes() {
     }' "$@" || refuse state "the guests' configuration cannot be read"
 }
 
-# $1 … the nodes of the cluster. Input: file NAME BEFORE AFTER, the texts in base64. Records what the parsers say of AFTER and not of BEFORE. The texts go
-# through standard input, because domains.cfg may hold a secret.
+# $1 … the nodes of the cluster. Input: file NAME BEFORE AFTER, with the texts in base64. Reports the warnings that Proxmox VE's parsers give for AFTER but not
+# for BEFORE. The texts go through standard input, because domains.cfg may hold a secret.
 verb_parse() {
   [ -d "$R/usr/share/perl5/PVE" ] || return 0
   ensure_temp_dir

@@ -3,13 +3,13 @@
 leave_files='etc/corosync/corosync.conf etc/corosync/authkey
   var/lib/pve-cluster/config.db var/lib/pve-cluster/config.db-shm var/lib/pve-cluster/config.db-wal'
 
-# Input: node or joined, then its name. Makes it one that is in no cluster. What it had of the cluster is kept, with the database that it had joined with.
-# Who only just joined had no guests: what /etc/pve has under its name is of the server whose place it takes, and stays there on the others.
+# Input: "node" or "joined", then this node's name. Makes it a standalone node, and saves its cluster configuration and database. "joined" means a failed join.
+# Such a node had no guests, so any under its name belong to the node that it replaces, and stay in the cluster.
 cluster_leave() {
   IFS=$TAB read -r leave_as leave_name
   count_guests_by_node
   case $leave_as,$guests in node*",$leave_name:"*) refuse guests "there are guests on it: $guests" ;; esac
-  # Before anything stops: on a full disk the node stays as it is.
+  # This comes before anything is stopped, so that a full disk leaves the node unchanged.
   read_fence
   # shellcheck disable=SC2154 # set by read_fence
   leave_to=$S/adopted/left-cluster.$fence_number
@@ -24,8 +24,8 @@ cluster_leave() {
     start_ha_services
     refuse state 'HA has not released its watchdog, which would reset the node without a quorum; the node is as before'
   }
-  leave_ran=no
-  ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || leave_ran=yes
+  corosync_was_active=no
+  ! systemctl is-active corosync >/dev/null 2>&1 </dev/null || corosync_was_active=yes
   systemctl stop corosync >/dev/null 2>&1 </dev/null
   ! may_be_running corosync || {
     start_ha_services
@@ -39,29 +39,29 @@ cluster_leave() {
   systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'pve-cluster does not start'
   if [ "$leave_as" = node ]; then restore_after_leave "$leave_to/pve" "$leave_name" "$leave_nodes"; else restore_before_join; fi
   run_pve 100 pvecm updatecerts --silent 1 >/dev/null 2>&1 </dev/null
-  # It still serves the cluster's certificate.
+  # pveproxy still serves the cluster's certificate.
   ! systemctl is-active pveproxy >/dev/null 2>&1 </dev/null || systemctl --no-block restart pveproxy >/dev/null 2>&1 </dev/null
   start_ha_services
   record left
 }
 
-# $1 why it cannot leave. What was moved goes back and what was stopped starts again: without pve-cluster the node has no /etc/pve at all.
+# $1 why the node cannot leave. Moves the files back and starts the services again, because the node has no /etc/pve without pve-cluster.
 abort_leave() {
-  stay_well=yes
+  is_moved_back=yes
   for leave_file in $leave_files; do
-    [ ! -f "$leave_to/${leave_file##*/}" ] || mv -f "$leave_to/${leave_file##*/}" "$R/$leave_file" || stay_well=no
+    [ ! -f "$leave_to/${leave_file##*/}" ] || mv -f "$leave_to/${leave_file##*/}" "$R/$leave_file" || is_moved_back=no
   done
-  [ "$stay_well" = yes ] || refuse state "$1; what it had of the cluster is in $leave_to, and pve-cluster is stopped"
+  [ "$is_moved_back" = yes ] || refuse state "$1; what it had of the cluster is in $leave_to, and pve-cluster is stopped"
   systemctl start pve-cluster >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but pve-cluster does not start"
-  [ "$leave_ran" = no ] || systemctl start corosync >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but corosync does not start"
+  [ "$corosync_was_active" = no ] || systemctl start corosync >/dev/null 2>&1 </dev/null || refuse state "$1; everything is back in its place, but corosync does not start"
   start_ha_services
   refuse state "$1; the node is as before"
 }
 
 ha_units='pve-ha-lrm pve-ha-crm'
 
-# Stops HA's services, which hold the watchdog for minutes after the last guest has gone. Without a quorum it would reset the node. watchdog-mux has the folder
-# for as long as it has a client (pve-ha-manager 5.2.0, watchdog-mux.c).
+# Stops the HA services, which hold the watchdog for minutes after the last guest has gone. Without quorum the watchdog would reset the node.
+# /run/watchdog-mux.active exists as long as watchdog-mux has a client (pve-ha-manager 5.2.0, watchdog-mux.c).
 release_watchdog() {
   ha_stopped=
   for ha_unit in $ha_units; do

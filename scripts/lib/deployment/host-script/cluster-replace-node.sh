@@ -1,17 +1,21 @@
 # Takes over the guests of a node that is permanently lost.
 
-# Input: server, then its name; own, then a key that the deployer has, each; left, then a line for the list of guests, each; then definition FROM TO, both below
-# /etc/pve, of its guests. Each is moved by one rename: whatever ends this, it is there once.
+# Moves the guest configurations of the lost node, and revokes its SSH key. Each move is one rename, so a guest exists exactly once even after an interruption.
+# Input:
+#   server NAME         the lost node
+#   own KEY             each key of the deployer
+#   left LINE           each line for the list of the node's guests
+#   definition FROM TO  each configuration file, with paths below /etc/pve
 cluster_rescue() {
   ensure_temp_dir
   IFS=$TAB read -r _ rescue_name
-  rescue_keys=
+  deployer_keys=
   change_pmxcfs mkdir -p "$R/etc/pve/replaced/$rescue_name"
   : >"$T/left"
   while IFS=$TAB read -r rescue_what rescue_from rescue_to; do
     case $rescue_what in
     own)
-      rescue_keys="$rescue_keys $rescue_from "
+      deployer_keys="$deployer_keys $rescue_from "
       continue
       ;;
     left)
@@ -26,12 +30,12 @@ cluster_rescue() {
     change_pmxcfs mv -f "$R/etc/pve/$rescue_from" "$R/etc/pve/$rescue_to"
   done
   [ ! -s "$T/left" ] || save_lost_guest_list
-  shut_keys=
+  revoked_key=
   revoke_node_key "$rescue_name" "$R/etc/pve/replaced/$rescue_name/authorized_keys"
   record rescued
 }
 
-# Before a definition is moved: where it was it tells whose guest it is.
+# Must run before a configuration is moved, because only its location shows which node owned the guest.
 save_lost_guest_list() {
   change_pmxcfs cp "$T/left" "$R/etc/pve/replaced/$rescue_name/guests"
   : >"$T/left"

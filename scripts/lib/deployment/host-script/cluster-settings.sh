@@ -5,7 +5,8 @@ copy_pve_files() {
   mkdir -p "$1" && (cd "$R/etc/pve" && find . -type f ! -name '.*' -exec cp --parents -t "$1" {} +) && sync -f "$1"
 }
 
-# Before a join. Input: carry ID SECTION, in base64, for each storage that the node adds to the cluster. $S/joining lasts until the join is settled.
+# Before a join: saves /etc/pve. Input: carry ID SECTION, with the section in base64, for each storage that the node adds to the cluster. $S/joining exists
+# until the join is finished or undone.
 cluster_save() {
   ensure_temp_dir
   read_fence
@@ -20,7 +21,7 @@ cluster_save() {
   write_line_atomically "$S/joining/saved" "$save_to" || refuse state 'cannot write in /var/lib/quorate'
 }
 
-# After a join: adds the node's storages to the cluster, unless their IDs are in use by now. It can be repeated.
+# After a join: adds the node's storages to the cluster, unless their IDs are in use by now. It is idempotent.
 merge_saved_storages() {
   [ -f "$S/joining/saved" ] || return 0
   ensure_temp_dir
@@ -57,7 +58,7 @@ copy_credentials() {
   done
 }
 
-# After a join that failed: the node gets its own /etc/pve back.
+# After a failed join: restores the node's own /etc/pve.
 restore_before_join() {
   [ -f "$S/joining/saved" ] || return 0
   IFS= read -r restore_from <"$S/joining/saved"
@@ -65,8 +66,8 @@ restore_before_join() {
   rm -rf "$S/joining"
 }
 
-# $1 the cluster's /etc/pve as it was saved, $2 this node, which has left, $3 all nodes, with commas. It keeps its storages, and the SSH keys that are not those of other nodes. A
-# shared storage that other nodes use is left out, because two clusters would overwrite each other's disks there.
+# $1 the cluster's saved /etc/pve, $2 this node, which has left, $3 all nodes, separated by commas. Restores this node's storages and all SSH keys except those
+# of cluster nodes. A shared storage that other nodes use is left out, because two clusters would overwrite each other's disks there.
 restore_after_leave() {
   if [ -f "$1/storage.cfg" ]; then
     awk -v "node=$2" '

@@ -1,8 +1,12 @@
 # This node's cluster membership.
 
-# One record: whether /etc/pve is there; the cluster, by the hash of the key that all its members have, "-" without one; the nodes that
-# corosync.conf names, "-" without any; by node, how many guests /etc/pve holds; the hash of corosync.conf as the last node left it that joined by our doing;
-# and what became of the last move (see read_pvecm_status).
+# Prints one "pve" record with these fields, and "-" for an empty one:
+# - whether /etc/pve is mounted
+# - the hash of corosync's authkey, which identifies the cluster
+# - the nodes in corosync.conf
+# - the number of guests on each node
+# - the hash of corosync.conf after the last create or join that quorate ran here
+# - the status of that pvecm command (see read_pvecm_status)
 show_cluster() {
   { [ -d "$R/etc/pve" ] && command -v pvecm >/dev/null 2>&1; } || return 0
   cluster_mounted=down
@@ -21,11 +25,11 @@ show_cluster() {
   read_pvecm_status
   cluster_nodes=${cluster_nodes#,} cluster_formed=-
   [ ! -f "$S/formed" ] || IFS= read -r cluster_formed <"$S/formed"
-  record pve "$cluster_mounted" "$cluster_key" "${cluster_nodes:--}" "${guests:--}" "$cluster_formed" "$move"
+  record pve "$cluster_mounted" "$cluster_key" "${cluster_nodes:--}" "${guests:--}" "$cluster_formed" "$pvecm_status"
   [ ! -d "$R/etc/pve/replaced" ] || show_replaced_nodes
 }
 
-# Servers that others came for, and what was put aside of their guests' definitions (cluster_rescue).
+# Lists replaced nodes, and the guest configurations that cluster_rescue has set aside.
 show_replaced_nodes() {
   set +f
   for replaced in "$R"/etc/pve/replaced/* "$R"/etc/pve/replaced/*/lxc/*.conf "$R"/etc/pve/replaced/*/qemu-server/*.conf; do
@@ -34,7 +38,7 @@ show_replaced_nodes() {
   set -f
 }
 
-# Sets guests: "pve1:2,pve3:1".
+# Sets `guests`, for example to "pve1:2,pve3:1".
 count_guests_by_node() {
   guests=
   set +f
@@ -49,20 +53,20 @@ count_guests_by_node() {
   guests=${guests#,}
 }
 
-# Sets move: none; running; broken, where it began and nothing of it runs any more; or the exit code.
+# Sets pvecm_status for the last "pvecm create" or "pvecm add": none, running, broken (started, but its process is gone), or the exit code.
 read_pvecm_status() {
-  move=none
+  pvecm_status=none
   [ -f "$S/move" ] || return 0
-  move_tries=0
-  while IFS= read -r move <"$S/move" && [ "$move" = begun ]; do
+  pvecm_tries=0
+  while IFS= read -r pvecm_status <"$S/move" && [ "$pvecm_status" = begun ]; do
     if ! flock -n "$S/lock.move" true || systemctl is-active quorate-cluster.timer >/dev/null 2>&1 </dev/null; then
-      move=running
+      pvecm_status=running
       return 0
     fi
-    # Between its timer and its lock nothing is seen of it.
-    move_tries=$((move_tries + 1))
-    [ "$move_tries" -lt 3 ] || break
+    # It looks dead for a moment after its timer has fired and before it takes the lock.
+    pvecm_tries=$((pvecm_tries + 1))
+    [ "$pvecm_tries" -lt 3 ] || break
     sleep 1
   done
-  [ "$move" != begun ] || move=broken
+  [ "$pvecm_status" != begun ] || pvecm_status=broken
 }

@@ -1,18 +1,16 @@
-# Proxmox VE's cluster, on one of its nodes.
+# Creates or joins a Proxmox VE cluster. The verb cluster-NAME runs the function cluster_NAME, in this file or in a part that it requires.
 #
-# What they go by is pve-cluster 9.1.6: PVE/CLI/pvecm.pm, PVE/API2/ClusterConfig.pm, PVE/Cluster/Setup.pm and pmxcfs.c.
+# Based on pve-cluster 9.1.6: PVE/CLI/pvecm.pm, PVE/API2/ClusterConfig.pm, PVE/Cluster/Setup.pm and pmxcfs.c.
 
-# "pvecm create" and "pvecm add" restart what this connection may hang on, and a join that breaks off costs the others their quorum. So either runs
-# in a unit of its own, and how it ended is written down.
-
-# Input: script, base64 of this script; run, then the program and its words.
+# Starts "pvecm create" or "pvecm add" in a unit of its own, which records the result. These commands restart services that this connection may depend on, and
+# an interrupted join costs the other nodes their quorum. Input: script SCRIPT (this script in base64); run ARGUMENT …
 cluster_move() {
   ensure_temp_dir
-  IFS=$TAB read -r _ move_script
+  IFS=$TAB read -r _ pvecm_script
   IFS= read -r line
   read_pvecm_status
-  [ "$move" != running ] || refuse busy 'a node is joining or making a cluster here already'
-  { printf '%s' "$move_script" | base64 -d >"$T/host.sh" && install_guard "$T/host.sh"; } || refuse state 'cannot write in /var/lib/quorate'
+  [ "$pvecm_status" != running ] || refuse busy 'a node is joining or making a cluster here already'
+  { printf '%s' "$pvecm_script" | base64 -d >"$T/host.sh" && install_guard "$T/host.sh"; } || refuse state 'cannot write in /var/lib/quorate'
   write_line_atomically "$S/move" begun || refuse state 'cannot write down that it begins'
   IFS=$TAB
   # shellcheck disable=SC2086
@@ -26,7 +24,7 @@ cluster_move() {
   record moving
 }
 
-# In that unit: $1 … the program and its words. Whoever stands in /etc/pve is refused by pvecm.
+# Runs in that unit. $1 … the command. pvecm refuses to run if the working directory is in /etc/pve.
 verb_moving() {
   exec 4>"$S/lock.move"
   flock 4
@@ -36,15 +34,16 @@ verb_moving() {
   exec 4>&-
 }
 
-# How the move ended, and the last that it said.
+# Reports the status of that command and its last output.
 cluster_moved() {
   read_pvecm_status
-  move_said=
-  [ ! -f "$S/move.log" ] || move_said=$(tail -n 3 "$S/move.log" | tr -d '\r' | tr '\t\n' '  ' | head -c 600)
-  record move "$move" "$(printf '%s' "${move_said:-nothing}" | base64 -w0)"
+  pvecm_output=
+  [ ! -f "$S/move.log" ] || pvecm_output=$(tail -n 3 "$S/move.log" | tr -d '\r' | tr '\t\n' '  ' | head -c 600)
+  record move "$pvecm_status" "$(printf '%s' "${pvecm_output:-nothing}" | base64 -w0)"
 }
 
-# It is over, and somebody has seen to what it left. corosync.conf as it is now was written for us: nobody is asked before it is written anew.
+# Finishes a create or join after the deployer has handled its result. Records the hash of corosync.conf, so that quorate may overwrite this version without
+# asking.
 cluster_settled() {
   merge_saved_storages
   if [ -f "$R/etc/pve/corosync.conf" ]; then
@@ -54,7 +53,7 @@ cluster_settled() {
   { rm -f "$S/move" "$S/move.log" && sync "$S"; } || refuse state 'cannot remove the note about the last move'
 }
 
-# Input: run, then the words for pvecm. For what is over in a moment.
+# Runs a short pvecm command. Input: run ARGUMENT …
 cluster_tell() {
   ensure_temp_dir
   IFS= read -r line
@@ -68,13 +67,13 @@ cluster_tell() {
   record told "$?" "$(print_excerpt "$T/err" | base64 -w0)"
 }
 
-# The last that "pvecm create" does: with corosync.conf in its database pmxcfs begins as one of a cluster.
+# The last step of "pvecm create". With corosync.conf in its database, pmxcfs starts in cluster mode.
 cluster_restart() {
   systemctl restart corosync pve-cluster >/dev/null 2>&1 </dev/null || refuse state 'corosync and pve-cluster do not start'
   record restarted
 }
 
-# $1 what to do; the fence stands before the input.
+# $1 the verb without "cluster-". The fence precedes the input.
 verb_cluster() {
   check_fence
   ensure_state_dir

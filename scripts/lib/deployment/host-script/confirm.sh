@@ -1,6 +1,6 @@
-# What a step brought stays.
+# Confirms a step, so that it is no longer rolled back, and records the new state of the host.
 
-# $1 generation. From here on it waits for what another host does: its timer takes nothing back any more, it only stops the units.
+# $1 generation. From now on another host's outcome decides. The timer no longer rolls back, and only stops the units.
 verb_prepare() {
   check_fence
   select_generation "$1"
@@ -20,7 +20,7 @@ verb_confirm() {
   select_generation "$1"
   journal_has activated || refuse state "generation $1 was not activated"
   ensure_temp_dir
-  resume_held_units || refuse failed "$trouble"
+  resume_held_units || refuse failed "$action_errors"
   lock
   if ! change_state prepared confirmed && ! change_state armed confirmed; then
     read_generation_state "$1"
@@ -31,7 +31,7 @@ verb_confirm() {
   finalize_generation
 }
 
-# $1 generation, confirmed, but not written down when its run was killed.
+# $1 a generation that was confirmed but not finalized, because its run was killed.
 verb_settle() {
   select_generation_in_state "$1" confirmed
   stop_rollback_timer "$1"
@@ -56,7 +56,7 @@ finalize_generation() {
   record confirmed
 }
 
-# Bytes that this generation took the place of, and that were not the ones we had put there.
+# Archives the content that this generation replaced, unless quorate had written it.
 archive_adopted_files() {
   read_plan
   for line in $plan; do
@@ -64,8 +64,8 @@ archive_adopted_files() {
     case $f_op in
     copy) continue ;;
     keep)
-      # Somebody else's bytes that say what ours would stay in place, and whatever takes their place later finds them kept. What was edited since
-      # is found as any edit is.
+      # An adopted file that is equivalent to ours stays in place. It is archived now, because a later step may replace it. If it was edited since staging, that
+      # shows up as drift.
       { has_drifted && has_hash "$f_live" "$f_hash"; } || continue
       archive_file "$f_live" "${G##*/}-$f_index" "$f_path" || return 1
       continue
@@ -81,22 +81,23 @@ archive_adopted_files() {
   done
 }
 
-# Another node may have written a file of pmxcfs since, so only its name is asked for: the deployer knows whether all nodes call it edited.
+# Whether quorate had written the file that f_path replaces. A pmxcfs file is matched by path only, because another node may have written it since. The deployer
+# knows whether all nodes report it as edited.
 was_managed() {
-  if [ -z "$ours" ]; then
-    ours=$NL
+  if [ -z "$managed_hashes" ]; then
+    managed_hashes=$NL
     read_managed_files
-    for line in $table; do
+    for line in $managed_files; do
       case $line in *"${TAB}pmxcfs$TAB"*) filled=- ;; *) filled=${line##*"$TAB"} ;; esac
-      ours=$ours${line%%"$TAB"*}$TAB$filled$NL
+      managed_hashes=$managed_hashes${line%%"$TAB"*}$TAB$filled$NL
     done
     unset IFS
   fi
-  if [ "$f_store" = pmxcfs ]; then has_line "$f_path$TAB-" "$ours"; else has_line "$f_path$TAB$f_expect" "$ours"; fi
+  if [ "$f_store" = pmxcfs ]; then has_line "$f_path$TAB-" "$managed_hashes"; else has_line "$f_path$TAB$f_expect" "$managed_hashes"; fi
 }
-ours=
+managed_hashes=
 
-# Folders that were made for our files go when the last file in them does.
+# Maintains the list of folders that were created for managed files, and removes those that have become empty.
 update_created_folders() {
   plan_has_removals || journal_has 'folder ' '*' || return 0
   made=$(
@@ -110,7 +111,7 @@ update_created_folders() {
   done | write_atomically "$S/folders"
 }
 
-# The managed files after this generation: those of before that it does not name, and its own.
+# Prints the list of managed files after this generation: the earlier entries that it does not name, and its own.
 print_managed_files() {
   planned=$NL
   read_plan
@@ -122,20 +123,20 @@ print_managed_files() {
     [ "$1" != file ] || [ "$3" = copy ] || planned=$planned$4$NL
   done
   read_managed_files
-  for line in $table; do
+  for line in $managed_files; do
     has_line "${line%%"$TAB"*}" "$planned" || printf '%s\n' "$line" || return 1
   done
   read_plan
   for line in $plan; do
     parse_file_line "$line" || continue
-    # What others write too may stay where nothing of ours is in it any more.
+    # A co-managed file may remain on the host without any managed entries.
     if [ "$f_op" = copy ] || [ "$f_render" = - ]; then continue; fi
     printf '%s\t%s\t%s\t%s\t%s\t%s\n' "$f_path" "$f_mode" "$f_owner" "$f_store" "$f_render" "$f_hash" || return 1
   done
   return 0
 }
 
-# Input after the fence: keep GENERATION …: every other one that is over is removed.
+# Input: keep GENERATION, for each one to keep. Removes all other finished generations.
 verb_prune() {
   check_fence
   kept=' ' has_pending=''

@@ -1,6 +1,6 @@
 # The hash, mode and owner of a file.
 
-# Sets `content`: a file's sha256, "absent", or "other" for what is no regular file; empty, and fails, where it cannot be read.
+# $1 file. Sets `content` to its SHA-256, to "absent", or to "other" if it is not a regular file. Fails with an empty `content` if it cannot be read.
 hash_file() {
   content=other
   if [ -L "$1" ]; then
@@ -13,26 +13,26 @@ hash_file() {
   fi
 }
 
-# $1 file, $2 the content that it should have.
+# $1 file, $2 the expected result of hash_file.
 has_hash() {
   hash_file "$1" && [ "$content" = "$2" ]
 }
 
-# Sets `access`: mode and owner, "0644 root:root". Only root can give files away: an embedded node without root owns them all, and is asked
-# for no more.
+# $1 file. Sets `access` to its mode and owner, such as "0644 root:root". Only root can change owners, so on a simulated host without root every file counts as
+# root's.
 read_access() {
   access=$(stat -c '%a %U:%G' "$1") || return 1
   format_access "${access%% *}" "${access#* }"
 }
 
-# $1 mode as stat prints it, $2 owner.
+# $1 mode as stat prints it, $2 owner. Sets `access`.
 format_access() {
   access_mode=$1
   while [ "${#access_mode}" -lt 4 ]; do access_mode=0$access_mode; done
   if [ "$AM_ROOT" = yes ]; then access="$access_mode $2"; else access="$access_mode root:root"; fi
 }
 
-# $1 file: sets `access` to its mode and owner, as they were gathered. Fails where what comes next is about another file.
+# $1 file. Sets `access` from the next line of `accesses`, and consumes that line. Fails if the line is about another file.
 next_cached_access() {
   known=${accesses%%"$NL"*}
   [ "${known% * *}" = "$1" ] || return 1
@@ -41,13 +41,13 @@ next_cached_access() {
   format_access "${known% *}" "${known#* }"
 }
 
-# $1 file, $2 its sum, $3 the list that it comes on, where it is another one. What is not noted would pass unseen.
+# $1 file, $2 its expected hash, $3 the list, by default "expected". Queues the file for one later "sha256sum --check". A failed write is refused, because the
+# file would go unchecked.
 expect_hash() {
   printf '%s  %s\n' "$2" "$1" 2>/dev/null >>"$T/${3:-expected}" || refuse state 'what has to be looked at cannot be noted: there may be no room in /run'
 }
 
-# $1 file, $2 the content that it should have: sets found to it, or, where it is damaged, to any other that is kept here with these bytes. Fails where
-# nobody has them.
+# $1 file, $2 its expected hash. Sets `found` to that file, or if it is corrupt to any other saved file with that hash. Fails if there is none.
 find_file_by_hash() {
   found=$1
   ! has_hash "$found" "$2" || return 0

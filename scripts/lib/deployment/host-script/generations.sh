@@ -1,4 +1,4 @@
-# Generations: what one step brings to this host, and all that it takes to bring back what was there.
+# A generation is a folder with the new files of one step on this host, and everything needed to roll that step back.
 
 # Sets `generations` to their names, in order.
 list_generations() {
@@ -10,8 +10,8 @@ list_generations() {
   set -f
 }
 
-# $1 generation: sets `state`. Two markers can only be there where a restored backup was laid over the folder; then the more careful one counts.
-# It may be turned while it is looked for, from what comes later here to what came before: so those are looked for once more.
+# $1 generation. Sets `state`. Two markers exist only if a backup was restored over the folder, and then the safer state wins. The marker may be renamed during
+# the search to a name that was already tried, so reverting and armed are tried twice.
 read_generation_state() {
   for state in reverting armed prepared confirmed staged reverted 'done' reverting armed; do
     [ ! -e "$S/generations/$1/$state" ] || return 0
@@ -19,20 +19,20 @@ read_generation_state() {
   state=open
 }
 
-# $1 generation: sets deadline_left, the seconds until its own timer must have fired; 0 where there is none any more (another boot: the
-# guard has taken its place).
+# $1 generation. Sets deadline_left to the seconds until its rollback timer fires. That is 0 if there is no timer any more, as after a reboot, when the boot
+# guard takes over.
 read_deadline() {
   deadline_left=0
   if [ -f "$S/generations/$1/deadline" ]; then
     IFS=' ' read -r deadline_until deadline_boot _ <"$S/generations/$1/deadline"
     read_boot_id
     read_uptime
-    [ "$deadline_boot" != "$boot_word" ] || ! is_number "$deadline_until" || deadline_left=$((deadline_until - up_seconds))
+    [ "$deadline_boot" != "$boot_id" ] || ! is_number "$deadline_until" || deadline_left=$((deadline_until - up_seconds))
   fi
   [ "$deadline_left" -gt 0 ] || deadline_left=0
 }
 
-# Sets `longest`.
+# Sets `longest` to the maximum deadline_left of all armed or prepared generations.
 find_longest_timer() {
   longest=0
   list_generations
@@ -44,14 +44,14 @@ find_longest_timer() {
   done
 }
 
-# $1 generation: sets G.
+# $1 generation. Sets G.
 select_generation() {
   case $1 in *[!a-z0-9-]* | '') refuse input 'not the name of a generation' ;; esac
   G=$S/generations/$1
   [ -d "$G" ] || refuse state "there is no generation $1 here"
 }
 
-# $1 generation, $2 the state that it has to be in: sets G, for whoever has the lease.
+# $1 generation, $2 its required state. Checks the fence and sets G.
 select_generation_in_state() {
   check_fence
   select_generation "$1"
@@ -59,15 +59,15 @@ select_generation_in_state() {
   [ "$state" = "$2" ] || refuse state "generation $1 is $state"
 }
 
-# $1 from, $2 to. The rename is what decides.
+# $1 old state, $2 new state. Of two competing transitions only one succeeds, because the rename is atomic.
 change_state() {
   mv -T "$G/$1" "$G/$2" 2>/dev/null && sync "$G"
 }
 
-# Of all that would take one generation back one does at a time: two at once could tell a unit while the other one says that all is over. As soon
-# as the timer's has fixed the way in, the deployer's comes. Nothing that outlives the revert may inherit it.
+# Only one process at a time rolls a generation back. Otherwise one could still run a unit action after the other has reported completion. Two are likely,
+# because the deployer starts its rollback as soon as the timer's has restored SSH access. No process that outlives the rollback may inherit this lock.
 lock_rollback() {
   exec 7>"$G/lock"
-  if [ -n "$patient" ]; then flock 7; else flock -w 60 7; fi || refuse busy 'it is being taken back already, and that has not ended for 60 s'
+  if [ -n "$waits_forever" ]; then flock 7; else flock -w 60 7; fi || refuse busy 'it is being taken back already, and that has not ended for 60 s'
 }
 unlock_rollback() { exec 7>&-; }

@@ -1,11 +1,20 @@
 # Reads the configuration of guests on a Proxmox VE node.
+#
+# The rest of the script sees a guest's .conf through its view: the settings that apply from the next start, as lines "key: value", whichever node the guest is
+# on. Derived lines follow, which do not depend on the number in a key, so that adding or removing a NIC or disk does not shift the others:
+#
+#   card/BRIDGE   the addresses and MTU on that bridge
+#   disk          the size of the first disk
+#   mount/FOLDER  the size of another disk
+#   copies        the nodes that have its disks, including its own. A migration reverses the jobs in replication.cfg, and leaves this line unchanged.
 
 # $1 path.
 is_guest_config() {
   case $1 in /etc/pve/nodes/*/qemu-server/[1-9]*.conf | /etc/pve/nodes/*/lxc/[1-9]*.conf) ;; *) return 1 ;; esac
 }
 
-# $1 path: sets guest_id, guest_tool, and guest_at to where the guest's file is now, empty where there is none. Each number is there once in the whole cluster.
+# $1 path. Sets guest_id, guest_tool, and guest_at to the current location of the file. Fails with an empty guest_at if there is none. A VMID is unique in the
+# cluster.
 find_guest_by_path() {
   guest_file=${1#/etc/pve/nodes/*/} guest_at=
   guest_id=${guest_file##*/}
@@ -19,17 +28,18 @@ find_guest_by_path() {
   [ -n "$guest_at" ]
 }
 
-# $1 VMID: sets guest_has to the node that has it, guest_kind to its tool, guest_name and guest_lock; "-" for what is not there.
+# $1 VMID. Sets guest_at, guest_owner (its node), guest_kind (pct or qm), guest_name and guest_lock. guest_at is empty if there is no such guest, and the others
+# are "-" if unknown.
 find_guest_by_vmid() {
-  guest_has=- guest_kind=- guest_name=- guest_lock=- guest_at=
+  guest_owner=- guest_kind=- guest_name=- guest_lock=- guest_at=
   set +f
   for guest_found in "$R/etc/pve/nodes/"*/lxc/"$1.conf" "$R/etc/pve/nodes/"*/qemu-server/"$1.conf"; do
     [ ! -f "$guest_found" ] || guest_at=$guest_found
   done
   set -f
   [ -n "$guest_at" ] || return 0
-  guest_has=${guest_at#"$R/etc/pve/nodes/"}
-  guest_has=${guest_has%%/*}
+  guest_owner=${guest_at#"$R/etc/pve/nodes/"}
+  guest_owner=${guest_owner%%/*}
   case $guest_at in */lxc/*) guest_kind=pct ;; *) guest_kind=qm ;; esac
   while IFS= read -r guest_line; do
     case $guest_line in
@@ -41,8 +51,8 @@ find_guest_by_vmid() {
   case $guest_name in *[!A-Za-z0-9.-]*) guest_name=- ;; esac
 }
 
-# $1 … paths of guests' files: lays what each has from its next start on in $T/guests, and beside it, in NAME.waits, where it is and what waits for that start.
-# One program for all.
+# $1 … paths of guest configurations. Writes their views to $T/guests, with one run of awk. A guest with pending changes also gets NAME.waits, which has its
+# location and the pending keys.
 write_guest_views() {
   ensure_temp_dir
   [ -d "$T/guests" ] || mkdir "$T/guests"
@@ -120,7 +130,7 @@ function derive(key,  text, names, i, said) {
     printf "mount%s: %s%s\n", property(text, "mp"), property(text, "size"), property(text, "backup") == "1" ? ",backup=1" : "" >out
   }
 }
-# One that somebody has switched off counts like any other: it may keep what a node has that came back.
+# A disabled job counts like any other, because it may protect unreplicated data on a node that has returned.
 function job_done() {
   if (target != "" && !leaves) {
     terms = "rate=" rate " schedule=" schedule
@@ -136,7 +146,7 @@ function copies(  all, count, i, j, text) {
   sub(/\/[^\/]*\/[^\/]*$/, "", text)
   sub(/.*\//, "", text)
   count = split(text targets[id], all, ",")
-  # After a failover, the job to the new node is only turned round at its next run (pve-guest-common, ReplicationState.pm).
+  # After a failover, the job to the new node is only reversed at its next run (pve-guest-common, ReplicationState.pm).
   for (i = 2; i <= count; i++) if (all[i] == text && (id, text) in sources) all[i] = sources[id, text]
   for (i = 2; i <= count; i++) {
     text = all[i]
@@ -199,7 +209,7 @@ part != "snapshot" && /^[a-z][a-z_]*[0-9]*:/ {
   }
   if (part == "pending") {
     waits = waits " " key
-    # A disk is resized in the first part only, and its size is looked up anew at the next start (LXC/Config.pm apply_pending_mountpoint).
+    # A resize only updates the main section, and the size is read again at the next start (LXC/Config.pm apply_pending_mountpoint).
     if (key ~ /^(rootfs|mp[0-9]+)$/ && key in value && volume(text) == volume(value[key]) && property(value[key], "size") != "")
       text = with_property(text, "size", property(value[key], "size"))
   }
@@ -208,7 +218,7 @@ part != "snapshot" && /^[a-z][a-z_]*[0-9]*:/ {
 }
 END { done_with() }'
 
-# All guests whose files begin a line of `order`, with IFS for a loop over its lines.
+# Writes the views of all guests whose paths are the first field of a line in `order`. IFS must be a newline.
 write_listed_guest_views() {
   set --
   for guest_line in $order; do
@@ -218,7 +228,7 @@ write_listed_guest_views() {
   [ $# -eq 0 ] || write_guest_views "$@"
 }
 
-# $1 a guest's file, as it is now: sets guest_node.
+# $1 the current path of a guest's configuration. Sets guest_node and own_node.
 is_local_guest() {
   own_node=
   { IFS=. read -r own_node _ <"$R/etc/hostname"; } 2>/dev/null
@@ -227,14 +237,14 @@ is_local_guest() {
   [ "$guest_node" = "$own_node" ]
 }
 
-# $1 such a file, which need not be there.
+# $1 a .waits file of write_guest_views, which need not exist.
 show_pending_changes() {
-  IFS=' ' read -r guest_at guest_waits <"$1" || return 0
+  IFS=' ' read -r guest_at guest_pending <"$1" || return 0
   find_guest_by_path "/etc/pve/nodes/${guest_at##*/nodes/}"
-  record waits "$guest_tool" "$guest_id" "$guest_waits"
+  record waits "$guest_tool" "$guest_id" "$guest_pending"
 } 2>/dev/null
 
-# Of all guests that were looked at those that are here.
+# Covers the guests on this node whose views were written.
 show_local_pending_changes() {
   { [ -n "$T" ] && [ -d "$T/guests" ]; } || return 0
   set +f

@@ -1,41 +1,41 @@
 # Whether a guest exists, and how far its creation has got.
 
-# $1 VMID. One record: what is written down of it, the node that has it, the name that it has there, its lock, and how making it here has ended. None from a node
-# that sees no guests.
+# $1 VMID. Prints one record: the guest's marker (see create-guest.sh), its node, tool, name and lock, and the status of its creation here. Prints nothing if
+# /etc/pve is not mounted.
 show_guest() {
   check_pmxcfs_mounted 2>/dev/null || return 0
   find_guest_by_vmid "$1"
-  guest_note=- guest_called=-
-  { read -r guest_note guest_called <"$R/etc/pve/quorate/guests/$1"; } 2>/dev/null
+  marker_state=- marker_name=-
+  { read -r marker_state marker_name <"$R/etc/pve/quorate/guests/$1"; } 2>/dev/null
   read_creation_status "$1"
-  record guest "$1" "${guest_note:--}" "${guest_called:--}" "$guest_has" "$guest_kind" "$guest_name" "$guest_lock" "$making"
+  record guest "$1" "${marker_state:--}" "${marker_name:--}" "$guest_owner" "$guest_kind" "$guest_name" "$guest_lock" "$creation_status"
 }
 
-# Of all that are written down those that are on this node, and that nobody asks for: the lab may have them no more.
+# Reports guests on this node that have a marker but are not in the input, because they may have been removed from the lab.
 show_unqueried_guests() {
   set +f
-  for noted in "$R/etc/pve/quorate/guests/"*; do
+  for marker_file in "$R/etc/pve/quorate/guests/"*; do
     set -f
-    noted_id=${noted##*/}
-    case $noted_id in *[!0-9]*) continue ;; esac
-    ! has_line "guest$TAB$noted_id" "$NL$input$NL" || continue
-    find_guest_by_vmid "$noted_id"
-    [ -z "$guest_at" ] || ! is_local_guest "$guest_at" || show_guest "$noted_id"
+    marker_id=${marker_file##*/}
+    case $marker_id in *[!0-9]*) continue ;; esac
+    ! has_line "guest$TAB$marker_id" "$NL$input$NL" || continue
+    find_guest_by_vmid "$marker_id"
+    [ -z "$guest_at" ] || ! is_local_guest "$guest_at" || show_guest "$marker_id"
   done
   set -f
 }
 
-# $1 VMID: sets making to none, running, broken, or the exit code with which it ended.
+# $1 VMID. Sets creation_status to none, running, broken, or the exit code.
 read_creation_status() {
-  making=none making_since=0
+  creation_status=none creation_since=0
   [ -f "$S/making/$1" ] || return 0
-  IFS=' ' read -r making making_since <"$S/making/$1"
-  [ "$making" = begun ] || return 0
-  making=running
+  IFS=' ' read -r creation_status creation_since <"$S/making/$1"
+  [ "$creation_status" = begun ] || return 0
+  creation_status=running
   flock -n "$S/making/$1.lock" true || return 0
-  # It may have ended just now; and on a busy machine it takes a while until it begins, and nothing is seen of it meanwhile.
-  IFS=' ' read -r making making_since <"$S/making/$1"
-  [ "$making" = begun ] || return 0
+  # The lock is free. Either the creation has just ended, or its unit has not started yet, which takes a while on a busy node.
+  IFS=' ' read -r creation_status creation_since <"$S/making/$1"
+  [ "$creation_status" = begun ] || return 0
   read_uptime
-  if [ "$up_seconds" -ge "$making_since" ] && [ $((up_seconds - making_since)) -lt 60 ]; then making=running; else making=broken; fi
+  if [ "$up_seconds" -ge "$creation_since" ] && [ $((up_seconds - creation_since)) -lt 60 ]; then creation_status=running; else creation_status=broken; fi
 }

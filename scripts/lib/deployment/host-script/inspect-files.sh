@@ -1,14 +1,14 @@
 # Reports the state of files, and answers the other queries that "inspect" and "look" share.
 
-# Input: path P. The same about these files only, for the moment before they are staged.
+# Input as for verb_inspect. Reports only what the input asks for. The deployer calls it right before staging.
 verb_look() {
   record root "${R:-/}"
   show_files asked
   answer_queries
 }
 
-# What the files are that the input asks for, and whether those that we wrote are as they were written: all of them, or ($1 asked) the ones asked for.
-# A host may have hundreds, so none is looked for line by line.
+# $1 all or asked. Reports the paths in the input, and whether managed files have drifted: all of them, or only those in the input. It avoids a search loop per
+# file, because a host may have hundreds.
 show_files() {
   asked=$NL order='' written=$NL
   IFS=$NL
@@ -16,7 +16,7 @@ show_files() {
     case $line in path"$TAB"*) asked=$asked${line#path"$TAB"}$NL ;; esac
   done
   read_managed_files
-  for line in $table; do
+  for line in $managed_files; do
     path=${line%%"$TAB"*}
     if [ "$1" = all ] || has_line "$path" "$asked"; then order=$order$line$NL written=$written$path$NL; fi
   done
@@ -36,46 +36,47 @@ show_files() {
   unset IFS
 }
 
-# $1 path: sets place_at to where what it says can be read.
+# $1 path. Sets resolved_path to the file to read, which for a guest's configuration is its view.
 resolve_path() {
-  place_at=$R$1
+  resolved_path=$R$1
   is_guest_config "$1" || return 0
   [ -f "$T/guests/${1##*/}" ] || ! find_guest_by_path "$1" || write_guest_views "$1"
-  place_at=$T/guests/${1##*/}
+  resolved_path=$T/guests/${1##*/}
 }
 
-# What `see` is going to be asked, in `order`. Two programs work it out, instead of two per file.
+# Fills `sums` and `accesses` for the paths in `order`, for read_file_status. That takes two processes instead of two per file.
 cache_file_status() {
   set --
   for line in $order; do
     resolve_path "${line%%"$TAB"*}"
-    path=$place_at
+    path=$resolved_path
     [ -L "$path" ] || [ ! -f "$path" ] || set -- "$@" "$path"
   done
   sums='' accesses=''
   [ $# -eq 0 ] || { sums=$(sha256sum -- "$@") && accesses=$(stat -c '%n %a %U:%G' -- "$@"); }
 }
 
-# $1 path: sets seen_content, as hash_file tells it, and seen_access, as read_access tells it, empty where there is no regular file. What was
-# gathered counts where it is about this very path; else the file is looked at by itself.
+# $1 path. Sets seen_content like hash_file, and seen_access like read_access, or to empty if it is not a regular file. Uses the next cached entry if that is
+# for this path, and otherwise reads the file.
 read_file_status() {
   seen_access=
   resolve_path "$1"
-  if [ -L "$place_at" ] || { [ -e "$place_at" ] && [ ! -f "$place_at" ]; }; then
+  if [ -L "$resolved_path" ] || { [ -e "$resolved_path" ] && [ ! -f "$resolved_path" ]; }; then
     seen_content=other
-  elif [ ! -e "$place_at" ]; then
+  elif [ ! -e "$resolved_path" ]; then
     seen_content=absent
-  elif seen_content=${sums%% *} && [ "${sums%%"$NL"*}" = "$seen_content  $place_at" ] && next_cached_access "$place_at"; then
+  elif seen_content=${sums%% *} && [ "${sums%%"$NL"*}" = "$seen_content  $resolved_path" ] && next_cached_access "$resolved_path"; then
     sums=${sums#*"$NL"}
     seen_access=$access
   else
-    hash_file "$place_at"
+    hash_file "$resolved_path"
     seen_content=$content
-    ! read_access "$place_at" || seen_access=$access
+    ! read_access "$resolved_path" || seen_access=$access
   fi
 }
 
-# $1 path, $2 mode, $3 owner, $4 store, $5 render hash, $6 what it was written as, of the file that was seen last. pmxcfs decides mode and owner by itself.
+# $1 path, $2 mode, $3 owner, $4 store, $5 render hash, $6 hash as deployed. Compares them with the last result of read_file_status. Mode and owner are ignored
+# on pmxcfs, which sets them itself.
 show_managed() {
   if [ "$seen_content" = absent ]; then
     intact=missing
@@ -86,10 +87,10 @@ show_managed() {
   else
     intact=yes
   fi
-  if [ "$intact" != yes ] && has_line "$1$TAB$seen_content" "$brought"; then intact=pending; fi
+  if [ "$intact" != yes ] && has_line "$1$TAB$seen_content" "$pending_files"; then intact=pending; fi
   record managed "$1" "$2" "$3" "$4" "$5" "$intact"
 }
-brought=$NL
+pending_files=$NL
 
 show_path() {
   case $seen_content in
@@ -98,7 +99,7 @@ show_path() {
   esac
 }
 
-# What the input asks for besides files.
+# Answers the input lines other than "path".
 answer_queries() {
   [ ! -e "$packages/begun" ] || record half-installed
   IFS=$NL
@@ -113,7 +114,7 @@ answer_query() {
   need)
     [ -e "$R$2" ] || {
       record missing "$2"
-      # From the lists that are here: an installation reads them anew.
+      # This uses the existing package lists. An installation updates them first.
       [ $# -eq 2 ] || apt-cache show "$3" >/dev/null 2>&1 </dev/null || record unavailable "$3"
     }
     ;;
@@ -132,10 +133,10 @@ answer_query() {
   esac
 }
 
-# $1 path of a file that others write too: its bytes.
+# $1 path of a co-managed file. Reports its content.
 show_text() {
   text_bytes=
   resolve_path "$1"
-  [ -L "$place_at" ] || [ ! -f "$place_at" ] || text_bytes=$(base64 -w0 <"$place_at") || refuse state "$1 cannot be read"
+  [ -L "$resolved_path" ] || [ ! -f "$resolved_path" ] || text_bytes=$(base64 -w0 <"$resolved_path") || refuse state "$1 cannot be read"
   record text "$1" "${text_bytes:--}"
 }

@@ -1,20 +1,20 @@
-# What this host says of itself.
+# Reports the state of this host.
 
-# Input: path P | need P [PACKAGE] | serial P PREFIX | key ID | guest VMID.
+# Input: path PATH | text PATH | need PATH [PACKAGE] | serial PATH PREFIX | key ID | guest VMID | repository KIND.
 verb_inspect() {
   record root "${R:-/}"
   record user "$own_uid"
   read_boot_id
   read_uptime
-  record clock "$up_seconds" "$boot_word"
+  record clock "$up_seconds" "$boot_id"
   read_fence
   record fence "$fence_number"
   read_lease
   [ "$lease_left" -eq 0 ] || record lease "$lease_left" "$lease_owner" "$lease_run"
   find_state_file manifest.json
-  [ ! -f "$known_at" ] || record manifest "$(base64 -w0 <"$known_at")"
+  [ ! -f "$state_file" ] || record manifest "$(base64 -w0 <"$state_file")"
   find_state_file deployed
-  [ ! -f "$known_at" ] || show_deployed <"$known_at"
+  [ ! -f "$state_file" ] || show_deployed <"$state_file"
   [ ! -f "$S/failed" ] || record failed "$(base64 -w0 <"$S/failed")"
   list_generations
   for each in $generations; do
@@ -28,7 +28,7 @@ verb_inspect() {
   record free "$free_kib"
   if [ -r "$R/etc/debian_version" ] && IFS= read -r debian_version <"$R/etc/debian_version"; then record debian "${debian_version:--}"; fi
   [ ! -e "$R/etc/network/interfaces.new" ] || record interfaces-new
-  # As sd_booted(3) tells it.
+  # The same test as sd_booted(3).
   [ -d "$R/run/systemd/system" ] || record no-systemd
   verb_fencing
   if read_rearm_marker; then record rearm "$ha_step" "$ha_left"; fi
@@ -49,27 +49,27 @@ show_firewall_switch() {
   [ $? -eq 1 ] || record pve-firewall
 }
 
-# A few words of JSON, to which ends of lines mean nothing: they need no base64.
+# Standard input is a short JSON text. It needs no base64, because its newlines can be replaced by spaces.
 show_deployed() {
   deployed_text=
   while IFS= read -r line || [ -n "$line" ]; do deployed_text="$deployed_text $line"; done
   record deployed "${deployed_text:--}"
 }
 
-# $1 generation that is not over: adds to `brought`, by path, what it puts in place. That is nobody's edit.
+# $1 an unfinished generation. Adds the paths and hashes of its files to pending_files, so that they are not reported as drift.
 collect_pending_files() {
   select_generation "$1"
   read_plan
   for line in $plan; do
     parse_file_line "$line" || continue
     case $f_op in
-    put) brought=$brought$f_path$TAB$f_hash$NL ;;
-    remove) brought=$brought$f_path${TAB}absent$NL ;;
+    put) pending_files=$pending_files$f_path$TAB$f_hash$NL ;;
+    remove) pending_files=$pending_files$f_path${TAB}absent$NL ;;
     esac
   done
 }
 
-# Sets free_kib: the KiB that are free where the state is kept.
+# Sets free_kib to the free space on the file system of the state folder.
 read_free_space() {
   free_at=$S
   while [ ! -d "$free_at" ]; do free_at=${free_at%/*}; done
@@ -79,15 +79,15 @@ ${free_lines##*"$NL"}
 LINE
 }
 
-# $1 generation that is reverting: what its last try could not do, and whether there will be another.
+# $1 a generation in the state "reverting". Reports what the last attempt could not restore, and whether it will be retried.
 show_rollback_error() {
-  trouble_was=$(sed -n 's/^stuck *//p' "$S/generations/$1/journal" 2>/dev/null | tail -n 1)
-  [ -n "$trouble_was" ] || return 0
-  if grep -qx 'given up' "$S/generations/$1/journal"; then trouble_next=given-up; else trouble_next=again; fi
-  record trouble "$1" "$(printf '%s' "$trouble_was" | base64 -w0)" "$trouble_next"
+  last_error=$(sed -n 's/^stuck *//p' "$S/generations/$1/journal" 2>/dev/null | tail -n 1)
+  [ -n "$last_error" ] || return 0
+  if grep -qx 'given up' "$S/generations/$1/journal"; then retry_state=given-up; else retry_state=again; fi
+  record trouble "$1" "$(printf '%s' "$last_error" | base64 -w0)" "$retry_state"
 }
 
-# What needs a person, as the host has found out by itself.
+# Reports unfinished work, and the problems that the host's own health check has found.
 show_health() {
   ! is_task_running || record task-running
   ! is_upkeep_open || record upkeep-open

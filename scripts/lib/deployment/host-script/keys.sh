@@ -1,17 +1,14 @@
-# Keys that are made on this host.
+# Key pairs that are generated on this host. The private keys never leave it. They belong to no generation, so they survive rollback, discarding and pruning.
 
-# Pairs that are made here, and whose private halves never leave this host. They belong to no generation: none that is taken back, discarded or
-# removed takes them along.
-
-# $1 key: sets key_id and key_file.
+# $1 key ID. Sets key_id and key_file.
 select_key() {
   case $1 in *[!A-Za-z0-9._-]* | .* | '') refuse input 'not the name of a key' ;; esac
   key_id=$1
   key_file=$S/keys/$1.pem
 }
 
-# Input: key ID, or key ID PATH for one that a daemon lives by here already, and that somebody made by hand. Makes those that are not there yet.
-# "x25519" instead of "key" asks for that kind, not RSA. Each is made once, and lasts before anybody hears of it.
+# Input: key ID [PATH] for RSA, or x25519 ID [PATH]. PATH is a hand-made key that a daemon already uses, and that is imported. Generates the missing keys. Each
+# is generated once, and is synced to disk before it is reported.
 verb_keys() {
   check_fence
   ensure_temp_dir
@@ -24,7 +21,7 @@ verb_keys() {
   done
 }
 
-# $1 path of one that is there, or nothing. PKCS#1, which is all that some daemons read. What a run that was killed left half done is written over.
+# $1 path of a key to import, or empty. RSA keys are PKCS#1, because some daemons read nothing else. A partial file from a killed run is overwritten.
 generate_key() {
   [ -d "$S/keys" ] || { mkdir "$S/keys" && sync "$S"; } 2>"$T/err" || return 1
   if [ "$asked_kind" = x25519 ]; then
@@ -35,18 +32,18 @@ generate_key() {
   commit_temp_files "$key_file" 2>"$T/err"
 }
 
-# $1 file. Fails where it holds no RSA key, one with a passphrase, or one of less than 2048 bits: their public half has 270 bytes.
+# $1 file. Fails unless it holds an RSA key without a passphrase and with at least 2048 bits, which makes a public key of 270 bytes.
 import_rsa_key() {
   openssl rsa -traditional -passin pass: -in "$1" -out "$key_file.tmp" >/dev/null 2>&1 </dev/null &&
     [ "$(openssl rsa -in "$key_file.tmp" -RSAPublicKey_out -outform DER 2>/dev/null </dev/null | wc -c)" -ge 270 ]
 }
 
-# $1 file: 32 bytes in base64.
+# $1 file. An X25519 key is 32 bytes in base64. Sets key_line.
 is_x25519() {
   IFS= read -r key_line <"$1" && [ "${#key_line}" -eq 44 ]
 }
 
-# Says of the private half no more than its hash, and the public one in full.
+# Reports the public key, and only the hash of the private key.
 show_key() {
   hash_file "$key_file"
   if [ "$content" = absent ]; then
@@ -54,7 +51,7 @@ show_key() {
     return
   fi
   if is_x25519 "$key_file"; then
-    # Behind the head of PKCS#8 for such a key (RFC 8410).
+    # Prefix the raw key with the PKCS#8 header for X25519 (RFC 8410).
     key_public=$(printf '%s\n' MC4CAQAwBQYDK2VuBCIEIA== "$key_line" | base64 -d | openssl pkey -inform DER -pubout -outform DER 2>/dev/null | tail -c 32 | base64)
   else
     key_public=$(openssl rsa -in "$key_file" -RSAPublicKey_out -outform DER 2>/dev/null </dev/null | base64 -w0)

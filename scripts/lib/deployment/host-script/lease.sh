@@ -1,11 +1,11 @@
-# The lease on this host, and the fence that keeps out a deployer whose lease is over.
+# The lease on this host, and the fencing token that keeps out a deployer whose lease has expired.
 
 read_fence() {
   fence_number=0
   fence_token=-
   [ -f "$S/fence" ] || return 0
   if IFS=' ' read -r fence_number fence_token <"$S/fence" && is_number "$fence_number" && [ -n "$fence_token" ]; then return 0; fi
-  # What is damaged must not let an earlier run in. Every generation begins with the number of its run.
+  # A corrupt fence file must not admit an earlier run. Every generation's name starts with the fence number of its run, so the highest of those is used.
   fence_number=0
   fence_token=-
   list_generations
@@ -16,7 +16,7 @@ read_fence() {
   done
 }
 
-# The first input line of every verb that writes: fence, number, token. Both must be the last that were raised here.
+# Reads the first input line of every verb that writes: fence NUMBER TOKEN. Both values must match the current fence.
 check_fence() {
   IFS= read -r line || refuse input 'no fence was given'
   IFS=$TAB
@@ -29,7 +29,7 @@ check_fence() {
     refuse fenced "another run has taken over: the fence here is $fence_number, and this run holds ${2-nothing}"
 }
 
-# Input: raise, number, token.
+# Input: raise NUMBER TOKEN.
 verb_fence() {
   IFS=$TAB read -r _ raise_number raise_token
   ensure_state_dir
@@ -54,11 +54,11 @@ read_lease() {
   IFS=' ' read -r lease_token lease_until lease_boot lease_owner lease_run <"$S/lease"
   read_boot_id
   read_uptime
-  [ "$lease_boot" != "$boot_word" ] || ! is_number "$lease_until" || lease_left=$((lease_until - up_seconds))
+  [ "$lease_boot" != "$boot_id" ] || ! is_number "$lease_until" || lease_left=$((lease_until - up_seconds))
   [ "$lease_left" -gt 0 ] || lease_left=0
 }
 
-# $1 the token of whoever asks. A deployer may sleep between two nodes' leases, and must not take over from whoever got the first one since.
+# $1 the caller's token. A deployer may stall between the leases of two nodes, and must not take over from a run that has acquired the first lease since.
 refuse_if_held() {
   read_lease
   if [ "$lease_left" -gt 0 ] && [ "$lease_token" != "$1" ]; then
@@ -67,7 +67,7 @@ refuse_if_held() {
   fi
 }
 
-# Input: lease, seconds, token, owner, run. $1 take, renew or drop.
+# $1 take, renew or drop. Input: lease SECONDS TOKEN OWNER RUN.
 verb_lease() {
   IFS=$TAB read -r _ want_seconds want_token want_owner want_run
   ensure_state_dir
@@ -84,13 +84,13 @@ verb_lease() {
     ;;
   *) [ "$lease_token" = "$want_token" ] || refuse fenced 'another run holds the lease now' ;;
   esac
-  # A lease of another boot does not count: it need not outlast this one, and is only never to be seen in halves.
+  # The write is atomic but not synced, because a lease from an earlier boot is void anyway.
   if [ "$1" = drop ]; then
     rm -f "$S/lease"
   else
     read_boot_id
     read_uptime
-    printf '%s\n' "$want_token $((up_seconds + want_seconds)) $boot_word $want_owner $want_run" >"$S/lease.tmp" && mv -fT "$S/lease.tmp" "$S/lease"
+    printf '%s\n' "$want_token $((up_seconds + want_seconds)) $boot_id $want_owner $want_run" >"$S/lease.tmp" && mv -fT "$S/lease.tmp" "$S/lease"
   fi || refuse state 'cannot change the lease'
   unlock
   read_fence

@@ -1,12 +1,12 @@
-# $1 the call: the verb and its words, then the input. Of a text that broke off right behind a quotation mark in it the shell runs what it
-# has: only the closing line says that all of it is there.
+# $1 the call: the verb and its arguments, then the input. If the transfer breaks off right after a quotation mark, the shell still runs the partial call. Only
+# the closing line proves that the call is complete.
 main() {
   [ "${1##*"$NL"}" = end ] || refuse input 'the call did not arrive whole'
   input=${1%"$NL"end}$NL
   call=${input%%"$NL"*}
   input=${input#*"$NL"}
   input=${input%"$NL"}
-  # Words on purpose.
+  # Word splitting is intended.
   # shellcheck disable=SC2086
   set -- $call
   [ -n "$input" ] || {
@@ -21,7 +21,7 @@ INPUT
 dispatch() {
   verb=$1
   shift
-  # One shell carries out many calls, each in a process of its own, and $$ is the same in all of them.
+  # $$ is the same in all calls, because they are subshells of one persistent shell.
   IFS=' ' read -r own_pid _ </proc/self/stat
   if [ -z "$R" ] && [ "$AM_ROOT" = no ]; then refuse user "$(id -un) is not root, and has no leave to run \"/bin/sh -s\" by sudo"; fi
   case $verb in timer | early | guard | inside | copied | timer-ha | moving | making | installer | holding) ;; *) refuse_newer_state ;; esac
@@ -41,5 +41,5 @@ dispatch() {
   record end
 }
 
-# As a file it is called with a verb; from standard input the call stands in the last lines.
+# A stored host.sh gets the verb as its arguments. On standard input, a call of main follows instead.
 [ $# -eq 0 ] || dispatch "$@"

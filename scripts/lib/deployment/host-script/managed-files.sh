@@ -1,25 +1,25 @@
-# What is known of this host is in three files: "files" lists those that are managed, manifest.json is what the deployer wrote down of them, and "deployed"
-# names the commit. Each is kept twice, for a power cut, a full disk or a bad sector takes one of the two.
+# Three state files describe this host: "files" lists the managed files, manifest.json is the deployer's description of them, and "deployed" names the commit.
+# Each has a backup in $S/copy, in case a power cut, a full disk or a bad sector destroys the original.
 
-# $1 one of them: sets known_at to where it can be read. Where it is not what was written there the copy counts, unless a version of quorate that knows of no
-# copies has written since: then "deployed" is another one, too, or "files" has other sums under the same names.
+# $1 one of the three names. Sets state_file to the original, or to the backup if the original has the wrong checksum. The exception is an original that was
+# written by an older quorate, which keeps no backups. In that case "deployed" has other content too, or "files" is a valid list with other hashes.
 find_state_file() {
-  known_at=$S/$1
+  state_file=$S/$1
   [ -f "$S/copy/sums" ] || return 0
-  if [ -z "$odd_known" ]; then
-    odd_known=$NL$(cd "$S" && sha256sum --check --quiet --strict copy/sums 2>/dev/null)
-    if has_bad_checksum deployed && ! is_truncated deployed; then odd_known=$NL; fi
+  if [ -z "$checksum_errors" ]; then
+    checksum_errors=$NL$(cd "$S" && sha256sum --check --quiet --strict copy/sums 2>/dev/null)
+    if has_bad_checksum deployed && ! is_truncated deployed; then checksum_errors=$NL; fi
   fi
   has_bad_checksum "$1" && [ -f "$S/copy/$1" ] || return 0
-  if [ "$1" != files ] || is_truncated files || ! is_file_list_valid; then known_at=$S/copy/$1; fi
+  if [ "$1" != files ] || is_truncated files || ! is_file_list_valid; then state_file=$S/copy/$1; fi
 }
-odd_known=
+checksum_errors=
 
 has_bad_checksum() {
-  case $odd_known in *"$NL$1: FAILED"*) ;; *) return 1 ;; esac
+  case $checksum_errors in *"$NL$1: FAILED"*) ;; *) return 1 ;; esac
 }
 
-# $1 name. A disk may fill what it has lost with zeros.
+# $1 name. Whether the original is missing or a prefix of its backup. NUL bytes are ignored, because a disk may fill lost blocks with them.
 is_truncated() {
   case $({ [ ! -f "$S/$1" ] || tr -d '\000' <"$S/$1"; } | cmp - "$S/copy/$1" 2>&1) in
   '' | 'cmp: EOF on -'*) ;;
@@ -31,17 +31,17 @@ is_file_list_valid() {
   ! grep -qv "^/[^$TAB]*\(${TAB}[^$TAB][^$TAB]*\)\{5\}$" "$S/files"
 }
 
-# With the lock: what is damaged is written anew from its copy, and what has no copy yet gets one.
+# Needs the state lock. Restores corrupt state files from their backups, and creates the backups if there are none.
 repair_state_files() {
   for each in files manifest.json deployed; do
     find_state_file "$each"
-    [ "$known_at" = "$S/$each" ] || write_atomically "$S/$each" <"$known_at" || refuse state "cannot write /var/lib/quorate/$each anew, which is damaged"
+    [ "$state_file" = "$S/$each" ] || write_atomically "$S/$each" <"$state_file" || refuse state "cannot write /var/lib/quorate/$each anew, which is damaged"
   done
-  odd_known=
+  checksum_errors=
   [ -f "$S/copy/sums" ] || [ ! -f "$S/deployed" ] || back_up_state_files
 }
 
-# With the lock. An old copy would be taken for the newer one: where it cannot be written there is none.
+# Needs the state lock. If the backup cannot be written it is removed, because a stale one would override the newer original.
 back_up_state_files() {
   rm -rf "$S/copy/sums" "$S/copy"
   (
@@ -50,13 +50,13 @@ back_up_state_files() {
   ) 2>/dev/null || rm -rf "$S/copy"
 }
 
-# The same for the list of managed files: sets `table`.
+# Sets managed_files to the content of "files", and IFS to a newline for a loop over it. The caller resets IFS.
 read_managed_files() {
-  table=
+  managed_files=
   find_state_file files
-  [ ! -f "$known_at" ] || table=$(cat "$known_at") || refuse state '/var/lib/quorate/files cannot be read'
+  [ ! -f "$state_file" ] || managed_files=$(cat "$state_file") || refuse state '/var/lib/quorate/files cannot be read'
   IFS=$NL
-  for line in $table; do
+  for line in $managed_files; do
     case $line in
     /*"$TAB"?*"$TAB"?*"$TAB"?*"$TAB"?*"$TAB"?*) ;;
     *) refuse state '/var/lib/quorate/files is damaged, and has no copy: remove it, and deploy with --adopt, which keeps what differs from the lab in /var/lib/quorate/adopted' ;;

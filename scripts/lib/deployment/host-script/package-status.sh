@@ -2,7 +2,7 @@
 
 packages=$S/packages
 
-# Units that came with a package and that no step has enabled.
+# Reports units that came with a package and that no step has enabled yet.
 show_held_units() {
   [ ! -f "$packages/held" ] || while IFS= read -r held_unit; do record held "$held_unit"; done <"$packages/held"
 }

@@ -1,22 +1,34 @@
-# Packages that services need. apt works in a unit of its own and outlives whoever asked for it: what is half installed is worse than what is not there. No
-# daemon starts before its files are there: a preset has its package leave it disabled (deb-systemd-helper asks "systemctl preset" at a first installation), a
-# package with nothing but an init script finds its unit masked (invoke-rc.d passes over such a one), and the step that brings the files enables and starts it.
+# Installs the packages that services need. apt runs in a unit of its own and outlives the deployer, because a half-installed package is worse than a missing
+# one.
 #
-# In /var/lib/quorate/packages: wanted (names); begun (an installation that has not come to its end); fresh (what was not here before it: unit NAME, path
-# PATH, other NAME for a unit that the lab does not name; and starts NAME for a package whose units may start); plan (what apt would do); running (what of that concerns daemons that are here); room (KiB: what it takes, what is free); log; ended (what was done, its exit code); held (units that no step has enabled).
+# No daemon may start before its configuration is deployed. A preset keeps its unit disabled (deb-systemd-helper runs "systemctl preset" on first installation).
+# The unit is also masked, for packages that only have an init script (invoke-rc.d skips masked units). The step that deploys the files enables and starts it.
+#
+# Files in /var/lib/quorate/packages:
+#   wanted   the package names
+#   begun    exists while an installation is unfinished
+#   fresh    what did not exist before it: "unit NAME", "path PATH", and "other NAME" for a unit that the lab does not name;
+#            also "starts NAME" for a package whose units may start
+#   plan     apt's simulation
+#   running  the upgrades in the plan that affect installed daemons
+#   room     the disk space that is needed and free, in KiB
+#   log      the output
+#   ended    "plan" or "install", and the exit code
+#   held     units that no step has enabled
 
 preset=$R/etc/systemd/system-preset/00-quorate.preset
 packages_unit=quorate-packages.service
 units_folder=$R/etc/systemd/system
 
-# $1 plan or install. Input: package NAME, unit NAME (the lab tells it something), path PATH (the lab writes it), starts NAME, script BASE64 (this script).
+# $1 plan or install. Input: package NAME, unit NAME (the lab has an action for it), path PATH (the lab writes it), starts NAME, script SCRIPT (this script in
+# base64).
 verb_packages() {
   check_fence
   ! may_be_running "$packages_unit" || refuse busy 'packages are being installed here already'
   { mkdir -p "$packages" && : >"$packages/wanted"; } || refuse state 'cannot write in /var/lib/quorate/packages'
   [ -e "$packages/begun" ] || rm -f "$packages/fresh"
-  fresh=$NL
-  [ ! -f "$packages/fresh" ] || fresh=$NL$(cat "$packages/fresh")$NL
+  new_items=$NL
+  [ ! -f "$packages/fresh" ] || new_items=$NL$(cat "$packages/fresh")$NL
   IFS=$NL
   for line in $input; do
     IFS=$TAB
@@ -26,9 +38,9 @@ verb_packages() {
     case $2 in
     fence) ;;
     package) add_wanted_package "$3" ;;
-    unit) has_line "unit $3" "$fresh" || unit_exists "$3" || fresh=${fresh}unit\ $3$NL ;;
-    starts) has_line "starts $3" "$fresh" || fresh=${fresh}starts\ $3$NL ;;
-    path) has_line "path $3" "$fresh" || [ -e "$R$3" ] || fresh=${fresh}path\ $3$NL ;;
+    unit) has_line "unit $3" "$new_items" || unit_exists "$3" || new_items=${new_items}unit\ $3$NL ;;
+    starts) has_line "starts $3" "$new_items" || new_items=${new_items}starts\ $3$NL ;;
+    path) has_line "path $3" "$new_items" || [ -e "$R$3" ] || new_items=${new_items}path\ $3$NL ;;
     script) printf '%s' "$3" | base64 -d | write_atomically "$packages/host.sh" || refuse state 'cannot write the script that installs packages' ;;
     *) refuse input 'packages knows package, unit, path and script' ;;
     esac
@@ -37,13 +49,13 @@ verb_packages() {
   [ "$1" = plan ] || hold_new_units
   { rm -f "$packages/ended" && : >"$packages/log"; } || refuse state 'cannot write in /var/lib/quorate/packages'
   ensure_temp_dir
-  # Whoever shuts this host down waits for it, as for apt-daily-upgrade.service.
+  # A shutdown waits for this unit, as it does for apt-daily-upgrade.service.
   systemd-run --quiet --collect "--unit=$packages_unit" --property=KillMode=process --property=TimeoutStopSec=900 \
     /bin/sh "$packages/host.sh" installer "$1" >"$T/err" 2>&1 </dev/null || refuse unit "systemd does not start the installation: $(print_excerpt "$T/err")"
   record begun
 }
 
-# apt-get takes "name-" for a package to be removed, and a pattern for all that it matches.
+# $1 name. It is validated because apt-get reads "name-" as a removal, and expands patterns.
 add_wanted_package() {
   case $1 in
   [!a-z0-9]* | ? | *[!a-z0-9.+-]* | *-) refuse input 'not the name of a package' ;;
@@ -55,49 +67,49 @@ unit_exists() {
   [ "$(systemctl show --property=LoadState --value "$1" 2>/dev/null </dev/null)" != not-found ]
 }
 
-# Lasts until the installation has come to its end, whoever brings it there.
+# Keeps the new units from starting. That lasts until the installation is finished, even if a later run finishes it.
 hold_new_units() {
   {
-    printf '%s' "${fresh#"$NL"}" | write_atomically "$packages/fresh" && mkdir -p "${preset%/*}" &&
+    printf '%s' "${new_items#"$NL"}" | write_atomically "$packages/fresh" && mkdir -p "${preset%/*}" &&
       sed -n 's/^\(unit\|other\) /disable /p' "$packages/fresh" >"$preset.tmp" && chmod 0644 "$preset.tmp" && commit_temp_files "$preset" && write_line_atomically "$packages/begun" begun && mask_new_units
   } || refuse state 'cannot write down which units are to wait for their files'
 }
 
 mask_new_units() {
-  fresh_units=$(sed -n 's/^\(unit\|other\) //p' "$packages/fresh")
-  for unit in $fresh_units; do
+  new_units=$(sed -n 's/^\(unit\|other\) //p' "$packages/fresh")
+  for unit in $new_units; do
     [ -e "$units_folder/$unit" ] || [ -L "$units_folder/$unit" ] || ln -s /dev/null "$units_folder/$unit" || return 1
   done
   systemctl daemon-reload </dev/null >/dev/null 2>&1
 }
 
 unmask_new_units() {
-  fresh_units=$(sed -n 's/^\(unit\|other\) //p' "$packages/fresh")
-  for unit in $fresh_units; do
+  new_units=$(sed -n 's/^\(unit\|other\) //p' "$packages/fresh")
+  for unit in $new_units; do
     [ "$(readlink "$units_folder/$unit")" != /dev/null ] || rm -f "$units_folder/$unit" || return 1
   done
   systemctl daemon-reload </dev/null
 }
 
-# $1 lines of the log that are known. What is under way, or how it ended.
+# $1 the number of log lines that the deployer already has. Reports progress or the result.
 verb_installing() {
   installing=running
   if ! may_be_running "$packages_unit"; then
     installing='lost -'
     [ ! -f "$packages/ended" ] || IFS= read -r installing <"$packages/ended"
   fi
-  # Words on purpose.
+  # Word splitting is intended.
   # shellcheck disable=SC2086
   record installing $installing
   [ ! -s "$packages/log" ] || record log "$(tail -n "+$(($1 + 1))" "$packages/log" | head -c 65536 | base64 -w0)"
   [ "$installing" != running ] || return 0
   [ ! -s "$packages/plan" ] || record plan "$(base64 -w0 <"$packages/plan")"
-  [ ! -s "$packages/room" ] || { IFS=' ' read -r room_needed room_free <"$packages/room" && record room "$room_needed" "$room_free"; }
+  [ ! -s "$packages/room" ] || { IFS=' ' read -r space_needed space_free <"$packages/room" && record room "$space_needed" "$space_free"; }
   [ ! -f "$packages/running" ] || while IFS= read -r running; do record running "$running"; done <"$packages/running"
   show_held_units
 }
 
-# $1 plan or install: in the unit.
+# Runs in the unit. $1 plan or install.
 verb_installer() {
   # needrestart would restart daemons outside any step.
   export DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l NEEDRESTART_SUSPEND=1
@@ -105,7 +117,7 @@ verb_installer() {
   write_line_atomically "$packages/ended" "$1 $?"
 }
 
-# Never a question. Packages expect the usual umask.
+# Never prompts. Packages expect the usual umask.
 apt_get() {
   (
     umask 022
@@ -117,12 +129,12 @@ apt_get() {
 plan_packages() {
   rm -f "$packages/plan" "$packages/room" "$packages/running"
   repair_dpkg || return
-  # Words on purpose, here and below.
+  # Word splitting is intended, here and below.
   # shellcheck disable=SC2046
   set -- $(cat "$packages/wanted")
   [ $# -gt 0 ] || return 0
-  # How old the lists are no file says: theirs have the server's time. A source that cannot be read, such as one that asks for a subscription, is no reason to do
-  # without the others: its errors are in the log.
+  # The lists are always updated, because they carry the server's timestamps and so their age is unknown. A source that fails, for example for lack of a
+  # subscription, does not block the others. Its errors are in the log.
   update_lists || printf 'W: some package lists could not be updated\n'
   simulate_install "$@" || return
   mv -fT "$packages/plan.tmp" "$packages/plan"
@@ -145,16 +157,16 @@ update_lists() {
   cat "$packages/update"
 }
 
-# Prints the packages that would come in another version and bring a unit, or are of one source with a package here that does: a daemon would restart, or run on
-# beside libraries of another version.
+# Prints the packages that would change version and whose source package has an installed unit. Their daemon would restart, or keep running with mismatched
+# libraries.
 list_daemon_upgrades() {
-  # It is dpkg-query that fills it in.
+  # dpkg-query expands the variables.
   # shellcheck disable=SC2016
   dpkg-query -W -f '${source:Package} ${Package}\n' >"$packages/sources"
   changed=$(sed -n 's/^Inst \([^ ]*\) \[.*/\1/p' "$packages/plan")
   for each in $changed; do
     changed_source=$(print_source_package "$each")
-    # One that is not found may be any.
+    # A package with an unknown source may be a daemon.
     if [ -z "$changed_source" ] || source_has_unit "$changed_source"; then printf '%s\n' "$each"; fi
   done
 }
@@ -166,7 +178,7 @@ print_source_package() {
   done <"$packages/sources"
 }
 
-# $1 source.
+# $1 source package.
 source_has_unit() {
   while IFS=' ' read -r source_name source_package; do
     [ "$source_name" = "$1" ] || continue
@@ -175,34 +187,34 @@ source_has_unit() {
   return 1
 }
 
-# What would be removed is seen in the plan, which apt does not make where it may remove nothing.
+# It runs without --no-remove, because apt would fail instead of listing the removals.
 simulate_install() {
   apt_get -s install "$@" >"$packages/plan.tmp"
 }
 
-# What the new packages take, packed and unpacked, and what the fullest place has left for them. apt looks at the room for the packed ones only.
+# Records the download size plus installed size of the new packages, and the free space on the fullest file system. apt only checks the download size.
 measure_disk_space() {
   set -f
   # shellcheck disable=SC2046
   set -- $(sed -n 's/^Inst \([^ ]*\) .*/\1/p' "$packages/plan")
   [ $# -gt 0 ] || return 0
-  room_needed=0
+  space_needed=0
   while IFS=' ' read -r size_word size; do
     is_number "$size" || continue
-    case $size_word in Installed-Size:) room_needed=$((room_needed + size)) ;; Size:) room_needed=$((room_needed + size / 1024)) ;; esac
+    case $size_word in Installed-Size:) space_needed=$((space_needed + size)) ;; Size:) space_needed=$((space_needed + size / 1024)) ;; esac
   done <<SIZES
 $(apt-cache --no-all-versions show "$@")
 SIZES
-  room_free=
+  space_free=
   for each in / /usr /var; do
     [ -d "$R$each" ] || continue
-    room_here=$(df -Pk "$R$each" | { read -r _ && read -r _ _ _ room_left _ && printf '%s' "$room_left"; })
-    [ -n "$room_free" ] && [ "$room_free" -le "$room_here" ] || room_free=$room_here
+    space_here=$(df -Pk "$R$each" | { read -r _ && read -r _ _ _ space_left _ && printf '%s' "$space_left"; })
+    [ -n "$space_free" ] && [ "$space_free" -le "$space_here" ] || space_free=$space_here
   done
-  printf '%s %s\n' "$room_needed" "$room_free" >"$packages/room"
+  printf '%s %s\n' "$space_needed" "$space_free" >"$packages/room"
 }
 
-# Exit code 7: what was agreed to is not what apt would do any more.
+# Returns 7 if apt would no longer do what the approved plan says.
 install_packages() {
   repair_dpkg || return
   # shellcheck disable=SC2046
@@ -211,7 +223,7 @@ install_packages() {
   if [ $# -gt 0 ]; then
     simulate_install "$@" || return
     cmp -s "$packages/plan.tmp" "$packages/plan" || return 7
-    # What goes was agreed to with the plan.
+    # Removals are allowed only if the approved plan has some.
     set -- -o "DPkg::Pre-Install-Pkgs::=/bin/sh $packages/host.sh holding" install "$@"
     if grep -q '^Remv ' "$packages/plan"; then apt_get "$@"; else apt_get --no-remove "$@"; fi
     installed=$?
@@ -222,13 +234,13 @@ install_packages() {
 
 # apt calls this before dpkg, with the package files as input. Holds back their units that the lab does not name. If it fails, nothing is installed.
 verb_holding() {
-  fresh=$NL$(cat "$packages/fresh")$NL
+  new_items=$NL$(cat "$packages/fresh")$NL
   while IFS= read -r holding_file; do
-    ! has_line "starts $(dpkg-deb --field "$holding_file" Package)" "$fresh" || continue
+    ! has_line "starts $(dpkg-deb --field "$holding_file" Package)" "$new_items" || continue
     holding_units=$(dpkg-deb --fsys-tarfile "$holding_file" | tar -t |
       sed -En 's,^\./(usr/)?lib/systemd/system/([^/@]+\.(service|socket|timer|path))$,\2,p; s,^\./etc/init\.d/([^/]+)$,\1.service,p')
     for unit in $holding_units; do
-      has_line "unit $unit" "$fresh" || has_line "other $unit" "$fresh" || unit_exists "$unit" || fresh=${fresh}other\ $unit$NL
+      has_line "unit $unit" "$new_items" || has_line "other $unit" "$new_items" || unit_exists "$unit" || new_items=${new_items}other\ $unit$NL
     done
   done
   hold_new_units
@@ -238,7 +250,7 @@ is_dpkg_consistent() {
   [ -z "$(dpkg --audit 2>/dev/null)" ] && [ -z "$(ls -A "$R/var/lib/dpkg/updates" 2>/dev/null)" ]
 }
 
-# Brings to its end what was broken off. dpkg waits for no lock by itself.
+# Completes an interrupted dpkg run. It retries, because dpkg does not wait for its lock.
 repair_dpkg() {
   fix_tries=30
   until is_dpkg_consistent; do
@@ -254,26 +266,27 @@ repair_dpkg() {
   done
 }
 
-# A unit may run all the same, where a package starts it in a way of its own. The files that they brought where the lab writes its own are laid aside, as dpkg does with
-# those that come second: the daemon has none until its step comes, or after that is taken back.
+# Disables and stops the new units, because a package may have started one in its own way. A packaged file at a path that the lab manages is renamed to
+# .dpkg-dist, as dpkg does with a conflicting conffile. So the daemon has no configuration before its step, or after a rollback of that step.
 finish_installation() {
   [ -f "$packages/fresh" ] || return 0
   unmask_new_units || return
-  while IFS=' ' read -r fresh_kind fresh_name; do
-    case $fresh_kind in
+  while IFS=' ' read -r new_kind new_name; do
+    case $new_kind in
     unit)
-      unit_exists "$fresh_name" || continue
-      systemctl disable --now "$fresh_name" </dev/null || return
-      printf '%s\n' "$fresh_name" >>"$packages/held" || return
+      unit_exists "$new_name" || continue
+      systemctl disable --now "$new_name" </dev/null || return
+      printf '%s\n' "$new_name" >>"$packages/held" || return
       ;;
-    other) ! unit_exists "$fresh_name" || systemctl disable --now "$fresh_name" </dev/null || return ;;
-    path) [ ! -f "$R$fresh_name" ] || mv -fT "$R$fresh_name" "$R$fresh_name.dpkg-dist" || return ;;
+    other) ! unit_exists "$new_name" || systemctl disable --now "$new_name" </dev/null || return ;;
+    path) [ ! -f "$R$new_name" ] || mv -fT "$R$new_name" "$R$new_name.dpkg-dist" || return ;;
     esac
   done <"$packages/fresh"
   rm -f "$preset" "$packages/begun" "$packages/fresh"
 }
 
-# Input: off UNIT: its step was taken back, and it is to be as its package left it. What steps have enabled is no longer held back.
+# Input: off UNIT, for each unit whose step was rolled back. Stops and disables those, as they were after installation. Then removes enabled units from the list
+# of held ones.
 verb_held() {
   check_fence
   while IFS=$TAB read -r _ off_unit; do

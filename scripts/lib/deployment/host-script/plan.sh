@@ -1,6 +1,6 @@
 # The plan of a generation: its files and actions, as verb_stage wrote them.
 
-# Sets `plan` to that of the generation, and IFS for a loop over its lines, which puts IFS back: `read` would take a system call for every byte.
+# Sets `plan` to the plan's text, and IFS to a newline for a loop over it. The caller resets IFS. A loop with `read` would take a system call per byte.
 read_plan() {
   if [ "$plan_of" != "$G" ]; then
     find_plan
@@ -12,8 +12,8 @@ read_plan() {
 }
 plan_of=
 
-# Sets plan_file. What a damaged disk has left of a plan would take back less than there is, so it is kept twice, with its sum: one of the three may be lost.
-# Earlier versions wrote it once.
+# Sets plan_file. A corrupt plan would cause an incomplete rollback, so it is stored twice and with a checksum. Any one of the three files may be lost. Earlier
+# versions stored it only once.
 find_plan() {
   [ "$plan_file_of" != "$G" ] || return 0
   plan_file=$G/plan
@@ -34,13 +34,15 @@ refuse_damaged_plan() {
 }
 
 is_plan_intact() {
-  plan_is=$(sha256sum <"$1" 2>/dev/null) && [ "${plan_is%% *}" = "$plan_sum" ]
+  plan_hash=$(sha256sum <"$1" 2>/dev/null) && [ "${plan_hash%% *}" = "$plan_sum" ]
 }
 
-# A line of the plan: file INDEX OP PATH MODE OWNER STORE HASH EXPECT RENDER PREFIX SERIAL FROM. "-" where there is nothing to say.
-# OP put, remove, keep (already up to date: only written down), copy (pmxcfs lays it whenever FROM changes there, and this is what a revert
-# makes of it where pmxcfs cannot). EXPECT is what inspect saw. SERIAL goes in front of a revert.
-# $1 a line: sets f_…, and leaves IFS as it is at the start; fails where the line is about something else.
+# $1 a line of the plan. Sets the f_… variables and resets IFS. Fails unless the line has this form, with "-" for an empty field:
+#
+#   file INDEX OP PATH MODE OWNER STORE HASH EXPECT RENDER PREFIX SERIAL FROM
+#
+# OP is put, remove, keep (already up to date, and only recorded) or copy (a local copy that pmxcfs writes whenever FROM changes; see rollback-local-copies.sh).
+# EXPECT is the hash that inspect saw. SERIAL is the serial number that a rollback writes after PREFIX.
 parse_file_line() {
   IFS=$TAB
   # shellcheck disable=SC2086
@@ -54,7 +56,7 @@ parse_file_line() {
   ! is_guest_config "$f_path" || f_live=$T/guests/${f_path##*/}
 }
 
-# $1 pattern of a line, as in "case".
+# $1 a shell pattern for a line.
 plan_has() {
   read_plan
   for planned_line in $plan; do
@@ -65,7 +67,6 @@ plan_has() {
   return 1
 }
 
-# Whether a file of the plan lies in /etc/pve.
 plan_has_pmxcfs_files() { plan_has "file$TAB*${TAB}pmxcfs$TAB*"; }
 
 plan_has_removals() { plan_has "file$TAB*${TAB}remove$TAB/*"; }
@@ -78,27 +79,28 @@ is_lockstep() { plan_has lockstep; }
 
 is_co_managed() {
   read_path_flags
-  case $among_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
+  case $co_managed_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
 }
 
-# Whether the deployer saw that somebody had edited it.
+# Whether the deployer found f_path edited by hand.
 has_drifted() {
   read_path_flags
-  case $unmanaged_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
+  case $drifted_paths in *"$NL$f_path$NL"*) ;; *) return 1 ;; esac
 }
 
-# Sets among_paths and unmanaged_paths to those that the plan names so, each between two line ends.
+# Sets co_managed_paths (files that other programs or users also write) and drifted_paths, from the plan's "among" and "strange" lines. Each path is between two
+# newlines.
 read_path_flags() {
-  [ "$marks_of" != "$G" ] || return 0
-  among_paths=$NL unmanaged_paths=$NL
+  [ "$path_flags_of" != "$G" ] || return 0
+  co_managed_paths=$NL drifted_paths=$NL
   read_plan
   for mark in $plan; do
     case $mark in
-    among"$TAB"*) among_paths=$among_paths${mark#among"$TAB"}$NL ;;
-    strange"$TAB"*) unmanaged_paths=$unmanaged_paths${mark#strange"$TAB"}$NL ;;
+    among"$TAB"*) co_managed_paths=$co_managed_paths${mark#among"$TAB"}$NL ;;
+    strange"$TAB"*) drifted_paths=$drifted_paths${mark#strange"$TAB"}$NL ;;
     esac
   done
   unset IFS
-  marks_of=$G
+  path_flags_of=$G
 }
-marks_of=
+path_flags_of=

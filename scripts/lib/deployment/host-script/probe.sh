@@ -1,6 +1,6 @@
-# Probes, and the checkers of the daemons.
+# Runs probes: commands whose exit code and output the deployer evaluates.
 
-# $1 seconds for each. Input: run ARGUMENT …  They do not wait for each other, so a slow one does not use up the others' time.
+# $1 timeout in seconds. Input: run ARGUMENT …, for each probe. Probes run in parallel, so a slow one does not use up the others' time.
 verb_probe() {
   ensure_temp_dir
   number=0
@@ -16,15 +16,15 @@ verb_probe() {
   show_probe_results
 }
 
-# $1 seconds. One time limit for all of them, as each that is set takes two programs.
+# $1 timeout in seconds. The batch shares one timeout, because each timeout costs two processes.
 run_batch() {
-  timeout -k 2 "$1" /bin/sh -c "$side_by_side" sh "$T" $(((number - 1) / 8 * 8)) <<BATCH
+  timeout -k 2 "$1" /bin/sh -c "$parallel_script" sh "$T" $(((number - 1) / 8 * 8)) <<BATCH
 ${batch%"$NL"}
 BATCH
-  batch_ended=$?
+  batch_exit=$?
   batch=
-  # Killed, with one that did not heed the limit: of that one nothing was written down.
-  [ "$batch_ended" -eq 137 ] || return 0
+  # The batch was killed because a probe ignored SIGTERM. That probe has no exit code yet.
+  [ "$batch_exit" -eq 137 ] || return 0
   late=$(((number - 1) / 8 * 8))
   while [ "$late" -lt "$number" ]; do
     [ -s "$T/$late.exit" ] || printf '124\n' >"$T/$late.exit"
@@ -32,12 +32,11 @@ BATCH
   done
 }
 
-# $1 folder for the answers, $2 the first one's number. The signal of the time limit goes to this shell and to all that it started. The shells
-# outlive it, and tell how each command ended; where one goes on all the same, everything that is left is killed 2 s later. Commands are
-# programs, by "exec": what the shell has under the same name is never meant. timeout(1) signals this shell and then its whole group, so two waits may
-# be cut short.
+# $1 folder for the results, $2 index of the first probe. On timeout, SIGTERM goes to this shell and all its children. The shells survive it and record how each
+# command ended. If a command ignores it, everything left is killed 2 s later. "exec" makes sure that a command is a program and never a shell builtin.
+# timeout(1) signals this shell and then its whole group, so two waits may be interrupted.
 # shellcheck disable=SC2016
-side_by_side='
+parallel_script='
 late=
 trap "late=124" TERM
 set -f
@@ -58,21 +57,21 @@ done
 wait
 [ -z "$late" ] || { wait; wait; }'
 
-# How each ended, with the lengths of what it said, and all that was said, in one piece, up to 64 KiB of each. How one ended is missing where
-# nothing could be written down: then what it said may be missing too.
+# Reports each probe's exit code and output lengths, and then all output in one record, up to 64 KiB per stream. A missing exit code is refused, because it
+# means that writes failed and output may be missing too.
 show_probe_results() {
   set --
-  spoke=' ' said_length=65536
+  nonempty_outputs=' ' output_length=65536
   index=0
   while [ "$index" -lt "$number" ]; do
     ended=
     [ ! -f "$T/$index.exit" ] || IFS= read -r ended <"$T/$index.exit"
     case $ended in '' | *[!0-9]*) refuse scratch 'how a command ended cannot be written down: is /run full?' ;; esac
-    # Most commands say nothing on one of the two.
-    for said in "$index.out" "$index.err"; do
-      if [ -s "$T/$said" ]; then
-        set -- "$@" "$T/$said"
-        spoke="$spoke$said "
+    # Most commands leave one of the two streams empty.
+    for output in "$index.out" "$index.err"; do
+      if [ -s "$T/$output" ]; then
+        set -- "$@" "$T/$output"
+        nonempty_outputs="$nonempty_outputs$output "
       fi
     done
     index=$((index + 1))
@@ -88,16 +87,16 @@ show_probe_results() {
     record ran "$index" "$ended" "$out_length" "$length"
     index=$((index + 1))
   done <"$T/lengths"
-  if [ $# -eq 1 ] && [ "$said_length" -lt 65536 ]; then
+  if [ $# -eq 1 ] && [ "$output_length" -lt 65536 ]; then
     record said "$(base64 -w0 <"$1")"
     return
   fi
   [ $# -eq 0 ] || record said "$(head -q -c 65536 -- "$@" | base64 -w0)"
 }
 
-# $1 name, in the order of the list on standard input: sets `length`.
+# $1 name of an output file. Sets `length` from the next line of wc's output on standard input, or to 0 for an empty file.
 read_next_length() {
   length=0
-  case $spoke in *" $1 "*) read -r length _ && said_length=$length ;; esac
+  case $nonempty_outputs in *" $1 "*) read -r length _ && output_length=$length ;; esac
   [ "$length" -le 65536 ] || length=65536
 }

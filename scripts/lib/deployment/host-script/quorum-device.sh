@@ -2,7 +2,7 @@
 
 qdevice_folder=etc/corosync/qdevice/net
 
-# All nodes have the same certificate for the quorum device (corosync-qdevice-net-certutil(8)), so a new server can get it from a member.
+# On a member: exports the certificates. All nodes have the same ones for the quorum device (corosync-qdevice-net-certutil(8)), so a new node can use them.
 cluster_certificates() {
   [ -d "$R/$qdevice_folder/nssdb" ] || return 0
   ensure_temp_dir
@@ -10,7 +10,7 @@ cluster_certificates() {
   record certificates "$(base64 -w0 <"$T/nssdb.tgz")"
 }
 
-# Input: certificates ARCHIVE, in base64. A node that has some keeps them.
+# On the new node: imports them, unless it already has some. Input: certificates ARCHIVE, in base64.
 cluster_certify() {
   [ ! -f "$R/$qdevice_folder/nssdb/cert9.db" ] || return 0
   ensure_temp_dir

@@ -1,6 +1,6 @@
-# What is written down without a step.
+# Updates the stored state of the host without a step.
 
-# $1 generation, staged, that changes nothing on disk: written down at once.
+# $1 a staged generation that changes no file. Finalizes it at once.
 verb_record() {
   check_fence
   select_generation "$1"
@@ -12,7 +12,7 @@ verb_record() {
   finalize_generation
 }
 
-# Input: failed, base64. What the deployer wants to find here after a step that failed. No step depends on it, and it goes with the next one that does not.
+# Input: failed TEXT, in base64. Stores the deployer's note about a failed step. No step depends on it, and verb_prune removes it after the next successful run.
 verb_failed() {
   check_fence
   IFS=$TAB read -r _ failed_words

@@ -1,8 +1,7 @@
-# This host is let go.
+# Releases this host from quorate's management.
 
-# $1 look, or apply, which takes no input but the fence. This host is let go as it is: no file of the lab and no unit is touched, and what only we need
-# goes. Keys that were made here and bytes that were here before us may be their owner's only copy: they stay where they are. Whatever ends this
-# halfway, it can be asked for again.
+# $1 look or apply. The only input is the fence, for apply. Removes quorate's own state, and leaves the lab's files and units as they are. Generated keys and
+# archived files stay, because they may be the only copies. It can be repeated after an interruption.
 verb_release() {
   list_removable_state
   show_retained_files
@@ -13,7 +12,7 @@ verb_release() {
   lock
   refuse_unfinished_work
   ! read_rearm_marker || refuse pending 'HA is disarmed for a step, and armed again from here'
-  # Of generations that are over a timer does nothing, and would look for a script that is not there any more.
+  # Timers of finished generations have nothing to do, and their script is about to be removed.
   systemctl stop 'quorate-revert-*.timer' 'quorate-arm-*.timer' >/dev/null 2>&1 </dev/null 9>&-
   remove_guard || refuse state "cannot remove the guard of the boot: $(print_excerpt "$T/err")"
   remove_state || refuse state "cannot remove what is in /var/lib/quorate: $(print_excerpt "$T/err")"
@@ -21,7 +20,7 @@ verb_release() {
   record released
 }
 
-# Sets state_left to the names of all that we keep here but what stays; "guard" stands for the unit.
+# Sets state_left to the names in the state folder, except keys and adopted. "guard" means the boot guard's unit.
 list_removable_state() {
   state_left=
   [ ! -e "$R$guard_file" ] || state_left=guard
@@ -33,7 +32,7 @@ list_removable_state() {
   set -f
 }
 
-# What stays, and where it once was.
+# Reports the files that stay, with the original paths of archived ones.
 show_retained_files() {
   set +f
   for each in "$S"/keys/*.pem; do
@@ -45,12 +44,12 @@ show_retained_files() {
   done <"$S/adopted/list"
 }
 
-# Whether what was kept of a file still stands there itself: quorate never replaced it. Its copy may be gone already.
+# Whether the archived content is still at its original path, because quorate never replaced it. Also true if the archived file is already gone.
 is_archived_file_live() {
   [ ! -e "$S/adopted/$kept_name" ] || cmp -s "$S/adopted/$kept_name" "$R$kept_path"
 }
 
-# The copies of such files go.
+# Removes the archived files for which is_archived_file_live is true.
 prune_archive() {
   [ -f "$S/adopted/list" ] || return 0
   replaced=
@@ -67,7 +66,7 @@ remove_guard() {
     sync "$R${guard_file%/*}" && systemctl daemon-reload >/dev/null 2>"$T/err" </dev/null 9>&-
 }
 
-# What says that anything was deployed goes first, and the lock last. What host sides that were killed left in /run goes too.
+# Removes the evidence of a deployment first, and the lock last. Also removes what killed calls have left in /run.
 remove_state() {
   rm -rf "$S/copy" "$S/manifest.json" "$S/deployed" 2>"$T/err" && sync "$S" || return 1
   prune_archive 2>"$T/err" || return 1

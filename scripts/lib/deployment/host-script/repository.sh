@@ -3,8 +3,8 @@
 # An entry of the other kind is switched off and stays in its file, because its package would restore a file that is gone. The Ceph release is part of an
 # entry's path, and is kept. Test repositories and all other sources are left alone.
 
-# $1 enterprise or no-subscription. Writes all sources as they should be to $T/apt, and sets repository_files to those that differ, in the order in which
-# they are written: what switches an entry on comes first.
+# $1 enterprise or no-subscription. Writes the desired sources to $T/apt, and sets repository_files to those that differ, in the order for writing. Files that
+# enable an entry come first.
 plan_repository() {
   case $1 in enterprise | no-subscription) ;; *) refuse input 'a repository is enterprise or no-subscription' ;; esac
   ensure_temp_dir
@@ -71,7 +71,7 @@ show_repository() {
   unset IFS
 }
 
-# $1 as above. The files as they were stay in $S/adopted.
+# $1 as above. The old files are saved in $S/adopted.
 verb_repository() {
   check_fence
   plan_repository "$1"

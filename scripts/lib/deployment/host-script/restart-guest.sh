@@ -1,11 +1,11 @@
-# A guest that a step starts anew: what it was given holds only from then on. The act in the plan is "pct reboot VMID" or "qm reboot VMID"; it is carried out on
-# whichever node the guest is, and only where something waits for it. Read in pve-container 6.1.10 (LXC.pm vm_reboot, which kills what does not end in time)
-# and qemu-server 9.2.6 (QemuServer.pm vm_reboot, which gives up; the start comes from qmeventd, some seconds later).
+# Reboots a guest to apply its pending changes. The action in the plan is "pct reboot VMID" or "qm reboot VMID". It runs on whichever node has the guest, and
+# only if changes are pending. Based on pve-container 6.1.10 (LXC.pm vm_reboot, which kills a container that does not stop in time) and qemu-server 9.2.6
+# (QemuServer.pm vm_reboot, which gives up instead; qmeventd starts the VM some seconds later).
 
-# An act.
+# $1 … an action of the plan.
 is_guest_reboot() { case "$*" in 'pct reboot '* | 'qm reboot '*) ;; *) return 1 ;; esac }
 
-# $1 seconds, $2 VMID. What does not run, has been started anew meanwhile, or is gone, is left alone. Sets is_guest_off if it is stopped.
+# $1 timeout in seconds, $2 VMID. Does nothing if the guest is stopped, gone, or has been restarted meanwhile. Sets is_guest_off if it is stopped.
 restart_guest() {
   read_uptime
   restart_until=$((up_seconds + $1))
@@ -28,7 +28,7 @@ wait_for_restart() {
   done
 }
 
-# $1 VMID, of a step that is taken back: what it had before is set again already, and holds from its next start on. Where that has brought it down it is started.
+# $1 VMID, in a rollback. The old settings are already restored, but need a reboot to apply. If the step's reboot left the guest down, it is started.
 undo_guest_restart() {
   journal_has "restarting $1" || return 0
   find_guest_by_vmid "$1"
@@ -43,7 +43,7 @@ undo_guest_restart() {
   fi
 }
 
-# After find_guest_by_vmid. A VM's new address is never in [PENDING], but its old one is in [special:cloudinit].
+# Call find_guest_by_vmid first. A VM's new address is never in [PENDING], but its old one is in [special:cloudinit].
 has_pending_changes() {
   [ -n "$guest_at" ] && awk '/^\[/ { section = $0 }
     section ~ /^\[(PENDING|pve:pending)\]/ || (section == "[special:cloudinit]" && /^(added: (.*,)?)?ipconfig[0-9]/) { waits = 1 }
@@ -54,7 +54,7 @@ is_guest_running() {
   case $(run_power_command 20 "$1" status) in *running*) ;; *) return 1 ;; esac
 }
 
-# $1 seconds, $2 VMID, $3 reboot, start or status, then options. By the API where another node has it.
+# $1 timeout in seconds, $2 VMID, $3 reboot, start or status, then options. Uses the API if the guest is on another node.
 run_power_command() {
   power_limit=$1 power_id=$2 power_word=$3
   shift 3
@@ -63,7 +63,7 @@ run_power_command() {
     return
   fi
   case $guest_kind in pct) power_path=lxc ;; *) power_path=qemu ;; esac
-  power_path=/nodes/$guest_has/$power_path/$power_id/status
+  power_path=/nodes/$guest_owner/$power_path/$power_id/status
   case $power_word in
   status) timeout -k 2 "$power_limit" pvesh get "$power_path/current" --output-format json </dev/null ;;
   *) run_pve "$power_limit" pvesh create "$power_path/$power_word" "$@" </dev/null ;;

@@ -2,7 +2,7 @@
 
 # The early unit. A lockstep step is left to the main unit, which has to hold its services.
 verb_early() {
-  patient=yes
+  waits_forever=yes
   list_generations
   for each in $generations; do
     read_generation_state "$each"
@@ -24,7 +24,7 @@ restore_etc_files() {
   read_plan
   for line in $plan; do
     parse_file_line "$line" || continue
-    case $f_store:$f_path in disk:/etc/*) restore_file guard || stuck="$stuck $f_path" ;; esac
+    case $f_store:$f_path in disk:/etc/*) restore_file guard || stuck_files="$stuck_files $f_path" ;; esac
   done
   unlock
   ! plan_has_unit_files || systemctl daemon-reload </dev/null >/dev/null 2>&1
@@ -33,7 +33,7 @@ restore_etc_files() {
 
 # The main unit. Services are not reloaded, because they have not started yet.
 verb_guard() {
-  patient=yes
+  waits_forever=yes
   schedule_ha_rearm_at_boot
   list_generations
   for each in $generations; do
@@ -69,8 +69,8 @@ is_read_before_guard() {
   esac
 }
 
-# $1 generation, with its files restored. A loaded module, a renamed NIC or a mount cannot be undone by reading the old file, so the host reboots. The journal limits that
-# to one reboot. Ends the run in that case.
+# $1 generation, with its files restored. A loaded module, a renamed NIC or a mount cannot be undone by reading the old file, so the host reboots and this call
+# ends. The journal limits that to one reboot.
 reboot_if_files_were_read() {
   [ -n "$files_read" ] && ! journal_has rebooting && append_journal rebooting || return 0
   log_to_journald "$1 is rolled back, but this boot has already read$files_read. Rebooting once."
@@ -81,13 +81,14 @@ reboot_if_files_were_read() {
   exit 0
 }
 
-# $1 generation with commands of the user's own, whose results may have outlasted the reboot. Its timer runs them with the old files once the host has booted.
+# $1 generation with user-defined commands, whose effects may have survived the reboot. Its timer runs them with the old files once the host has booted.
 rerun_after_boot() {
-  start_transient_timer "quorate-revert-$1-booted" 1 "$early_words $keep_trying --property=After=multi-user.target" "$G/host.sh" timer "$1" || append_journal 'no timer for the commands'
+  start_transient_timer "quorate-revert-$1-booted" 1 "$early_boot_options $restart_options --property=After=multi-user.target" "$G/host.sh" timer "$1" || append_journal 'no timer for the commands'
   record held
 }
 
-# $1 generation, taken back at boot. The others may not be back yet: its units start when all of their timers must have fired.
+# $1 a lockstep generation that was rolled back at boot. The other hosts may not have rolled back yet, so its units start only when all their timers must have
+# fired.
 defer_unit_start() {
   IFS=' ' read -r _ _ later_seconds <"$G/deadline"
   hold_units guard
@@ -95,11 +96,11 @@ defer_unit_start() {
   record held
 }
 
-# At boot: /etc/pve is not there yet, and a process of its own waits for it.
+# /etc/pve is not mounted this early in the boot, so a separate unit waits for it.
 schedule_ha_rearm_at_boot() {
   read_rearm_marker || return 0
   guard_tries=0
-  until start_transient_timer "quorate-arm-$ha_step-boot" 5 "$early_words $keep_trying" "$S/host.sh" timer-ha "$ha_step"; do
+  until start_transient_timer "quorate-arm-$ha_step-boot" 5 "$early_boot_options $restart_options" "$S/host.sh" timer-ha "$ha_step"; do
     guard_tries=$((guard_tries + 1))
     [ "$guard_tries" -lt 5 ] || return 0
     sleep 1

@@ -1,9 +1,12 @@
-# Copies of what is on pmxcfs.
+# Rolls back files that pmxcfs copies to each node's disk, such as corosync.conf. The daemon reads that local copy.
+#
+# While pmxcfs is writable, the old content is written there, with the serial number that all hosts received before they were armed. The host that wrote the new
+# content does that, or any other host after a grace period. If pmxcfs is read-only, perhaps because the change cost the quorum, every host restores its local
+# copy and reloads its daemon. The rollback then keeps checking pmxcfs, which must not come back with the new content.
+#
+# A file's content is "old" (before the step), "new" (from the step), "back" (the old content with the agreed serial number) or "other".
 
-# $1 by whom. A host's own copy of a file that all share is what its daemon lives by. While pmxcfs can be written, the old content goes back
-# there, under the number that all were told when they were armed: by the host that wrote the new one, or by any other where that one does
-# not. Where it cannot, for the change itself may have cost the quorum, every host puts its own copy back, and tells its daemon. Then pmxcfs
-# is looked at again for as long as it takes: it must not come back with the new content.
+# $1 caller.
 restore_local_copies() {
   copies_by=$1
   copies_grace=5
@@ -11,12 +14,12 @@ restore_local_copies() {
   read_plan
   for line in $plan; do
     if ! parse_file_line "$line" || [ "$f_op" != copy ]; then continue; fi
-    restore_local_copy || stuck="$stuck $f_path"
+    restore_local_copy || stuck_files="$stuck_files $f_path"
   done
   [ "$copies_by" = guard ] || ! journal_has 'copies to tell' || run_requested_reloads
 }
 
-# One copy of the plan. Fails where it has to be looked at again.
+# Restores the current "copy" line of the plan. Fails if another attempt is needed.
 restore_local_copy() {
   read_old_file_status
   repair_rollback_file
@@ -24,21 +27,21 @@ restore_local_copy() {
   back_hash=$content
   copies_round=0
   if [ "$copies_by" = guard ]; then
-    # Whatever number the others have by now, a daemon that starts with the highest is let in. What pmxcfs holds is seen later.
+    # A daemon that starts with the highest serial number can join, whichever number the others have by now. A later attempt checks pmxcfs.
     replace_local_copy "$G/old/$f_index.back"
     return 1
   fi
   while :; do
     copies_round=$((copies_round + 1))
     shared='unknown ro'
-    ! run_in_background 20 print_pmxcfs_file_state || shared=$apart_said
+    ! run_in_background 20 print_pmxcfs_file_state || shared=$background_output
     hash_file "$f_live" || return 1
     copy_content=$content
     case $content in "$old_hash") copy=old ;; "$back_hash") copy=back ;; *) copy=new ;; esac
     case $copy:$shared in
-    # Never put in place, or not yet seen here: then pmxcfs will bring what the others put back.
+    # The new content was never written, or has not arrived here. In the second case pmxcfs will deliver what the other hosts restore.
     old:old*) return 0 ;;
-    # Raised by the guard, and nothing was ever shared.
+    # The boot guard raised the local number, but pmxcfs never had the new content.
     *:'old rw')
       [ "$copy" = back ] || request_daemon_reload || return 1
       replace_local_copy "$G/old/$f_index"
@@ -48,14 +51,14 @@ restore_local_copy() {
       append_journal "copy $f_index shared"
       return
       ;;
-    # pmxcfs follows within a moment, and reloads.
+    # pmxcfs updates the local copy in a moment, and reloads the daemon.
     *:back*)
       if [ "$copies_round" -gt 5 ]; then
         roll_back_local_copy && append_journal "copy $f_index shared"
         return
       fi
       ;;
-    # What somebody else wrote there since is theirs.
+    # A later change by another writer stays.
     back:other*) return 1 ;;
     *:other*) return 0 ;;
     *:'new rw')
@@ -78,14 +81,14 @@ restore_local_copy() {
   done
 }
 
-# What a revert lays was made when the step was staged. Where it is damaged by now it is made anew, as long as its source is whole.
+# The .back file was prepared at staging. If it is corrupt by now, it is rebuilt from an intact copy of the old content.
 repair_rollback_file() {
   find_file_by_hash "$old_file" "$old_hash" || return 0
   print_with_serial "$found" "$f_prefix" "$f_serial" | cmp -s - "$old_file.back" ||
     { print_with_serial "$found" "$f_prefix" "$f_serial" >"$old_file.back.tmp" && mv -fT "$old_file.back.tmp" "$old_file.back"; }
 }
 
-# Prints what the shared file is, old, back, new or other, and whether it can be written, rw or ro.
+# Prints the content of the file on pmxcfs (old, back, new, other or unknown), and whether pmxcfs is writable (rw or ro).
 print_pmxcfs_file_state() {
   shared_path=$R$f_from
   if ! check_pmxcfs_mounted || ! hash_file "$shared_path" || [ ! -f "$shared_path" ]; then
@@ -99,12 +102,12 @@ print_pmxcfs_file_state() {
   *)
     shared_is=other
     read_serial "$shared_path" "$f_prefix"
-    # Where bytes that another host keeps went back, they are known by their number only.
+    # If the step restored content that only another host has saved, its hash is unknown here. It is recognised by its serial number.
     if [ "$f_hash" = - ] && [ "$serial_found" = $((f_serial - 1)) ]; then shared_is=new; fi
     ;;
   esac
   read_boot_id
-  shared_try=${shared_path%/*}/.quorate-try-$boot_word-$own_pid~
+  shared_try=${shared_path%/*}/.quorate-try-$boot_id-$own_pid~
   if tee "$shared_try" </dev/null >/dev/null && rm -f "$shared_try"; then printf '%s rw' "$shared_is"; else printf '%s ro' "$shared_is"; fi
 }
 
@@ -113,7 +116,7 @@ write_rollback_to_pmxcfs() {
   unlock_pmxcfs
 }
 
-# The old content under the agreed number, on this host alone. Bytes that are nobody's are kept aside.
+# Writes the old content with the agreed serial number, on this host only. Unknown content is archived first.
 roll_back_local_copy() {
   case $copy in
   back) return 0 ;;
@@ -127,42 +130,42 @@ roll_back_local_copy() {
   replace_local_copy "$G/old/$f_index.back"
 }
 
-# $1 source.
+# $1 source file.
 replace_local_copy() {
   lock
   replace_file "$1" "$old_mode" "$old_owner"
-  lay_ended=$?
+  replace_exit=$?
   unlock
-  return "$lay_ended"
+  return "$replace_exit"
 }
 
-# A daemon may have read what is replaced now. Written down first: whoever goes on from here tells it.
+# The daemon may have read the file that is about to be replaced. The request goes into the journal first, so that it survives an interruption.
 request_daemon_reload() { append_journal 'copies to tell'; }
 
-# Once for each time that something was replaced, however often the rest is tried.
+# Reloads once per request, however often the rest of the rollback is retried.
 run_requested_reloads() {
-  copied_due=$(grep -cxF 'copies to tell' "$G/journal")
-  [ "$copied_due" -gt "$(grep -cxF 'copies told' "$G/journal")" ] || return 0
-  copied_trouble=$trouble
+  reloads_due=$(grep -cxF 'copies to tell' "$G/journal")
+  [ "$reloads_due" -gt "$(grep -cxF 'copies told' "$G/journal")" ] || return 0
+  errors_before_reload=$action_errors
   read_plan
   for line in $plan; do
     case $line in copied"$TAB"*) with_fields "${line#*"$TAB"}" reload_daemon ;; esac
   done
   unset IFS
-  [ "$trouble" = "$copied_trouble" ] || return 0
-  while [ "$(grep -cxF 'copies told' "$G/journal")" -lt "$copied_due" ]; do append_journal 'copies told' || return 0; done
+  [ "$action_errors" = "$errors_before_reload" ] || return 0
+  while [ "$(grep -cxF 'copies told' "$G/journal")" -lt "$reloads_due" ]; do append_journal 'copies told' || return 0; done
 }
 
-# $1 … what is told where a copy was put back.
+# $1 … the command of a "copied" line of the plan.
 reload_daemon() {
   if [ "$1" = systemctl ] && [ $# -eq 3 ]; then systemctl reset-failed "$3" >/dev/null 2>&1 </dev/null; fi
   run_rollback_command "$@"
 }
 
-# What went back under the next number is ours as the bytes before it were, and nobody's edit.
+# Updates the hashes of managed files that were restored with a higher serial number, so that they are not reported as drift.
 adopt_restored_serials() {
   find_state_file files
-  [ -f "$known_at" ] || return 0
+  [ -f "$state_file" ] || return 0
   lock
   read_plan
   for line in $plan; do
@@ -173,18 +176,18 @@ adopt_restored_serials() {
       journal_has "copy $f_index shared" || continue
       own_path=$f_from
     fi
-    # By a file of its own: of a table that could not be written whole nothing may come into the real one.
+    # The list goes through a separate file, so that a partial one never replaces the real one.
     if ! print_managed_files_after_rollback >"$G/files" || ! write_atomically "$S/files" <"$G/files"; then
       unlock
       return 1
     fi
-    known_at=$S/files
+    state_file=$S/files
     [ ! -f "$S/deployed" ] || back_up_state_files
   done
   unlock
 }
 
-# The table of managed files with the number that is back.
+# Prints the list of managed files, with the hash of the .back file for own_path.
 print_managed_files_after_rollback() {
   read_old_file_status
   hash_file "$G/old/$f_index.back" || return 1
@@ -192,5 +195,5 @@ print_managed_files_after_rollback() {
   while IFS=$TAB read -r path mode owner store render filled; do
     if [ "$path" = "$own_path" ] && [ "$filled" = "$old_hash" ]; then filled=$back_hash; fi
     printf '%s\t%s\t%s\t%s\t%s\t%s\n' "$path" "$mode" "$owner" "$store" "$render" "$filled" || return 1
-  done <"$known_at"
+  done <"$state_file"
 }

@@ -1,6 +1,7 @@
 # Undoes the actions of a step.
 
-# $1 unit: sets was_active and was_enabled, and was_saved if they were recorded. Where that is not written down, or lost, units whose files were there before were at work.
+# $1 unit. Sets was_active and was_enabled to its state before the step, and was_saved if that was recorded. Without a record, the unit counts as active and
+# enabled if any of the step's files existed before.
 read_saved_unit_state() {
   was_active=
   [ ! -f "$G/units" ] || while IFS=' ' read -r was_unit was_a was_e; do
@@ -13,7 +14,8 @@ read_saved_unit_state() {
   if grep -q "^file\(${TAB}[^$TAB]*\)\{7\}${TAB}[0-9a-f]\{64\}$TAB" "$plan_file"; then was_active=active was_enabled=enabled; fi
 }
 
-# $1 … a function and its first words: called with the argument vector of every act behind them. act_name is what the journal calls the act.
+# $1 … a function and its first arguments. Calls it for every action of the plan, with the action's argument vector appended. act_name is the action's name in
+# the journal.
 for_each_action() {
   act_number=0 first_number=0
   read_plan
@@ -34,13 +36,14 @@ for_each_action() {
   unset IFS
 }
 
-# With a number that may only rise, every host goes on to the agreed one, also where nothing was told yet.
+# $1 the action's name. If the step has a file with a serial number, every action counts as started, because every host must move on to the agreed number.
 was_action_started() {
-  [ "$is_cut" = units ] || journal_has "$1 begin" || [ -e "$G/serial" ]
+  [ "$interrupted_in" = units ] || journal_has "$1 begin" || [ -e "$G/serial" ]
 }
 
-# However often a revert is tried, a unit that did what it was told is left alone. While files are stuck it is told once all the same, for what
-# is back already may be what the others wait for. Whoever then began with files missing, or did not stop when it had to, is told once more.
+# $1 stop_new_unit or rerun_action, $2 caller, then the action. An action that was undone successfully is skipped in later attempts. While files are stuck it
+# still runs once, because other hosts may be waiting for the part that is restored. It runs again later if it ran with files missing, or if its unit failed to
+# stop.
 undo_action_once() {
   was_action_started "$act_name" || return 0
   if [ "$1:$2" = rerun_action:guard ] && [ "$3" != systemctl ] && plan_has rerun; then
@@ -48,7 +51,7 @@ undo_action_once() {
     return 0
   fi
   undo_phase=$1 undo_by=$2
-  case $1:$stuck in
+  case $1:$stuck_files in
   stop_new_unit:*) undo_mark="$act_name stopped" ;;
   rerun_action:) undo_mark="$act_name told again" ;;
   *) undo_mark="$act_name told again, with files missing" ;;
@@ -56,9 +59,9 @@ undo_action_once() {
   if journal_has "$act_name told again"; then return 0; fi
   if journal_has "$undo_mark" && { [ "$1" = rerun_action ] || ! was_rerun_early; }; then return 0; fi
   shift 2
-  undo_trouble=$trouble
+  errors_before_undo=$action_errors
   "$undo_phase" "$undo_by" "$@"
-  if [ -n "$stuck" ] || { [ "$trouble" = "$undo_trouble" ] && ! has_line "$act_name" "$unstopped"; }; then
+  if [ -n "$stuck_files" ] || { [ "$action_errors" = "$errors_before_undo" ] && ! has_line "$act_name" "$unstopped"; }; then
     append_journal "$undo_mark"
   else
     unstopped=$unstopped$act_name$NL
@@ -70,8 +73,8 @@ was_rerun_early() { journal_has "$act_name told again, with files missing"; }
 undo_actions_before_files() { for_each_action undo_action_once stop_new_unit "$1"; }
 undo_actions_after_files() { for_each_action undo_action_once rerun_action "$1"; }
 
-# Units that were not running before stop while their files are still there; they may need them to stop. So do those that were stopped before
-# their files changed, and may have been started since.
+# $1 caller, then the action. Stops units that were not running before the step while their new files are still in place, because they may need those to stop.
+# Also stops units that the step stopped before its files changed, because they may have been started since.
 stop_new_unit() {
   [ "$2" = systemctl ] && [ $# -eq 4 ] || return 0
   read_saved_unit_state "$4"
@@ -89,13 +92,13 @@ stop_new_unit() {
 # A unit that systemd does not know has no job.
 cancel_start_job() { systemctl --no-block stop "$1" >/dev/null 2>&1 </dev/null 7>&- || :; }
 
-# Exactly those that were told are told again, now that the old files are back.
+# $1 caller, then the action. Repeats or reverses an action that the step had started, now that the old files are back.
 rerun_action() {
-  tell_by=$1
+  rerun_by=$1
   shift
   if [ "$1" = systemctl ] && [ $# -eq 3 ]; then
     read_saved_unit_state "$3"
-    case $tell_by:$2 in
+    case $rerun_by:$2 in
     # systemd queued this boot's jobs while the unit was disabled or its file was missing.
     guard:disable) [ "$was_enabled" != enabled ] || { run_rollback_command systemctl enable "$3" && run_rollback_command systemctl --no-block start "$3"; } ;;
     guard:stop) [ "$was_active:$was_saved" != active:active ] || run_rollback_command systemctl --no-block start "$3" ;;
@@ -103,7 +106,7 @@ rerun_action() {
     *:disable) [ "$was_enabled" != enabled ] || run_rollback_command systemctl enable "$3" ;;
     *:start | *:stop | *:restart | *:reload)
       [ "$was_active" = active ] || return 0
-      # A unit that died often lately is not started again unless this is forgotten.
+      # This resets the start limit, which would block a unit that has failed repeatedly.
       systemctl reset-failed "$3" >/dev/null 2>&1 </dev/null
       case $2 in
       reload) try_rollback_command systemctl reload "$3" || run_rollback_command systemctl restart "$3" ;;
@@ -112,27 +115,29 @@ rerun_action() {
       esac
       ;;
     esac
-  elif [ "$tell_by" != guard ]; then
+  elif [ "$rerun_by" != guard ]; then
     run_rollback_command "$@"
   fi
 }
 
+# $1 … a command. Leaves its errors in $T/err.
 try_rollback_command() {
   if is_guest_reboot "$@"; then undo_guest_restart "$3" >/dev/null 2>"$T/err" 7>&-; else timeout -k 2 60 "$@" >/dev/null 2>"$T/err" </dev/null 7>&-; fi
 }
 
+# $1 … a command. Reports the result, and adds a failure to action_errors.
 run_rollback_command() {
   if try_rollback_command "$@"; then
     record undid "$*"
   else
-    undo_why="$* ($(print_excerpt "$T/err"))"
+    undo_error="$* ($(print_excerpt "$T/err"))"
     append_journal "could not: $*"
-    trouble="$trouble $undo_why"
-    record trouble "$(printf '%s' "$undo_why" | base64 -w0)"
+    action_errors="$action_errors $undo_error"
+    record trouble "$(printf '%s' "$undo_error" | base64 -w0)"
   fi
 }
 
-# After the actions of a rollback: systemctl may exit 0 although the unit has died since. Adds what differs to `trouble`.
+# After the actions of a rollback: systemctl may exit 0 although the unit has died since. Adds what differs to action_errors.
 compare_units() {
   compared=$NL
   for_each_action compare_unit
@@ -159,7 +164,7 @@ restore_unit() {
   try_rollback_command systemctl "$4" "$1"
   ! is_unit_restored "$@" || return 0
   if [ "$3" = yes ]; then unit_fault="it was $2 before the step, and is not now"; else unit_fault="it is $2, and was not before the step"; fi
-  trouble="$trouble systemctl $4 $1 ($unit_fault)"
+  action_errors="$action_errors systemctl $4 $1 ($unit_fault)"
 }
 
 is_unit_restored() {

@@ -1,5 +1,7 @@
-# $1 line, $2 what stands before the number. How a line is indented and spaced says nothing: whoever wrote it first had ways of his own.
-# Sets serial_before, serial_digits and serial_after.
+# Serial numbers in files, such as config_version in corosync.conf. They must never decrease, not even in a rollback.
+
+# $1 line, $2 the prefix before the number. Indentation and spacing are ignored, because the file may have been written by hand. Sets serial_before,
+# serial_digits and serial_after.
 split_serial() {
   serial_word=${2#"${2%%[![:space:]]*}"}
   serial_word=${serial_word%"${serial_word##*[![:space:]]}"}
@@ -13,7 +15,7 @@ split_serial() {
   serial_before=${1%"$serial_rest"}
 }
 
-# $1 file, $2 what stands before the number on its line: sets serial_found, 0 where there is none.
+# $1 file, $2 prefix. Sets serial_found, which is 0 if there is no number.
 read_serial() {
   serial_found=0
   if [ -f "$1" ]; then
@@ -23,7 +25,7 @@ read_serial() {
   fi
 }
 
-# $1 file, $2 prefix, $3 the number to put there instead; prints the whole text, the last line too where it has no end.
+# $1 file, $2 prefix, $3 the new number. Prints the whole file, including a last line without a newline.
 print_with_serial() {
   serial_end=$NL
   while IFS= read -r serial_line || { serial_end='' && [ -n "$serial_line" ]; }; do

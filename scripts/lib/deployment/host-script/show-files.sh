@@ -1,7 +1,7 @@
 # Reports the content of files, so that drift can be shown as a diff.
 
-# Input: path P | access P. Of every file what it holds now, and what we wrote there last, where a generation still has it. Neither where it is too
-# long for a person. Of one that holds secrets its access is enough: its bytes stay here.
+# Input: path PATH | access PATH. Reports each file's live content, and the last deployed content if that is still saved. Content over 64 KiB is skipped as too
+# long to read. "access" is for files with secrets, and reports only mode and owner.
 verb_show() {
   ensure_temp_dir
   shown=
@@ -27,7 +27,7 @@ FACTS
   unset IFS
 }
 
-# $1 live or written, $2 path or access, $3 path, $4 file. Of what was written, mode and owner are those of the copy, and say nothing.
+# $1 live or written, $2 path or access, $3 path, $4 the file to read. For "written", mode and owner are those of the saved copy, and mean nothing.
 show_file_content() {
   format_access "$shown_mode" "$shown_owner"
   shown_text=
@@ -35,12 +35,12 @@ show_file_content() {
   record "$1" "$3" "${access% *}" "${access#* }" "${shown_text:--}"
 }
 
-# Adds to `shown` where the bytes are still kept that the files were last written with: by a generation, or since the first day where they were taken over as they
-# were. Every list is read once, however many files are asked for.
+# Adds the saved copies of the last deployed content to `shown`. They are in a generation, or in the archive if the file was adopted unchanged. Each list is
+# read once, however many files are requested.
 find_deployed_content() {
   find_state_file files
   set -- part=asked -
-  [ ! -f "$known_at" ] || set -- "$@" part=known "$known_at"
+  [ ! -f "$state_file" ] || set -- "$@" part=known "$state_file"
   list_generations
   for each in $generations; do
     [ ! -f "$S/generations/$each/plan" ] || set -- "$@" part=plan "at=$S/generations/$each/new" "$S/generations/$each/plan"
@@ -55,9 +55,9 @@ find_deployed_content() {
     part == "adopted" && $2 in sum { found($2, at "/" $1) }
   ' "$@")
   [ -n "$written" ] || return 0
-  odd=$(sha256sum --check --quiet "$T/written" 2>/dev/null) || [ -n "$odd" ] || return 0
+  mismatches=$(sha256sum --check --quiet "$T/written" 2>/dev/null) || [ -n "$mismatches" ] || return 0
   IFS=$NL
   for line in $written; do
-    case $NL$odd in *"$NL${line##*"$TAB"}: FAILED"*) ;; *) shown=$shown$line$NL ;; esac
+    case $NL$mismatches in *"$NL${line##*"$TAB"}: FAILED"*) ;; *) shown=$shown$line$NL ;; esac
   done
 }

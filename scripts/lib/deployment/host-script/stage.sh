@@ -1,6 +1,6 @@
-# What a step brings is laid beside what it will replace.
+# Staging: stores the new files of a step and copies of the old ones in a generation, without changing the live files.
 
-# $1 generation: makes its folder, for the upload.
+# $1 generation. Creates its folder for the upload.
 verb_open() {
   check_fence
   refuse_unfinished_work repair
@@ -13,8 +13,7 @@ verb_open() {
   record folder "$upload"
 }
 
-# Who comes by sudo has no way into /var/lib/quorate by SFTP. What belongs to the generation comes into a folder of his own, in memory, and is taken
-# from there.
+# A sudo user cannot write to /var/lib/quorate by SFTP. The upload goes to a folder in /run that this user owns, and import_sudo_uploads copies it from there.
 create_sudo_upload_folder() {
   upload=/run/quorate-upload-${G##*/}
   { rm -rf "$upload" && mkdir "$upload" "$upload/new" && chown -R "$SUDO_UID:${SUDO_GID-}" "$upload"; } || refuse state "cannot make $upload"
@@ -29,10 +28,19 @@ import_sudo_uploads() {
 
 remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/}"; }
 
-# $1 generation. Input: file …, act ARGUMENT …, copied ARGUMENT … (what is told where a copy had to be put back without pmxcfs),
-# first ARGUMENT … (what is told before anybody's files change), lockstep (it changes in turn with other hosts), strange PATH (somebody edited it
-# since we wrote it), made PATH (a folder that has to be there before anything is told), among PATH (others write it too), state KIND … (running state
-# that it may change), rerun (its commands run again after a rollback at boot), undoes GENERATION (a confirmed one that it rolls back; after the acts, oldest first), sum NAME HASH. All of it is kept as the generation's plan.
+# $1 generation. Verifies the upload, saves the old files, and writes the input as the generation's plan. Input:
+#   file …             see parse_file_line
+#   act ARGUMENT …     an action that runs after the files are written
+#   first ARGUMENT …   an action that runs before the files change on any host
+#   copied ARGUMENT …  an action that runs if a local copy had to be restored without pmxcfs
+#   lockstep           the step is confirmed or rolled back together with other hosts
+#   strange PATH       the file was edited since it was deployed
+#   among PATH         the file is co-managed: other programs or users also write it
+#   made PATH          a folder that must exist before the actions run
+#   state KIND …       running state that the step may change
+#   rerun              the step's commands run again after a rollback at boot
+#   undoes GENERATION  a confirmed generation that this one rolls back; after the actions, oldest first
+#   sum NAME HASH      the hash of an uploaded file; it is checked, and not kept in the plan
 verb_stage() {
   check_fence
   select_generation "$1"
@@ -49,7 +57,7 @@ verb_stage() {
     case $1 in
     file)
       parse_file_line "$line"
-      # On disk every host has a copy of its own, and none may be left behind under a lower number.
+      # Every host has its own copy of a file on disk, and a rollback must leave none with a lower serial number.
       [ "$f_prefix" = - ] || [ "$f_store" != disk ] || [ "$f_op" = copy ] || : >"$G/serial"
       stage_file
       print_file_line >>"$G/plan" || refuse state 'the plan cannot be written down'
@@ -82,7 +90,7 @@ stage_undo() {
   done
 }
 
-# Sets up the modes and owners of the input's files, in order: one program for all of them.
+# Sets `accesses` to the modes and owners of the input's files, in order, with one run of stat.
 cache_input_access() {
   set --
   IFS=$NL
@@ -97,14 +105,14 @@ cache_input_access() {
   [ $# -eq 0 ] || accesses=$(stat -c '%n %a %U:%G' -- "$@")
 }
 
-# What the files hold is looked at once for all of them, by refuse_hash_mismatch: whoever has changed one since it was inspected has changed its copy.
+# refuse_hash_mismatch checks the hashes later, all at once. It checks the saved copies, which also reveals a live file that has changed since it was inspected.
 stage_file() {
   ! is_guest_config "$f_path" || write_guest_views "$f_path" || refuse state "the definition of a guest cannot be looked through (is /run full?)"
   case $f_expect in
   absent | other) has_hash "$f_live" "$f_expect" || refuse_concurrent_write "$f_path" inspected ;;
   *) if [ -L "$f_live" ] || [ ! -f "$f_live" ]; then refuse_concurrent_write "$f_path" inspected; fi ;;
   esac
-  # What is only written down is neither put in place nor taken back.
+  # A file that is only recorded is neither written nor rolled back.
   if [ "$f_op" = keep ]; then
     expect_hash "$f_live" "$f_expect"
     return
@@ -125,24 +133,24 @@ stage_file() {
   expect_hash "$G/new/$f_index" "$f_hash"
 }
 
-# One program reads all that was kept and sent, and names what is not as it should be.
+# Checks all saved and uploaded files with one run of sha256sum, and names the first that differs.
 refuse_hash_mismatch() {
-  if [ ! -f "$T/expected" ] || odd=$(sha256sum --check --quiet --strict "$T/expected" 2>/dev/null); then return 0; fi
-  odd=${odd%%: FAILED*}
-  [ -n "$odd" ] || refuse hash 'what was staged cannot be read back'
+  if [ ! -f "$T/expected" ] || mismatches=$(sha256sum --check --quiet --strict "$T/expected" 2>/dev/null); then return 0; fi
+  mismatches=${mismatches%%: FAILED*}
+  [ -n "$mismatches" ] || refuse hash 'what was staged cannot be read back'
   read_plan
   for line in $plan; do
     parse_file_line "$line" || continue
-    case $odd in
+    case $mismatches in
     "$G/new/$f_index") refuse hash "$f_path did not arrive as it was sent" ;;
     "$G/old/$f_index" | "$f_live") refuse_concurrent_write "$f_path" inspected ;;
     esac
   done
-  refuse hash "${odd##*/} did not arrive as it was sent"
+  refuse hash "${mismatches##*/} did not arrive as it was sent"
 }
 
-# What an earlier generation of this run found here goes back, a key that was made here comes, or what is in place stays: the bytes never left the
-# host. A number that may only rise is raised.
+# Stages content that never left the host: a file saved by an earlier generation of this run, a key that was generated here, or the live file. A serial number
+# in a saved file is raised.
 stage_from_host() {
   case $f_from in
   *..* | /*) refuse input 'not a kept file' ;;
@@ -167,7 +175,7 @@ stage_from_host() {
   f_hash=$content
 }
 
-# Sets found to what an earlier generation found here, whole, or to what a person saved in the moment when it was replaced.
+# Sets `found` to an intact copy of the file that an earlier generation replaced, or to what a user saved during that replacement.
 find_saved_file() {
   found=$S/generations/$f_from
   if [ -e "$found.edited" ]; then
@@ -179,7 +187,7 @@ find_saved_file() {
   find_file_by_hash "$found" "$kept_hash"
 }
 
-# What a revert would lay is made now: nothing may stand in its way then.
+# Prepares the file for a rollback now, so that the rollback cannot fail at that.
 stage_local_copy() {
   [ "$f_expect" != absent ] || refuse changed "$f_path is not there"
   if [ "$f_serial" = 0 ]; then
@@ -189,13 +197,13 @@ stage_local_copy() {
   print_with_serial "$G/old/$f_index" "$f_prefix" "$f_serial" >"$G/old/$f_index.back" || refuse state "the old $f_path cannot be kept"
 }
 
-# In one piece: on a full disk half a line may be written, and only the piece that did not fit fails.
+# The line is printed in one write. With several writes, a full disk could truncate it without failing the last one.
 print_file_line() {
   plan_place=$f_path$TAB$f_mode$TAB$f_owner$TAB$f_store
   printf '%s\n' "file$TAB$f_index$TAB$f_op$TAB$plan_place$TAB$f_hash$TAB$f_expect$TAB$f_render$TAB$f_prefix$TAB$f_serial$TAB$f_from"
 }
 
-# $1 generation, never activated: gone, with the bytes that were sent.
+# $1 a generation that was never activated. Removes it, with its uploaded files.
 verb_discard() {
   check_fence
   select_generation "$1"
@@ -207,7 +215,8 @@ verb_discard() {
   record discarded
 }
 
-# Of every generation here. $1 repair: an update that has stopped is no obstacle, because it may be waiting for a corrected file.
+# Refuses while a task, an update or any generation is unfinished. If $1 is "repair", a stopped update is allowed, because it may be waiting for a corrected
+# file.
 refuse_unfinished_work() {
   if is_task_running || { [ "${1-}" != repair ] && is_upkeep_open; }; then refuse pending 'an update is not finished: "quorate upkeep --apply" goes on with it'; fi
   list_generations
@@ -220,7 +229,7 @@ refuse_unfinished_work() {
   done
 }
 
-# A backup, a migration or a snapshot is at work on it: the step is tried again for some time.
+# A backup, migration or snapshot holds the lock. The deployer retries the step for some time.
 refuse_locked_guest() {
   find_guest_by_path "$f_path" || return 0
   guest_lock=$(sed -n '/^\[/q;s/^lock: *//p' "$guest_at")

@@ -91,7 +91,7 @@ list_differences() {
       if (!(id in seen)) order[++items] = id
       seen[id]
       if (part == "left") { left[id] = $5; left_source[id] = $6; next }
-      # As text: awk would compare what looks like a number by its value.
+      # Stored as a string, because awk would compare anything that looks like a number by its value.
       value[part, id] = $4 ""
       if ($5 == "foreign") foreign[id]
       else if (!(id in options)) options[id] = $5

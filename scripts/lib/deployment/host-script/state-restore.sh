@@ -126,7 +126,7 @@ set_repair() { repair=$(record "$@"); }
 find_repair() {
   repair='' item_advice=''
   if [ "$item_wanted" = - ]; then item_is='was not there before' item_verb=del; else item_is='is missing' item_verb=add; fi
-  # Addresses, routes and rules are split into words on purpose.
+  # Word splitting of addresses, routes and rules is intended.
   # shellcheck disable=SC2086
   case $item_kind in
   sysctl)

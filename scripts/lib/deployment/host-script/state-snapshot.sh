@@ -6,7 +6,7 @@
 # $1 generation: sets `snapshots` to its folder in this boot.
 find_snapshots() {
   read_boot_id
-  snapshots=$R/run/quorate-state/$1.$boot_word
+  snapshots=$R/run/quorate-state/$1.$boot_id
 }
 
 # Immediately before the step changes anything. Fails with the reason in $T/err.
@@ -78,9 +78,9 @@ read_nftables() {
 
 read_wireguard() { wg show all dump >"$snapshot/wireguard" || [ ! -s "$snapshots/before/wireguard" ]; }
 
-# /etc/pve may hang.
+# It runs in the background, because /etc/pve may hang.
 read_guest_settings() {
-  run_in_background 100 copy_guest_views && [ "$apart_said" = copied ] && return
+  run_in_background 100 copy_guest_views && [ "$background_output" = copied ] && return
   echo '/etc/pve does not answer' >&2
   return 1
 }

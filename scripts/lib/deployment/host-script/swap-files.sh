@@ -1,13 +1,14 @@
-# A file takes the place of another one, which a person may be saving in this very moment.
+# Replaces a file without losing an edit that a user saves at the same moment.
 
-# $1 a file beside its place, $2 the place, $3 where what stood there is kept until somebody has looked at it. The place is never empty.
+# $1 temporary file, $2 target, $3 where the replaced file is kept until it has been checked. An existing target is never missing in between.
 swap_into_place() {
   if [ ! -e "$1" ]; then
-    # Exchanged with others a moment ago.
+    # It was already swapped as part of a batch.
     [ -e "$3" ]
   elif [ -e "$2" ]; then
     exchange_files "$1" "$3" "$2" || return 1
-    # A link sees what is still being written, but not a file that an editor renames into the place right after it. Not every file system has links.
+    # Fallback without the swap. A hard link keeps a write in progress, but not a file that an editor renames into place right afterwards. Not every file system
+    # has hard links.
     [ ! -e "$1" ] || { { ln -T "$2" "$3" 2>/dev/null || cp -pT "$2" "$3"; } && mv -fT "$1" "$2"; }
   else
     mv -nT "$1" "$2" || return 1
@@ -18,10 +19,10 @@ swap_into_place() {
   fi
 }
 
-# Words in threes: a new file, the name for what is kept, and the place. The new file gets that name, and then the two swap at once: renameat2(2) with
-# RENAME_EXCHANGE, which mv has only since Debian 13. Every Debian has perl-base, and Proxmox VE makes this call by its number, too (PVE/Tools.pm). A file
-# that cannot be swapped, as on ZFS before 2.2, is left as it was. The number goes by the processor that Perl's ELF header names: amd64 or arm64. Fails
-# where it broke off.
+# Arguments in threes: new file, name for the replaced file, target. Renames the new file to the second name, and then swaps it with the target atomically. That
+# is renameat2(2) with RENAME_EXCHANGE, which mv has only since Debian 13. Every Debian has perl-base, and Proxmox VE also makes this system call by number
+# (PVE/Tools.pm). The number depends on the architecture in Perl's ELF header: amd64 or arm64. A file that cannot be swapped, as on ZFS before 2.2, is left as
+# it was. Fails if it was interrupted.
 exchange_files() {
   # shellcheck disable=SC2016
   perl -e 'open my $program, "<", $^X or exit;
@@ -34,8 +35,8 @@ while (my ($new, $kept, $place) = splice @ARGV, 0, 3) {
   case $? in 0 | 127) ;; *) return 1 ;; esac
 }
 
-# Where a step was killed before the two had swapped, what is kept is the new file, and nobody's edit: it only lies beside its place.
+# If a step was killed between the rename and the swap, replaced_temp holds the new file and not a user's edit. It gets its temporary name back.
 undo_half_exchange() {
-  [ "$f_op" = put ] && [ "$f_hash" != "$f_expect" ] && has_hash "$was_temporary" "$f_hash" || return 0
-  mv -fT "$was_temporary" "$lay_temporary"
+  [ "$f_op" = put ] && [ "$f_hash" != "$f_expect" ] && has_hash "$replaced_temp" "$f_hash" || return 0
+  mv -fT "$replaced_temp" "$new_temp"
 }

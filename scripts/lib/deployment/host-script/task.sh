@@ -1,5 +1,5 @@
-# Commands that are no part of a step: updates, migrations, backups. One that changes something runs in a unit of its own, one at a time, and outlives whoever
-# asked for it. In /var/lib/quorate/task: log; ended (its name and exit code).
+# Commands outside of steps, such as updates, migrations and backups. A command that changes something is a task. Only one runs at a time, in a unit of its own
+# that outlives the deployer. /var/lib/quorate/task has "log", and "ended" with the task's name and exit code.
 
 task=$S/task
 task_unit=quorate-task.service
@@ -12,7 +12,7 @@ is_upkeep_open() {
   [ -f "$S/upkeep/note" ] && grep -q '"turn"' "$S/upkeep/note"
 }
 
-# $1 seconds. Input: run ARGUMENT …, which changes nothing.
+# $1 timeout in seconds. Input: run ARGUMENT …, a read-only command.
 verb_ask() {
   ensure_temp_dir
   IFS=$TAB read -r _ line
@@ -20,7 +20,7 @@ verb_ask() {
   record ended "$?" "$(base64 -w0 <"$T/out")" "$(tail -c 2000 "$T/err" | base64 -w0)"
 }
 
-# $1 its name. Input: run ARGUMENT …  They go by way of a file: systemd would fill in what looks like a variable.
+# $1 task name. Input: run ARGUMENT … The arguments go through a file, because systemd would expand anything that looks like a variable.
 verb_task() {
   check_fence
   ! is_task_running || refuse busy "a command of an earlier run is still at work ($task_unit)"
@@ -40,7 +40,7 @@ read -r words <"$task/words"
 (umask 022 && LC_ALL=C exec $words) >"$task/log" 2>&1 </dev/null
 echo "$name $?" >"$task/ended"'
 
-# $1 its name. Says nothing of one that never began, or that a restart of the host ended.
+# $1 task name. Reports its status, or nothing if it never started or a reboot ended it.
 verb_tasked() {
   if is_task_running; then
     record running

@@ -1,6 +1,6 @@
 # Whether the units of a step are active and enabled: saved before activation, and compared after a rollback.
 
-# Which of the step's units are active and enabled now.
+# Records which of the step's units are active and enabled, unless that is already recorded.
 save_unit_states() {
   [ ! -e "$G/units" ] || return 0
   remembered=$NL

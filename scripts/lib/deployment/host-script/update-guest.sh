@@ -1,38 +1,34 @@
-# Options of guests on a node of Proxmox VE.
+# Changes the options of guests on a Proxmox VE node. guest-config.sh explains the "key: value" views that are compared here.
 #
-# What stands in a guest's .conf has to be what the guest runs with, and a key below [PENDING] ([pve:pending] for containers) takes the place of the same one above it at the next start. So ours
-# are set by qm(1) and pct(1): they know what can be changed at once, and what waits for the next start. Read in qemu-server 9.2.6 and pve-container 6.1.10.
-#
-# For the rest of the host side such a file is what its guest has from the next start on, as lines "key: value", on whichever node the guest is now. Behind them
-# stand lines for what a number in a key says nothing of: "card/BRIDGE" its addresses and MTU there, "disk" the size of its first disk, "mount/FOLDER" those of others.
-# So a card or a disk that comes or goes moves no other one. "copies" names the nodes that have its disks, its own among them: when the guest moves its jobs in
-# replication.cfg are turned round, and that line stays. Volumes, MAC addresses and whatever else Proxmox VE adds are never written.
+# A guest's .conf must match what the guest runs with, and a key in [PENDING] ([pve:pending] for containers) replaces the main one at the next start. So options
+# are set with qm(1) and pct(1), which know what can be hotplugged and what has to wait. Volumes, MAC addresses and other values that Proxmox VE adds are never
+# written. Based on qemu-server 9.2.6 and pve-container 6.1.10.
 
-# $1, $2 two texts of f_path, $3 forth or back: what they differ in is set as the second has it, where the guest still has it as the first. Leaves what somebody else has set
-# meanwhile in guest_theirs. Fails where Proxmox VE does not take it, with its words in $T/err.
+# $1 old and $2 new view of f_path, $3 forth or back. Sets each key that differs to its new value, if the guest still has the old one. Lists the keys that
+# another writer has changed in guest_conflicts. Fails with the error in $T/err if Proxmox VE rejects a change.
 apply_guest_changes() {
   : >"$T/err"
-  guest_theirs=
-  # What is set is worked out from this, and refused where somebody has changed it since.
+  guest_conflicts=
+  # The changes are computed from this version of the file. With its digest, Proxmox VE rejects them if the file has changed since.
   guest_digest=
   ! find_guest_by_path "$f_path" || { guest_digest=$(sha1sum <"$guest_at") && guest_digest=${guest_digest%% *}; }
-  # What cannot be seen would count as being as it should.
+  # Without this check, an unreadable guest would look up to date.
   write_guest_views "$f_path" 2>"$T/err" || return 1
-  # Whoever destroys a guest takes its options along.
+  # A guest that was destroyed has no options left to change.
   [ -n "$guest_at" ] || return 0
-  guest_words=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$1" part=to "$2" part=now "$T/guests/${f_path##*/}" 2>"$T/err") || return 1
-  guest_theirs=${guest_words%%"$NL"*}
-  guest_words=${guest_words#"$guest_theirs"}
-  # Behind "|": disks that grow, "rootfs=10G", and the memory that a container gets less of.
-  guest_sizes=${guest_theirs#*|}
-  guest_theirs=${guest_theirs%%|*}
+  guest_args=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$1" part=to "$2" part=now "$T/guests/${f_path##*/}" 2>"$T/err") || return 1
+  guest_conflicts=${guest_args%%"$NL"*}
+  guest_args=${guest_args#"$guest_conflicts"}
+  # After "|" come the other tasks: disks to grow ("rootfs=10G"), a container's reduced memory, and replication jobs.
+  guest_sizes=${guest_conflicts#*|}
+  guest_conflicts=${guest_conflicts%%|*}
   is_local_guest "$guest_at" || :
   case $guest_tool in pct) guest_kind=lxc ;; *) guest_kind=qemu ;; esac
   [ "$3" = back ] || { check_no_disk_shrinks && check_memory_fits; } || return 1
-  if [ -n "$guest_words" ]; then
+  if [ -n "$guest_args" ]; then
     IFS=$NL
     # shellcheck disable=SC2086
-    set -- $guest_words
+    set -- $guest_args
     unset IFS
     pending_before=" $(print_pending_keys) "
     run_guest_command set config "$@" --digest "$guest_digest" || {
@@ -50,7 +46,7 @@ apply_guest_changes() {
     esac
     run_guest_command resize resize "${guest_size%%=*}" "${guest_size#*=}" && check_resize "${guest_size%%=*}" "${guest_size#*=}" || return 1
   done
-  case $guest_tool:$guest_node:$guest_words in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
+  case $guest_tool:$guest_node:$guest_args in "pct:$own_node:"*"$NL--net"*) sync_container_mtu "$guest_id" "$guest_at" 2>"$T/err" ;; esac
 }
 
 # Whether pct or qm refused a change because the file had changed since it was read.
@@ -64,7 +60,8 @@ print_pending_keys() {
     is_pending && /^[a-z]/ { if ($1 == "delete:") { gsub(/[,;!]/, " ", $2); printf "%s ", $2 } else printf "%s ", substr($1, 1, length($1) - 1) }' "$guest_at"
 }
 
-# $1 … the words of a "set" that failed. A change that cannot be hotplugged stays pending, and would be applied at the next start. Keys in pending_before are left alone.
+# $1 … the arguments of a "set" that failed. A change that cannot be hotplugged stays pending, and would be applied at the next start. Keys in pending_before
+# are left alone.
 revert_pending() {
   revert_keys=
   revert_words=$(printf '%s ' "$@" | tr ',' ' ')
@@ -74,23 +71,23 @@ revert_pending() {
   done
   [ -n "$revert_keys" ] || return 0
   ! is_digest_error || return 0
-  revert_said=$(cat "$T/err")
+  revert_output=$(cat "$T/err")
   run_guest_command set config --revert "${revert_keys#,}"
-  printf '%s\n' "$revert_said" >"$T/err"
+  printf '%s\n' "$revert_output" >"$T/err"
 }
 
-# $1 disk, $2 the size that it was to get. "pct resize", "qm disk resize" and "pvesh set" exit 0 if their task fails, and pct only warns if the file system did not grow.
+# $1 disk, $2 the requested size. "pct resize", "qm disk resize" and "pvesh set" exit 0 if their task fails, and pct only warns if the file system did not grow.
 check_resize() {
   ! grep -q "Failed to update the container's filesystem" "$T/err" && awk -v "disk=$1:" -v "wanted=$2" "$guest_properties"'
     /^\[/ { exit }
     $1 == disk { has_grown = mebibytes(property($2, "size")) >= mebibytes(wanted) }
     END { exit !has_grown }' "$guest_at" && return
-  resize_said=$(tail -n 2 "$T/err")
-  printf '%s of guest %s did not grow to %s: %s\n' "$1" "$guest_id" "$2" "$resize_said" >"$T/err"
+  resize_output=$(tail -n 2 "$T/err")
+  printf '%s of guest %s did not grow to %s: %s\n' "$1" "$guest_id" "$2" "$resize_output" >"$T/err"
   return 1
 }
 
-# $1 what pct and qm call it, $2 the API; then its words. Where the guest is on another node it goes there by itself.
+# $1 the subcommand of pct and qm, $2 the API endpoint, then arguments. For a guest on another node it uses pvesh, which forwards the call.
 run_guest_command() {
   guest_call=$1 guest_api=$2
   shift 2
@@ -102,7 +99,7 @@ run_guest_command() {
     [ "$guest_call" != resize ] || set -- --disk "$1" --size "$2"
     set -- pvesh set "/nodes/$guest_node/$guest_kind/$guest_id/$guest_api" "$@"
   fi
-  # A file system that is made or grown is not to be broken off.
+  # Creating or growing a file system must not be interrupted.
   guest_limit=30
   case "$guest_api $*" in resize* | *' --mp'*) guest_limit=900 ;; esac
   run_pve "$guest_limit" "$@" >/dev/null 2>"$T/err" </dev/null
@@ -115,23 +112,23 @@ check_no_disk_shrinks() {
   return 1
 }
 
-# A container gets less memory at once, and what is too much for it is killed.
+# A container's lower memory limit applies at once, and processes that exceed it are killed. So its current use must fit in 90% of the new limit.
 check_memory_fits() {
   case " $guest_sizes" in *' memory='*) ;; *) return 0 ;; esac
-  guest_least=${guest_sizes##*memory=}
-  guest_least=${guest_least%% *}
+  guest_new_memory=${guest_sizes##*memory=}
+  guest_new_memory=${guest_new_memory%% *}
   guest_used=$(run_pve 30 pvesh get "/nodes/$guest_node/lxc/$guest_id/status/current" --output-format json 2>"$T/err" </dev/null) || {
     printf 'the memory use of container %s is unknown: %s\n' "$guest_id" "$(print_excerpt "$T/err")" >"$T/unknown"
     mv "$T/unknown" "$T/err"
     return 1
   }
   guest_used=$(printf '%s' "$guest_used" | sed -n 's/.*"mem" *: *\([0-9]*\).*/\1/p')
-  [ "${guest_used:-0}" -gt $((guest_least * 943718)) ] || return 0
-  echo "container $guest_id uses $((guest_used / 1048576)) MiB now, and would have $guest_least MiB: stop it first (pct shutdown $guest_id), and start it again afterwards" >"$T/err"
+  [ "${guest_used:-0}" -gt $((guest_new_memory * 943718)) ] || return 0
+  echo "container $guest_id uses $((guest_used / 1048576)) MiB now, and would have $guest_new_memory MiB: stop it first (pct shutdown $guest_id), and start it again afterwards" >"$T/err"
   return 1
 }
 
-# The first line names what is somebody else's, and behind "|" what is done besides; then a line for each word.
+# Prints the conflicting keys and, after "|", the other tasks in the first line. Then prints one line for each argument of "set".
 # shellcheck disable=SC2016 # awk's own variables
 guest_changes=$guest_properties'
 {
@@ -153,7 +150,7 @@ function grow(disk, size) {
   if (mebibytes(size) > mebibytes(now_size)) sizes = sizes " " disk "=" size
   else if (mebibytes(size) < mebibytes(now_size)) sizes = sizes " smaller=" now_size
 }
-# What the card number has on a bridge: all else of it stays.
+# Sets the bridge, MTU and addresses of a NIC, and keeps its other properties.
 function place(number, bridge, said,  names, all, i, text, config) {
   text = value["now", "net" number]
   if (text == "") text = tool == "pct" ? "name=eth" number : "virtio"
@@ -188,7 +185,7 @@ END {
     is_going = of("to", key) == ""
     if (of("now", key) != of("from", key)) theirs = theirs " " key
     else if (key ~ /^card\//) { if (is_going) going[++leaving] = substr(key, 6); else coming[++arriving] = substr(key, 6) }
-    # A disk only grows, and none is taken away: what is not said any more stays as it is.
+    # Disks only grow and are never removed. One that the lab no longer lists stays as it is.
     else if (key == "disk") { now_size = value["now", key]; if (!is_going) grow(tool == "pct" ? "rootfs" : "scsi0", value["to", key]) }
     else if (key ~ /^mount\//) { if (!is_going) remount(substr(key, 6), value["to", key]) }
     else if (key == "copies") { text = value["to", key]; gsub(/ /, "~", text); sizes = sizes " copies=" text }
@@ -198,7 +195,7 @@ END {
       say(key, value["to", key])
     }
   }
-  # A guest that changes its network keeps its card.
+  # A guest that moves to another network keeps its NIC.
   for (i = 1; i <= arriving; i++) {
     bridge = coming[i]
     if (bridge in nic) number = nic[bridge]
@@ -213,16 +210,16 @@ END {
   print "theirs:" theirs "|" substr(sizes, 2) words (gone == "" ? "" : "\n--delete\n" substr(gone, 2))
 }'
 
-# One guest of the plan, in the step.
+# Applies the current file of the plan, which is a guest's configuration.
 update_guest() {
   journal_file_begin || return 1
   [ "$f_op" = put ] || return 0
   { sync "$G/journal" && apply_guest_changes "$G/old/$f_index" "$G/new/$f_index" forth; } || {
-    # Then the step is carried out again, with what is there now.
-    ! is_digest_error || overtaken=yes
+    # After a digest error the deployer repeats the step with the current configuration.
+    ! is_digest_error || has_concurrent_write=yes
     return 1
   }
-  [ "$guest_theirs" = theirs: ] || refuse_concurrent_write "$f_path" staged
+  [ "$guest_conflicts" = theirs: ] || refuse_concurrent_write "$f_path" staged
   write_guest_views "$f_path"
   check_applied || return 1
   show_pending_changes "$T/guests/${f_path##*/}.waits"
@@ -231,21 +228,21 @@ update_guest() {
 # Right after apply_guest_changes. Proxmox VE exits 0 for some changes that it did not apply, and a later comparison would blame another writer for them.
 check_applied() {
   [ -n "$guest_at" ] || return 0
-  guest_words=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$G/old/$f_index" part=to "$G/new/$f_index" part=now "$T/guests/${f_path##*/}") || return 1
-  [ "$guest_words" != 'theirs:|' ] || return 0
-  applied_said=$(tail -n 2 "$T/err")
+  guest_args=$(awk -v "tool=$guest_tool" "$guest_changes" part=from "$G/old/$f_index" part=to "$G/new/$f_index" part=now "$T/guests/${f_path##*/}") || return 1
+  [ "$guest_args" != 'theirs:|' ] || return 0
+  applied_output=$(tail -n 2 "$T/err")
   printf '%s reported success, but guest %s does not have the new setting (%s): %s\n' "$guest_tool" "$guest_id" \
-    "$(printf '%s' "${guest_words#theirs:}" | tr '|\n' '  ' | sed 's/^ *//;s/ *$//')" "${applied_said:-it printed no error}" >"$T/err"
+    "$(printf '%s' "${guest_args#theirs:}" | tr '|\n' '  ' | sed 's/^ *//;s/ *$//')" "${applied_output:-it printed no error}" >"$T/err"
   return 1
 }
 
-# And when it is taken back: what somebody else has set since stays.
+# Rolls update_guest back. Values that another writer has set since then stay.
 restore_guest() {
   [ "$f_op" = put ] && [ -f "$G/old/$f_index" ] || return 0
   apply_guest_changes "$G/new/$f_index" "$G/old/$f_index" back
 }
 
-# Prints how many guests the plan is about: each takes a second or more.
+# Used for timeouts, because each guest takes a second or more.
 count_planned_guests() {
   find_plan
   grep -c "^file${TAB}[0-9]*${TAB}put${TAB}/etc/pve/nodes/[^/]*/[lq][^/]*/[0-9]*\.conf${TAB}" "$plan_file"

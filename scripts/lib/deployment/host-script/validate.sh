@@ -1,7 +1,7 @@
 # Runs the daemons' configuration checkers on the staged files.
 
-# $1 generation, $2 seconds for each. Input as for probe. The checkers see the staged files at their real paths, in a mount namespace of their own;
-# where mounts are denied they get a copy, and the answer says so.
+# $1 generation, $2 timeout in seconds. Input as for verb_probe. The checkers see the staged files at their real paths, in a private mount namespace. If mounts
+# are denied they get copies instead, and the answer says so.
 verb_validate() {
   select_generation "$1"
   ensure_temp_dir
@@ -15,7 +15,7 @@ verb_validate() {
   cat "$T/answer"
 }
 
-# In the namespace. What is mounted here nobody else sees, and it ends with this process.
+# Runs in the namespace. $1 generation, $2 timeout, $3 the caller's temporary folder. Its mounts are private and end with this process.
 verb_inside() {
   select_generation "$1"
   inside_seconds=$2
@@ -35,7 +35,7 @@ verb_inside() {
   verb_probe "$inside_seconds" <"$outer/input"
 }
 
-# One staged file at its real path: by the overlay below /etc, by a bind elsewhere.
+# Makes the current file of the plan appear at its real path: through the overlay below /etc, and by a bind mount elsewhere.
 overlay_staged_file() {
   case $f_op:$f_store:$f_path in
   keep:* | copy:*) return 0 ;;
@@ -48,13 +48,13 @@ overlay_staged_file() {
   esac
 }
 
-# Without mounts: arguments that name a staged file, or a folder of one, are given a copy instead.
+# The fallback without mounts. Command arguments that name a staged file or its folder are replaced by the path of a copy.
 verb_copied() {
   select_generation "$1"
   copied_seconds=$2
   T=$3
   rm -rf "$G/copy"
-  # Once, and not by every subshell.
+  # Read the plan once here, instead of in every subshell.
   read_plan
   unset IFS
   while IFS= read -r line; do with_fields "$line" rewrite_command_paths; done <"$T/input" >"$T/changed"
@@ -62,7 +62,7 @@ verb_copied() {
   rm -rf "$G/copy"
 }
 
-# $1 run, then a command: the same line, about the copies.
+# $1 "run", then a command. Prints that input line with the paths of the copies.
 rewrite_command_paths() {
   changed=$1
   shift
@@ -70,7 +70,7 @@ rewrite_command_paths() {
   printf '%s\n' "$changed"
 }
 
-# $1 argument; prints it, or the path of its copy as the host sees it.
+# $1 argument. If it names a staged file or its folder, creates the copy and prints its path on the host. Otherwise prints the argument.
 print_staged_copy_path() {
   copy_argument=$1 copy_result=$1
   read_plan

@@ -1,15 +1,18 @@
 # Writes one file of the plan atomically, for activation and rollback.
 
-# Sets lay_temporary, and back_temporary for what a revert lays; was_temporary and off_temporary for what the one and the other take the place of. The
-# names start with a dot and end in "~": no daemon reads such a file.
+# Sets the temporary paths next to f_live. They start with a dot and end in "~", so that no daemon reads them.
+#   new_temp        the new content, written by the step
+#   replaced_temp   the file that the step replaced
+#   rollback_temp   the old content, written by a rollback
+#   displaced_temp  the file that a rollback replaced
 set_temp_paths() {
-  lay_temporary=${f_live%/*}/.quorate-${G##*/}-$f_index~
-  back_temporary=${lay_temporary%?}-back~
-  was_temporary=${lay_temporary%?}-was~
-  off_temporary=${lay_temporary%?}-off~
+  new_temp=${f_live%/*}/.quorate-${G##*/}-$f_index~
+  rollback_temp=${new_temp%?}-back~
+  replaced_temp=${new_temp%?}-was~
+  displaced_temp=${new_temp%?}-off~
 }
 
-# $1 mode, $2 owner, $3 file, $4 where its copy comes. Only root can give files away.
+# $1 mode, $2 owner, $3 source, $4 target. Only root can set the owner.
 copy_with_access() {
   copy_mode=$1 copy_owner=$2
   shift 2
@@ -17,8 +20,8 @@ copy_with_access() {
   install -T -m "$copy_mode" "$@"
 }
 
-# Under the lock, so that a revert sees the journal's line or the step sees the revert. The line has to last before anything is in place: whoever puts it
-# there sees to that.
+# Runs under the state lock, so that either a rollback sees the journal line or the step sees the rollback. The caller must sync the journal before it changes
+# the file.
 journal_file_begin() {
   [ "$f_store" = disk ] || lock
   [ -e "$G/armed" ] || refuse overtaken 'the step was taken back meanwhile'
@@ -26,8 +29,8 @@ journal_file_begin() {
   [ "$f_store" = disk ] || unlock
 }
 
-# $1 source, $2 mode, $3 owner: becomes $f_live by one rename, with a fresh modification time. $4 what was seen there, where a person may be writing: if it
-# is something else by now, it is kept for good.
+# $1 source, $2 mode, $3 owner. Replaces f_live with one rename, and gives it a new modification time. $4, if given, is the hash last seen there. If a user has
+# saved other content since, that is archived.
 replace_file() {
   create_folder "${f_live%/*}" || return 1
   if [ "$f_store" = pmxcfs ]; then
@@ -35,63 +38,64 @@ replace_file() {
     return
   fi
   set_temp_paths
-  copy_with_access "$2" "$3" "$1" "$back_temporary" && sync "$back_temporary" && check_no_concurrent_write "$f_live" || return 1
+  copy_with_access "$2" "$3" "$1" "$rollback_temp" && sync "$rollback_temp" && check_no_concurrent_write "$f_live" || return 1
   if [ -n "${4-}" ]; then
-    swap_into_place "$back_temporary" "$f_live" "$off_temporary" && preserve_displaced_file "$4"
+    swap_into_place "$rollback_temp" "$f_live" "$displaced_temp" && preserve_displaced_file "$4"
   else
-    mv -fT "$back_temporary" "$f_live"
+    mv -fT "$rollback_temp" "$f_live"
   fi && sync "${f_live%/*}"
 }
-lay_over=
-# A file that has to last before.
-lay_after=
+expected_live_hash=
+# A file that must be synced before the write to pmxcfs.
+sync_first=
 
-# $1 path. Of a file that others write too, right before it is replaced: whether it is still the one that the new one was made of, lay_over.
+# $1 path of a co-managed file, right before it is replaced. Fails unless it still has expected_live_hash, the content that the new version was derived from.
 check_no_concurrent_write() {
-  [ -z "$lay_over" ] || has_hash "$1" "$lay_over" || {
-    overtaken=yes
+  [ -z "$expected_live_hash" ] || has_hash "$1" "$expected_live_hash" || {
+    has_concurrent_write=yes
     printf 'somebody else wrote it at the same moment\n' >&2
     return 1
   }
 }
 
-# $1 source, $2 where: the same on pmxcfs, which decides mode and owner, and refuses any other.
+# $1 source, $2 target. pmxcfs sets mode and owner itself, and refuses any others.
 replace_pmxcfs_file() {
   set_pmxcfs_temp_path "$2"
-  check_pmxcfs_mounted && { [ -z "$lay_after" ] || sync "$lay_after"; } && tee "$lay_temporary" <"$1" >/dev/null && check_no_concurrent_write "$2" && mv -fT "$lay_temporary" "$2" && cmp -s "$1" "$2"
+  check_pmxcfs_mounted && { [ -z "$sync_first" ] || sync "$sync_first"; } && tee "$new_temp" <"$1" >/dev/null && check_no_concurrent_write "$2" && mv -fT "$new_temp" "$2" && cmp -s "$1" "$2"
 }
 
-# $1 path on pmxcfs: sets lay_temporary. Another host may write the same file at this moment.
+# $1 path on pmxcfs. Sets new_temp. The name includes the boot ID, because another host may write the same file at the same time.
 set_pmxcfs_temp_path() {
   read_boot_id
-  lay_temporary=${1%/*}/.quorate-${G##*/}-$f_index-$boot_word~
+  new_temp=${1%/*}/.quorate-${G##*/}-$f_index-$boot_id~
 }
 
-# Folders that had to be made are written down, so that a revert leaves none behind.
+# $1 folder. Created folders are recorded in the journal, so that a rollback can remove them.
 create_folder() {
   [ ! -d "$1" ] || return 0
   create_folder "${1%/*}" || return 1
   append_journal "folder ${1#"$R"}" && (umask 022 && mkdir "$1") && sync "${1%/*}"
 }
 
-# $1 what was seen in f_live last. What a revert took the place of is that, or what the step had put there, or somebody has saved it since.
+# $1 the hash last seen at f_live. Archives the file that a rollback has replaced, unless it has that hash, the step's or the old one. Any other content is a
+# user's edit.
 preserve_displaced_file() {
-  [ -e "$off_temporary" ] || return 0
-  hash_file "$off_temporary" || return 1
+  [ -e "$displaced_temp" ] || return 0
+  hash_file "$displaced_temp" || return 1
   case $content in
   "$1" | "$f_hash" | "$old_hash") ;;
-  *) archive_file "$off_temporary" "${G##*/}-$f_index-displaced" "$f_path" || return 1 ;;
+  *) archive_file "$displaced_temp" "${G##*/}-$f_index-displaced" "$f_path" || return 1 ;;
   esac
-  rm -f "$off_temporary"
+  rm -f "$displaced_temp"
 }
 
-# $1 index: what a person saved in the moment of the step, in was_temporary. A revert brings it back, and once the step is confirmed it is kept for good.
+# $1 index of the file. Saves replaced_temp, which a user wrote during the step. A rollback restores it, and a confirmation archives it.
 save_concurrent_edit() {
-  cp -pT "$was_temporary" "$G/old/$1.edited.tmp" && commit_temp_files "$G/old/$1.edited"
+  cp -pT "$replaced_temp" "$G/old/$1.edited.tmp" && commit_temp_files "$G/old/$1.edited"
 }
 
-# $1 file, $2 name, $3 the path it stood at. Kept for good: nobody else has these bytes. Sets kept_as to the name, which is another one where other bytes
-# are kept under it already.
+# $1 file, $2 name, $3 its original path. Keeps it permanently in $S/adopted, because this may be the only copy. Sets kept_as to the name, with a suffix if
+# other content already has that name.
 archive_file() {
   kept_as=$2 kept_count=1
   while [ -e "$S/adopted/$kept_as" ]; do

@@ -21,7 +21,7 @@ list_nics() {
 }
 
 # $1 NIC. ip shows "permaddr" only if the present address is another one, as in a bond. Prints nothing for a random address.
-permanent_mac() {
+print_permanent_mac() {
   shown=$(ip -o link show dev "$1" | sed -n 's/.* permaddr \([0-9a-f:]*\).*/\1/p')
   if [ -n "$shown" ]; then
     echo "$shown"
@@ -31,16 +31,16 @@ permanent_mac() {
 }
 
 # $1 NIC, $2 its MAC address.
-is_ambiguous() {
+is_mac_shared() {
   for other in "$net"/*; do
     { [ -e "$other/device" ] && [ "${other##*/}" != "$1" ]; } || continue
-    [ "$(permanent_mac "${other##*/}")" != "$2" ] || return 0
+    [ "$(print_permanent_mac "${other##*/}")" != "$2" ] || return 0
   done
   return 1
 }
 
 # $1 NIC, $2 its MAC address. Prints a file that is not Debian's and applies to it. Only the first matching .link file counts, so ours would replace it.
-find_own_rule() {
+find_custom_rule() {
   grep -lisF -e "$2" "$links"/*.link "$R"/usr/local/lib/systemd/network/*.link "$R"/etc/udev/rules.d/*.rules | grep -m 1 . ||
     udevadm info --query=property --path="/sys/class/net/$1" 2>/dev/null | sed -n "s|^ID_NET_LINK_FILE=|$R|p" | grep -vE '/lib/systemd/network/(99-default|73-usb-net-by-mac)\.link$'
 }
@@ -49,13 +49,13 @@ warn() { echo "warning the name of $1 may change at the next boot, and cannot be
 
 # $1 NIC.
 pin_nic() {
-  mac=$(permanent_mac "$1")
-  rule=$(find_own_rule "$1" "${mac:-no address}")
+  mac=$(print_permanent_mac "$1")
+  rule=$(find_custom_rule "$1" "${mac:-no address}")
   if [ -n "$rule" ]; then
     grep -qE '^Name=|NAME:?=' "$rule" || warn "$1" "${rule#"$R"} applies to it: add Name=$1 there"
   elif echo "$1" | grep -qE '^eth[0-9]+$'; then
     warn "$1" 'the kernel gives such names to other NICs too'
-  elif [ -z "$mac" ] || is_ambiguous "$1" "$mac"; then
+  elif [ -z "$mac" ] || is_mac_shared "$1" "$mac"; then
     warn "$1" 'it has no permanent MAC address of its own'
   elif [ -e "$links/90-quorate-$1.link" ]; then
     warn "$1" "${links#"$R"}/90-quorate-$1.link is for another NIC: remove that file"
