@@ -1,29 +1,31 @@
-# What a node of Proxmox VE tells of a guest's SSH host keys: it is root there anyway. Behind it stands: tell TOOL VMID.
-# Prints "key TYPE KEY" for each, "elsewhere NODE" where another node has the guest, "absent" where none has, or "silent WHY".
+# Runs on a Proxmox VE node, and reports the SSH host keys or addresses of a guest. The node can be trusted with that, because it has root access to the guest
+# anyway. The caller appends a call of print_host_keys or print_addresses.
+
 set -fu
 R=${QUORATE_ROOT-}
 [ -n "$R" ] || PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
-tell() {
-  at=
+# $1 pct or qm, $2 VMID. Prints "key TYPE KEY" for each key, "elsewhere NODE" if another node has the guest, "absent" if no node has it, or "silent REASON".
+print_host_keys() {
+  config=
   set +f
   for each in "$R/etc/pve/nodes/"*/lxc/"$2.conf" "$R/etc/pve/nodes/"*/qemu-server/"$2.conf"; do
-    [ ! -f "$each" ] || at=${each#"$R/etc/pve/nodes/"}
+    [ ! -f "$each" ] || config=${each#"$R/etc/pve/nodes/"}
   done
   set -f
-  own=
-  { IFS=. read -r own _ <"$R/etc/hostname"; } 2>/dev/null
-  case ${at%%/*} in
+  own_node=
+  { IFS=. read -r own_node _ <"$R/etc/hostname"; } 2>/dev/null
+  case ${config%%/*} in
   '') echo absent ;;
-  "$own") tell_own "$@" ;;
-  *) echo "elsewhere ${at%%/*}" ;;
+  "$own_node") print_local_host_keys "$@" ;;
+  *) echo "elsewhere ${config%%/*}" ;;
   esac
 }
 
 # $1 VMID. Prints "address CONFIGURED CURRENT" for each address of the guest. They differ for a running VM until its next start; Proxmox VE lists the old ones in
 # [special:cloudinit] until then.
 # shellcheck disable=SC2016 # awk's own variables
-tell_addresses() {
+print_addresses() {
   set +f
   for each in "$R/etc/pve/nodes/"*/lxc/"$1.conf" "$R/etc/pve/nodes/"*/qemu-server/"$1.conf"; do
     [ ! -f "$each" ] || awk '
@@ -41,18 +43,19 @@ tell_addresses() {
   set -f
 }
 
-# The words are those of the guest's own shell.
+# $1 pct or qm, $2 VMID of a guest on this node. The guest's shell expands the command.
 # shellcheck disable=SC2016
-tell_own() {
-  ask='cat /etc/ssh/ssh_host_*_key.pub'
+print_local_host_keys() {
+  cat_keys='cat /etc/ssh/ssh_host_*_key.pub'
   case $1 in
   pct)
-    keys=$(timeout -k 2 60 pct exec "$2" -- sh -c "$ask" 2>&1 </dev/null)
+    keys=$(timeout -k 2 60 pct exec "$2" -- sh -c "$cat_keys" 2>&1 </dev/null)
     [ $? -ne 124 ] || keys='pct exec did not finish within 60 s, so the node may be overloaded'
     ;;
   *)
-    # {"exitcode": 0, "out-data": "ssh-ed25519 AAAA… root@vm\nssh-rsa …"}. Without an agent there is what cloud-init said when the VM was made.
-    keys=$(timeout -k 2 60 qm guest exec "$2" -- sh -c "$ask" 2>&1 </dev/null)
+    # The agent answers {"exitcode": 0, "out-data": "ssh-ed25519 AAAA… root@vm\nssh-rsa …"}. Without an agent, the keys that cloud-init printed at creation are
+    # used.
+    keys=$(timeout -k 2 60 qm guest exec "$2" -- sh -c "$cat_keys" 2>&1 </dev/null)
     case $keys in *'"out-data"'*) keys=$(printf '%s\n' "$keys" | sed -n 's/.*"out-data" *: *"\([^"]*\)".*/\1/p' | sed 's/\\n/\n/g') ;; esac
     case $keys in ssh-* | ecdsa-*) ;; *) [ ! -f "$R/etc/pve/quorate/guests/$2.keys" ] || keys=$(cat "$R/etc/pve/quorate/guests/$2.keys") ;; esac
     ;;

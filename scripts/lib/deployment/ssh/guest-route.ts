@@ -3,7 +3,7 @@ import { entriesOf } from '../../bundle/entry.ts'
 import type { Route } from './addresses.ts'
 import type { Remote } from './remote.ts'
 import { rootShell } from './root-shell.ts'
-import script from './tell-keys.sh'
+import script from './guest-host-keys.sh'
 
 const askMs = 30_000
 
@@ -13,7 +13,11 @@ const askMs = 30_000
  */
 export async function guestRoute(way: Route, node: Remote): Promise<Route> {
   if (way.guest === undefined) return way
-  const { stdout } = await node.exec(rootShell(node.entry), `${script.text}\ntell_addresses ${way.guest.vmid}\n`, askMs)
+  const { stdout } = await node.exec(
+    rootShell(node.entry),
+    `${script.text}\nprint_addresses ${way.guest.vmid}\n`,
+    askMs,
+  )
   const told = [...stdout.matchAll(/^address (\S+) (\S+)$/gm)]
   const current = new Map(told.map(([, configured = '', now = '']) => [configured, now]))
   const addresses = [...current.values()].toSorted()

@@ -4,7 +4,7 @@ import { FailureError } from '../../failure.ts'
 import { parseKnownHosts, type KnownHosts } from './known-hosts.ts'
 import type { Remote } from './remote.ts'
 import { rootShell } from './root-shell.ts'
-import script from './tell-keys.sh'
+import script from './guest-host-keys.sh'
 
 /** The guest is to be made, and does not exist yet. */
 export class NotMadeError extends FailureError {}
@@ -21,7 +21,11 @@ const askMs = 75_000
 
 /** Asks a node. Throws a FailureError where no node has the guest, or where the one that has cannot tell. */
 export async function toldKeys(host: string, { tool, vmid }: Guest, node: string, remote: Remote): Promise<Told> {
-  const { stdout } = await remote.exec(rootShell(remote.entry), `${script.text}\ntell ${tool} ${vmid}\n`, askMs)
+  const { stdout } = await remote.exec(
+    rootShell(remote.entry),
+    `${script.text}\nprint_host_keys ${tool} ${vmid}\n`,
+    askMs,
+  )
   const lines = stdout.split('\n').map((line) => line.split(' '))
   const [[kind = '', ...words] = []] = lines
   if (kind === 'elsewhere') return { kind, node: words[0] ?? '' }
