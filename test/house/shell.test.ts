@@ -14,8 +14,9 @@ const simulated = filesBelow('scripts/lib/twin/embedded/bin').filter(({ text }) 
 const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => filesBelow(folder, /\.sh$/))
 /** Parts of one script, which is looked at as a whole: what one sets, another reads. */
 const isPart = ({ path }: { readonly path: string }) => path.startsWith('scripts/lib/deployment/host-script/')
+const upkeepParts = ends.filter(({ path }) => /\/upkeep\/(kernel-trial-boot|upkeep)\.sh$/.test(path))
 const scripts = [
-  ...ends.filter((file) => !isPart(file)),
+  ...ends.filter((file) => !isPart(file) && !upkeepParts.includes(file)),
   ...simulated.filter(({ path }) => !path.endsWith('.sh')),
   ...filesBelow('.ci'),
 ]
@@ -26,6 +27,8 @@ const folder = mkdtempSync(join(tmpdir(), 'quorate-shell-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 const hostSide = join(folder, 'host-side.sh')
 writeFileSync(hostSide, parts.map(({ text }) => text).join('\n'))
+const upkeep = join(folder, 'upkeep.sh')
+writeFileSync(upkeep, upkeepParts.map(({ text }) => text).join('\n'))
 
 const withSources = ['--external-sources', '--source-path', 'SCRIPTDIR']
 /** To read the same sources for each of the simulated programs takes most of the time: which of their variables are set and used is left to the night. */
@@ -49,7 +52,7 @@ for (const shell of ['sh', 'bash'] as const) {
     const paths = scripts.filter(({ text }) => isBash(text) === (shell === 'bash')).map(({ path }) => path)
     assert.ok(paths.length > 0)
     const [played, real] = [paths.filter(isPlayed), paths.filter((path) => !isPlayed(path))]
-    assert.is(findings(shell, shell === 'sh' ? [...real, hostSide] : real), '')
+    assert.is(findings(shell, shell === 'sh' ? [...real, hostSide, upkeep] : real), '')
     if (played.length > 0) assert.is(findings(shell, played, ofSimulated), '')
   })
   test(`a script for ${shell} with a fault does not pass`, () => {
@@ -64,6 +67,7 @@ test('no script is overlooked: the host side, the simulated programs and .ci/run
     parts.filter((part) => placeOf(part) < 0).map(({ path }) => path),
     [],
   )
+  assert.is(upkeepParts.length, 2)
   assert.ok(paths.includes('.ci/run'))
   assert.ok(simulated.length > 0)
 })

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
-import script from '../../../scripts/lib/deployment/upkeep/upkeep.sh'
+import { upkeepScript } from '../../../scripts/lib/deployment/upkeep/upkeep-script.ts'
 import { memoryFolder } from '../../memory-folder.ts'
 import { missing } from '../../renderers/daemons/namespace.ts'
 
@@ -60,6 +60,6 @@ function aptHostIn(root: string) {
     },
     /** Calls upkeep.sh. */
     call: (...words: readonly string[]) =>
-      spawnSync('sh', ['-c', script.text, 'sh', ...words], { env, encoding: 'utf8' }),
+      spawnSync('sh', ['-c', upkeepScript, 'sh', ...words], { env, encoding: 'utf8' }),
   }
 }

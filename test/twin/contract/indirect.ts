@@ -75,7 +75,7 @@ export const indirect: Readonly<Record<string, Readonly<Record<string, Resolve>>
     'pct --restart': () => [['pct', 'migrate', '--restart']],
     'qm --online': () => [['qm', 'migrate', '--online', '--with-local-disks']],
   },
-  'upkeep/upkeep.sh': { 'proxmox-boot-tool': none },
+  'upkeep/kernel-trial-boot.sh': { 'proxmox-boot-tool': none },
   'haproxy/listening.ts': { pveproxy: none },
   'proxmox/health.py': { 'pvesh get *': none, 'pct move-volume': none, 'qm disk move': none },
 }

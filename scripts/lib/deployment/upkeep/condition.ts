@@ -7,7 +7,7 @@ import { describeSourceErrors } from '../packages/source-errors.ts'
 import type { Workplace } from '../run/lease/locked.ts'
 import { noteIn, type Note } from './note.ts'
 import { pendingIn, type Pending } from './pending.ts'
-import script from './upkeep.sh'
+import { upkeepScript } from './upkeep-script.ts'
 
 export interface Condition {
   /** Another one after each start. */
@@ -36,7 +36,7 @@ export interface Condition {
   readonly skewSeconds: number
 }
 
-const call = (...words: readonly string[]) => ['sh', '-c', script.text, 'sh', ...words]
+const call = (...words: readonly string[]) => ['sh', '-c', upkeepScript, 'sh', ...words]
 
 /** `retryKernel`: a kernel that did not boot counts as untried. */
 export async function conditionOf(
