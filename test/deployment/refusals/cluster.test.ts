@@ -100,7 +100,7 @@ function replacing(more: Script = {}) {
       ['text', '/etc/pve/corosync.conf', base64('node {\nname: n2\nring0_addr: 192.0.2.99\n}')],
     ],
     probe: probing({ exit: 255, stderr: 'No route to host' }),
-    'cluster-tell': [['told', '0']],
+    'cluster-tell': [['told', '0', '']],
     ...more,
   })
   const run = { owner: 'test', run: 'by hand', token: 'token', without: [], apply: true }
