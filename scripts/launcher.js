@@ -1,26 +1,39 @@
 #!/usr/bin/env node
-// Starts quorate. In a checkout a build that does not match the sources is never run; an installed package is built already.
+// Starts quorate. A checkout is rebuilt whenever its sources have changed; an installed package is already built.
 import { existsSync } from 'node:fs'
+import module from 'node:module'
+import { fileURLToPath } from 'node:url'
 
-const sources = new URL('./quorate.ts', import.meta.url)
-const packed = new URL('../dist/quorate.js', import.meta.url)
+const sourceEntry = new URL('./quorate.ts', import.meta.url)
+const publishedEntry = new URL('../dist/quorate.js', import.meta.url)
 
-/** The entry to run, built first where it has to be. */
-async function entry() {
-  if (!existsSync(sources)) {
-    if (existsSync(packed)) return packed.href
+/** Returns the URL of the module to run, after building it if necessary. */
+async function resolveEntry() {
+  if (!existsSync(sourceEntry)) {
+    if (existsSync(publishedEntry)) return publishedEntry.href
     throw new Error('it was not built: npm took it from git, and was told to run no scripts')
   }
   const { freshBuild } = await import('./build/build.js')
   return await freshBuild()
 }
 
+/**
+ * Enables the compile cache of Node.js 22.8 and later. Its default folder is in /tmp, where another user could plant code, so the cache is kept next to
+ * the build. If that folder is read-only, Node.js runs without a cache.
+ * @param {string} entry
+ */
+function enableCompileCache(entry) {
+  const { enableCompileCache: enable } = /** @type {{ enableCompileCache?: (folder: string) => unknown }} */ (module)
+  enable?.(fileURLToPath(new URL('./compile-cache', entry)))
+}
+
 try {
-  const { main, keepCompiled } = await import(await entry())
+  const entry = await resolveEntry()
+  enableCompileCache(entry)
+  const { main } = await import(entry)
   await main()
-  // All that was printed goes out first. To give the memory back in order would take longer than some commands do.
+  // Flush the output and exit at once, because an orderly shutdown takes longer than some commands do.
   for (const stream of [process.stdout, process.stderr]) await new Promise((done) => stream.write('', done))
-  if (process.exitCode === 0) keepCompiled?.()
   process.exit()
 } catch (error) {
   process.stderr.write(

@@ -1,14 +1,14 @@
-// npm runs this before it packs or publishes, and for `npm install git+…`, which packs what it has cloned.
+// npm runs this script before it packs or publishes, and for `npm install git+…`, which packs a clone.
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const top = dirname(dirname(fileURLToPath(import.meta.url)))
-const { INIT_CWD: calledIn, npm_command: command = '' } = process.env
+const root = dirname(dirname(fileURLToPath(import.meta.url)))
+const { INIT_CWD: startFolder, npm_command: command = '' } = process.env
 
-// `quorate init` packs an installed package, too, which is built already; older versions of npm run this then even with --ignore-scripts.
-const isBuilt = !existsSync(join(top, 'scripts/build/publish.js'))
-// After `npm ci` in a checkout, too, where the launcher builds what it needs, and the compiler may have been left out.
+// `quorate init` packs the installed package, which is already built. Older versions of npm then run this script even with --ignore-scripts.
+const isBuilt = !existsSync(join(root, 'scripts/build/publish.js'))
+// npm also runs it after `npm ci` in a checkout. The launcher builds on demand there, and the TypeScript compiler may not be installed.
 const isInstalling = ['ci', 'install', 'install-ci-test', 'install-test'].includes(command)
-const isCheckout = isInstalling && calledIn !== undefined && realpathSync(calledIn) === top
-if (!isBuilt && !isCheckout) await (await import('./build/publish.js')).publish(join(top, 'dist'))
+const isCheckout = isInstalling && startFolder !== undefined && realpathSync(startFolder) === root
+if (!isBuilt && !isCheckout) await (await import('./build/publish.js')).writePackageDist(join(root, 'dist'))

@@ -1,37 +1,38 @@
-// node scripts/build/package-file.js FOLDER: writes quorate there as `npm pack` would, packed once for the same sources. Beside others that do the same.
+// node scripts/build/package-file.js FOLDER: writes the package's tarball there, as `npm pack` would. The tarball is cached with the build, and
+// concurrent runs are safe.
 import { execFileSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { freshBuild } from './build.js'
-import { publish } from './publish.js'
+import { writePackageDist } from './publish.js'
 
-const top = join(dirname(fileURLToPath(import.meta.url)), '../..')
+const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
 const [, , target = '.'] = process.argv
-const { files, name, version } = JSON.parse(readFileSync(join(top, 'package.json'), 'utf8'))
+const { files, name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const file = `${name}-${version}.tgz`
-const kept = join(dirname(fileURLToPath(await freshBuild())), file)
+const cachedTarball = join(dirname(fileURLToPath(await freshBuild())), file)
 
-if (!existsSync(kept)) {
-  const half = join(top, 'dist', `.half-${randomUUID()}`)
+if (!existsSync(cachedTarball)) {
+  const tempFolder = join(root, 'dist', `.tmp-${randomUUID()}`)
   try {
-    mkdirSync(join(half, 'dist'), { recursive: true })
-    // Of a folder named with a pattern npm takes what the pattern says.
-    const others = files
+    mkdirSync(join(tempFolder, 'dist'), { recursive: true })
+    // For a pattern such as docs/*.md the whole folder is copied, and npm applies the pattern.
+    const sourcePaths = files
       .filter((/** @type {string} */ path) => !path.startsWith('dist/'))
       .map((/** @type {string} */ path) => path.replace(/\/\*.*$/, ''))
-    for (const path of ['package.json', 'LICENSE', 'README.md', ...others]) {
-      cpSync(join(top, path), join(half, path), { recursive: true })
+    for (const path of ['package.json', 'LICENSE', 'README.md', ...sourcePaths]) {
+      cpSync(join(root, path), join(tempFolder, path), { recursive: true })
     }
-    await publish(join(half, 'dist'))
+    await writePackageDist(join(tempFolder, 'dist'))
     execFileSync('npm', ['pack', '--ignore-scripts', '--loglevel=error'], {
-      cwd: half,
+      cwd: tempFolder,
       stdio: ['ignore', 'ignore', 'inherit'],
     })
-    renameSync(join(half, file), kept)
+    renameSync(join(tempFolder, file), cachedTarball)
   } finally {
-    rmSync(half, { recursive: true, force: true })
+    rmSync(tempFolder, { recursive: true, force: true })
   }
 }
-copyFileSync(kept, join(target, file))
+copyFileSync(cachedTarball, join(target, file))

@@ -1,30 +1,30 @@
-// What makes a package of a checkout.
+// Builds the contents of dist/ for the published package.
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { publishedBuild } from './build.js'
+import { writePublishedBuild } from './build.js'
 
-const top = join(dirname(fileURLToPath(import.meta.url)), '../..')
+const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
 
-const registry = `import type { Renderer } from './renderer.ts'
+const registryDeclaration = `import type { Renderer } from './renderer.ts'
 export declare const renderers: readonly Renderer[]
 `
 
 /**
- * Fills dist/ as an installed package needs it: built, and with types.
+ * Writes the build and its type declarations.
  * @param {string} dist
  */
-export async function publish(dist) {
-  await publishedBuild(dist)
+export async function writePackageDist(dist) {
+  await writePublishedBuild(dist)
   const types = join(dist, 'types')
-  const compiler = join(top, 'node_modules/typescript/bin/tsc')
+  const compiler = join(root, 'node_modules/typescript/bin/tsc')
   execFileSync(process.execPath, [compiler, '--project', 'tsconfig.types.json', '--outDir', types], {
-    cwd: top,
+    cwd: root,
     stdio: ['ignore', 'inherit', 'inherit'],
   })
-  // The compiler leaves out what is a declaration already: how TypeScript sees a template.
-  copyFileSync(join(top, 'renderers/text-files.d.ts'), join(types, 'text-files.d.ts'))
-  // That of the registry would bring the types of every service's own files.
-  writeFileSync(join(types, 'index.d.ts'), registry)
+  // tsc does not copy declaration files. This one gives imported templates their type.
+  copyFileSync(join(root, 'renderers/text-files.d.ts'), join(types, 'text-files.d.ts'))
+  // Generating the registry's declaration would pull in the types of every service.
+  writeFileSync(join(types, 'index.d.ts'), registryDeclaration)
 }

@@ -1,25 +1,21 @@
-/**
- * Writes anew what follows from the base kinds and the services: lab.schema.json, docs/services.md and the types of what services hold; for maintainers
- * (npm run schema).
- */
+/** npm run schema: generates lab.schema.json, docs/services.md and each service's schema.ts from the JSON schemas. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { format, resolveConfig } from 'prettier'
 import { renderers } from '../../renderers/index.ts'
 import { explanations } from '../lib/definition/schema/explanation.ts'
 import { schemaModule } from '../lib/definition/schema/schema-type.ts'
-import { assembleSchema } from '../lib/definition/schema/schema.ts'
 import { referenceMarkdown } from '../lib/review/markdown/reference-markdown.ts'
 import { packageRoot } from '../lib/roots.ts'
+import { builtInSchema } from './built-in-schema.ts'
 
-const schema = assembleSchema(renderers)
-await write('lab.schema.json', JSON.stringify(schema, null, 2))
-writeFileSync(join(packageRoot, 'docs/services.md'), referenceMarkdown(explanations(schema)))
-for (const { service, schema: own } of renderers) {
-  await write(`renderers/${service}/schema.ts`, schemaModule(service, own))
+await writeFormatted('lab.schema.json', JSON.stringify(builtInSchema, null, 2))
+writeFileSync(join(packageRoot, 'docs/services.md'), referenceMarkdown(explanations(builtInSchema)))
+for (const { service, schema } of renderers) {
+  await writeFormatted(`renderers/${service}/schema.ts`, schemaModule(service, schema))
 }
 
-async function write(path: string, text: string): Promise<void> {
+async function writeFormatted(path: string, text: string): Promise<void> {
   const file = join(packageRoot, path)
   writeFileSync(file, await format(text, { ...(await resolveConfig(file)), filepath: file }))
 }

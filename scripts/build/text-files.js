@@ -1,19 +1,19 @@
-// Templates, scripts for hosts and the site's frame are modules: `export default { name, text }`.
+// Lets TypeScript import templates, host scripts and the site's HTML as modules: `export default { name, text }`.
 import { readFileSync } from 'node:fs'
 import { relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const top = fileURLToPath(new URL('../..', import.meta.url))
+const root = fileURLToPath(new URL('../..', import.meta.url))
 
-/** They are a third of the host script. @param {string} text */
+/** Removes comment lines, which make up a third of the host script. @param {string} text */
 export const withoutComments = (text) => text.replaceAll(/^[ \t]*#(?!!).*\n/gm, '')
 
 /** @param {string} path */
 export function textFile(path) {
-  const name = relative(top, path).split(sep).join('/')
-  const whole = readFileSync(path, 'utf8')
-  // What is only sent to a shell needs no comments. What renderers put on a host is for people, too.
-  return { name, text: /^scripts\/.*\.sh$/.test(name) ? withoutComments(whole) : whole }
+  const name = relative(root, path).split(sep).join('/')
+  const source = readFileSync(path, 'utf8')
+  // Scripts that renderers install on a host keep their comments, because people read them there.
+  return { name, text: /^scripts\/.*\.sh$/.test(name) ? withoutComments(source) : source }
 }
 
 /** @type {import('esbuild').Plugin} */

@@ -1,15 +1,5 @@
 import { execFile } from 'node:child_process'
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
@@ -31,23 +21,14 @@ const sources: Readonly<Record<string, string>> = {
   'renderers/motd/golden/motd': 'golden\n',
 }
 
-/** What builds, and what it compiles templates with. */
-const real = [
-  'scripts/launcher.js',
-  'scripts/build/build.js',
-  'scripts/build/load.js',
-  'scripts/build/text-files.js',
-  'renderers/shared/templates/hole.ts',
-  'renderers/shared/templates/template-guard.ts',
-  'renderers/shared/templates/template-inspection.ts',
-  'renderers/shared/templates/template.ts',
-]
+/** The launcher, the build and its template compiler. */
+const real = ['scripts/launcher.js', 'scripts/build', 'renderers/shared/templates']
 
 /** A checkout of its own with the real launcher and build over a toy. */
 function checkout(): string {
   const folder = mkdtempSync(join(root, 'checkout-'))
   for (const [path, text] of Object.entries(sources)) write(folder, path, text)
-  for (const path of real) cpSync(join(top, path), join(folder, path))
+  for (const path of real) cpSync(join(top, path), join(folder, path), { recursive: true })
   symlinkSync(join(top, 'node_modules'), join(folder, 'node_modules'))
   return folder
 }
@@ -60,10 +41,14 @@ function write(folder: string, path: string, text: string): void {
 /** Launches in another folder than the checkout, as a user may. */
 async function launched(
   folder: string,
+  nodeOptions: readonly string[] = [],
 ): Promise<{ readonly exit: number; readonly out: string; readonly err: string }> {
   return await new Promise((resolve) => {
-    const child = execFile(process.execPath, [join(folder, 'scripts/launcher.js')], { cwd: root }, (_, out, err) =>
-      resolve({ exit: child.exitCode ?? -1, out, err }),
+    const child = execFile(
+      process.execPath,
+      [...nodeOptions, join(folder, 'scripts/launcher.js')],
+      { cwd: root },
+      (_, out, err) => resolve({ exit: child.exitCode ?? -1, out, err }),
     )
   })
 }
@@ -134,64 +119,23 @@ test('builds of older sources are cleared away, a few are kept for those who sti
   assert.is(readdirSync(join(folder, 'dist')).length, 5)
 })
 
-/** A checkout that has run once: its program, and the code that was compiled of it. */
-async function compiledOnce() {
+const buildIn = (folder: string) => join(folder, 'dist', readdirSync(join(folder, 'dist'))[0] ?? '')
+
+test('the compile cache is enabled next to the build, not in the shared temporary folder', async () => {
+  const folder = checkout()
+  // Node.js 20 has no such function.
+  write(folder, 'fake.cjs', `require('node:module').enableCompileCache = (path) => console.log(path)`)
+  const { out } = await launched(folder, ['--require', join(folder, 'fake.cjs')])
+  assert.is(out, `${join(realpathSync(buildIn(folder)), 'compile-cache')}\nrenderers/motd.njk: one\n`)
+})
+
+test('a command runs even if the compile cache cannot be written', async () => {
   const folder = checkout()
   await launched(folder)
-  const build = join(folder, 'dist', readdirSync(join(folder, 'dist'))[0] ?? '')
-  return { folder, program: join(build, 'program.js'), compiled: join(build, 'help.compiled') }
-}
-
-test('compiled code is kept once, and anew where it is damaged', async () => {
-  const { folder, compiled } = await compiledOnce()
-  const { ino, size } = statSync(compiled)
-  await launched(folder)
-  assert.is(statSync(compiled).ino, ino)
-  writeFileSync(compiled, readFileSync(compiled).fill(0xff, Math.floor(size / 2)))
-  assert.is(await said(folder), 'renderers/motd.njk: one\n')
-  assert.is.not(statSync(compiled).ino, ino)
-})
-
-test('a program that was patched does not run the code of before, though it is as long', async () => {
-  const { folder, program } = await compiledOnce()
-  writeFileSync(program, readFileSync(program, 'utf8').replace('": "', '"= "'))
-  assert.is(await said(folder), 'renderers/motd.njk= one\n')
-})
-
-test('the code of a library is kept from the first run that loads it, and is not run once the library was patched', async () => {
-  const folder = checkout()
-  const verb = `import { existsSync } from 'node:fs'
-    const library = () => createRequire(import.meta.url)(['..', '..', 'library/index.js'].join('/'))
-    export const verb = () => process.stdout.write(existsSync('${folder}/library') ? library().word() : 'none')`
-  write(folder, 'scripts/verb.ts', verb)
-  assert.is(await said(folder), 'none')
-  const compiled = join(folder, 'dist', readdirSync(join(folder, 'dist'))[0] ?? '', 'help.compiled')
-  // Each of the two needs the other, and one that is missing is an error that can be caught.
-  write(
-    folder,
-    'library/index.js',
-    `exports.end = '!'; try { require('./native.node') } catch { exports.word = require('./word') }`,
-  )
-  write(folder, 'library/word.js', `const { end } = require('./index.js'); module.exports = () => 'früher' + end`)
-  const before = statSync(compiled).ino
-  assert.is(await said(folder), 'früher!')
-  const { ino } = statSync(compiled)
-  assert.is.not(ino, before)
-  assert.is(await said(folder), 'früher!')
-  assert.is(statSync(compiled).ino, ino)
-  write(folder, 'library/word.js', `const { end } = require('./index.js'); module.exports = () => 'später' + end`)
-  assert.is(await said(folder), 'später!')
-  write(folder, 'library/index.js', `export const word = () => 'a module'`)
-  assert.is(await said(folder), 'a module')
-})
-
-test('where compiled code cannot be kept it runs all the same, and leaves nothing', async () => {
-  const { folder, compiled } = await compiledOnce()
-  rmSync(compiled)
-  mkdirSync(compiled)
-  const before = readdirSync(dirname(compiled))
+  const cache = join(buildIn(folder), 'compile-cache')
+  rmSync(cache, { recursive: true, force: true })
+  writeFileSync(cache, '')
   assert.equal(await launched(folder), { exit: 0, out: 'renderers/motd.njk: one\n', err: '' })
-  assert.equal(readdirSync(dirname(compiled)), before)
 })
 
 test('an installed package runs what it was published with and builds nothing', async () => {

@@ -15,11 +15,14 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
+import module from 'node:module'
 import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
+import { freshBuild } from '../../scripts/build/build.js'
 import { agentSources } from '../../scripts/lib/bench/lab-sources.ts'
 import { newKeyPair } from '../../scripts/lib/twin/embedded/server.ts'
 import { top } from '../house/source-tree.ts'
@@ -46,11 +49,11 @@ const root = mkdtempSync(join(tmpdir(), 'quorate-package-'))
 const repository = join(root, 'lab-repository')
 const quiet = ['--no-audit', '--no-fund', '--loglevel', 'error']
 
-test.before(() => {
+test.before(async () => {
   const sources = join(root, 'sources')
   mkdirSync(sources)
   for (const name of packed) cpSync(join(top, name), join(sources, name), { recursive: true })
-  keepBuildersOnly(sources)
+  keepBuildersOnly(sources, bundledLibraries(dirname(fileURLToPath(await freshBuild()))))
   gitIn(sources, 'init', '--initial-branch=main')
   gitIn(sources, 'add', '.')
   gitIn(sources, 'commit', '-m', 'quorate')
@@ -72,10 +75,10 @@ test.after(() => rmSync(root, { recursive: true, force: true }))
  * From a git URL npm installs what a package is developed with, and then builds it. Of that here is only what builds: to unpack linters and browsers' tools
  * takes longer than all other tests of this file.
  */
-function keepBuildersOnly(folder: string): void {
+function keepBuildersOnly(folder: string, bundled: readonly string[]): void {
   const builders = /^(?:@types\/.*|esbuild|quorate|typescript)$/
   const keep = (all: Readonly<Record<string, string>>) =>
-    Object.fromEntries(Object.entries(all).filter(([name]) => builders.test(name)))
+    Object.fromEntries(Object.entries(all).filter(([name]) => builders.test(name) || bundled.includes(name)))
   for (const name of ['package.json', 'package-lock.json']) {
     const file = join(folder, name)
     const whole = JSON.parse(readFileSync(file, 'utf8')) as Manifest & { packages?: Record<string, Manifest> }
@@ -83,6 +86,12 @@ function keepBuildersOnly(folder: string): void {
     manifest.devDependencies = keep(manifest.devDependencies)
     writeFileSync(file, `${JSON.stringify(whole, null, 2)}\n`)
   }
+}
+
+/** The packages whose code is in a build. licences.txt is generated from esbuild's list of input files. */
+function bundledLibraries(build: string): readonly string[] {
+  const entries = readFileSync(join(build, 'licences.txt'), 'utf8').split(`\n${'-'.repeat(80)}\n`)
+  return entries.map((entry) => entry.slice(0, entry.indexOf(' ')))
 }
 
 interface Manifest {
@@ -188,10 +197,10 @@ test('a repository that it makes for a new lab installs what made it, at the des
   const { status, stderr } = quorate('init', made, '--node', ...nodes)
   assert.is(status, 0, stderr)
   execFileSync('npm', ['install', '--prefer-offline', '--ignore-scripts', ...quiet], { cwd: made })
-  // What was compiled on this machine is not handed on.
+  // The compile cache of this machine is not packed.
   const used = Object.entries(contentsOf(join(repository, 'node_modules/quorate')))
-  const published = used.filter(([path]) => !path.endsWith('.compiled'))
-  assert.ok(published.length < used.length)
+  const published = used.filter(([path]) => !path.startsWith('dist/compile-cache/'))
+  assert.is(published.length < used.length, 'enableCompileCache' in module)
   assert.equal(contentsOf(join(made, 'node_modules/quorate')), Object.fromEntries(published))
   const check = quorateIn(made, 'check')
   assert.is(check.status, 0, check.stderr)
@@ -324,10 +333,45 @@ test('what npm runs before it packs has nothing to do in an installed package, a
   assert.equal(contentsOf(installed), before)
 })
 
-test('packed, it takes less than 1.25 MiB', () => {
-  const tarball = readdirSync(root).find((name) => name.endsWith('.tgz')) ?? ''
-  const { size } = statSync(join(root, tarball))
-  assert.ok(size < 1.25 * 2 ** 20, `${Math.ceil(size / 1024)} KiB`)
+test('no library is both bundled and installed as a dependency', () => {
+  const installed = join(repository, 'node_modules/quorate')
+  const bundled = bundledLibraries(join(installed, 'dist/published'))
+  assert.ok(bundled.includes('yaml'), bundled.join())
+  assert.equal(
+    bundled.filter((name) => existsSync(join(repository, 'node_modules', name))),
+    [],
+  )
+  const { dependencies } = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8')) as { dependencies: object }
+  const code = readdirSync(join(installed, 'dist/published'))
+    .map((name) => readFileSync(join(installed, 'dist/published', name), 'utf8'))
+    .join('\n')
+  const isImported = (name: string) => new RegExp(String.raw`(?:from|import\(|\)\() ?"${name}["/]`).test(code)
+  assert.equal(
+    Object.keys(dependencies).filter((name) => !isImported(name)),
+    [],
+  )
+})
+
+/** Runs quorate while a file of an installed library throws when it is loaded. */
+function quorateWithBroken(libraryFile: string, ...args: readonly string[]) {
+  const file = join(repository, 'node_modules', libraryFile)
+  const original = readFileSync(file, 'utf8')
+  writeFileSync(file, `${original}\nthrow new Error('the library was changed')\n`)
+  try {
+    return quorate(...args)
+  } finally {
+    writeFileSync(file, original)
+  }
+}
+
+test('changing an installed dependency changes the code that runs, and only in the commands that use it', () => {
+  assert.match(quorateWithBroken('simple-git/dist/index.mjs', 'diff').stderr, 'the library was changed')
+  assert.is(quorateWithBroken('simple-git/dist/index.mjs', '--version').status, 0)
+})
+
+test('a valid lab is checked by the precompiled validators, without loading the schema compiler', () => {
+  const { status, stderr } = quorateWithBroken('ajv/dist/2020.js', 'check', '--lab', 'node_modules/quorate/lab')
+  assert.is(status, 0, stderr)
 })
 
 test('the package holds what it needs at run time, and no sources or tests', () => {

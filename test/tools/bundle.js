@@ -1,4 +1,4 @@
-// Runs TypeScript of this repository as a build does: joined into one file. To load its hundreds of modules one by one takes longer than most tests.
+// Runs this repository's TypeScript as one bundle, because loading hundreds of modules separately takes longer than most tests.
 import { randomUUID } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { SourceMap } from 'node:module'
@@ -9,8 +9,8 @@ import { build, stop, transform } from 'esbuild'
 import { textFiles } from '../../scripts/build/text-files.js'
 
 /**
- * What a module with this text exports. Its imports are looked for from the working directory.
- * @param {string} contents @param {readonly import('esbuild').Plugin[]} plugins take precedence over the usual ones
+ * Bundles and imports a module with this source. Its imports are resolved from the working directory.
+ * @param {string} contents @param {readonly import('esbuild').Plugin[]} plugins take precedence over the default plugins
  */
 export async function importBundled(contents, plugins = []) {
   const outfile = join(tmpdir(), `quorate-${randomUUID()}.mjs`)
@@ -24,22 +24,22 @@ export async function importBundled(contents, plugins = []) {
     target: 'node20',
     sourcemap: 'external',
     sourcesContent: false,
-    // Once it is read, nothing is left of it, however this process ends.
+    // The bundle deletes itself when it is loaded, so it is not left behind if the process is killed.
     banner: { js: 'process.getBuiltinModule("fs").rmSync(new URL(import.meta.url));' },
     logLevel: 'silent',
-    plugins: [...plugins, textFiles, ownPlaces, notBundled],
+    plugins: [...plugins, textFiles, preserveImportMeta, keepExternal],
   })
   await stop()
   for (const { path, contents: bytes } of outputFiles) {
     if (path === outfile) writeFileSync(outfile, bytes, { flag: 'wx' })
-    else traceToSources(pathToFileURL(outfile).href, bytes)
+    else mapStackTraces(pathToFileURL(outfile).href, bytes)
   }
   return await import(pathToFileURL(outfile).href)
 }
 
-/** Every module knows where its source is. @type {import('esbuild').Plugin} */
-const ownPlaces = {
-  name: 'own-places',
+/** Makes import.meta refer to each module's source file instead of the bundle. @type {import('esbuild').Plugin} */
+const preserveImportMeta = {
+  name: 'preserve-import-meta',
   setup({ onLoad }) {
     onLoad({ filter: /\.ts$/ }, async ({ path }) => {
       const source = readFileSync(path, 'utf8')
@@ -53,9 +53,9 @@ const ownPlaces = {
   },
 }
 
-/** Packages and JavaScript run as they are. @type {import('esbuild').Plugin} */
-const notBundled = {
-  name: 'not-bundled',
+/** Leaves packages and JavaScript files out of the bundle. @type {import('esbuild').Plugin} */
+const keepExternal = {
+  name: 'keep-external',
   setup({ onResolve }) {
     onResolve({ filter: /^[^./]|\.js$/ }, ({ path, resolveDir }) => ({
       path: path.startsWith('.') ? pathToFileURL(join(resolveDir, path)).href : import.meta.resolve(path),
@@ -64,20 +64,20 @@ const notBundled = {
   },
 }
 
-/** Has the stacks of errors name lines of the sources. The map is read when the first one does. @param {string} url @param {Uint8Array} bytes */
-function traceToSources(url, bytes) {
-  const before = Error.prepareStackTrace
+/** Makes stack traces point to the source files. The source map is parsed on first use. @param {string} url @param {Uint8Array} bytes */
+function mapStackTraces(url, bytes) {
+  const previous = Error.prepareStackTrace
   /** @type {SourceMap | undefined} */
   let map
   Error.prepareStackTrace = (error, frames) =>
-    String(before?.(error, frames) ?? [error, ...frames].map(String).join('\n    at ')).replaceAll(
+    String(previous?.(error, frames) ?? [error, ...frames].map(String).join('\n    at ')).replaceAll(
       /(file:\S+):(\d+):(\d+)/g,
-      (place, file, line, column) => {
-        if (file !== url) return place
+      (location, file, line, column) => {
+        if (file !== url) return location
         map ??= new SourceMap(JSON.parse(Buffer.from(bytes).toString()))
-        const found = map.findOrigin(Number(line), Number(column))
-        if (!('fileName' in found)) return place
-        return `${fileURLToPath(new URL(found.fileName, url))}:${found.lineNumber}:${found.columnNumber}`
+        const origin = map.findOrigin(Number(line), Number(column))
+        if (!('fileName' in origin)) return location
+        return `${fileURLToPath(new URL(origin.fileName, url))}:${origin.lineNumber}:${origin.columnNumber}`
       },
     )
 }

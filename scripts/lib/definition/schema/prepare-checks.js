@@ -12,7 +12,14 @@ const annotations = ['defaultSnippets', 'enumDescriptions', 'markdownDescription
 export function preparedChecksCode(schema) {
   const names = Object.keys(schema.$defs).filter((name) => !name.startsWith('base.'))
   const code = { source: true, esm: true, lines: true }
-  const ajv = new Ajv2020({ allowUnionTypes: true, messages: false, validateSchema: false, meta: false, code })
+  const ajv = new Ajv2020({
+    allowUnionTypes: true,
+    messages: false,
+    validateSchema: false,
+    meta: false,
+    inlineRefs: false,
+    code,
+  })
   ajv.addVocabulary(annotations)
   ajv.addSchema(schema, 'lab')
   const checks = standalone.default(
