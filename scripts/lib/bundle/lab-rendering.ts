@@ -40,24 +40,11 @@ export async function renderFolder(
   before?: RenderedLab,
 ): Promise<LabRendering> {
   const sources = readSources(labFolder)
-  if (sources.length > manyFiles) await tuneForLarge()
   const defined = define(sources, relative(repoRoot, labFolder).split(sep).join('/'), renderers)
   if (defined.lab === null) return { sources, definition: defined, rendering: null }
   const { rendering, findings } = renderLab(defined.lab, renderers, defined.secrets.fingerprints, before)
   const definition = defined.withFindings([...findings, ...longPasswords(defined.secrets.sizes, rendering.secrets)])
   return { sources, definition, rendering: definition.lab === null ? null : rendering }
-}
-
-const manyFiles = 2000
-
-/**
- * V8 lets garbage grow to three times what is in use, and its inlining costs a fifth of the processor time and saves none. With a small lab both are little,
- * and the settings would slow the loading of modules down.
- */
-async function tuneForLarge(): Promise<void> {
-  const { setFlagsFromString } = await import('node:v8')
-  setFlagsFromString('--heap-growing-percent=50')
-  setFlagsFromString('--no-turbo-inlining')
 }
 
 /** As `requireLab`, where the rendering is enough. */
