@@ -19,6 +19,9 @@ for (const name of names) {
     const folder = join(top, renderer.service, 'golden', name)
     const files = rendered(renderer, lab)
     if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') await update(folder, files)
+    const hasFiles = Object.keys(files).length > 0
+    // Goldens of a service that no longer renders anything in this lab still have to fail.
+    if (!hasFiles && !existsSync(folder)) continue
     test(`${renderer.service} renders the lab "${name}" as its goldens show`, async () => {
       const golden = await readTree(folder)
       const paths = [...new Set([...Object.keys(golden), ...Object.keys(files)])].toSorted()
@@ -26,6 +29,7 @@ for (const name of names) {
       const diffs = different.map((path) => createTwoFilesPatch(path, path, golden[path] ?? '', files[path] ?? ''))
       assert.is(diffs.join('\n'), '', `the goldens below ${folder} differ:\n${diffs.join('\n')}`)
     })
+    if (!hasFiles) continue
     test(`every file of ${renderer.service} in the lab "${name}" ends with a newline and has a path and mode that a host accepts`, () => {
       for (const file of filesOf(renderer, lab)) {
         const at = `${file.host}:${file.path}`
@@ -69,7 +73,6 @@ async function update(folder: string, files: Readonly<Record<string, string>>): 
 }
 
 async function readTree(folder: string): Promise<Record<string, string>> {
-  // A service that a lab does not run has no goldens there.
   if (!existsSync(folder)) return {}
   const entries = await readdir(folder, { recursive: true, withFileTypes: true })
   const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name))
