@@ -25,6 +25,17 @@ test('each renderer reads what its schema lets through (npm run schema)', async 
   }
 })
 
+for (const [service, type] of [
+  ['unattended-upgrades', 'UnattendedUpgradesService'],
+  ['fail2ban', 'Fail2banService'],
+  ['389-ds', 'Service389Ds'],
+] as const) {
+  test(`the type of the service ${service} is ${type}, and its keys may contain hyphens`, async () => {
+    const text = schemaModule(service, { type: 'object', properties: { 'max-age': { type: 'integer' } } })
+    assert.match(await format(text, { parser: 'typescript' }), `export type ${type} = { readonly "max-age"?: number }`)
+  })
+}
+
 test('it is a valid schema, and every part of it can be compiled strictly', () => {
   const ajv = new Ajv2020({ strict: true, allowUnionTypes: true })
   assert.ok(ajv.validateSchema(assembleSchema(renderers)), ajv.errorsText())

@@ -19,7 +19,7 @@ interface Named {
 
 const inCommits: readonly Named[] = [
   {
-    words: /[Rr]emove services\/([a-z0-9]+)\.yaml from the lab, and run quorate deploy/,
+    words: /[Rr]emove services\/([a-z0-9-]+)\.yaml from the lab, and run quorate deploy/,
     commits: (_from, to, service) => [merged(to, { [`services/${service}.yaml`]: null }), to],
   },
   {

@@ -14,8 +14,14 @@ export interface Shape {
 
 /** The text of `renderers/<service>/schema.ts`, not yet formatted. Throws where a schema says something that has no type here. */
 export function schemaModule(service: string, schema: Shape): string {
-  const name = `${service.charAt(0).toUpperCase()}${service.slice(1)}Service`
+  const name = serviceTypeName(service)
   return `/** What lab/services/${service}.yaml holds, by schema.json beside this file; written by npm run schema. */\nexport type ${name} = ${typeOf(schema)}\n`
+}
+
+/** "node-exporter" becomes NodeExporterService. An identifier cannot start with a digit, so "389-ds" becomes Service389Ds. */
+function serviceTypeName(service: string): string {
+  const words = service.split(/[^A-Za-z0-9]+/).map((word) => word.charAt(0).toUpperCase() + word.slice(1))
+  return /^\d/.test(service) ? `Service${words.join('')}` : `${words.join('')}Service`
 }
 
 function typeOf(shape: Shape): string {
@@ -44,7 +50,7 @@ function objectType({ properties, required = [], additionalProperties }: Shape):
     return `{ readonly [name: string]: ${typeOf(additionalProperties)} }`
   }
   const keys = Object.entries(properties ?? {}).map(
-    ([key, shape]) => `readonly ${key}${required.includes(key) ? '' : '?'}: ${typeOf(shape)}`,
+    ([key, shape]) => `readonly ${JSON.stringify(key)}${required.includes(key) ? '' : '?'}: ${typeOf(shape)}`,
   )
   return `{ ${keys.join('; ')} }`
 }
