@@ -1,49 +1,141 @@
-/** The service of docs/add-a-service.md, added to a copy of this repository as the page says. */
-import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+/** Follows docs/add-a-service.md in a copy of this repository. */
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { top } from '../house/source-tree.ts'
+import type { Renderer } from '../../renderers/renderer.ts'
+import { filesBelow, top } from '../house/source-tree.ts'
+import { isEveryCase } from '../tools/cases.ts'
 
 const page = readFileSync(join(top, 'docs/add-a-service.md'), 'utf8')
 const copy = mkdtempSync(join(tmpdir(), 'quorate-service-'))
 test.after(() => rmSync(copy, { recursive: true, force: true }))
 
-/** The first block of code behind these words. */
+/** The page's service, and the same under a name that is not a valid identifier. */
+const services = [
+  { name: 'motd', variable: 'motd', type: 'MotdService' },
+  { name: '389-motd', variable: 'motd389', type: 'Service389Motd' },
+] as const
+
+/** The first code block after these words. */
 function blockAfter(words: string): string {
-  const [, block] = /```\w+\n([\s\S]*?)^```$/m.exec(page.slice(page.lastIndexOf(words))) ?? []
-  if (!page.includes(words) || block === undefined) throw new Error(`the page has nothing after "${words}"`)
+  const [, block] = /```\w+\n([\s\S]*?)^```$/m.exec(page.slice(page.indexOf(words))) ?? []
+  if (!page.includes(words) || block === undefined) throw new Error(`the page has no code block after "${words}"`)
   return block
 }
 
-test('the service that the page shows writes its file on every host', () => {
-  for (const name of [
-    'docs',
-    'lab',
-    'renderers',
-    'scripts',
-    'test',
-    'package.json',
-    'tsconfig.json',
-    'lab.schema.json',
-  ])
+const read = (path: string) => readFileSync(join(copy, path), 'utf8')
+
+function write(path: string, text: string): void {
+  mkdirSync(dirname(join(copy, path)), { recursive: true })
+  writeFileSync(join(copy, path), text)
+}
+
+/** Runs a shell command in the copy, and returns its output. */
+function run(command: string): string {
+  const { QUORATE_EVERY_CASE: _everyCase, QUORATE_UPDATE_GOLDENS: _update, ...env } = process.env
+  const { status, stdout, stderr } = spawnSync('/bin/sh', ['-ec', command], { cwd: copy, encoding: 'utf8', env })
+  assert.is(status, 0, `${command}\n${stdout}${stderr}`)
+  return stdout
+}
+
+function addService({ name, variable, type }: (typeof services)[number]): void {
+  const rename = (text: string) =>
+    text
+      .replaceAll('motd', name)
+      .replaceAll('MotdService', type)
+      .replace(`const ${name}:`, `const ${variable}:`)
+      .replace(/^ {2}(\d[\w-]*):/, "  '$1':")
+  const blockFor = (path: string) => rename(blockAfter(`\`${path}\``))
+
+  const files = ['schema.json', 'motd.njk', 'index.ts'].map((file) => `renderers/motd/${file}`)
+  for (const path of [...files, 'test/labs/basics/services/motd.yaml']) write(rename(path), blockFor(path))
+  for (const path of ['test/keys/servers.yaml', 'test/keys/servers-changed.yaml'])
+    write(path, read(path) + blockFor(path))
+  const cases = 'test/twin/machines/rollback-cases.ts'
+  write(
+    cases,
+    read(cases).replace(/^export const rollbackCases.*\n/m, (line) => line + blockFor(cases)),
+  )
+
+  const registry = read('renderers/index.ts')
+  const next = [...registry.matchAll(/^ {2}(\w+),$/gm)].find(([, other = '']) => other > name)?.[0] ?? ''
+  const listed = registry.replace(`${next}\n`, `  ${variable},\n${next}\n`)
+  write('renderers/index.ts', `import { ${variable} } from './${name}/index.ts'\n${listed}`)
+}
+
+test("the page's commands generate the service's type and goldens, and render its file", () => {
+  for (const name of new Set(filesBelow('.').map(({ path }) => path.split('/')[0] ?? '')))
     cpSync(join(top, name), join(copy, name), { recursive: true })
   symlinkSync(join(top, 'node_modules'), join(copy, 'node_modules'))
-  const files = ['schema.json', 'motd.njk', 'index.ts'].map((name) => `renderers/motd/${name}`)
-  for (const path of [...files, 'lab/services/motd.yaml']) {
-    mkdirSync(dirname(join(copy, path)), { recursive: true })
-    writeFileSync(join(copy, path), blockAfter(`\`${path}\``))
+  for (const service of services) addService(service)
+  run(blockAfter('Generate the derived files'))
+  for (const { name, type } of services) {
+    assert.match(read(`renderers/${name}/schema.ts`), `export type ${type} =`)
+    for (const folder of ['out', `renderers/${name}/golden/basics`])
+      assert.is(read(`${folder}/host1/etc/${name}`), 'host1: be careful, this is a quorum\n')
   }
-  const registry = join(copy, 'renderers/index.ts')
-  const listed = readFileSync(registry, 'utf8').replace(/^ {2}prometheus,$/m, '  motd,\n  prometheus,')
-  writeFileSync(registry, `import { motd } from './motd/index.ts'\n${listed}`)
-  const commands = blockAfter('Then:')
-  // The goldens have a test of their own.
-  const steps = commands.split('\n').filter((line) => line !== '' && !line.includes('GOLDENS'))
-  for (const line of steps) execFileSync('/bin/sh', ['-ec', line], { cwd: copy, stdio: 'pipe' })
-  assert.is(readFileSync(join(copy, 'out/pve1/etc/motd'), 'utf8'), 'pve1: be careful, this is a quorum\n')
+})
+
+test('explain, plan and site accept a service name with a hyphen and a leading digit', () => {
+  const quorate = (words: string) => run(`node scripts/launcher.js ${words}`)
+  assert.match(quorate('explain 389-motd'), 'services/389-motd.yaml')
+  assert.match(quorate('plan --lab test/labs/basics --json'), '/etc/389-motd')
+  quorate('site --lab test/labs/basics --out quorate-site')
+  assert.ok(existsSync(join(copy, 'quorate-site/service-389-motd.html')))
+})
+
+test('the tests that every service has to satisfy pass afterwards', () => {
+  run(
+    'npm run test:unit -- house/house definition/errors definition/schema definition/explanation rollout/rollback.test',
+  )
+  if (!isEveryCase) return
+  run('npm run test:types && npm run test:lint')
+  run('npm run test:unit -- keys/planned renderers/registry renderers/groups services/basics services/rollback-state')
+})
+
+/** The type checker fails if this differs from the interface, which includes SpecialServices. */
+const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer[Name] ? 'no' : 'yes' } = {
+  service: 'yes',
+  version: 'yes',
+  schema: 'yes',
+  problems: 'yes',
+  settings: 'yes',
+  parts: 'yes',
+  groups: 'yes',
+  transition: 'yes',
+  advice: 'no',
+  flows: 'no',
+  rollback: 'no',
+  effects: 'no',
+  secretProblems: 'no',
+  hasNamedMembers: 'no',
+  reader: 'no',
+  pools: 'no',
+  carrying: 'no',
+  routing: 'no',
+  hosting: 'no',
+  clustering: 'no',
+  repositories: 'no',
+  filtering: 'no',
+  listedFlows: 'no',
+  packetFilter: 'no',
+  flowSnippet: 'no',
+  missed: 'no',
+  cluster: 'no',
+  failover: 'no',
+  making: 'no',
+  carried: 'no',
+  program: 'no',
+  checks: 'no',
+}
+
+test('the table lists every member of a renderer once, and says whether it is required', () => {
+  const rows = [...page.matchAll(/^\| `(\w+)` +\| (\w+) +\| \S/gm)].map(([, name, required]) => `${name}: ${required}`)
+  const expected = Object.entries(members).map(([name, required]) => `${name}: ${required}`)
+  assert.equal(rows.toSorted(), expected.toSorted())
 })
 
 test.run()
