@@ -44,7 +44,7 @@ test('templates are short and compute nothing', () => {
   )
 })
 
-test('no service is named in lib', () => {
+test('lib compares nothing with the name of a service', () => {
   const comparisons = new RegExp(`[!=]==? '(${services.join('|')})'|'(${services.join('|')})' [!=]==?`)
   assert.ok(comparisons.test(`if (service === 'corosync')`), 'the rule finds what it is for')
   const named = filesBelow('scripts/lib', /\.ts$/).filter(
@@ -52,6 +52,23 @@ test('no service is named in lib', () => {
   )
   assert.equal(
     named.map(({ path }) => path),
+    [],
+  )
+})
+
+test('renderers, the planner and the analysis use no I/O, clock, randomness or environment', () => {
+  const impure = [
+    /from 'node:(?:child_process|dgram|dns|fs|https?|os|perf_hooks|process|timers|tls)\b/,
+    /import (?!\{ isIP(?:v[46])? \})[^']* from 'node:net'/,
+    /\b(?:process\.[a-z]|Date\.now|new Date\(\)|performance\.now|Math\.random|random(?:UUID|Bytes|Int)\b|fetch\(|setTimeout\()/,
+  ]
+  const isImpure = (text: string) => impure.some((pattern) => pattern.test(text))
+  assert.ok(isImpure(`import { readFile } from 'node:fs/promises'`) && isImpure('const now = Date.now()'))
+  const files = ['renderers', 'scripts/lib/rollout', 'scripts/lib/analysis'].flatMap((folder) =>
+    filesBelow(folder, /\.ts$/),
+  )
+  assert.equal(
+    files.filter(({ text }) => isImpure(text)).map(({ path }) => path),
     [],
   )
 })
