@@ -113,7 +113,10 @@ async function outcomeIn(file: string, terminal: Terminal): Promise<Outcome | nu
 async function documentIn<Document>(file: string, name: ContractName): Promise<Document> {
   const failure = (what: string) => {
     const next = 'the log of the run that wrote it says why'
-    return new FailureError({ what: clipped(harmless(what), 300), where: file, now: 'nothing was sent', next }, 4)
+    return new FailureError(
+      { code: 'malformed-document', what: clipped(harmless(what), 300), where: file, now: 'nothing was sent', next },
+      4,
+    )
   }
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     throw failure(`it cannot be read: ${error instanceof Error ? error.message : ''}`)
@@ -158,5 +161,5 @@ function commitOf(hash: string | undefined): string | null {
 }
 
 function wrong(what: string, next: string): FailureError {
-  return new FailureError({ what, where: 'announce', now: 'nothing was sent', next }, 2)
+  return new FailureError({ code: 'usage', what, where: 'announce', now: 'nothing was sent', next }, 2)
 }

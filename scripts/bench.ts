@@ -99,6 +99,7 @@ function wholeNumber(option: string, text: string, least: number, most: number):
   if (/^\d+$/.test(text) && number >= least && number <= most) return number
   throw new FailureError(
     {
+      code: 'usage',
       what: `${option} ${JSON.stringify(text)} is not a whole number from ${least} to ${most}`,
       where: option,
       now: 'nothing was measured',

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { isCode, isTrust } from './lib/bundle/revisions/code-changes.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
+import { FailureError, type Exit, type Failure } from './lib/failure.ts'
 import { commentBody } from './lib/review/markdown/comment.ts'
 import { isLinkable, isRepository } from './lib/review/github/github-names.ts'
 import { findMarked } from './lib/review/github/comment-marker.ts'
@@ -143,7 +143,8 @@ async function readEvent(path: string | undefined): Promise<Event> {
   try {
     return eventOf(JSON.parse(await readFile(path, 'utf8')))
   } catch (error) {
-    const failure = {
+    const failure: Failure = {
+      code: 'file-unreadable',
       what: `the event of the workflow cannot be read: ${error instanceof Error ? error.message : ''}`,
       where: path,
       now: 'nothing was sent',
@@ -167,5 +168,5 @@ function artifactOf(url: string | null): string | null {
 
 function wrong(what: string): FailureError {
   const next = 'add --repository OWNER/NAME --pull-request NUMBER, or run it in a workflow for pull requests'
-  return new FailureError({ what, where: 'comment', now: 'nothing was sent', next }, 2)
+  return new FailureError({ code: 'usage', what, where: 'comment', now: 'nothing was sent', next }, 2)
 }

@@ -56,5 +56,8 @@ function drawn(marks: LabMarks): string {
   if (text !== null) return text
   const what = `${marks.hosts.length} hosts are too many for a diagram`
   const next = 'use "quorate site", which draws labs of any size, or leave --format mermaid out'
-  throw new FailureError({ what, where: '--format mermaid', now: 'nothing was printed', next }, 2)
+  throw new FailureError(
+    { code: 'too-many-hosts', what, where: '--format mermaid', now: 'nothing was printed', next },
+    2,
+  )
 }

@@ -36,7 +36,7 @@ function named(word: string, topics: readonly Explanation[]): Explanation {
   )
   const next = meant === null ? '"quorate explain" lists everything' : `did you mean "quorate explain ${meant}"?`
   const what = `the lab has no file, service or key ${JSON.stringify(word)}`
-  throw new FailureError({ what, where: 'command line', now: 'nothing was explained', next }, 2)
+  throw new FailureError({ code: 'unknown-name', what, where: 'command line', now: 'nothing was explained', next }, 2)
 }
 
 /** NAME, for a name that the user gives, may be left out. */

@@ -59,7 +59,17 @@ export async function keep(options: KeepOptions, terminal: Terminal, reach: Reac
 function together(failures: readonly FailureError[]): FailureError {
   const each = (key: 'what' | 'where' | 'next') => [...new Set(failures.map(({ failure }) => failure[key]))]
   const [what, where, next] = [each('what').join('; '), each('where').join(', '), each('next').join('; ')]
-  return new FailureError({ what, where, now: 'their older copies are as they were', next }, 4, { cause: failures[0] })
+  return new FailureError(
+    {
+      code: failures[0]?.failure.code ?? 'node-backup-failed',
+      what,
+      where,
+      now: 'their older copies are as they were',
+      next,
+    },
+    4,
+    { cause: failures[0] },
+  )
 }
 
 /** What --json prints. */

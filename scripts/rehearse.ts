@@ -7,6 +7,7 @@ import { aftermaths } from './lib/analysis/aftermath.ts'
 import { bothSides } from './lib/bundle/revisions/both-sides.ts'
 import { sortedKeys } from './lib/bundle/canonical.ts'
 import { FailureError, type Exit, type Failure } from './lib/failure.ts'
+import type { FailureCode } from './lib/failure-codes.ts'
 import { deploymentLines } from './lib/review/text/deployment-text.ts'
 import { rehearsalMarkdown } from './lib/review/markdown/rehearsal-markdown.ts'
 import { rehearsalText } from './lib/review/text/rehearsal-text.ts'
@@ -15,7 +16,6 @@ import { groupsOf } from './lib/rollout/groups.ts'
 import { packageRoot } from './lib/roots.ts'
 import { closeEnclosure, openEnclosure, runEnclosed, runningInside, whyNoTwin } from './lib/twin/machines/enclosure.ts'
 import { makeRoom } from './lib/twin/machines/inotify.ts'
-import { keptBase } from './lib/twin/kept-base.ts'
 import type { RehearsalReport } from './lib/twin/report.ts'
 import { requestFor } from './lib/twin/request-for.ts'
 import type { RehearsalRequest, Tell } from './lib/twin/request.ts'
@@ -56,7 +56,7 @@ export async function rehearse(options: RehearseOptions, terminal: Terminal): Pr
   if (options.shell !== undefined) return await openShell(options.shell, options.lab)
   if (options.report !== undefined) await clear(options.report)
   const why = await whyNoTwin(isInstalled)
-  if (why !== null) throw refused(why.what, why.next, 4)
+  if (why !== null) throw refused('sandbox-unavailable', why.what, why.next, 4)
   const sides = await bothSides(options, terminal)
   if (sides.base.note !== null) terminal.note(`${sides.base.note}\n`)
   const making = (packages: readonly string[], suite: string) =>
@@ -72,7 +72,7 @@ export async function rehearse(options: RehearseOptions, terminal: Terminal): Pr
     withPredictions(report, deaths, groupsOf(sides.after), options.eachNode)
   const inside = () => runInside(request, options, terminal, predicted)
   const first = await inside()
-  if (first.last?.kind !== 'failure' || first.last.failure.where !== keptBase) return verdictOf(first)
+  if (first.last?.kind !== 'failure' || first.last.failure.code !== 'kept-base-unusable') return verdictOf(first)
   terminal.note(`${first.last.failure.what}; it was removed, and the base is deployed anew\n`)
   return verdictOf(await inside())
 }
@@ -130,7 +130,7 @@ const launcher = [process.execPath, join(packageRoot, 'scripts/launcher.js')]
 async function clear(file: string): Promise<void> {
   await writeFile(file, '').catch((error: unknown) => {
     const what = `--report ${file} cannot be written: ${error instanceof Error ? error.message : String(error)}`
-    throw refused(what, 'name a file in a folder that exists', 2)
+    throw refused('file-unwritable', what, 'name a file in a folder that exists', 2)
   })
 }
 
@@ -155,8 +155,8 @@ function document(report: RehearsalReport): string {
 function verdictOf({ last, aborted }: Ended): Exit {
   if (last?.kind === 'report') return last.report.well ? 0 : 3
   if (last?.kind === 'failure') throw new FailureError(last.failure, last.exit)
-  if (aborted) throw refused('the rehearsal was interrupted', 'run it again', 4)
-  throw refused('the rehearsal ended without a result', 'run it again with --debug', 4)
+  if (aborted) throw refused('interrupted', 'the rehearsal was interrupted', 'run it again', 4)
+  throw refused('internal-error', 'the rehearsal ended without a result', 'run it again with --debug', 4)
 }
 
 /** The exit code that says so: a person's shell may well end with 1. */
@@ -167,6 +167,7 @@ async function openShell(host: string, lab: string): Promise<Exit> {
   const inside = await runningInside(resolve(lab))
   if (inside === null)
     throw refused(
+      'rehearsal-not-running',
       `no copies of the hosts of ${lab} are running`,
       'start them in another terminal: quorate rehearse --keep',
       4,
@@ -175,7 +176,8 @@ async function openShell(host: string, lab: string): Promise<Exit> {
   // The machine's name is an argument of systemd-nspawn; its one child is the machine's PID 1.
   const find = `p=$(pgrep -x -f "systemd-nspawn .*--machine=$1 .*") || exit ${noSuchMachine}; exec nsenter --target "$(pgrep -P "$p" | head -n 1)" --all --wd=/ -- /bin/bash -l`
   const { status } = spawnSync('nsenter', [...enter, '/bin/sh', '-c', find, 'sh', host], { stdio: 'inherit' })
-  if (status === noSuchMachine) throw refused(`no copy of a host "${host}" is running`, 'name one of its hosts', 2)
+  if (status === noSuchMachine)
+    throw refused('unknown-host', `no copy of a host "${host}" is running`, 'name one of its hosts', 2)
   return 0
 }
 
@@ -192,6 +194,6 @@ async function isInstalled(program: string): Promise<boolean> {
   return found.includes(true)
 }
 
-function refused(what: string, next: string, exit: Exit): FailureError {
-  return new FailureError({ what, where: 'rehearse', now: 'no real host was touched', next }, exit)
+function refused(code: FailureCode, what: string, next: string, exit: Exit): FailureError {
+  return new FailureError({ code, what, where: 'rehearse', now: 'no real host was touched', next }, exit)
 }

@@ -34,6 +34,7 @@ export async function render(options: RenderOptions, terminal: Terminal): Promis
 
 const nowhere = new FailureError(
   {
+    code: 'usage',
     what: 'nothing says where to write the files',
     where: 'command line',
     now: 'nothing was written',

@@ -23,7 +23,7 @@ export async function testRestores(
   if (hosts.length === 0 || node !== undefined) {
     const what = node === undefined ? 'no guest has "backup" in its file' : `${node.name} is a node`
     throw new FailureError(
-      { what, where: 'quorate restore-test', now: 'nothing was restored', next: 'name a guest' },
+      { code: 'usage', what, where: 'quorate restore-test', now: 'nothing was restored', next: 'name a guest' },
       2,
     )
   }

@@ -65,6 +65,7 @@ async function askHosts(options: SiteOptions, terminal: Terminal): Promise<Live>
 
 const nowhere = new FailureError(
   {
+    code: 'usage',
     what: 'nothing says where to write the pages',
     where: 'command line',
     now: 'nothing was written',

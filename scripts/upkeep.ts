@@ -30,7 +30,13 @@ export async function keepUp(options: UpkeepOptions, terminal: Terminal, reach =
   if (options.unattended && window === undefined) {
     const next = 'add  upkeep: { window: Sun 03:00-05:00 }'
     throw new FailureError(
-      { what: 'the lab names no time for --unattended', where: 'lab.yaml', now: 'no host was asked', next },
+      {
+        code: 'usage',
+        what: 'the lab names no time for --unattended',
+        where: 'lab.yaml',
+        now: 'no host was asked',
+        next,
+      },
       2,
     )
   }

@@ -63,6 +63,7 @@ function changedLines(before: string, after: string): string {
 function notOurs(folder: string, file: string): FailureError {
   return new FailureError(
     {
+      code: 'folder-not-empty',
       what: `the demo deletes everything in its folder, and this one has other files ("${file}")`,
       where: folder,
       now: 'nothing was changed',

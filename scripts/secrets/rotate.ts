@@ -50,10 +50,16 @@ function done(file: string, readers: number | null): string {
 
 function nothingToRotate(where: string): FailureError {
   const what = 'there is no secrets.yaml'
-  return new FailureError({ what, where, now: 'nothing was changed', next: 'set a secret first' }, 1)
+  return new FailureError(
+    { code: 'secret-missing', what, where, now: 'nothing was changed', next: 'set a secret first' },
+    1,
+  )
 }
 
 function ruleIsFaulty(where: string, fault: string): FailureError {
   const next = 'fix it, then run this again: until then it is not known whom to encrypt for'
-  return new FailureError({ what: `${where} ${fault}`, where, now: 'nothing was changed', next }, 1)
+  return new FailureError(
+    { code: 'recipients-unusable', what: `${where} ${fault}`, where, now: 'nothing was changed', next },
+    1,
+  )
 }

@@ -39,5 +39,5 @@ function withoutLineEnd(value: string): string {
 function noValue(id: string): FailureError {
   const what = `there is no value for "${id}" on standard input`
   const next = `type it when asked, or pipe it in: quorate secrets set ${id} <FILE`
-  return new FailureError({ what, where: 'secrets set', now: 'nothing was changed', next }, 2)
+  return new FailureError({ code: 'usage', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
 }

@@ -4,6 +4,7 @@ import { remedyForName } from '../../../renderers/shared/nearest.ts'
 import { freeAddress } from '../definition/address.ts'
 import type { Draft } from '../definition/resolve/draft.ts'
 import { FailureError } from '../failure.ts'
+import type { FailureCode } from '../failure-codes.ts'
 
 /** One address for each subnet of the network, in their order, clear of ranges. Throws a FailureError where there is none. */
 export function nextAddresses({ lab, mentioned, leased }: Draft, name: string | undefined): readonly string[] {
@@ -11,15 +12,23 @@ export function nextAddresses({ lab, mentioned, leased }: Draft, name: string | 
   if (network === undefined) {
     const known = Object.values(lab.networks).flatMap((one) => (one.subnets.length > 0 ? [one.name] : []))
     const what = name === undefined ? 'no network was named' : `there is no network "${name}"`
-    throw none(what, `write quorate next address NETWORK; ${remedyForName(name ?? '', known, 'network with subnets')}`)
+    throw none(
+      'usage',
+      what,
+      `write quorate next address NETWORK; ${remedyForName(name ?? '', known, 'network with subnets')}`,
+    )
   }
   if (network.subnets.length === 0) {
     const what = `"${network.name}" has no subnets: each of its hosts is in a subnet of its own`
-    throw none(what, 'use the address that your provider gave the host, or add "subnets:" in networks.yaml')
+    throw none('usage', what, 'use the address that your provider gave the host, or add "subnets:" in networks.yaml')
   }
   const free = network.subnets.flatMap((subnet) => freeAddress(subnet, mentioned, leased) ?? [])
   if (free.length > 0) return free
-  throw none(`"${network.name}" is full (${network.subnets.join(', ')})`, 'add a subnet to it in networks.yaml')
+  throw none(
+    'range-exhausted',
+    `"${network.name}" is full (${network.subnets.join(', ')})`,
+    'add a subnet to it in networks.yaml',
+  )
 }
 
 /** Proxmox VE takes 100 and more. */
@@ -49,12 +58,16 @@ export function nextPort({ lab }: Draft, service: string | undefined): number {
   if (own.length === 0) {
     const known = ports.flatMap((one) => (one.own.length > 0 ? [one.name] : []))
     const what = service === undefined ? 'no service was named' : `no port of "${service}" is written in the lab`
-    throw none(what, `write quorate next port SERVICE; ${remedyForName(service ?? '', known, 'service with a port')}`)
+    throw none(
+      'usage',
+      what,
+      `write quorate next port SERVICE; ${remedyForName(service ?? '', known, 'service with a port')}`,
+    )
   }
   const { port, otherPorts = [] } = lab.management
   const taken = new Set([port, ...otherPorts, ...ports.flatMap((one) => one.own)])
   for (let next = Math.max(...own) + 1; next <= 65_535; next += 1) if (!taken.has(next)) return next
-  throw none(`no port above those of "${service}" is free`, 'choose one below them')
+  throw none('range-exhausted', `no port above those of "${service}" is free`, 'choose one below them')
 }
 
 /** The one behind the highest, else the lowest that is free. */
@@ -62,7 +75,7 @@ function behind(taken: readonly number[], least: number, most: number, what: str
   const next = Math.max(least - 1, ...taken) + 1
   if (next <= most) return next
   for (let low = least; low <= most; low += 1) if (!taken.includes(low)) return low
-  throw none(`every ${what} from ${least} to ${most} is taken`, 'remove one from the lab first')
+  throw none('range-exhausted', `every ${what} from ${least} to ${most} is taken`, 'remove one from the lab first')
 }
 
 /** Numbers behind a key, however deep. */
@@ -73,6 +86,6 @@ function numbersAt(value: Json, key: string): readonly number[] {
   )
 }
 
-function none(what: string, next: string): FailureError {
-  return new FailureError({ what, where: 'next', now: 'nothing was changed', next }, 2)
+function none(code: FailureCode, what: string, next: string): FailureError {
+  return new FailureError({ code, what, where: 'next', now: 'nothing was changed', next }, 2)
 }

@@ -148,15 +148,17 @@ function secretNotes(before: Rendering, after: Rendering, change: Change): reado
     .flatMap((id) => {
       const [from, to] = [before.secrets[id]?.madeOn, after.secrets[id]?.madeOn]
       if (from !== to)
-        return [`secret ${id} is another key: ${to === undefined ? 'the lab has it now' : `${to} makes it by itself`}`]
+        return [
+          `${secretPrefix}${id} is another key: ${to === undefined ? 'the lab has it now' : `${to} makes it by itself`}`,
+        ]
       const was = before.secrets[id]?.fingerprint ?? 'unset'
       const is = after.secrets[id]?.fingerprint ?? 'unset'
       if (was === is) return []
-      if (was === 'unset') return [`secret ${id} has a value now (not shown)`]
+      if (was === 'unset') return [`${secretPrefix}${id} has a value now (not shown)`]
       return [
         is === 'unset'
-          ? `secret ${id} has no value any more`
-          : `secret ${id} changed or was re-encrypted (value not shown)`,
+          ? `${secretPrefix}${id} has no value any more`
+          : `${secretPrefix}${id} changed or was re-encrypted (value not shown)`,
       ]
     })
 }
@@ -167,9 +169,12 @@ export function isLeftOnHost({ notes }: FileDiff): boolean {
   return notes.includes(staysNote)
 }
 
+/** Every note about a secret begins with this, and no other note does. */
+const secretPrefix = 'secret '
+
 /** Whether a note says which secret changed. */
 export function isSecretNote(note: string): boolean {
-  return note.startsWith('secret ')
+  return note.startsWith(secretPrefix)
 }
 
 function secretIds(rendering: Rendering, content: string | null): readonly Id[] {

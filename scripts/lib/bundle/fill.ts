@@ -36,6 +36,7 @@ function serialOf(id: Id, serials: Readonly<Record<Id, number>>): string {
   if (serial !== undefined && Number.isSafeInteger(serial) && serial > 0) return String(serial)
   throw new FailureError(
     {
+      code: 'serial-unknown',
       what: `the next number of "${id}" is ${serial === undefined ? 'not known' : `no whole number above 0: ${serial}`}`,
       where: `serial ${id}`,
       now: 'the file was not written',
@@ -57,6 +58,7 @@ function checked(hole: SecretHole, value: string): string {
   if (fault === null) return value
   throw new FailureError(
     {
+      code: 'secret-invalid',
       what: `the value of secret "${hole.secret}" ${fault}; it is not shown here`,
       where: `secret ${hole.secret} (${hole.kind}${hole.half === 'whole' ? '' : `, ${hole.half} half`})`,
       now: 'no file was written with it',

@@ -73,6 +73,7 @@ export async function requireLab(
   report.show?.(found)
   throw new FailureError(
     {
+      code: 'lab-invalid',
       what: `the lab has ${counted(found)}`,
       where: labFolder,
       now: 'nothing was rendered or changed',

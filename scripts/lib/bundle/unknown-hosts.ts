@@ -13,5 +13,5 @@ export function refuseUnknownHosts(
   const unknown = names.find((name) => !Object.hasOwn(hosts, name))
   if (unknown === undefined) return
   const next = remedyForName(unknown, Object.keys(hosts), 'host')
-  throw new FailureError({ what: `"${unknown}" is not a host of the lab`, where, now, next }, 2)
+  throw new FailureError({ code: 'unknown-host', what: `"${unknown}" is not a host of the lab`, where, now, next }, 2)
 }

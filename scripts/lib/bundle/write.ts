@@ -2,6 +2,7 @@
 import { mkdir, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { FailureError } from '../failure.ts'
+import type { FailureCode } from '../failure-codes.ts'
 import { isLegalPath } from './file-rules.ts'
 import { sortedKeys } from './canonical.ts'
 import type { Bundle, Rendering } from './rendering.ts'
@@ -51,7 +52,7 @@ async function earlier(folder: string): Promise<readonly string[]> {
   const hosts = entries.includes(marker) ? hostsIn(await readFile(join(folder, marker), 'utf8')) : []
   const stranger = entries.find((entry) => entry !== marker && !hosts.includes(entry))
   if (stranger === undefined) return hosts
-  throw refusal(`${folder} contains "${stranger}", which quorate did not write`, folder)
+  throw refusal('folder-not-empty', `${folder} contains "${stranger}", which quorate did not write`, folder)
 }
 
 function hostsIn(text: string): readonly string[] {
@@ -60,19 +61,20 @@ function hostsIn(text: string): readonly string[] {
 }
 
 function refuseIllegal(bundle: Bundle): void {
-  if (!isHostName(bundle.host)) throw refusal(`${JSON.stringify(bundle.host)} is not a host name`, 'the rendering')
+  if (!isHostName(bundle.host))
+    throw refusal('unsafe-path', `${JSON.stringify(bundle.host)} is not a host name`, 'the rendering')
   const paths = bundle.parts.flatMap((part) => part.files.map((file) => file.path))
   const illegal = paths.find((path) => !isLegalPath(path) || path === '/manifest.json')
-  if (illegal !== undefined) throw refusal(`${JSON.stringify(illegal)} cannot be written`, bundle.host)
+  if (illegal !== undefined) throw refusal('unsafe-path', `${JSON.stringify(illegal)} cannot be written`, bundle.host)
 }
 
 function isHostName(name: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9.-]*$/.test(name)
 }
 
-function refusal(what: string, where: string): FailureError {
+function refusal(code: FailureCode, what: string, where: string): FailureError {
   return new FailureError(
-    { what, where, now: 'nothing was written', next: 'name a new or empty folder with --out DIR' },
+    { code, what, where, now: 'nothing was written', next: 'name a new or empty folder with --out DIR' },
     2,
   )
 }

@@ -53,6 +53,7 @@ async function esbuildFor(registry: string) {
   } catch (error) {
     throw new FailureError(
       {
+        code: 'renderers-unusable',
         what: 'renderers of your own are built with esbuild, and it is not installed',
         where: registry,
         now: 'nothing was read or changed',
@@ -87,6 +88,7 @@ async function importBuilt(built: string, registry: string): Promise<unknown> {
 function unusable(registry: string, why: string, cause?: unknown): FailureError {
   return new FailureError(
     {
+      code: 'renderers-unusable',
       what: `the registry of renderers cannot be used: ${why}`,
       where: registry,
       now: 'nothing was rendered or changed',

@@ -1,7 +1,7 @@
 /** The files of a lab's folder, as text. */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
-import { FailureError } from '../failure.ts'
+import { FailureError, type Failure } from '../failure.ts'
 import { harmless } from './shown.ts'
 
 export interface Source {
@@ -122,7 +122,8 @@ function isLab(folder: string): boolean {
 
 function noLab(labFolder: string): FailureError {
   const near = labNear(labFolder)
-  const failure = {
+  const failure: Failure = {
+    code: 'lab-not-found',
     what: `there is no lab in ${labFolder}`,
     where: labFolder,
     now: 'nothing was read',

@@ -9,6 +9,7 @@ import { doubt, mistake, type Finding, type Id, type Lab, type Probe } from '../
 import { fill, type Secrets } from '../bundle/fill.ts'
 import type { FileManifest, PartManifest, Rendering } from '../bundle/rendering.ts'
 import { FailureError } from '../failure.ts'
+import type { FailureCode } from '../failure-codes.ts'
 import { allOf } from './all-of.ts'
 import script from './as-host.sh'
 import { fault, type Answered } from './host/probe-fault.ts'
@@ -62,12 +63,17 @@ export async function runCheckers(
 /** What the system said of a file here is no mistake of the lab's. Throws everything else as it is. */
 function refuseDisk(error: unknown): never {
   if (!(error instanceof Error) || !('syscall' in error)) throw error
-  throw unchecked(`the hosts' files cannot be laid out here: ${error.message}`, `see that ${tmpdir()} has room`, error)
+  throw unchecked(
+    'file-unwritable',
+    `the hosts' files cannot be laid out here: ${error.message}`,
+    `see that ${tmpdir()} has room`,
+    error,
+  )
 }
 
-function unchecked(what: string, next: string, cause?: Error): FailureError {
+function unchecked(code: FailureCode, what: string, next: string, cause?: Error): FailureError {
   const now = 'the files were rendered, and no checker has looked at all of them'
-  return new FailureError({ what, where: 'check --daemons', now, next }, 4, { cause })
+  return new FailureError({ code, what, where: 'check --daemons', now, next }, 4, { cause })
 }
 
 function secretsOn(hosts: readonly string[], rendering: Rendering): Rendering['secrets'] {
@@ -148,7 +154,7 @@ async function refusals(folder: string, host: string, questionsHere: readonly Qu
   const stage = await enclosed([join(folder, 'as-host.sh'), own, String(limit)], (limit + 2) * (lines.length + 1))
   if (stage.exit !== 0) {
     const what = `this machine cannot be made to look like ${host}: ${stage.stderr.trim() || `exit ${stage.exit}`}`
-    throw unchecked(what, 'run "quorate check --daemons" on a machine with Debian, as root')
+    throw unchecked('sandbox-unavailable', what, 'run "quorate check --daemons" on a machine with Debian, as root')
   }
   const found = questionsHere.map(async ({ part, probe }, index): Promise<readonly Finding[]> => {
     const read = (what: string) => readFile(join(own, `${index + 1}.${what}`), 'utf8')

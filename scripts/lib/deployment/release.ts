@@ -2,7 +2,7 @@
 import { type OwnershipRequest, refuseIfCheckFails } from './run/preflight.ts'
 import { newerOf } from './run/refusals/refuse-newer.ts'
 import type { Rendering } from '../bundle/rendering.ts'
-import { FailureError, type Failure, type Exit } from '../failure.ts'
+import { FailureError, type Failure, type Exit, nothingChanged } from '../failure.ts'
 import { allOf } from './all-of.ts'
 import type { Facts } from './state/facts.ts'
 import { dropLease, raiseFence, renewLease, takeLease } from './run/lease/lease.ts'
@@ -137,10 +137,11 @@ function refuseAway(hosts: readonly string[], away: ReadonlyMap<string, string>)
   const gone = hosts.flatMap((host) => away.get(host) ?? [])
   if (gone.length === 0) return
   const next = 'bring it back; a host that is lost for good needs no release, only to leave the lab'
-  throw new FailureError({ what: gone.join('; '), where: 'inspect', now: untouched, next }, 4)
+  throw new FailureError(
+    { code: 'host-unreachable', what: gone.join('; '), where: 'inspect', now: nothingChanged, next },
+    4,
+  )
 }
-
-const untouched = 'nothing was changed on any host'
 
 function refuseUnfinished(facts: readonly Facts[]): void {
   const open = facts.filter((each) => pending([each]).length > 0)
@@ -150,7 +151,13 @@ function refuseUnfinished(facts: readonly Facts[]): void {
   const { owner, run, leftSeconds } = leased.lease
   const what = `${owner} is deploying, and holds the lease on ${leased.host} (${run}) for ${leftSeconds} s more`
   throw new FailureError(
-    { what, where: leased.host, now: untouched, next: 'wait for that run to end, and run again' },
+    {
+      code: 'lease-held',
+      what,
+      where: leased.host,
+      now: nothingChanged,
+      next: 'wait for that run to end, and run again',
+    },
     5,
   )
 }
@@ -158,7 +165,10 @@ function refuseUnfinished(facts: readonly Facts[]): void {
 function unfinished(what: string, where: string): FailureError {
   const next =
     'let the run that is at work come to its end; if it was killed, "quorate deploy --apply" finishes or reverts what it left'
-  return new FailureError({ what: `a step is not over: ${what}`, where, now: untouched, next }, 5)
+  return new FailureError(
+    { code: 'step-pending', what: `a step is not over: ${what}`, where, now: nothingChanged, next },
+    5,
+  )
 }
 
 /**
@@ -173,9 +183,10 @@ function refuseMajority(nodes: readonly string[], bare: readonly string[], hosts
   const stay = nodes.filter((node) => !leaving.includes(node))
   throw new FailureError(
     {
+      code: 'lease-no-majority',
       what: `without ${leaving.join(', ')} only ${stay.length} of ${nodes.length} nodes would know which run came last, and a run could begin without asking ${stay.join(' or ')}`,
       where: hosts.join(', '),
-      now: untouched,
+      now: nothingChanged,
       next: `take nodes that were released before out of the lab first, or release all at once: quorate release ${nodes.join(' ')}`,
     },
     4,

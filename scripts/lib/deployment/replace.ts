@@ -1,6 +1,6 @@
 /** A server that is gone for good is taken out of its cluster, so that a new one can join under its name. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { refusedRun, FailureError } from '../failure.ts'
+import { refusedRun, FailureError, nothingChanged } from '../failure.ts'
 import { inspect } from './state/inspect.ts'
 import type { Facts } from './state/facts.ts'
 import { noExceptions, type DeployRequest } from './request.ts'
@@ -106,6 +106,7 @@ async function forget(run: Run, { node, living }: Vacancy): Promise<void> {
   if (why === null) return
   throw new FailureError(
     {
+      code: 'cluster-not-quorate',
       what: `${node} is out of the cluster, and ${living.join(', ')} did not become quorate without it within ${votingMs / 1000} s: ${why}`,
       where: living.join(', '),
       now: 'no new server was let in',
@@ -158,9 +159,10 @@ async function refuseAway(session: Session, node: string): Promise<void> {
     if (!(error instanceof FailureError) || error.exit === 5) throw error
     throw new FailureError(
       {
+        code: error.failure.code,
         what: `the new server for ${node} cannot be asked: ${error.failure.what}`,
         where: node,
-        now: 'nothing was changed on any host',
+        now: nothingChanged,
         next: `install Proxmox VE on it with the host name ${node}, write its address into nodes/${node}.yaml, pin its key (quorate trust ${node}=SHA256:… --replace ${node}), and run again`,
       },
       4,
@@ -171,6 +173,7 @@ async function refuseAway(session: Session, node: string): Promise<void> {
 
 function unsaid(node: string): FailureError {
   return refusedRun(
+    'replace-unconfirmed',
     `nobody has said that the old ${node} is off for good: if it ever started again with its old disks, it could tear the cluster apart`,
     node,
     `switch it off where it is rented or stands, see to it that it stays off, and run again with --off-for-good`,

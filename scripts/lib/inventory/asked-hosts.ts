@@ -40,5 +40,5 @@ function isBehind(address: string): boolean {
 
 function unfit(what: string): FailureError {
   const next = 'name each host once, as NAME=ADDRESS: pve1=198.51.100.11'
-  return new FailureError({ what, where: 'import', now: 'no host was contacted', next }, 2)
+  return new FailureError({ code: 'usage', what, where: 'import', now: 'no host was contacted', next }, 2)
 }

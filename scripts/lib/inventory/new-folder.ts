@@ -48,7 +48,13 @@ export async function writeNew(folder: string, sources: readonly Source[]): Prom
 function taken(folder: string, why: string): FailureError {
   const next = 'name a folder that is empty or not there yet with --out DIR'
   return new FailureError(
-    { what: `the lab cannot be written to ${folder}: ${why}`, where: folder, now: 'nothing was written', next },
+    {
+      code: 'file-unwritable',
+      what: `the lab cannot be written to ${folder}: ${why}`,
+      where: folder,
+      now: 'nothing was written',
+      next,
+    },
     2,
   )
 }

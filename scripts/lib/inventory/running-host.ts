@@ -83,6 +83,7 @@ function decoded(bytes: Uint8Array): string | null {
 function brokeOff(host: string, exit: number | null): FailureError {
   return new FailureError(
     {
+      code: 'malformed-reply',
       what: `the answer of ${host} is incomplete or cannot be understood (exit ${exit ?? 'by a signal'})`,
       where: host,
       now: 'nothing was changed on it, and nothing was written here',

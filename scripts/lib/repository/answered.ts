@@ -97,6 +97,7 @@ function attempted(answers: Answers, text: string, take: Take): [Answers, reason
 
 const nobody = new FailureError(
   {
+    code: 'usage',
     what: 'no node was named, and there is no terminal to ask on',
     where: '--node',
     now: 'nothing was written',

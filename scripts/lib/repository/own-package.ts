@@ -26,7 +26,9 @@ export async function ownPackage(): Promise<Readonly<Record<string, Uint8Array>>
     const { stderr = '', message } = error as Error & { readonly stderr?: string }
     const what = `quorate cannot be packed for the new repository: ${stderr.trim() || message}`
     const next = 'check that "npm --version" works; in a checkout of quorate, run npm ci'
-    throw new FailureError({ what, where: packageRoot, now: 'nothing was written', next }, 2, { cause: error })
+    throw new FailureError({ code: 'pack-failed', what, where: packageRoot, now: 'nothing was written', next }, 2, {
+      cause: error,
+    })
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -83,13 +83,13 @@ async function textIn(file: string): Promise<string | null> {
 function tooNew(where: string, { from, to }: Pick<Migrated, 'from' | 'to'>): FailureError {
   const what = `the lab's files are in format ${from}, and this version of quorate knows formats up to ${to}`
   const next = 'install the version that package.json names: npm ci'
-  return new FailureError({ what, where, now: 'nothing was written', next }, 2)
+  return new FailureError({ code: 'lab-format-newer', what, where, now: 'nothing was written', next }, 2)
 }
 
 function noYaml(where: string, unread: readonly string[]): FailureError {
   const what = `${unread.join(', ')} cannot be read, and would stay in the old format`
   const next = 'fix what "npx quorate check" of the older version reports, then run this again'
-  return new FailureError({ what, where, now: 'nothing was written', next }, 1)
+  return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was written', next }, 1)
 }
 
 async function requireCommitted(repoRoot: string, all: readonly string[]): Promise<void> {
@@ -102,6 +102,7 @@ async function requireCommitted(repoRoot: string, all: readonly string[]): Promi
   const others = more.length === 0 ? '' : ` and ${more.length} more`
   throw new FailureError(
     {
+      code: 'uncommitted-changes',
       what: `${first}${others} would be changed, and git does not have the present version`,
       where: repoRoot,
       now: 'nothing was written',

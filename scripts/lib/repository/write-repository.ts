@@ -4,6 +4,7 @@ import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { openGit, startHistory } from '../bundle/revisions/git.ts'
 import { FailureError } from '../failure.ts'
+import type { FailureCode } from '../failure-codes.ts'
 
 /** What became of git: "begun" here; "there" already, in the folder or around it; "missing" on this machine. */
 export type History = 'begun' | 'there' | 'missing'
@@ -13,7 +14,12 @@ export async function requireEmpty(folder: string): Promise<void> {
   const [first] = await strangers(folder)
   if (first === undefined) return
   const what = `${folder} already contains "${first}"`
-  throw failure(what, folder, 'name a new or empty folder; you can move your own files into it afterwards')
+  throw failure(
+    'folder-not-empty',
+    what,
+    folder,
+    'name a new or empty folder; you can move your own files into it afterwards',
+  )
 }
 
 /** `files` by path relative to the folder, which is new or empty. Throws a FailureError (exit 2), and then everything is as it was. */
@@ -39,7 +45,7 @@ export async function writeRepository(
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error)
     const next = 'name a folder that can be created: its parent has to be writable'
-    throw failure(`the repository cannot be written: ${why}`, folder, next, error)
+    throw failure('file-unwritable', `the repository cannot be written: ${why}`, folder, next, error)
   }
 }
 
@@ -80,10 +86,10 @@ async function entriesOf(folder: string): Promise<readonly string[] | null> {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT') return null
     const next = 'name a new or empty folder'
-    throw failure(`${folder} cannot be used: ${(error as Error).message}`, folder, next, error)
+    throw failure('file-unwritable', `${folder} cannot be used: ${(error as Error).message}`, folder, next, error)
   }
 }
 
-function failure(what: string, where: string, next: string, cause?: unknown): FailureError {
-  return new FailureError({ what, where, now: 'nothing was written', next }, 2, { cause })
+function failure(code: FailureCode, what: string, where: string, next: string, cause?: unknown): FailureError {
+  return new FailureError({ code, what, where, now: 'nothing was written', next }, 2, { cause })
 }

@@ -49,5 +49,5 @@ export async function labSecrets(labFolder: string): Promise<LabSecrets> {
 function otherErrors(where: string): FailureError {
   const what = 'the lab has errors, so it is not known which secrets it needs'
   const next = 'fix what "quorate check" reports, then run again'
-  return new FailureError({ what, where, now: 'nothing was changed', next }, 1)
+  return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was changed', next }, 1)
 }

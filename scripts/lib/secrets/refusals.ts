@@ -23,6 +23,7 @@ export function isNoSopsFile(at: string, why: string): FailureError {
   const what = `SOPS did not write the secrets file, or it is damaged: ${why}`
   return new FailureError(
     {
+      code: 'secrets-malformed',
       what,
       where: at,
       now,
@@ -36,7 +37,7 @@ export function isNoSopsFile(at: string, why: string): FailureError {
 export function noIdentity(file: string, places: readonly string[], recipients: readonly string[]): FailureError {
   const what = `there is no age identity to decrypt the secrets with: looked for one in ${places.join(', ')}`
   const next = `put the identity (AGE-SECRET-KEY-1…) of one of these there: ${listed(recipients)}`
-  return new FailureError({ what, where: file, now, next }, 4)
+  return new FailureError({ code: 'age-identity-missing', what, where: file, now, next }, 4)
 }
 
 /** `ours`: the public halves of the identities that were found. */
@@ -49,42 +50,42 @@ export function identityIsNoRecipient(
   const what = `the age ${whose} not decrypt the secrets, which are encrypted for ${listed(recipients)}`
   const next =
     'use the identity of one of these, or let its owner add yours to .sops.yaml and run "quorate secrets rotate"'
-  return new FailureError({ what, where: file, now, next }, 4)
+  return new FailureError({ code: 'age-identity-rejected', what, where: file, now, next }, 4)
 }
 
 export function identityIsMalformed(place: string): FailureError {
   const what = 'an age identity is damaged; it is not shown here'
   const next =
     'write one identity (AGE-SECRET-KEY-1…) per line, complete and in capitals; lines that begin with # are ignored'
-  return new FailureError({ what, where: place, now, next }, 4)
+  return new FailureError({ code: 'age-identity-malformed', what, where: place, now, next }, 4)
 }
 
 export function commandFailed(why: string): FailureError {
   const what = `the command in SOPS_AGE_KEY_CMD gives no age identity: ${why}`
   const next = 'run it by hand: it has to print identities (AGE-SECRET-KEY-1…), one per line; it is run without a shell'
-  return new FailureError({ what, where: 'SOPS_AGE_KEY_CMD', now, next }, 4)
+  return new FailureError({ code: 'age-command-failed', what, where: 'SOPS_AGE_KEY_CMD', now, next }, 4)
 }
 
 export function dataKeyIsDamaged(file: string, recipient: string): TamperedError {
   const what = `the data key for ${shortened(recipient)} in the part "sops" of the secrets was changed or cut off`
-  return new TamperedError({ what, where: file, now, next: lastGood(file) }, 4)
+  return new TamperedError({ code: 'secrets-tampered', what, where: file, now, next: lastGood(file) }, 4)
 }
 
 export function valueIsInClear(at: string, id: string): FailureError {
   const what = `the secret "${id}" is not encrypted; its value is not shown`
   const next = 'others may have read it: set a new value with sops'
-  return new FailureError({ what, where: at, now, next }, 4)
+  return new FailureError({ code: 'secret-unencrypted', what, where: at, now, next }, 4)
 }
 
 export function valueIsMalformed(at: string, id: string): TamperedError {
   const what = `the value of the secret "${id}" was changed: SOPS does not write values like this`
-  return new TamperedError({ what, where: at, now, next: lastGood(at) }, 4)
+  return new TamperedError({ code: 'secrets-tampered', what, where: at, now, next: lastGood(at) }, 4)
 }
 
 export function valueIsNoText(at: string, id: string): FailureError {
   const what = `the secret "${id}" is not UTF-8 text, and nothing else can go into a configuration file`
   const next = 'store it as text, for example in base64, and decode it where it is used'
-  return new FailureError({ what, where: at, now, next }, 4)
+  return new FailureError({ code: 'secret-invalid', what, where: at, now, next }, 4)
 }
 
 /** `origin`: the secret whose value it was. */
@@ -93,23 +94,23 @@ export function valueWasChanged(at: string, id: string, origin: string | null): 
     origin === null
       ? `the secret "${id}" does not decrypt with the file's key: its value or its name was changed`
       : `the secret "${id}" has the value of "${origin}": it was moved or copied without sops`
-  return new TamperedError({ what, where: at, now, next: lastGood(at) }, 4)
+  return new TamperedError({ code: 'secrets-tampered', what, where: at, now, next: lastGood(at) }, 4)
 }
 
 export function macIsMissing(at: string): TamperedError {
   const what = 'the secrets have no MAC, so nobody can tell whether one was removed or replaced by an old value'
-  return new TamperedError({ what, where: at, now, next: lastGood(at) }, 4)
+  return new TamperedError({ code: 'secrets-tampered', what, where: at, now, next: lastGood(at) }, 4)
 }
 
 export function macWasChanged(at: string): TamperedError {
   const what =
     'the MAC of the secrets does not decrypt with their key and date: "mac" or "lastmodified" was changed or cut off'
-  return new TamperedError({ what, where: at, now, next: lastGood(at) }, 4)
+  return new TamperedError({ code: 'secrets-tampered', what, where: at, now, next: lastGood(at) }, 4)
 }
 
 export function contentWasChanged(at: string): TamperedError {
   const what = 'the secrets do not match their MAC: one was added, removed, moved or replaced by an old value'
-  return new TamperedError({ what, where: at, now, next: lastGood(at) }, 4)
+  return new TamperedError({ code: 'secrets-tampered', what, where: at, now, next: lastGood(at) }, 4)
 }
 
 function listed(recipients: readonly string[]): string {

@@ -33,6 +33,7 @@ export async function sealerFor(rule: SopsRule | null): Promise<(bytes: Uint8Arr
 function onlyTogether(file: string, people: number): FailureError {
   return new FailureError(
     {
+      code: 'recipients-unusable',
       what: `${file} lets the lab's secrets be read by ${people} groups of keys together only, and whoever may open a copy opens it alone`,
       where: file,
       now: 'no host was contacted, and nothing was written',
@@ -45,6 +46,7 @@ function onlyTogether(file: string, people: number): FailureError {
 function nobody(file: string, why: string): FailureError {
   return new FailureError(
     {
+      code: 'recipients-unusable',
       what: `nothing says for whom the copies are to be encrypted: ${why}`,
       where: file,
       now: 'no host was contacted, and nothing was written',

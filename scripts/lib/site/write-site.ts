@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, readFile, realpath, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { FailureError } from '../failure.ts'
+import type { FailureCode } from '../failure-codes.ts'
 import type { Page } from './page.ts'
 
 /** Says that a folder was made here, and which files in it may be replaced. */
@@ -67,7 +68,7 @@ async function refuseOthers(folder: string): Promise<void> {
   const stranger = entries.find((entry) => !isOurs(entry))
   if (stranger === undefined) return
   const what = `${folder} contains "${stranger.name}", which is not a page of a quorate site`
-  throw refusal(what, folder, 'name a new or empty folder with --out DIR')
+  throw refusal('folder-not-empty', what, folder, 'name a new or empty folder with --out DIR')
 }
 
 /** None where somebody else wrote the file. */
@@ -83,9 +84,9 @@ function filesIn(text: string): readonly string[] {
 function unwritable(where: string, cause: unknown): FailureError {
   const why = cause instanceof Error ? cause.message : String(cause)
   const next = 'name a folder with --out DIR that can be created: its parent has to be writable'
-  return refusal(`the site cannot be written: ${why}`, where, next, cause)
+  return refusal('file-unwritable', `the site cannot be written: ${why}`, where, next, cause)
 }
 
-function refusal(what: string, where: string, next: string, cause?: unknown): FailureError {
-  return new FailureError({ what, where, now: 'what was there is as it was', next }, 2, { cause })
+function refusal(code: FailureCode, what: string, where: string, next: string, cause?: unknown): FailureError {
+  return new FailureError({ code, what, where, now: 'what was there is as it was', next }, 2, { cause })
 }

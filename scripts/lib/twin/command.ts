@@ -38,5 +38,9 @@ export async function command(argv: readonly string[], input = ''): Promise<stri
 function broken(argv: readonly string[], why: string, cause?: unknown): FailureError {
   const what = `the copies of the hosts cannot be built: ${argv.slice(0, 6).join(' ')}: ${why}`
   const next = 'fix what it says, and run again; --debug shows more'
-  return new FailureError({ what, where: argv[0] ?? '', now: 'no real host was touched', next }, 4, { cause })
+  return new FailureError(
+    { code: 'rehearsal-setup-failed', what, where: argv[0] ?? '', now: 'no real host was touched', next },
+    4,
+    { cause },
+  )
 }

@@ -30,8 +30,6 @@ export interface Belongings {
 const mostKept = 4
 /** Of all disks of one base. MiB. */
 const mostMib = 512
-/** Where a failure is said to be when a kept base could not be used: it is gone by then, and the next rehearsal begins from nothing. */
-export const keptBase = 'kept base'
 
 /** Where this base is kept, whether it is there or not. Null where it never is. */
 export async function placeOf(request: RehearsalRequest): Promise<string | null> {
@@ -76,7 +74,13 @@ export async function unusable(place: string, cause: unknown): Promise<FailureEr
   const why = cause instanceof Error ? cause.message : String(cause)
   const next = 'run it again: the base is deployed anew then'
   return new FailureError(
-    { what: `the kept base cannot be used: ${why}`, where: keptBase, now: 'it was removed', next },
+    {
+      code: 'kept-base-unusable',
+      what: `the kept base cannot be used: ${why}`,
+      where: 'kept base',
+      now: 'it was removed',
+      next,
+    },
     4,
     { cause },
   )

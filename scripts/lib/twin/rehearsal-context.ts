@@ -145,7 +145,13 @@ export async function deployBase({
 function broken(what: string, why: string): FailureError {
   const next = 'rehearse the base itself first (--base with a commit before it), and fix what is wrong there'
   return new FailureError(
-    { what: `the base revision ${what}: ${why}`, where: 'twin', now: 'no real host was touched', next },
+    {
+      code: 'rehearsal-base-failed',
+      what: `the base revision ${what}: ${why}`,
+      where: 'twin',
+      now: 'no real host was touched',
+      next,
+    },
     4,
   )
 }

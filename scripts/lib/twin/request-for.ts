@@ -81,6 +81,7 @@ function refuseOutsideVoters(sides: readonly Rendering[]): void {
   if (stranger === undefined) return
   throw new FailureError(
     {
+      code: 'rehearsal-unsupported',
       what: `${stranger.group} needs ${stranger.id}, which is on no host that quorate sets up, so a rehearsal does not have it`,
       where: 'rehearse',
       now: 'no real host was touched, and nothing was built',
@@ -93,6 +94,7 @@ function refuseOutsideVoters(sides: readonly Rendering[]): void {
 function cannotGoBack(): FailureError {
   return new FailureError(
     {
+      code: 'usage',
       what: 'with several faults the hosts go back to the base between them, and this base is empty',
       where: '--fault',
       now: 'nothing was built',
@@ -105,6 +107,7 @@ function cannotGoBack(): FailureError {
 function unwired(host: string): FailureError {
   return new FailureError(
     {
+      code: 'revision-unrenderable',
       what: `"${host}" is only in the base, which another version of quorate rendered: how it is wired is not known`,
       where: 'rehearse',
       now: 'no real host was touched',

@@ -60,7 +60,12 @@ export async function deployTarget(
     const { rendering, commit, note } = old
     const { git } = await asked
     if (note === null) return { rendering, git, commit, uncommitted: false, renderers, again: againFor(rendering.lab) }
-    throw wrongUsage(`there is nothing to deploy at ${options.at}: ${note}`, '--at', 'name a commit that has the lab')
+    throw wrongUsage(
+      'revision-unrenderable',
+      `there is nothing to deploy at ${options.at}: ${note}`,
+      '--at',
+      'name a commit that has the lab',
+    )
   }
   const { rendering, sources, lab: current } = await requireLab(lab, repoRoot, renderers, report)
   const again = againFor(rendering.lab)
@@ -103,5 +108,5 @@ async function refuseOthers(
 
 function notCommitted(what: string, where: string): FailureError {
   const next = 'commit first, or deploy a commit with --at REV (--at HEAD leaves out what is not committed)'
-  return wrongUsage(what, where, next)
+  return wrongUsage('rendering-differs', what, where, next)
 }

@@ -2,6 +2,7 @@
 import { realpath } from 'node:fs/promises'
 import { simpleGit, type SimpleGit } from 'simple-git'
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 
 export interface Git {
   /** The folder it was opened for, relative to the top of the work tree, with "/"; empty at the top. */
@@ -84,7 +85,7 @@ export async function openGit(folder: string): Promise<Git | null> {
   const answer = await git.raw('rev-parse', '--is-inside-work-tree', '--show-prefix').catch((error: unknown) => {
     const words = error instanceof Error ? error.message.trim() : String(error)
     if (/not a git repository|spawn git ENOENT/.test(words)) return ''
-    throw noCommit(`git refuses ${folder}: ${words}`, 'do what git says, then run again', error)
+    throw noCommit('git-failed', `git refuses ${folder}: ${words}`, 'do what git says, then run again', error)
   })
   const [isInside, shown = ''] = answer.split('\n')
   if (isInside !== 'true') return null
@@ -177,6 +178,7 @@ async function resolve(git: SimpleGit, revision: string): Promise<string> {
   const commit = legal ? await verified(git, revision) : null
   if (commit !== null) return commit
   throw noCommit(
+    'revision-not-found',
     `${JSON.stringify(revision)} is not a commit of this repository`,
     'name a branch, a tag or a commit; in CI, fetch it first (fetch-depth: 0)',
   )
@@ -191,11 +193,13 @@ async function mergeBase(git: SimpleGit): Promise<string | null> {
     const base = await git.raw('merge-base', head, main).catch(() => '')
     if (base.trim() !== '') return base.trim()
     throw noCommit(
+      'revision-not-found',
       `HEAD and ${branch} have no commit in common`,
       'fetch the whole history (fetch-depth: 0), or name the base with --base REV',
     )
   }
   throw noCommit(
+    'revision-not-found',
     `there is no main branch to compare with (looked for ${mainBranches.join(', ')})`,
     'name the base with --base REV',
   )
@@ -228,7 +232,9 @@ async function moveDeployed(git: SimpleGit, to: string, from: string | null): Pr
     if (now.trim() !== (from ?? '')) return false
     const what = `git did not move ${deployedRef}: ${error instanceof Error ? error.message.trim() : String(error)}`
     const next = `fix what git reports, then run: git update-ref ${deployedRef} ${to}`
-    throw new FailureError({ what, where: 'git', now: `all hosts are at ${to}`, next }, 4, { cause: error })
+    throw new FailureError({ code: 'git-failed', what, where: 'git', now: `all hosts are at ${to}`, next }, 4, {
+      cause: error,
+    })
   }
 }
 
@@ -292,6 +298,6 @@ async function changedAnywhere(git: SimpleGit, commit: string): Promise<readonly
     .filter((path) => path !== '')
 }
 
-function noCommit(what: string, next: string, cause?: unknown): FailureError {
-  return new FailureError({ what, where: 'git', now: 'nothing was compared', next }, 2, { cause })
+function noCommit(code: FailureCode, what: string, next: string, cause?: unknown): FailureError {
+  return new FailureError({ code, what, where: 'git', now: 'nothing was compared', next }, 2, { cause })
 }

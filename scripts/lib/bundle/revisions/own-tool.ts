@@ -140,7 +140,13 @@ function failure(
 ): FailureError {
   const where = `revision ${commit.slice(0, 7)}`
   return new FailureError(
-    { what: `${where} cannot be rendered: ${what}`, where, now: 'nothing was compared', next },
+    {
+      code: 'revision-unrenderable',
+      what: `${where} cannot be rendered: ${what}`,
+      where,
+      now: 'nothing was compared',
+      next,
+    },
     1,
     { cause },
   )

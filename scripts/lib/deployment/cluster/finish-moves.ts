@@ -69,6 +69,7 @@ async function finish(
 function stuck(host: string): FailureError {
   return new FailureError(
     {
+      code: 'host-busy',
       what: `${host} is still making or joining a cluster, as an earlier run began`,
       where: host,
       now: 'it goes on by itself (quorate-cluster.service), and nothing else was changed',

@@ -58,6 +58,7 @@ async function create(tools: Joining, { cluster, peer }: Formation): Promise<voi
   if (pve === null || pve.cluster === null) {
     throw new FailureError(
       {
+        code: 'cluster-create-failed',
         what: `${peer.host} did not make the cluster "${cluster.name}": ${said}`,
         where: peer.host,
         now: 'no other node was touched for it',
@@ -87,6 +88,7 @@ async function writable(tools: Joining, members: readonly string[]): Promise<voi
   if (faults.size === 0) return
   throw new FailureError(
     {
+      code: 'pmxcfs-unavailable',
       what: [...faults].map(([node, why]) => `${node} takes no change in /etc/pve: ${why}`).join('; '),
       where: [...faults.keys()].join(', '),
       now: 'no further node was let in',
@@ -101,6 +103,7 @@ async function voting(tools: Joining, members: readonly string[], others: number
   if (why === null) return await writable(tools, members)
   throw new FailureError(
     {
+      code: 'cluster-not-quorate',
       what: `${members.join(', ')} are in one cluster, and did not become quorate together within ${votingMs / 1000} s: ${why}`,
       where: members.join(', '),
       now: 'no further node was let in',

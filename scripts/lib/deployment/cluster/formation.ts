@@ -60,6 +60,7 @@ export function refuseHalf(formation: Formation | null, only: readonly string[])
   if (outside.length === 0) return
   const names = outside.join(', ')
   throw refusedRun(
+    'node-excluded',
     `${names} would join or leave the cluster, and --only leaves ${outside.length === 1 ? 'it' : 'them'} out`,
     '--only',
     `deploy without --only, or name ${names} too`,
@@ -83,6 +84,7 @@ function leaving(
   if (away.length > 0) {
     const names = away.join(', ')
     throw refusedRun(
+      'node-excluded',
       `${names} ${away.length === 1 ? 'leaves' : 'leave'} the cluster, and cannot be asked: with its old corosync it must never come back`,
       names,
       `when ${names} is off for good, on ${peer}: ${away.map((host) => `pvecm delnode ${host}`).join('; ')}; then quorate deploy ${away.map((host) => `--without ${host}`).join(' ')}`,
@@ -92,6 +94,7 @@ function leaving(
   if (full.length > 0) {
     const names = full.join(', ')
     throw refusedRun(
+      'node-has-guests',
       `${names} ${full.length === 1 ? 'leaves' : 'leave'} the cluster, and has guests: they would be in no cluster any more`,
       names,
       `move them to another node (qm migrate, pct migrate), and run quorate deploy again`,
@@ -165,6 +168,7 @@ function refuseUnasked({ nodes }: NodeCluster, standing: readonly Standing[], in
   if (missing.length === 0) return
   const names = missing.map(({ host }) => host).join(', ')
   throw refusedRun(
+    'node-excluded',
     `${names} ${missing.length === 1 ? 'is' : 'are'} to be in the cluster, and ${missing.length === 1 ? 'was' : 'were'} not asked, or ${missing.length === 1 ? 'has' : 'have'} no Proxmox VE`,
     names,
     'let all nodes take part in this run, or take those that are gone out of the lab',
@@ -175,12 +179,18 @@ function refuseUnready(standing: readonly Standing[], inside: readonly Standing[
   const down = standing.filter(({ isMounted }) => !isMounted)
   if (down.length > 0) {
     const names = namesOf(down)
-    throw refusedRun(`/etc/pve is not there on ${names}`, names, `on ${names}: systemctl start pve-cluster`)
+    throw refusedRun(
+      'pmxcfs-unavailable',
+      `/etc/pve is not there on ${names}`,
+      names,
+      `on ${names}: systemctl start pve-cluster`,
+    )
   }
   const clusters = new Set(inside.map(({ cluster }) => cluster))
   if (clusters.size > 1) {
     const each = inside.map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`).join('; ')
     throw refusedRun(
+      'cluster-mismatch',
       `the nodes are in different clusters (${each}), and a node cannot change its cluster`,
       namesOf(inside),
       'keep one cluster, and install the nodes of the other one anew',
@@ -191,6 +201,7 @@ function refuseUnready(standing: readonly Standing[], inside: readonly Standing[
   if (half.length > 0) {
     const names = namesOf(half)
     throw refusedRun(
+      'cluster-mismatch',
       `${names} ${half.length === 1 ? 'is' : 'are'} in no cluster, and has a corosync.conf in /etc/pve that names ${half[0]?.nodes.join(', ')}: after the next restart /etc/pve would be read-only`,
       names,
       `on ${names}, before anything restarts there: rm /etc/pve/corosync.conf`,
@@ -204,6 +215,7 @@ function refuseFencing({ member, nodes }: Standing, inside: readonly Standing[],
   if (inside.length > 0 && nodes.length > 1) return
   if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return
   throw refusedRun(
+    'quorum-at-risk',
     `HA is ${ha} on ${member.host}, which has no quorum while the second node joins: after a minute without one its watchdog would reset it`,
     member.host,
     `on ${member.host}: ha-manager crm-command disarm-ha freeze; and ha-manager crm-command arm-ha when the nodes are one cluster`,
@@ -217,6 +229,7 @@ function refuseThin(inside: readonly Standing[], joins: readonly Standing[]): vo
   const needed = Math.floor((listed + 1) / 2) + 1
   if (inside.length >= needed) return
   throw refusedRun(
+    'quorum-at-risk',
     `${inside.length} of ${listed} nodes are there, and the cluster would have no quorum while ${joins[0]?.member.host} joins: it needs ${needed} then`,
     namesOf(inside),
     'bring the missing nodes back first',
@@ -229,6 +242,7 @@ const longestName = 15
 function refuseLong({ name }: NodeCluster): void {
   if (name.length <= longestName) return
   throw refusedRun(
+    'cluster-name-invalid',
     `Proxmox VE makes no cluster of the name "${name}": it has ${name.length} characters, and ${longestName} are the most`,
     'services/corosync.yaml',
     'give it a shorter name there (cluster:)',
@@ -239,6 +253,7 @@ function withGuests(full: readonly Standing[], first: Standing): FailureError {
   const names = namesOf(full)
   const counts = full.map((node) => `${guestsOf(node)} on ${node.member.host}`).join(', ')
   return refusedRun(
+    'node-has-guests',
     `${names} cannot join the cluster of ${first.member.host}: Proxmox VE takes no node that has guests (${counts}), for it replaces all of their /etc/pve`,
     names,
     'back these guests up, remove them there, run quorate deploy, and restore them when the node is in the cluster',

@@ -31,6 +31,7 @@ export async function join(
     await leaveCluster({ session, clock }, node.host, { peer: peer.host, inside, as: 'joined' })
     throw new FailureError(
       {
+        code: 'cluster-join-failed',
         what: `${node.host} did not join the cluster of ${peer.host}: ${said}`,
         where: node.host,
         now: `${node.host} is in no cluster, as before; ${inside.join(', ')} ${inside.length === 1 ? 'is' : 'are'} in one`,
@@ -84,6 +85,7 @@ async function introduce(
   await forget(session, node)
   throw new FailureError(
     {
+      code: 'cluster-login-failed',
       what: `root of ${node} cannot log in to ${peer} (${address}), which Proxmox VE needs to join: ${said}`,
       where: node,
       now: `${node} is in no cluster, as before`,
@@ -111,6 +113,7 @@ async function forget(session: Session, node: string): Promise<void> {
 function stillJoining(node: string, peer: string): FailureError {
   return new FailureError(
     {
+      code: 'cluster-join-timeout',
       what: `${node} has been joining the cluster of ${peer} for five minutes, and has not ended`,
       where: node,
       now: `it goes on by itself on ${node} (quorate-cluster.service); until it is in, ${peer} may have no quorum`,

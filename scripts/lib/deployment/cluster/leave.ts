@@ -80,6 +80,7 @@ async function tell(
   }
   throw new FailureError(
     {
+      code: 'cluster-leave-failed',
       what: `pvecm ${words.join(' ')} failed on ${peer}: ${said}`,
       where: peer,
       now,

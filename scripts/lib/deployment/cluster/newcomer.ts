@@ -25,6 +25,7 @@ export function refuseNewcomer(
   if (newcomer === undefined) return
   const others = inside.map(({ host }) => host)
   throw refusedRun(
+    'node-needs-replace',
     `${others.join(', ')} ${others.length === 1 ? 'counts' : 'count'} on ${newcomer.host}, and the server in its place is in no cluster: it is a new one, or was installed anew`,
     newcomer.host,
     `where the old one is gone for good: quorate replace ${newcomer.host}`,

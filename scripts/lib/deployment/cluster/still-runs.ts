@@ -30,6 +30,7 @@ export async function refuseRunning(
   const [first] = (await Promise.all(asked)).flat()
   if (first === undefined) return
   throw refusedRun(
+    'node-still-running',
     `the old ${node} still runs: it answers ${first.peer} at ${first.address}, with its own SSH host key`,
     first.address,
     `if it can be saved, start its corosync again (on it: journalctl -u corosync); else switch it off for good, where it is rented or stands, and run again`,

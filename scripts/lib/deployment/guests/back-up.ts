@@ -10,7 +10,7 @@ export async function backUp(commands: Commands, node: string, vmid: number): Pr
   if (guest === undefined || job === undefined) {
     const what = `no backup job says where a backup of guest ${vmid} goes`
     const next = "deploy  backup: daily  in the guest's file first, or do without --backup-first"
-    throw new FailureError({ what, where: node, now: 'the guest was not changed', next }, 4)
+    throw new FailureError({ code: 'backup-job-missing', what, where: node, now: 'the guest was not changed', next }, 4)
   }
   const how = ['--storage', textOf(job['storage']) || 'local', '--mode', 'snapshot', '--remove', '0']
   const words = ['vzdump', String(vmid), ...how, ...(await bandwidthLimit(commands, node))]

@@ -1,6 +1,7 @@
 /** One guest made on its node, started and reached. */
 import type { NewGuest } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import type { Report } from '../event.ts'
 import { commandsOver, type Commands } from '../host/commands.ts'
@@ -65,7 +66,13 @@ async function ended({ session, clock, keepLease }: Making, host: string, guest:
     if (state !== 'running') throw notMade(host, guest, output.trim(), found)
     if (clock.now() > began + patienceMs) {
       const next = `see on ${node}: cat /var/lib/quorate/making/${vmid}.log; then deploy again: it waits for the end`
-      throw failure(host, `${node} is still making ${host} after half an hour`, `it goes on there by itself`, next)
+      throw failure(
+        'guest-create-timeout',
+        host,
+        `${node} is still making ${host} after half an hour`,
+        `it goes on there by itself`,
+        next,
+      )
     }
     await keepLease()
     await clock.sleep(pauseAfter(clock.now() - began))
@@ -75,7 +82,7 @@ async function ended({ session, clock, keepLease }: Making, host: string, guest:
 function notMade(host: string, guest: NewGuest, said: string, found: GuestRecord | undefined): FailureError {
   const what = `${guest.node} did not make ${host} (${kindOf(guest)}): ${said}; ${whatExists(guest, found)}`
   const next = `fix that in guests/${host}.yaml or on ${guest.node}, and deploy again`
-  return failure(host, what, `nothing was deployed to ${host}`, next)
+  return failure('guest-create-failed', host, what, `nothing was deployed to ${host}`, next)
 }
 
 function whatExists(guest: NewGuest, fact: GuestRecord | undefined): string {
@@ -93,6 +100,7 @@ async function refuseLargeImage(commands: Commands, host: string, { node, image 
   if (gibibytes <= image.diskGiB) return
   const what = `the image ${image.volume} needs ${gibibytes} GiB, and the disk of ${host} has ${image.diskGiB} GiB`
   throw failure(
+    'guest-create-failed',
     host,
     what,
     'nothing was created',
@@ -108,6 +116,7 @@ async function refuseLeftOver(commands: Commands, host: string, guest: NewGuest)
   const few =
     volumes.length > 3 ? `${volumes.slice(0, 3).join(', ')} and ${volumes.length - 3} more` : volumes.join(', ')
   throw failure(
+    'guest-conflict',
     host,
     `${host} is to have the number ${vmid}, and an earlier guest with it has left ${few}`,
     'nothing was made',
@@ -128,7 +137,13 @@ async function reached({ session, clock, keepLease }: Making, host: string, gues
         const now = `${kindOf(guest)} is running on ${guest.node}`
         const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
         const next = `see on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again`
-        throw failure(host, `${host} was made, and does not answer: ${error.failure.what}`, now, next)
+        throw failure(
+          'guest-unreachable',
+          host,
+          `${host} was made, and does not answer: ${error.failure.what}`,
+          now,
+          next,
+        )
       }
     }
     await keepLease()
@@ -142,6 +157,6 @@ function pauseAfter(waitedMs: number): number {
   return Math.min(2000, 200 + waitedMs / 20)
 }
 
-function failure(host: string, what: string, now: string, next: string): FailureError {
-  return new FailureError({ what, where: host, now, next }, 4)
+function failure(code: FailureCode, host: string, what: string, now: string, next: string): FailureError {
+  return new FailureError({ code, what, where: host, now, next }, 4)
 }

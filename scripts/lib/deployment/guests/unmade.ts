@@ -104,6 +104,7 @@ function another(changed: readonly Known[], former: PerHost<Way>): FailureError 
   })
   const names = changed.map(({ host }) => host).join(', ')
   return refusedRun(
+    'guest-conflict',
     each.join('; '),
     names,
     `leave its number and type as they were; or, for a new guest beside the old one, give the new one a name of its own`,
@@ -123,6 +124,7 @@ function notSeen(unseen: readonly Known[]): FailureError {
   const nodes = [...new Set(unseen.map(({ guest }) => guest.node))].join(', ')
   const names = unseen.map(({ host }) => host).join(', ')
   return refusedRun(
+    'pmxcfs-unavailable',
     `${names} cannot be reached, and nobody can tell whether it exists: /etc/pve is not mounted on ${nodes}`,
     nodes,
     `on ${nodes}: systemctl status pve-cluster; when it runs again, deploy again`,
@@ -134,6 +136,7 @@ function gone(lost: readonly Known[], backups: Backups): FailureError {
   const ids = lost.map(({ guest }) => guest.vmid)
   const restore = lost.map(({ guest }) => restoring(guest, backups))
   return refusedRun(
+    'guest-missing',
     `${lost.map(({ host, guest }) => `${host} (${kindOf(guest)})`).join(', ')} existed, and no node has ${lost.length === 1 ? 'it' : 'them'} any more: quorate does not make a guest anew and empty`,
     names,
     `${restore.join('; ')}; and deploy again; where a new and empty one is wanted, on any node: rm -f ${ids.map((id) => `/etc/pve/quorate/guests/${id}`).join(' ')}`,
@@ -166,6 +169,7 @@ function takenBy(taken: readonly Known[]): FailureError {
       `${kindOf(guest)}, which ${host} is to be, is "${fact?.name ?? 'without a name'}" on ${fact?.node}`,
   )
   return refusedRun(
+    'guest-conflict',
     each.join('; '),
     names,
     `give ${names} another number in guests/${taken[0]?.host}.yaml (quorate next vmid), or, where it is the same guest, the same name on its node`,
@@ -178,6 +182,7 @@ function halfMade(half: readonly Known[]): FailureError {
     ({ guest: { tool, vmid }, fact }) => `on ${fact?.node}: ${tool} unlock ${vmid} && ${tool} destroy ${vmid}`,
   )
   return refusedRun(
+    'guest-half-created',
     `${names} was being made when its node went down, and is half made`,
     names,
     `remove what there is, which nobody has used yet: ${ways.join('; ')}; then deploy again`,
@@ -197,6 +202,7 @@ function refuseBare(unmade: readonly Known[], { hosts, packages }: Rendering): v
   })
   if (lacking.length === 0) return
   throw refusedRun(
+    'prerequisite-missing',
     lacking.map(({ host, names }) => `${host} is to be made, and will need ${names.join(', ')}`).join('; '),
     lacking.map(({ host }) => host).join(', '),
     'write  packages: install  in lab/lab.yaml, and deploy again',

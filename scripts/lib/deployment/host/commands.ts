@@ -1,5 +1,6 @@
 /** Commands on hosts that are no part of a step, and may take hours. */
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import type { Clock } from '../clock.ts'
 import { clipped } from './clip.ts'
 import type { Fields } from './host-side.ts'
@@ -33,7 +34,7 @@ export function commandsOver(session: Session, clock: Clock, waits: () => Promis
         if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error
       })
       const end = await followTask(session, clock, waits, host, name)
-      if (end === undefined) throw unfinished(host, 'a command has not come to its end')
+      if (end === undefined) throw unfinished('command-unfinished', host, 'a command has not come to its end')
       return end
     },
   }
@@ -61,7 +62,7 @@ export async function followTask(
     await waits()
     await clock.sleep(pause)
   }
-  throw unfinished(host, 'a command has been at work for 12 hours')
+  throw unfinished('command-timeout', host, 'a command has been at work for 12 hours')
 }
 
 /** What a command printed. Throws a FailureError where it failed. `what`: "the backup of wiki". */
@@ -69,10 +70,13 @@ export function printed(host: string, what: string, { exit, stdout, stderr }: An
   if (exit === 0) return stdout
   const last = (stderr.trim() || stdout.trim()).split('\n').slice(-4).join(' | ')
   const failure = { what: `${what} failed (exit ${exit}): ${clipped(last, 500)}`, where: host }
-  throw new FailureError({ ...failure, now: 'the run stopped there', next: 'fix what it says, and run again' }, 4)
+  throw new FailureError(
+    { code: 'command-failed', ...failure, now: 'the run stopped there', next: 'fix what it says, and run again' },
+    4,
+  )
 }
 
-function unfinished(host: string, what: string): FailureError {
+function unfinished(code: FailureCode, host: string, what: string): FailureError {
   const next = 'see /var/lib/quorate/task/log there, and run again'
-  return new FailureError({ what, where: host, now: 'how far it got is not known', next }, 4)
+  return new FailureError({ code, what, where: host, now: 'how far it got is not known', next }, 4)
 }

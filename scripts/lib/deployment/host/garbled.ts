@@ -6,6 +6,7 @@ export class MalformedReplyError extends AnsweredError {}
 export function garbled(host: string, what: string, cause?: unknown, next?: string): MalformedReplyError {
   return new MalformedReplyError(
     {
+      code: 'malformed-reply',
       what: `the answer of ${host} cannot be understood: ${what}`,
       where: host,
       now: 'what the host is in is not known',

@@ -1,4 +1,5 @@
 import { AnsweredError } from '../ssh/answered.ts'
+import type { Failure } from '../../failure.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
 export class HostRefusal extends AnsweredError {
@@ -22,7 +23,8 @@ interface ScriptRefusal {
 /** `purpose` completes "pve1 refuses to …". The exit code is 5 if another run has raised the fence. */
 export function hostRefusal(host: string, purpose: string, refused: ScriptRefusal): HostRefusal {
   const isFenced = refused.code === 'fenced'
-  const failure = {
+  const failure: Failure = {
+    code: isFenced ? 'lease-lost' : 'host-refused',
     what: `${host} refuses to ${purpose}: ${refused.text}`,
     where: host,
     now: `the host side changed nothing after that (${refused.code})`,

@@ -35,6 +35,7 @@ export async function callHost(
   if (lines.at(-1) !== 'end') {
     throw new FailureError(
       {
+        code: 'reply-truncated',
         what: `the answer of ${host} to "${verb}" broke off (exit ${ran.exit ?? 'by a signal'}): ${shown(ran.stderr)}`,
         where: host,
         now: 'how far it got is not known',

@@ -12,22 +12,21 @@ export interface Answered {
 /** One command may take this long; what it waits for is asked again, not waited out. Seconds. */
 export const commandSeconds = 10
 
-/** Why a probe is not well; null where it is. */
-export function fault(probe: Probe, answered: Answered): string | null {
+/** Why a probe is not well; null where it is. `command`: what the message calls the probe's command. */
+export function fault(probe: Probe, answered: Answered, command = probe.run.join(' ')): string | null {
   const { title, stdout, stderrNot } = probe
-  const command = probe.run.join(' ')
   if (answered.exit === 124 || answered.exit === 137)
     return `${title}: no answer from ${command} within ${commandSeconds} s`
   if (!probe.exit.includes(answered.exit))
     return `${title}: ${command} exited with ${answered.exit}${because(probe, answered)}`
   const isSaid = stdout === undefined || matched(stdout, 'm', answered.stdout, isIn)
-  if (isSaid === null) return tooSlow(probe, stdout)
+  if (isSaid === null) return tooSlow(title, command, stdout)
   if (!isSaid) {
     const instead = probe.quote === undefined ? `did not print /${stdout}/` : 'says that this is not so'
     return `${title}: ${command} ${instead}${because(probe, answered)}`
   }
   const isUnwanted = stderrNot !== undefined && matched(stderrNot, 'mi', answered.stderr, isIn)
-  if (isUnwanted === null) return tooSlow(probe, stderrNot)
+  if (isUnwanted === null) return tooSlow(title, command, stderrNot)
   return isUnwanted ? `${title}: ${command} complains${because(probe, answered)}` : null
 }
 
@@ -35,8 +34,8 @@ function isIn(expression: RegExp, text: string): boolean {
   return expression.test(text)
 }
 
-function tooSlow({ title, run }: Probe, pattern: string | undefined): string {
-  return `${title}: comparing what ${run.join(' ')} printed with /${pattern}/ takes more than a second: write the pattern without repetitions in one another`
+function tooSlow(title: string, command: string, pattern: string | undefined): string {
+  return `${title}: comparing what ${command} printed with /${pattern}/ takes more than a second: write the pattern without repetitions in one another`
 }
 
 /** The command's own words, in brackets; empty where it has none that tell. */

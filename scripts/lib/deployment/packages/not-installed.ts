@@ -1,5 +1,6 @@
 /** Why packages are not there, with what apt said, and what a person can do about it. */
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { clipped } from '../host/clip.ts'
 import { describeSourceErrors } from './source-errors.ts'
 
@@ -9,7 +10,13 @@ const updateFailed = 'W: some package lists could not be updated'
 /** `objection`: what would happen, as "would remove exim4". */
 export function refused(host: string, wanted: readonly string[], objection: string): FailureError {
   const what = `${host} lacks ${wanted.join(', ')}, and installing ${wanted.length === 1 ? 'it' : 'them'} ${objection}`
-  return failure(host, what, 'nothing was installed there', `look at that yourself: ${command(host, wanted)}`)
+  return failure(
+    'package-plan-refused',
+    host,
+    what,
+    'nothing was installed there',
+    `look at that yourself: ${command(host, wanted)}`,
+  )
 }
 
 /** `log`: what apt printed. Its exit code is 100 whatever it was. */
@@ -23,9 +30,10 @@ export function notInstalled(host: string, wanted: readonly string[], log: reado
     : null
   if (sources !== null) {
     const what = `${names} cannot be installed on ${host}, where "apt-get update" failed: ${sources.what}; ${clipped(errors.at(-1) ?? '', 200)}`
-    return failure(host, what, now, sources.next)
+    return failure('package-sources-failed', host, what, now, sources.next)
   }
   return failure(
+    'package-install-failed',
     host,
     `${names} cannot be installed on ${host}: ${said === '' ? 'it was broken off' : said}`,
     now,
@@ -37,7 +45,13 @@ export function notInstalled(host: string, wanted: readonly string[], log: reado
 export function notBrought(host: string, lacked: readonly string[]): FailureError {
   const names = lacked.join(' ')
   const what = `${lacked.join(', ')} ${lacked.length === 1 ? 'is' : 'are'} installed on ${host}, without the program that the lab needs of ${lacked.length === 1 ? 'it' : 'them'}`
-  return failure(host, what, 'nothing more was done there', `on ${host}: apt-get install --reinstall ${names}`)
+  return failure(
+    'prerequisite-missing',
+    host,
+    what,
+    'nothing more was done there',
+    `on ${host}: apt-get install --reinstall ${names}`,
+  )
 }
 
 function wayOut(host: string, wanted: readonly string[], said: string): string {
@@ -55,7 +69,7 @@ function command(host: string, wanted: readonly string[]): string {
   return `on ${host}: apt-get install ${wanted.join(' ')}`
 }
 
-function failure(host: string, what: string, there: string, next: string): FailureError {
+function failure(code: FailureCode, host: string, what: string, there: string, next: string): FailureError {
   const now = `${there}; no file of the lab was changed on any host`
-  return new FailureError({ what, where: host, now, next: `${next}; then deploy again` }, 4)
+  return new FailureError({ code, what, where: host, now, next: `${next}; then deploy again` }, 4)
 }

@@ -1,5 +1,5 @@
 /** One piece of work of apt on a host, in a unit of its own there: begun, followed, and over. */
-import { FailureError } from '../../failure.ts'
+import { FailureError, type Failure } from '../../failure.ts'
 import type { Clock } from '../clock.ts'
 import type { Report } from '../event.ts'
 import { HostRefusal } from '../host/host-refusal.ts'
@@ -75,7 +75,8 @@ function isNews(line: string): boolean {
 }
 
 function silent(host: string, cause: FailureError): FailureError {
-  const failure = {
+  const failure: Failure = {
+    code: 'host-unreachable',
     what: `${host} does not answer any more while it is at work on packages: ${cause.failure.what}`,
     where: host,
     now: 'it goes on with that by itself; no file was changed on any host',

@@ -1,6 +1,7 @@
 /** Renames and migrates guests before the first step. No rollback timer runs meanwhile, and no rollback undoes it. */
 import { groupsOf } from '../../bundle/groups-of.ts'
 import { FailureError, refusedRun } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { findRenameRefusals } from '../../rollout/rename-refusals.ts'
 import { hostAway } from '../../rollout/safety/host-away.ts'
 import { apiRows, bandwidthLimit, liveGuests, spareMemory, type LiveGuest } from '../cluster/api.ts'
@@ -30,7 +31,8 @@ type AllFacts = ReadonlyMap<string, Facts>
 export async function planRelocations(run: MaybeLocked, facts: AllFacts): Promise<readonly Relocation[]> {
   const renames = renamesIn(facts)
   const [refusal] = renames.size === 0 ? [] : findRenameRefusals(renames, held(run, facts).hosts, run.renderers)
-  if (refusal !== undefined) throw refusedRun(refusal.why, refusal.host, refusal.waysOut.join('; or '))
+  if (refusal !== undefined)
+    throw refusedRun('guest-rename-refused', refusal.why, refusal.host, refusal.waysOut.join('; or '))
   const edits = run.relocatesGuests === true ? findGuestEdits(facts, run.target) : []
   const commands = commandsOver(run.session, run.clock, () => Promise.resolve())
   const relocations: Relocation[] = []
@@ -41,6 +43,7 @@ export async function planRelocations(run: MaybeLocked, facts: AllFacts): Promis
     const live = [node, guest.node].every((name) => facts.has(name)) ? await findLive(commands, node, edit) : undefined
     if (live === undefined)
       throw refusedRun(
+        'node-excluded',
         `${host} cannot be moved or renamed without ${node} and ${guest.node}`,
         host,
         'bring them back, or undo that edit',
@@ -86,7 +89,12 @@ function refuseOutage(run: Run, facts: AllFacts, relocation: Relocation): void {
   const below = margins.filter(({ group, during, needs }) => during < needs && !run.acceptOutage.includes(group))
   if (below.length === 0) return
   const groups = below.map(({ group }) => group).join(' ')
-  throw refusedRun(`the restart of ${host} would take ${groups} below its minimum`, host, `--accept-outage ${groups}`)
+  throw refusedRun(
+    'group-below-minimum',
+    `the restart of ${host} would take ${groups} below its minimum`,
+    host,
+    `--accept-outage ${groups}`,
+  )
 }
 
 /** `earlier`: guests that go to the same node take memory there, too. */
@@ -116,7 +124,12 @@ async function refuseObstacles(
   const obstacles = findObstacles(facts)
   if (obstacles.length === 0) return
   const next = `write  node: ${node}  in guests/${host}.yaml again, fix that in a deployment of its own, and then move it`
-  throw refusedRun(`${host} cannot migrate to ${guest.node}: ${obstacles.join('; ')}`, host, next)
+  throw refusedRun(
+    'guest-migration-blocked',
+    `${host} cannot migrate to ${guest.node}: ${obstacles.join('; ')}`,
+    host,
+    next,
+  )
 }
 
 /** For the outcome. */
@@ -141,7 +154,7 @@ export async function relocate(run: Run, commands: Commands, facts: AllFacts, re
   const touched = new Set(listMargins(run, facts, relocation).map(({ group }) => group))
   const groups = groupsOf(held(run, facts)).filter(({ id }) => touched.has(id) && !run.acceptOutage.includes(id))
   const waitForHealth = (what: string, seconds: number) =>
-    waitFor(run, host, what, seconds, async () =>
+    waitFor('guest-relocation-timeout', run, host, what, seconds, async () =>
       live.isRunning ? await healthBy(run.session, run.clock)(groups, run.without) : null,
     )
   await waitForHealth(`it is not safe to move or restart ${host}`, 60)
@@ -158,11 +171,18 @@ export async function relocate(run: Run, commands: Commands, facts: AllFacts, re
   if (needsMove) await call(...migration, ...(await bandwidthLimit(commands, node)))
   const goal = needsMove ? guest.node : node
   // For an HA guest the command only queues the migration.
-  await waitFor(run, host, `${host} has not arrived on ${goal}`, live.ha === '' ? 120 : 3600, async () => {
-    const now = await findLive(commands, goal, relocation)
-    const isSettled = now?.lock === '' && now.isRunning === live.isRunning && !/migrate|relocate/.test(now.ha)
-    return now?.node === goal && isSettled ? null : `it is on ${now?.node ?? 'no node'}; see the task log of ${node}`
-  })
+  await waitFor(
+    'guest-relocation-timeout',
+    run,
+    host,
+    `${host} has not arrived on ${goal}`,
+    live.ha === '' ? 120 : 3600,
+    async () => {
+      const now = await findLive(commands, goal, relocation)
+      const isSettled = now?.lock === '' && now.isRunning === live.isRunning && !/migrate|relocate/.test(now.ha)
+      return now?.node === goal && isSettled ? null : `it is on ${now?.node ?? 'no node'}; see the task log of ${node}`
+    },
+  )
   noteRelocation(run, relocation)
   run.session.renew(host)
   if (facts.has(host) && live.isRunning) await waitForLogin(run, commands, host)
@@ -170,7 +190,7 @@ export async function relocate(run: Run, commands: Commands, facts: AllFacts, re
 }
 
 async function waitForLogin(run: Run, commands: Commands, host: string): Promise<void> {
-  await waitFor(run, host, `${host} does not answer`, 300, () =>
+  await waitFor('guest-unreachable', run, host, `${host} does not answer`, 300, () =>
     commands.ask(host, ['true']).then(
       () => null,
       (error: unknown) => {
@@ -183,6 +203,7 @@ async function waitForLogin(run: Run, commands: Commands, host: string): Promise
 }
 
 async function waitFor(
+  code: FailureCode,
   run: MaybeLocked,
   host: string,
   what: string,
@@ -195,5 +216,5 @@ async function waitFor(
   })
   if (why === null) return
   const now = 'no step was begun, and a guest that has moved stays where it is'
-  throw new FailureError({ what: `${what}: ${why}`, where: host, now, next: 'fix that, and deploy again' }, 4)
+  throw new FailureError({ code, what: `${what}: ${why}`, where: host, now, next: 'fix that, and deploy again' }, 4)
 }

@@ -105,7 +105,13 @@ function fileOf({ node, type, vmid }: Copy): string {
 
 function stopped(copy: Copy, what: string, now: string): FailureError {
   return new FailureError(
-    { what, where: copy.node, now, next: `see who else is at work on guest ${copy.vmid}, and run again` },
+    {
+      code: 'restore-unsafe',
+      what,
+      where: copy.node,
+      now,
+      next: `see who else is at work on guest ${copy.vmid}, and run again`,
+    },
     4,
   )
 }

@@ -47,7 +47,10 @@ export async function probeCopy(
   const demand = async (probe: Probe, ask: () => Promise<Answered>, next: string) => {
     const why = await untilClear(clock, bootSeconds, async () => fault(probe, await ask()))
     if (why !== null)
-      throw new FailureError({ what: why, where: `the copy of ${host.name}`, now: 'the copy was removed', next }, 4)
+      throw new FailureError(
+        { code: 'restore-unhealthy', what: why, where: `the copy of ${host.name}`, now: 'the copy was removed', next },
+        4,
+      )
   }
   const run = type === 'lxc' ? ['pct', 'exec', vmid, '--', 'true'] : ['qm', 'agent', vmid, 'ping']
   const boots = { title: 'it boots', run, exit: [0], withinSeconds: bootSeconds }

@@ -65,14 +65,26 @@ function originalOf(host: Host, all: readonly LiveGuest[], { hosts }: Rendering)
   if (left !== undefined) {
     const next = `if nobody needs it: ${toolOf(left)} stop ${left.vmid}; ${toolOf(left)} destroy ${left.vmid}`
     throw new FailureError(
-      { what: `guest ${left.vmid} is a copy that an earlier test left`, where: left.node, now, next },
+      {
+        code: 'restore-unsafe',
+        what: `guest ${left.vmid} is a copy that an earlier test left`,
+        where: left.node,
+        now,
+        next,
+      },
       4,
     )
   }
   const guest = all.find(({ vmid, node }) => vmid === host.guest?.vmid && hosts[node]?.kind === 'node')
   if (guest !== undefined) return guest
   throw new FailureError(
-    { what: `no node of the lab has ${host.name}`, where: host.name, now, next: 'see "quorate status"' },
+    {
+      code: 'guest-missing',
+      what: `no node of the lab has ${host.name}`,
+      where: host.name,
+      now,
+      next: 'see "quorate status"',
+    },
     4,
   )
 }

@@ -7,6 +7,7 @@ import type { Course } from '../step/course.ts'
 import { leftDisarmed } from '../step/ha/disarm-ha.ts'
 import type { StepEnd } from '../step/step-end.ts'
 import type { Progress } from './run.ts'
+import type { Failure } from '../../failure.ts'
 
 export interface Failed {
   /** The step that failed; null where it was something between two steps. */
@@ -26,7 +27,7 @@ export function failedBy(step: Joint, end: StepEnd): Failed {
 function endingOf({ ids, parts, writes }: Joint, end: Exclude<StepEnd, { readonly kind: 'confirmed' }>): Ending {
   const where = `${ids.length === 1 ? 'step' : 'steps'} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
   if (end.kind === 'not-started') {
-    const failure = { what: end.why, where, now: 'it was not begun', next: end.next }
+    const failure: Failure = { code: end.code, what: end.why, where, now: 'it was not begun', next: end.next }
     return { failure, exit: end.exit }
   }
   const known = Object.values(end.hosts).every(({ state }) => state === 'reverted')
@@ -38,7 +39,8 @@ function endingOf({ ids, parts, writes }: Joint, end: Exclude<StepEnd, { readonl
   const next = known
     ? `${end.disturbed === true ? 'see who else is at work there' : 'fix what is wrong, in the lab or on the host'}, and deploy again`
     : `look at ${open.join(', ')}, then deploy again: what is pending there is finished first`
-  return { failure: { what: end.why, where, now: now.join('; '), next }, exit: known ? 3 : 4 }
+  // The code names why the step failed; the exit code says whether its rollback worked.
+  return { failure: { code: end.code, what: end.why, where, now: now.join('; '), next }, exit: known ? 3 : 4 }
 }
 
 /** What was under way beside the step that failed first, and was undone as well. */
@@ -59,7 +61,8 @@ export function withOthers(failed: Failed, { rollout }: Course, { ends }: Progre
 /** Where a run ends that is through but for what a person has to do; null where nothing is left. */
 export function leftToDo({ byHand = [] }: Rollout): Ending | null {
   if (byHand.length === 0) return null
-  const failure = {
+  const failure: Failure = {
+    code: 'manual-action-needed',
     what: byHand.map(({ why }) => why).join('; '),
     where: byHand.map(({ service }) => service).join(', '),
     now: `everything else is in place; ${byHand.map(({ service }) => service).join(', ')} is as before`,

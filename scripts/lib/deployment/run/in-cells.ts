@@ -6,6 +6,7 @@ import { onlyHosts } from '../../bundle/only-hosts.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
 import { renderRevision, type RevisionRequest } from '../../bundle/revisions/revision.ts'
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { apart } from '../../rollout/ordering/apart.ts'
 import { jumpHosts } from '../../rollout/planner-options.ts'
 import { plan } from '../../rollout/plan.ts'
@@ -30,22 +31,33 @@ export async function inCells(
   { target, renderers, deployed, unfinished, again }: Lab,
 ): Promise<Rendering> {
   if (deployed === null)
-    throw refused(`nothing says what all hosts are at: there is no ${deployedRef}`, 'deploy to all of them first', 2)
+    throw refused(
+      'deployed-commit-unknown',
+      `nothing says what all hosts are at: there is no ${deployedRef}`,
+      'deploy to all of them first',
+      2,
+    )
   if (unfinished !== null) {
     const what = `the deployment of ${unfinished.slice(0, 7)} has not ended, and nothing says which hosts are there`
-    throw refused(what, 'deploy to all hosts', 4)
+    throw refused('deployment-held', what, 'deploy to all hosts', 4)
   }
   const { rendering: before } = await renderRevision({ ...again, revision: deployed })
   const result = plan(before, target, compare(before, target), renderers, { last: jumpHosts(target) })
   if (result.kind === 'refused') {
     const [first] = result.refusals
-    throw refused(`no safe order exists: ${first?.why}`, 'see "quorate plan", and deploy to all hosts', 4)
+    throw refused(
+      'no-safe-order',
+      `no safe order exists: ${first?.why}`,
+      'see "quorate plan", and deploy to all hosts',
+      4,
+    )
   }
   const cells = Object.values(apart(before.hosts, target, result.strands))
   const wanted = names.flatMap((name) => {
     const cell = cells.find((hosts) => hosts.includes(name))
     if (cell !== undefined) return cell
     throw refused(
+      'unknown-host',
       `"${name}" is not a host of the lab`,
       'name a cell by one of its hosts, as "quorate plan --json" does',
       2,
@@ -58,6 +70,6 @@ export async function inCells(
   )
 }
 
-function refused(what: string, next: string, exit: 2 | 4): FailureError {
-  return new FailureError({ what, where: '--cells', now: 'no host was contacted', next }, exit)
+function refused(code: FailureCode, what: string, next: string, exit: 2 | 4): FailureError {
+  return new FailureError({ code, what, where: '--cells', now: 'no host was contacted', next }, exit)
 }

@@ -76,6 +76,7 @@ async function makeOne(run: Begun, course: Course, host: string, guest: NewGuest
     const next = `bring ${guest.node} back, or give ${host} another node`
     throw new FailureError(
       {
+        code: 'node-excluded',
         what: `${guest.node}, on which ${host} is to be made, takes no part in this run`,
         where: host,
         now: 'it was not made',

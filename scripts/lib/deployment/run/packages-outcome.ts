@@ -1,5 +1,5 @@
 /** What a run says of packages when it is over. Pure. */
-import type { Failure } from '../../failure.ts'
+import { type Failure, nothingChanged } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import { isAsked } from '../only.ts'
 import type { Outcome, PackagesOutcome } from '../outcome.ts'
@@ -48,6 +48,6 @@ export function onceInstalled(failure: Failure, { installed }: Pick<Progress, 'i
     .map(({ host }) => host)
     .toSorted()
     .join(', ')
-  const now = failure.now.replace('nothing was changed on any host', 'no file of the lab was changed on any host')
+  const now = failure.now.replace(nothingChanged, 'no file of the lab was changed on any host')
   return { ...failure, now: `${now}; packages were installed on ${names}, and stay` }
 }

@@ -25,6 +25,7 @@ export function planOrRefuse(
   const result = plan(before, after, changes, renderers, { last, acceptOutage, lost, postponeRestarts, ...observed })
   if (result.kind === 'rollout') return result
   throw refusedRun(
+    'no-safe-order',
     `no safe order exists: ${result.refusals.map(({ why }) => why).join('; ')}`,
     result.refusals.map(({ part, host }) => `${part} on ${host}`).join(', '),
     describeAlternatives(result.refusals),

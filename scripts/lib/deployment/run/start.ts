@@ -1,7 +1,7 @@
 /** Begins a run: every host inspected, and where something is to be written, the lease taken, the fence raised, and what a killed run left brought to an end. */
 import pLimit from 'p-limit'
 import type { NewGuest, PerHost } from '../../../../renderers/renderer.ts'
-import { FailureError } from '../../failure.ts'
+import { FailureError, nothingChanged } from '../../failure.ts'
 import { allOf } from '../all-of.ts'
 import { driftOf } from '../state/assess.ts'
 import { finishMoves } from '../cluster/finish-moves.ts'
@@ -89,7 +89,7 @@ function refuseBusy(facts: ReadonlyMap<string, Facts>): void {
   if (host === undefined) return
   const what = `an update, a migration or a backup of an earlier run is still at work on ${host}`
   const next = 'deploy again once it is over: /var/lib/quorate/task/log there says how far it is'
-  throw new FailureError({ what, where: host, now: 'nothing was changed on any host', next }, 5)
+  throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChanged, next }, 5)
 }
 
 function hostsOf({ target, without, holding }: DeployRequest): readonly string[] {

@@ -119,6 +119,13 @@ async function oneStep(run: Begun, step: Joint, ahead: Ahead, comeTo: () => Prom
     })
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    return { kind: 'not-started', why: error.failure.what, faults: [], exit: error.exit, next: error.failure.next }
+    return {
+      kind: 'not-started',
+      code: error.failure.code,
+      why: error.failure.what,
+      faults: [],
+      exit: error.exit,
+      next: error.failure.next,
+    }
   }
 }

@@ -41,6 +41,7 @@ export function leakIn(written: readonly Written[], known: readonly KnownSecret[
   const one = others.length === 0
   return new FailureError(
     {
+      code: 'secret-leaked',
       what: `${one ? `the secret "${first}" is` : `${ids.length} secrets are`} in what this run wrote`,
       where: `${places.slice(0, most).join(', ')}${more}`,
       now: 'the hosts are as is said above; whoever may read these places can read the secret',

@@ -65,7 +65,10 @@ function undecrypted(where: string, why: string, { code, stderr }: Error & { cod
   const next = missing
     ? `${howToInstallSops} where you deploy from, or encrypt the secrets for an age recipient`
     : `see that this works where you deploy from: sops --decrypt ${where}`
-  return new FailureError({ what, where, now: 'no host was touched', next }, 4)
+  return new FailureError(
+    { code: missing ? 'sops-unavailable' : 'sops-failed', what, where, now: 'no host was touched', next },
+    4,
+  )
 }
 
 function leaves(value: unknown, path: readonly string[]): Map<Id, string> {

@@ -124,7 +124,10 @@ function halfOf(id: Id, pem: string, half: Half): string {
   }
   const what = `the secret "${id}" is no RSA private key in PEM of 2048 bits or more; its value is not shown`
   const next = `make a new key (openssl genrsa -traditional 2048) and set "${id}"`
-  throw new FailureError({ what, where: `${secretsFile}: ${id}`, now: 'no file was written with it', next }, 1)
+  throw new FailureError(
+    { code: 'secret-invalid', what, where: `${secretsFile}: ${id}`, now: 'no file was written with it', next },
+    1,
+  )
 }
 
 /** RFC 8410. What is no key is refused where it is filled in. */
@@ -139,5 +142,5 @@ function notSet(ids: readonly Id[], file: string): FailureError {
   const names = ids.map((id) => `"${id}"`).join(', ')
   const what = ids.length === 1 ? `the secret ${names} has no value` : `${ids.length} secrets have no value: ${names}`
   const next = `set ${ids.length === 1 ? 'it' : 'each'}: ${setCommand(ids.length === 1 ? ids[0]! : 'NAME')}`
-  return new FailureError({ what, where: file, now: 'no host was touched', next }, 1)
+  return new FailureError({ code: 'secret-missing', what, where: file, now: 'no host was touched', next }, 1)
 }

@@ -19,12 +19,15 @@ export function requireDeclared(id: Id, declared: Declared): void {
   if (madeOn !== undefined) {
     const help = 'leave it to the deployment, or say in the lab that the key is not made on its host any more'
     const made = `${madeOn} makes the key "${id}" by itself`
-    throw new FailureError({ what: made, where: 'secrets set', now: 'nothing was changed', next: help }, 2)
+    throw new FailureError(
+      { code: 'usage', what: made, where: 'secrets set', now: 'nothing was changed', next: help },
+      2,
+    )
   }
   if (Object.hasOwn(declared, id)) return
   const next = remedyForName(id, Object.keys(declared), 'secret')
   const what = `nothing in the lab uses a secret "${id}"`
-  throw new FailureError({ what, where: 'secrets set', now: 'nothing was changed', next }, 2)
+  throw new FailureError({ code: 'secret-unused', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
 }
 
 /**
@@ -71,18 +74,18 @@ function inClear(id: Id, where: string, beyondUs: string | null): FailureError {
       ? `the rules of what is encrypted would leave the secret "${id}" in clear`
       : `quorate cannot tell whether the secret "${id}" would be encrypted: the file ${beyondUs}`
   const next = 'take the rules (encrypted_…, unencrypted_…) out of .sops.yaml and of the part "sops" of the file'
-  return new FailureError({ what, where, now: 'nothing was changed', next }, 4)
+  return new FailureError({ code: 'secret-unencrypted', what, where, now: 'nothing was changed', next }, 4)
 }
 
 function nobodyToEncryptFor(where: string): FailureError {
   const what = 'there is no .sops.yaml that says for whom to encrypt the secrets'
   const next =
     'make a key (age-keygen), and write its public half to .sops.yaml: creation_rules: [{ path_regex: secrets.yaml, age: age1… }]'
-  return new FailureError({ what, where, now: 'nothing was changed', next }, 4)
+  return new FailureError({ code: 'recipients-unusable', what, where, now: 'nothing was changed', next }, 4)
 }
 
 /** `doing`: "set the secret". `words`: its own, without values. */
 export function sopsFailed(doing: string, where: string, words: string, next: string): FailureError {
   const what = `sops did not ${doing}: ${words || 'it gave no reason'}`
-  return new FailureError({ what, where, now: 'the file is as it was', next }, 4)
+  return new FailureError({ code: 'sops-failed', what, where, now: 'the file is as it was', next }, 4)
 }

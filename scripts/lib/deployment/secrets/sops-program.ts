@@ -40,5 +40,5 @@ function notStarted({ code }: NodeJS.ErrnoException): FailureError {
   const missing = code === 'ENOENT'
   const what = missing ? 'the program "sops" is not installed' : `the program "sops" cannot be started: ${code}`
   const next = missing ? `${howToInstallSops}, and run this again` : 'see that it is a program that you may run'
-  return new FailureError({ what, where: 'sops', now: 'nothing was changed', next }, 4)
+  return new FailureError({ code: 'sops-unavailable', what, where: 'sops', now: 'nothing was changed', next }, 4)
 }

@@ -13,7 +13,7 @@ import {
   TurnedAwayError,
   HostKeyError,
   away,
-  unreached,
+  connectionFailureReason,
   unknownKey,
   refusal,
   turnedAway,
@@ -76,7 +76,7 @@ export async function along<T>(
 ): Promise<T> {
   if (way.via.length === 0) return use(options.dial ?? dialTcp, () => {}, null)
   const tried: string[] = []
-  let hasOtherKey = false
+  const causes: FailureError[] = []
   for (const via of way.via) {
     const jumpWay = options.ways[via]
     if (jumpWay === undefined || jumpWay.via.length > 0) continue
@@ -91,12 +91,12 @@ export async function along<T>(
       )
     } catch (error) {
       jump?.close()
-      if (!(error instanceof FailureError) || error.failure.where === host) throw error
-      hasOtherKey ||= error instanceof HostKeyError
+      if (!(error instanceof FailureError) || error.host === host) throw error
+      causes.push(error)
       tried.push(`through ${via}: ${error.failure.what}`)
     }
   }
-  throw away(host, way, tried.join('; '), hasOtherKey)
+  throw away(host, way, tried.join('; '), causes)
 }
 
 /** A node that is gone through. */
@@ -133,7 +133,7 @@ async function knowing(host: string, way: Route, node: Node, options: Opening): 
 
 async function direct(host: string, way: Route, dial: Dial, options: Opening): Promise<Connection> {
   const tried: string[] = []
-  let hasOtherKey = false
+  const causes: FailureError[] = []
   const entries = way.entries ?? entriesOf(way)
   const isOnePort = new Set(entries.map(({ port }) => port)).size === 1
   for (const entry of entries) {
@@ -142,14 +142,14 @@ async function direct(host: string, way: Route, dial: Dial, options: Opening): P
       return await open(host, entry, dial, options)
     } catch (error) {
       // A key that is not the pinned one, or is refused, is no better by another address.
-      if (!(error instanceof FailureError) || error.failure.where === host) throw error
+      if (!(error instanceof FailureError) || error.host === host) throw error
       if (error instanceof HostKeyError && entries.length === 1) throw error
-      hasOtherKey ||= error instanceof HostKeyError
+      causes.push(error)
       const place = isOnePort ? address : `${address} port ${port}`
-      tried.push(`${place}: ${error.failure.what.replace(unreached(host, address), '')}`)
+      tried.push(`${place}: ${connectionFailureReason(error, host, address)}`)
     }
   }
-  throw away(host, way, tried.length > 0 ? tried.join('; ') : 'it has no management address', hasOtherKey)
+  throw away(host, way, tried.length > 0 ? tried.join('; ') : 'it has no management address', causes)
 }
 
 export type Dial = (address: string, port: number) => Promise<Duplex>

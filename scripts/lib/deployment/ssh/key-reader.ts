@@ -4,7 +4,7 @@ import type { Route } from './addresses.ts'
 import { type Entry, entriesOf } from '../../bundle/entry.ts'
 import type { ConnectOptions } from './remote.ts'
 import { opening, along, type Dial, type Opening, entered, dialled } from './connector.ts'
-import { away, unreached, plain, notReached, turnedAway } from './unreached.ts'
+import { away, connectionFailureReason, plain, notReached, turnedAway } from './unreached.ts'
 import { placeOf } from './known-hosts.ts'
 import { FailureError } from '../../failure.ts'
 import { listenForRefusal } from './greeting.ts'
@@ -27,12 +27,18 @@ export function keyReader(given: ConnectOptions): (host: string, way: Route) => 
   const options = opening(given)
   return (host, way) =>
     along(host, way, options, async (dial, hangUp) => {
-      const shown = await Promise.all(entriesOf(way).map((entry) => shownAt(host, entry, dial, options)))
+      const answers = await Promise.all(entriesOf(way).map((entry) => shownAt(host, entry, dial, options)))
+      const shown = answers.map(({ entry, keys, why }) => ({ entry, keys, why }))
       if (shown.some(({ why }) => why === null)) {
         hangUp()
         return shown
       }
-      throw away(host, way, shown.map(({ entry, why }) => `${placeOf(entry.address, entry.port)}: ${why}`).join('; '))
+      throw away(
+        host,
+        way,
+        shown.map(({ entry, why }) => `${placeOf(entry.address, entry.port)}: ${why}`).join('; '),
+        answers.flatMap(({ error }) => error ?? []),
+      )
     })
 }
 
@@ -43,14 +49,19 @@ const kinds = [
   ['rsa-sha2-512', 'rsa-sha2-256'],
 ]
 
-async function shownAt(host: string, entry: Entry, dial: Dial, options: Opening): Promise<Shown> {
+async function shownAt(
+  host: string,
+  entry: Entry,
+  dial: Dial,
+  options: Opening,
+): Promise<Shown & { readonly error?: FailureError }> {
   try {
     const ask = (algorithms: readonly string[]) => keyOf(host, entry, dial, algorithms, options)
     const keys = await Promise.all(kinds.map((algorithms) => entered(entry, options, () => ask(algorithms))))
     return { entry, keys: keys.filter((key) => key !== null), why: null }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    return { entry, keys: [], why: error.failure.what.replace(unreached(host, entry.address), '') }
+    return { entry, keys: [], why: connectionFailureReason(error, host, entry.address), error }
   }
 }
 

@@ -1,6 +1,6 @@
 /** The SSH host keys of a guest that a deployment made: its node tells them, so nobody has to compare any. */
 import type { Way } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { FailureError, nothingChanged } from '../../failure.ts'
 import { parseKnownHosts, type KnownHosts } from './known-hosts.ts'
 import type { Remote } from './remote.ts'
 import { rootShell } from './root-shell.ts'
@@ -30,21 +30,29 @@ export async function toldKeys(host: string, { tool, vmid }: Guest, node: string
   const [[kind = '', ...words] = []] = lines
   if (kind === 'elsewhere') return { kind, node: words[0] ?? '' }
   if (kind === 'absent') {
-    const now = 'nothing was changed on any host'
     throw new NotMadeError(
-      { what: `${host} does not exist yet`, where: host, now, next: 'quorate deploy --apply makes it' },
+      {
+        code: 'guest-not-created',
+        what: `${host} does not exist yet`,
+        where: host,
+        now: nothingChanged,
+        next: 'quorate deploy --apply makes it',
+      },
       4,
+      { host },
     )
   }
   const keys = lines.flatMap(([word, type, key]) => (word === 'key' ? [`* ${type} ${key}`] : []))
   if (keys.length > 0) return { kind: 'keys', knownHosts: parseKnownHosts(keys.join('\n')) }
   throw new FailureError(
     {
+      code: 'host-key-unavailable',
       what: `${node} cannot tell the SSH host key of ${host}: ${words.join(' ').trim() || 'it said nothing'}`,
       where: host,
       now: 'nothing was sent to it',
       next: `see whether ${host} is running: on ${node}, ${tool} status ${vmid}`,
     },
     4,
+    { host },
   )
 }

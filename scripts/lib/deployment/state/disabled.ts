@@ -1,7 +1,7 @@
 /** Units on adopted hosts that run because somebody started them, and that the next boot would leave out. */
 import type { Effect } from '../../../../renderers/renderer.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { FailureError, nothingChanged } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
 import type { Adopted } from './adopted.ts'
 import { runOn } from '../host/probe.ts'
@@ -34,11 +34,12 @@ export async function refuseDisabled(
   if (found.length === 0) return
   throw new FailureError(
     {
+      code: 'unit-disabled',
       what: found
         .map(({ host, unit }) => `${unit} is not enabled on ${host}: after a boot it would be gone`)
         .join('; '),
       where: [...new Set(found.map(({ host }) => host))].join(', '),
-      now: 'nothing was changed on any host',
+      now: nothingChanged,
       next: found.map(({ host, unit }) => `on ${host}: systemctl enable --now ${unit}`).join('; '),
     },
     4,

@@ -25,6 +25,7 @@ function refuseRenamed(lab: string, held: readonly { readonly host: string; read
   if (old === undefined || old === lab || others.length > 0) return
   const hosts = held.map(({ host }) => host)
   throw refusedRun(
+    'foreign-lab',
     `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", and this one is called "${lab}"`,
     'lab.yaml: name',
     `if "${old}" is the old name of this lab: quorate release ${hosts.join(' ')} --apply, then quorate deploy, which takes them over as they are; if not, correct the addresses of the hosts`,
@@ -34,6 +35,7 @@ function refuseRenamed(lab: string, held: readonly { readonly host: string; read
 function checked(lab: string, host: string, manifest: Bundle): Bundle {
   if (manifest.format === 1 && manifest.host === host && manifest.lab === lab) return manifest
   throw refusedRun(
+    'foreign-manifest',
     `${host} holds a manifest of host "${manifest.host}" in lab "${manifest.lab}" (format ${String(manifest.format)}), not of "${host}" in "${lab}"`,
     `${host}:/var/lib/quorate/manifest.json`,
     'see whether the address leads to the right host, and whether another lab or a newer quorate deploys to it',

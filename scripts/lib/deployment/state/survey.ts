@@ -2,7 +2,8 @@
 import pLimit from 'p-limit'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { FailureError } from '../../failure.ts'
+import { FailureError, type Failure, nothingChanged } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { isSharedFile, judged } from './shared-entries.ts'
 import { AnsweredError } from '../ssh/answered.ts'
 import { withRenames } from './guest-edits.ts'
@@ -121,6 +122,8 @@ export function refuseUnfit({ facts, away, answered }: Survey, target: Rendering
   const mute = gone.filter(([host]) => !answered.has(host)).map(([host]) => host)
   if (gone.length > 0)
     throw unfit(
+      // A host that did answer has the more specific cause.
+      gone.flatMap(([host]) => answered.get(host) ?? [])[0]?.failure.code ?? 'host-unreachable',
       gone.map(([host, what]) => ({ host, what })),
       [
         ...waysOut(gone.flatMap(([host]) => answered.get(host) ?? [])),
@@ -133,6 +136,7 @@ export function refuseUnfit({ facts, away, answered }: Survey, target: Rendering
   const waiting = [...facts.values()].filter(({ interfacesNew }) => interfacesNew).map(({ host }) => host)
   if (waiting.length > 0) {
     throw unfit(
+      'network-change-pending',
       waiting.map((host) => ({
         host,
         what: `${host} has /etc/network/interfaces.new: a change from the web interface waits there, and its next reboot would put it over ours`,
@@ -148,12 +152,14 @@ export function refuseUnfit({ facts, away, answered }: Survey, target: Rendering
     .flatMap((each) => unmetNeeds(each, target.hosts[each.host]))
   if (missing.length > 0)
     throw unfit(
+      'prerequisite-missing',
       missing,
       missing.map(({ next }) => next),
     )
   const full = [...facts.values()].filter(({ freeKib }) => freeKib < leastFree)
   if (full.length > 0) {
     throw unfit(
+      'host-disk-full',
       full.map(({ host, freeKib }) => ({ host, what: `${host} has ${freeKib} KiB left for /var/lib/quorate` })),
       [`free ${leastFree} KiB there`],
     )
@@ -195,11 +201,12 @@ interface Unfit {
 }
 
 /** `ways`: what has to be done, before the same command is the next step; `instead`: what could be done instead. */
-function unfit(found: readonly Unfit[], ways: readonly string[], instead = ''): FailureError {
-  const failure = {
+function unfit(code: FailureCode, found: readonly Unfit[], ways: readonly string[], instead = ''): FailureError {
+  const failure: Failure = {
+    code,
     what: found.map(({ what }) => what).join('; '),
     where: [...new Set(found.map(({ host }) => host))].join(', '),
-    now: 'nothing was changed on any host',
+    now: nothingChanged,
     next: `${[...new Set(ways)].join('; ')}; then deploy again${instead}`,
   }
   return new FailureError(failure, 4)

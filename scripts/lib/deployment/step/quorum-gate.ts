@@ -1,5 +1,6 @@
 /** Whether a step may begin: all its groups are healthy, and none of them, a quorum least of all, would fall below its minimum. */
 import { FailureError, type Failure } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { allOf } from '../all-of.ts'
 import { readOnlyOn } from '../cluster/read-only.ts'
 import { diagnosis, type Diagnosis } from '../groups/diagnosis.ts'
@@ -13,7 +14,10 @@ export class UnhealthyError extends FailureError {
   readonly faults: readonly string[]
 
   constructor({ text, faults }: Diagnosis) {
-    super(refused(`it is not safe to begin: ${text}`, 'get the group healthy first, and deploy again'), 4)
+    super(
+      refused('group-unhealthy', `it is not safe to begin: ${text}`, 'get the group healthy first, and deploy again'),
+      4,
+    )
     this.faults = faults
   }
 }
@@ -23,7 +27,8 @@ export async function passGate(tools: Tools, job: Job): Promise<void> {
   const answers = await healthyAnswers(tools, job)
   await refuseReadOnly(tools, job)
   const below = answers.flatMap(([view, health]) => belowLost(view, health, job) ?? [])
-  if (below.length > 0) throw stop(below.join('; '), 'bring what is missing back first, and deploy again')
+  if (below.length > 0)
+    throw stop('group-below-minimum', below.join('; '), 'bring what is missing back first, and deploy again')
 }
 
 type Answers = readonly (readonly [GroupView, GroupHealth])[]
@@ -56,7 +61,7 @@ async function refuseReadOnly(tools: Tools, { nodes }: Job): Promise<void> {
   const names = [...faults.keys()]
   const next = `on ${names.join(', ')}: see with "pvecm status" and "systemctl status pve-cluster corosync" what is missing, and deploy again; --without ${names.join(' ')} goes on with the others, where that is safe`
   const whys = [...faults].map(([node, why]) => `${node} takes no change in /etc/pve: ${why}`)
-  throw stop(`it is not safe to begin: ${whys.join('; ')}`, next)
+  throw stop('pmxcfs-unavailable', `it is not safe to begin: ${whys.join('; ')}`, next)
 }
 
 /** Where somebody is missing, the planner's numbers are made again on what is there. */
@@ -66,10 +71,10 @@ function belowLost(view: GroupView, health: GroupHealth, { lost, step }: Job): s
   return belowMinimum(view, health, step.interrupts)
 }
 
-function stop(what: string, next: string): FailureError {
-  return new FailureError(refused(what, next), 4)
+function stop(code: FailureCode, what: string, next: string): FailureError {
+  return new FailureError(refused(code, what, next), 4)
 }
 
-function refused(what: string, next: string): Failure {
-  return { what, where: 'gate', now: 'the step was not begun', next }
+function refused(code: FailureCode, what: string, next: string): Failure {
+  return { code, what, where: 'gate', now: 'the step was not begun', next }
 }

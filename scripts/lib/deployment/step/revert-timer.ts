@@ -30,6 +30,7 @@ export async function armTogether(
   if (took <= most) return
   throw new FailureError(
     {
+      code: 'timer-skew',
       what: `the hosts were armed ${took.toFixed(1)} s apart, and taken back by their timers they must not be more than ${most} s apart`,
       where: 'arming',
       now: 'nothing was put in place',

@@ -2,12 +2,23 @@
 import { healthOf, whyUnhealthy, type GroupView } from '../groups/groups.ts'
 import type { Session } from '../host/session.ts'
 import type { Tools } from './tools.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 
 export interface Asked {
   readonly groups: readonly GroupView[]
   readonly lost: ReadonlySet<string>
   /** When to give up, by the clock: milliseconds since 1970. */
   readonly until: number
+}
+
+export interface HealthFailure {
+  readonly code: Extract<FailureCode, 'group-unhealthy' | 'group-relapsed' | 'group-unstable'>
+  readonly why: string
+}
+
+/** The message for a group that was healthy and then failed. */
+export function describeRelapse(why: string): string {
+  return `did not stay well: ${why}`
 }
 
 /** Between two looks, until all is well: most daemons are within a moment, and nobody has to wait longer for them. */
@@ -26,13 +37,13 @@ const soakPauseMs = 5000
 export async function settledOrNot(
   { session, clock, soaks }: Omit<Tools, 'report'>,
   asked: Asked,
-): Promise<string | null> {
+): Promise<HealthFailure | null> {
   const within = asked.groups.flatMap(({ members }) => members.flatMap(({ up }) => up))
   const patience = Math.max(0, ...within.map((probe) => probe.withinSeconds)) * 1000
   const latest = Math.min(asked.until, clock.now() + patience)
   let state = await look(session, asked)
   for (let pause = firstPauseMs; state.why !== null; pause = Math.min(2 * pause, clock.againMs ?? pauseMs)) {
-    if (clock.now() >= latest) return state.why
+    if (clock.now() >= latest) return { code: 'group-unhealthy', why: state.why }
     await clock.sleep(Math.min(pause, latest - clock.now()))
     state = await look(session, asked)
   }
@@ -51,7 +62,8 @@ export async function settledOrNot(
     const noticed = clock.now()
     while (state.why !== null) {
       const paused = state.pausesSeconds === 0 ? 0 : noticed + state.pausesSeconds * 1000
-      if (clock.now() > Math.min(asked.until, Math.max(patient, paused))) return `did not stay well: ${state.why}`
+      if (clock.now() > Math.min(asked.until, Math.max(patient, paused)))
+        return { code: 'group-relapsed', why: describeRelapse(state.why) }
       await clock.sleep(pauseMs)
       whole = clock.now()
       state = await look(session, asked)
@@ -61,7 +73,10 @@ export async function settledOrNot(
     if (changed.length === 0) continue
     // Members may notice some seconds late that somebody was away, and form a new ring then: from there on they have to hold still.
     if (clock.now() > asked.until)
-      return `did not hold still: during the soak of ${soak / 1000} s ${changed.join(', ')} changed`
+      return {
+        code: 'group-unstable',
+        why: `did not hold still: during the soak of ${soak / 1000} s ${changed.join(', ')} changed`,
+      }
     whole = clock.now()
     common = state.common
   }

@@ -1,5 +1,6 @@
 /** How a step ended. */
 import type { Exit } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import type { Reverted } from './take-back.ts'
 import type { SharedFile } from './files/shared-files.ts'
 import type { HaEnd } from './ha/disarm-ha.ts'
@@ -11,6 +12,7 @@ export type StepEnd =
     /** Nothing was put in place anywhere. */
     | {
         readonly kind: 'not-started'
+        readonly code: FailureCode
         readonly why: string
         readonly faults: readonly string[]
         readonly exit: Exit
@@ -20,6 +22,7 @@ export type StepEnd =
       }
     | {
         readonly kind: 'undone'
+        readonly code: FailureCode
         readonly why: string
         /** Everything that was not well, one per probe and group. */
         readonly faults: readonly string[]

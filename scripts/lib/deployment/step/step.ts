@@ -1,6 +1,7 @@
 /** One step in its eight phases: staged, validated, gated, armed, activated, probed, confirmed; or taken back. */
 import type { Entry } from '../../bundle/entry.ts'
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { allOf } from '../all-of.ts'
 import { readBack } from '../cluster/config/read-back.ts'
 import { preserveHostKeys, restartFailedUnits, stoppedGuests } from './changed-guests.ts'
@@ -17,7 +18,7 @@ import { armRevertTimers } from './revert-timer.ts'
 import { revertHosts } from './take-back.ts'
 import { revertInTurn } from './take-back-in-turn.ts'
 import { HostRefusal } from '../host/host-refusal.ts'
-import { settledOrNot } from './soak.ts'
+import { describeRelapse, settledOrNot } from './soak.ts'
 import { checkStep, discardStep, stageStep } from './files/stage-step.ts'
 import { watch } from '../groups/watch.ts'
 import { doorsOf, shutDoors, type Doors } from './ways-in.ts'
@@ -45,18 +46,28 @@ async function throughAll(tools: Tools, job: Job, ha: HaWindow): Promise<StepEnd
   const { seconds, soak, doors } = ready
   const since = new Date(clock.now()).toISOString()
   const until = clock.now() + seconds * 1000
-  const undo = async (why: string, all: readonly string[] = [], disturbed = false): Promise<StepEnd> => {
+  const undo = async (
+    code: FailureCode,
+    why: string,
+    all: readonly string[] = [],
+    disturbed = false,
+  ): Promise<StepEnd> => {
     tools.report({ kind: 'failed', ...numbersOf(job), hosts, why })
     const back = lockstep === undefined ? revertHosts(tools, job, until) : revertInTurn(tools, job, lockstep, until)
     const reverted = await back
     for (const { host } of job.guests) session.renew(host)
-    return { kind: 'undone', why, faults: all, since, hosts: reverted, disturbed }
+    return { kind: 'undone', code, why, faults: all, since, hosts: reverted, disturbed }
   }
   try {
     return await armed()
   } catch (error) {
     const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
-    const end = await undo(why, [], isDisturbance(error))
+    const end = await undo(
+      error instanceof FailureError ? error.failure.code : 'internal-error',
+      why,
+      [],
+      isDisturbance(error),
+    )
     if (error instanceof FailureError) return end
     throw error
   }
@@ -82,26 +93,30 @@ async function throughAll(tools: Tools, job: Job, ha: HaWindow): Promise<StepEnd
     const unwell =
       (await allOf(asked, (found) => found)).find((found) => found !== null) ??
       (await shutOut(tools, newAddresses, until))
-    if (unwell !== null) return undo(unwell.text, unwell.faults)
+    if (unwell !== null) return undo(unwell.code, unwell.text, unwell.faults)
     const lost = await overwritten(session, job.shared)
-    if (lost !== null) return undo(lost, [lost], true)
+    if (lost !== null) return undo('concurrent-change', lost, [lost], true)
     const refused = (await allOf(job.readBacks, (each) => readBack(session, each.host, each, clock.now()))).flat()
-    if (refused.length > 0) return undo(refused.join('; '), refused)
+    if (refused.length > 0) return undo('validation-failed', refused.join('; '), refused)
     tell(tools, job, 'probed', job.whole.length === 0 ? 'probes ok' : `probes ok, ${namesOf(job.whole)} healthy`)
     try {
       if (lockstep !== undefined) await confirmInTurn(tools, turnOf(job, lockstep))
       else for (const each of job.stages) await confirm(tools, each)
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
-      return undo(`it could not be confirmed: ${error.failure.what}`)
+      return undo(error.failure.code, `it could not be confirmed: ${error.failure.what}`)
     }
     tell(tools, job, 'confirmed', '')
     return { kind: 'confirmed', generation: job.stages[0]?.generation ?? '', shared: job.shared }
   }
 }
 
+interface StepFault extends Diagnosis {
+  readonly code: FailureCode
+}
+
 /** Null where all became well in time, and stayed so for the soak. `until`: when the timers fire. */
-async function settle(tools: Tools, job: Job, until: number, soak: number): Promise<Diagnosis | null> {
+async function settle(tools: Tools, job: Job, until: number, soak: number): Promise<StepFault | null> {
   const { own, whole: groups } = job
   const written = new Set(job.stages.map(({ host }) => host))
   const said = new Set<string>()
@@ -119,23 +134,21 @@ async function settle(tools: Tools, job: Job, until: number, soak: number): Prom
   const unwell = await settledOrNot(tools, asked)
   if (unwell === null) return null
   const found = diagnosis(watching.last(own), watching.last(groups), job.lost)
-  if (found === null) return { text: unwell, faults: [unwell] }
-  return unwell.startsWith(broke) ? { ...found, text: `${broke}${found.text}` } : found
+  const { code, why } = unwell
+  if (found === null) return { code, text: why, faults: [why] }
+  return { ...found, code, text: code === 'group-relapsed' ? describeRelapse(found.text) : found.text }
 }
 
 /** Null where the deployer comes in by every way that it has to. */
-async function shutOut(tools: Tools, doors: Doors, until: number): Promise<Diagnosis | null> {
+async function shutOut(tools: Tools, doors: Doors, until: number): Promise<StepFault | null> {
   const faults = await shutDoors(tools, doors, until)
-  return faults.length === 0 ? null : { text: faults.join('; '), faults }
+  return faults.length === 0 ? null : { code: 'ssh-lockout', text: faults.join('; '), faults }
 }
 
 /** Where the host lets the deployer in from this step on. */
 function opensOn({ step }: Job, host: string): readonly Entry[] {
   return step.ways.flatMap((way) => (way.host === host ? way.opens : []))
 }
-
-/** How settledOrNot begins when a group was healthy and then not any more. */
-const broke = 'did not stay well: '
 
 interface Ready extends Time {
   readonly doors: Doors
@@ -208,7 +221,15 @@ async function notStarted(tools: Tools, job: Job, error: unknown): Promise<StepE
   if (!(error instanceof FailureError)) throw error
   const disturbed = isDisturbance(error)
   const faults = error instanceof UnhealthyError ? error.faults : []
-  return { kind: 'not-started', why, faults, exit: error.exit, next: error.failure.next, disturbed }
+  return {
+    kind: 'not-started',
+    code: error.failure.code,
+    why,
+    faults,
+    exit: error.exit,
+    next: error.failure.next,
+    disturbed,
+  }
 }
 
 function tell(tools: Tools, job: Job, phase: Phase, detail: string): void {

@@ -43,6 +43,7 @@ export async function refuseUnopened(
       return `on ${hosts.join(', ')}: ${text}`
     })
   throw refusedRun(
+    'ssh-lockout',
     `no step of this rollout changes how sshd lets quorate in; ${hostsBy('what').join('; ')}`,
     [...new Set(all.map(({ host }) => host))].join(', '),
     `${hostsBy('way').join('; ')}; then deploy again`,

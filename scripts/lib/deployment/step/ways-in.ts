@@ -3,6 +3,7 @@ import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import { type Entry, entriesIn, entriesOf, entriesText } from '../../bundle/entry.ts'
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import type { WayIn } from '../../rollout/safety/management-path.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
 import { allOf } from '../all-of.ts'
@@ -30,6 +31,7 @@ export async function doorsOf(session: Session, { ways }: Pick<Step, 'ways'>): P
     const left = entriesIn(keeps, 'also', open)
     if (keeps.length > 0 && left.length === 0)
       throw stop(
+        'ssh-lockout',
         host,
         `${nowhere(host, keeps, answers)}, which is all that the step would leave`,
         `see why ${host} does not answer there, and run again`,
@@ -64,7 +66,7 @@ export async function refuseUnpinned(session: Session, { waves }: Rollout): Prom
 
 function refuseOtherKeys(host: string, answers: Answers, entries: readonly Entry[]): void {
   const unpinned = entries.map((entry) => answers.get(entry)).find((failure) => failure instanceof HostKeyError)
-  if (unpinned !== undefined) throw stop(host, unpinned.failure.what, unpinned.failure.next)
+  if (unpinned !== undefined) throw stop(unpinned.failure.code, host, unpinned.failure.what, unpinned.failure.next)
 }
 
 /**
@@ -94,7 +96,7 @@ export async function refuseShut(
     const closed = wanted.filter((entry) => answers.get(entry) !== null)
     if (closed.length === 0) return
     const next = `no step of this rollout makes ${way.host} answer there: let it do so first (sshd, firewall and interfaces), beside the old way, or put the old way back into the definition`
-    throw stop(way.host, nowhere(way.host, closed, answers), next)
+    throw stop('ssh-lockout', way.host, nowhere(way.host, closed, answers), next)
   })
 }
 
@@ -124,6 +126,6 @@ function nowhere(host: string, entries: readonly Entry[], answers: Answers): str
   return `${host} does not let the deployer in at ${entriesText(entries)} (${[...new Set(whys)].join('; ')})`
 }
 
-function stop(host: string, what: string, next: string): FailureError {
-  return new FailureError({ what, where: host, now: 'nothing was changed for it', next }, 4)
+function stop(code: FailureCode, host: string, what: string, next: string): FailureError {
+  return new FailureError({ code, what, where: host, now: 'nothing was changed for it', next }, 4)
 }

@@ -53,6 +53,7 @@ async function pinned(options: AccessOptions): Promise<KnownHosts> {
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
     throw wrongUsage(
+      isMissing ? 'known-hosts-missing' : 'known-hosts-unreadable',
       isMissing
         ? `no host's SSH key is pinned yet: there is no ${file}`
         : `the hosts' pinned keys cannot be read: ${messageOf(error)}`,
@@ -69,7 +70,7 @@ export function pinsIn(text: string, file: string): KnownHosts {
   try {
     return parseKnownHosts(text)
   } catch (error) {
-    throw wrongUsage(messageOf(error), file, 'fix or remove that line', error)
+    throw wrongUsage('known-hosts-malformed', messageOf(error), file, 'fix or remove that line', error)
   }
 }
 
@@ -77,20 +78,32 @@ async function identityOf({ identity }: AccessOptions, agent: string | undefined
   if (identity === undefined) {
     if (agent !== undefined && agent !== '') return { agent }
     throw wrongUsage(
+      'ssh-key-missing',
       'there is no key to log in with',
       '--identity',
       'name a private key with --identity FILE, or start an ssh-agent',
     )
   }
   const privateKey = await readFile(identity, 'utf8').catch((error: unknown) => {
-    throw wrongUsage(`the key cannot be read: ${messageOf(error)}`, identity, 'name a file that you may read', error)
+    throw wrongUsage(
+      'ssh-key-unreadable',
+      `the key cannot be read: ${messageOf(error)}`,
+      identity,
+      'name a file that you may read',
+      error,
+    )
   })
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(privateKey)) {
-    throw wrongUsage('this is no private key', identity, 'name the private half, not the one that ends in .pub')
+    throw wrongUsage(
+      'ssh-key-invalid',
+      'this is no private key',
+      identity,
+      'name the private half, not the one that ends in .pub',
+    )
   }
   if (hasPassphrase(privateKey)) {
     const next = `let an ssh-agent ask for it (ssh-add ${identity}) and leave --identity out, or name a key without one`
-    throw wrongUsage('the key has a passphrase, and quorate asks for none', identity, next)
+    throw wrongUsage('ssh-key-encrypted', 'the key has a passphrase, and quorate asks for none', identity, next)
   }
   return { privateKey }
 }

@@ -1,5 +1,6 @@
 /** What is to be pinned for a host after a person has compared a fingerprint with the host's own console. */
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { includes, outdated, shownBy, type HostKeys } from './host-keys.ts'
 import { fingerprintOf, typeOf } from '../ssh/known-hosts.ts'
 import type { Pin } from './known-hosts-lines.ts'
@@ -33,15 +34,20 @@ function confirmedKey(keys: HostKeys, fingerprint: string): Buffer {
   const shown = shownBy(keys)
   const away = places.map(({ name, why }) => `${name}: ${why}`).join('; ')
   if (shown.length === 0)
-    throw stop(host, `${host} shows no key (${away})`, `see that ${host} is up and its sshd answers, and run again`)
+    throw stop(
+      'host-unreachable',
+      host,
+      `${host} shows no key (${away})`,
+      `see that ${host} is up and its sshd answers, and run again`,
+    )
   const key = shown.find((each) => fingerprintOf(each) === fingerprint)
   if (key === undefined) {
     const next = `run "ssh-keygen -lf" for each /etc/ssh/ssh_host_*_key.pub on the console of ${host}: where it prints none of these, somebody else answers at its address`
-    throw stop(host, `${host} has no key ${fingerprint}: it shows ${listed(shown)}`, next)
+    throw stop('fingerprint-mismatch', host, `${host} has no key ${fingerprint}: it shows ${listed(shown)}`, next)
   }
   if (!includes(revoked, key)) return key
   const next = `make new keys on ${host} (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh), and trust those`
-  throw stop(host, `the key ${fingerprint} of ${host} is revoked in known_hosts`, next)
+  throw stop('host-key-revoked', host, `the key ${fingerprint} of ${host} is revoked in known_hosts`, next)
 }
 
 /** One host, one set of keys: whoever answers at one of its places without the confirmed key is another one. */
@@ -51,6 +57,7 @@ function refuseOthers({ host, places }: HostKeys, confirmed: readonly Buffer[]):
     if (why !== null || missing.length === 0) continue
     const next = `see in the lab whether ${name} is an address of ${host}, and who answers there`
     throw stop(
+      'host-key-changed',
       host,
       `somebody else than ${host} answers at ${name}: there is no ${listed(missing)}, but ${listed(shown)}`,
       next,
@@ -61,6 +68,7 @@ function refuseOthers({ host, places }: HostKeys, confirmed: readonly Buffer[]):
 function changed({ host, ...keys }: HostKeys, old: readonly Pin[]): FailureError {
   const pinned = [...new Set(old.map(({ place, key }) => `${listed([key])} at ${place}`))].join(', ')
   return stop(
+    'host-key-changed',
     host,
     `THE KEY OF ${host} HAS CHANGED: pinned is ${pinned}, and it shows ${listed(shownBy(keys))}: it was installed anew, or somebody stands in between`,
     `find out why; where ${host} has new keys for a reason that you know, say so with --replace ${host}`,
@@ -71,6 +79,6 @@ function listed(keys: readonly Buffer[]): string {
   return keys.length === 0 ? 'no key' : keys.map((key) => `${fingerprintOf(key)} (${typeOf(key)})`).join(', ')
 }
 
-function stop(host: string, what: string, next: string): FailureError {
-  return new FailureError({ what, where: host, now: untouched, next }, 4)
+function stop(code: FailureCode, host: string, what: string, next: string): FailureError {
+  return new FailureError({ code, what, where: host, now: untouched, next }, 4)
 }

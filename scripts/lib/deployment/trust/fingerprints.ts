@@ -16,7 +16,7 @@ export function fingerprintIn(text: string, where: string): string {
   const what = isMd5 ? 'this is an MD5 fingerprint, which can be forged' : 'this is no fingerprint'
   const keygen = `ssh-keygen ${isMd5 ? '-E sha256 ' : ''}-lf /etc/ssh/ssh_host_ed25519_key.pub`
   const next = `copy what "${keygen}" prints on the host's own console: SHA256: and 43 characters`
-  throw new FailureError({ what, where, now: 'no host was contacted', next }, 2)
+  throw new FailureError({ code: 'usage', what, where, now: 'no host was contacted', next }, 2)
 }
 
 /** Each word is HOST or HOST=FINGERPRINT. Gives the hosts, and what was confirmed of them. */

@@ -25,5 +25,8 @@ export function knownElsewhere(
 function other(host: string, place: string, shown: readonly Buffer[], file: string): FailureError {
   const what = `${file} has another key for ${host} (${place}) than it shows now, which is ${shown.map(fingerprintOf).join(', ')}: it was installed anew, or somebody stands in between`
   const next = `compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of ${host}, and name what it prints: quorate trust ${host}=SHA256:…`
-  return new FailureError({ what, where: host, now: 'nothing was pinned for any host', next }, 4)
+  return new FailureError(
+    { code: 'host-key-changed', what, where: host, now: 'nothing was pinned for any host', next },
+    4,
+  )
 }

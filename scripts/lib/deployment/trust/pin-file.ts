@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { open, readFile, realpath, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { FailureError } from '../../failure.ts'
+import { FailureError, type Failure } from '../../failure.ts'
 
 export interface PinFile {
   /** One character per byte, so that comments in any encoding stay what they are; empty where there is no file yet. */
@@ -23,7 +23,12 @@ export async function openPinFile(path: string): Promise<PinFile> {
         await replaceFile(file, text, next)
       } catch (error) {
         if (error instanceof FailureError) throw error
-        const failure = { what: `the pins cannot be written: ${messageOf(error)}`, where: path, now: 'it is as it was' }
+        const failure: Omit<Failure, 'next'> = {
+          code: 'known-hosts-unwritable',
+          what: `the pins cannot be written: ${messageOf(error)}`,
+          where: path,
+          now: 'it is as it was',
+        }
         throw new FailureError({ ...failure, next: 'name a file that you may write with --known-hosts' }, 4, {
           cause: error,
         })
@@ -45,7 +50,10 @@ async function replaceFile(file: string, before: string, text: string): Promise<
     await handle.close()
     if ((await bytesOf(file)) !== before) {
       const what = 'somebody else wrote the file at the same moment'
-      throw new FailureError({ what, where: file, now: 'it is as they left it', next: 'run again' }, 4)
+      throw new FailureError(
+        { code: 'concurrent-change', what, where: file, now: 'it is as they left it', next: 'run again' },
+        4,
+      )
     }
     await rename(temporary, file)
   } finally {
@@ -59,7 +67,11 @@ async function bytesOf(file: string): Promise<string> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return ''
     const what = `the hosts' pinned keys cannot be read: ${messageOf(error)}`
     const next = 'name a file that you may read'
-    throw new FailureError({ what, where: file, now: 'no host was contacted', next }, 2, { cause: error })
+    throw new FailureError(
+      { code: 'known-hosts-unreadable', what, where: file, now: 'no host was contacted', next },
+      2,
+      { cause: error },
+    )
   })
 }
 

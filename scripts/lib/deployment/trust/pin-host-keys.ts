@@ -36,8 +36,12 @@ export function pinHostKeys(
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error)
     const next = 'take that line out by hand, or have it name the other hosts one by one, and run again'
-    throw new FailureError({ what, where: 'known_hosts', now: 'nothing was pinned for any host', next }, 4, {
-      cause: error,
-    })
+    throw new FailureError(
+      { code: 'known-hosts-malformed', what, where: 'known_hosts', now: 'nothing was pinned for any host', next },
+      4,
+      {
+        cause: error,
+      },
+    )
   }
 }

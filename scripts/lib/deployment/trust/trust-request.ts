@@ -41,7 +41,12 @@ export async function trustRequest(given: TrustWords, rendering: Rendering): Pro
   const from = file === undefined ? null : { known: pinsIn(await textOf(file), file), file }
   const bare = [...(confirmed.size === 0 ? [] : asked), ...replace].find((host) => !confirmed.has(host))
   if (bare !== undefined && from === null)
-    throw wrongUsage(`no fingerprint was given for ${bare}`, bare, `name it as ${bare}=SHA256:…, or leave ${bare} out`)
+    throw wrongUsage(
+      'usage',
+      `no fingerprint was given for ${bare}`,
+      bare,
+      `name it as ${bare}=SHA256:…, or leave ${bare} out`,
+    )
   // Of a guest that a deployment makes its node tells the keys.
   const pinned = hostsToAsk(rendering).filter((host) => rendering.hosts[host]?.way.guest === undefined)
   return { hosts: asked.length > 0 ? asked : pinned, confirmed, from, replace }
@@ -52,12 +57,12 @@ function singleOf(fingerprint: string, words: readonly string[]): Confirmed {
   if (host !== undefined && words.length === 1 && !host.includes('='))
     return new Map([[host, [fingerprintIn(fingerprint, '--fingerprint')]]])
   const next = 'name that host alone; for several at once: quorate trust HOST=SHA256:… HOST=SHA256:…'
-  throw wrongUsage('a fingerprint is that of one host', '--fingerprint', next)
+  throw wrongUsage('usage', 'a fingerprint is that of one host', '--fingerprint', next)
 }
 
 async function textOf(file: string): Promise<string> {
   return await readFile(file, 'latin1').catch((error: unknown) => {
     const why = error instanceof Error ? error.message : String(error)
-    throw wrongUsage(`the file cannot be read: ${why}`, file, 'name a file that you may read')
+    throw wrongUsage('file-unreadable', `the file cannot be read: ${why}`, file, 'name a file that you may read')
   })
 }

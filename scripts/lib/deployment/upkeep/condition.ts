@@ -83,7 +83,11 @@ export class SourceError extends FailureError {}
 
 function refuseSources(host: string, { exit, stdout }: Answered): void {
   const found = exit === 0 ? null : describeSourceErrors(stdout)
-  if (found !== null) throw new SourceError({ ...found, where: host, now: 'nothing was installed on any host' }, 4)
+  if (found !== null)
+    throw new SourceError(
+      { code: 'package-sources-failed', ...found, where: host, now: 'nothing was installed on any host' },
+      4,
+    )
 }
 
 /** By the lists that it keeps, or by what its sources have now. */

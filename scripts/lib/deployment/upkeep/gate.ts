@@ -2,6 +2,7 @@
 import type { Group } from '../../../../renderers/renderer.ts'
 import { groupsOf } from '../../bundle/groups-of.ts'
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { hostAway } from '../../rollout/safety/host-away.ts'
 import type { Clock } from '../clock.ts'
 import type { Session } from '../host/session.ts'
@@ -13,7 +14,7 @@ import { placesOf } from './survey.ts'
 
 /** As after a step of a deployment: over new connections, and for the groups' soak. */
 export function healthBy(session: Session, clock: Clock): UpkeepRequest['unhealthy'] {
-  return (groups, lost) => {
+  return async (groups, lost) => {
     for (const host of new Set(groups.flatMap(({ members }) => members.map((member) => member.host))))
       session.renew(host)
     const views = groups.map((group) => {
@@ -24,7 +25,11 @@ export function healthBy(session: Session, clock: Clock): UpkeepRequest['unhealt
         members: group.members,
       }
     })
-    return settledOrNot({ session, clock }, { groups: views, lost: new Set(lost), until: clock.now() + 300_000 })
+    const unwell = await settledOrNot(
+      { session, clock },
+      { groups: views, lost: new Set(lost), until: clock.now() + 300_000 },
+    )
+    return unwell?.why ?? null
   }
 }
 
@@ -34,13 +39,18 @@ export async function demand(
   what: string,
   seconds: number,
   obstacle: () => Promise<string | null>,
+  code: FailureCode = 'upkeep-timeout',
 ): Promise<void> {
   const why = await untilClear(clock, seconds, obstacle)
-  if (why !== null) throw stopped(`${what}: ${why}`)
+  if (why !== null) throw stopped(code, `${what}: ${why}`)
 }
 
-export function stopped(what: string, next = 'fix that, and run "quorate upkeep --apply" again'): FailureError {
-  return new FailureError({ what, where: 'upkeep', now: 'the run stopped there', next }, 4)
+export function stopped(
+  code: FailureCode,
+  what: string,
+  next = 'fix that, and run "quorate upkeep --apply" again',
+): FailureError {
+  return new FailureError({ code, what, where: 'upkeep', now: 'the run stopped there', next }, 4)
 }
 
 /** The host's own services and all groups that it matters to are healthy. `absent`: hosts that need not be. */
@@ -56,8 +66,12 @@ export async function demandHealthy(
   const up = (target.hosts[host]?.parts ?? []).flatMap(({ probe }) => probe)
   const members = [{ id: host, host, votes: 1, needs: [], provides: [], up }]
   const own: Group = { id: host, kind: 'pool', minimum: 0, soakSeconds: 10, members, agree: [] }
-  await demand(request, what, 60, () =>
-    request.unhealthy([own, ...all.filter(({ id }) => touched.has(id))], [...without, ...absent]),
+  await demand(
+    request,
+    what,
+    60,
+    () => request.unhealthy([own, ...all.filter(({ id }) => touched.has(id))], [...without, ...absent]),
+    'group-unhealthy',
   )
 }
 
@@ -65,7 +79,7 @@ export async function demandHealthy(
 export async function demandSpare(request: UpkeepRequest, host: string): Promise<void> {
   const places = await placesOf(request)
   const below = belowMinimum(request, hostAway(groupsOf(request.target), places, request.without)(host))
-  if (below.length > 0) throw stopped(below.join('; '))
+  if (below.length > 0) throw stopped('group-below-minimum', below.join('; '))
   const guests = Object.keys(places).filter((guest) => places[guest] === host)
   await demandHealthy(request, host, `the others cannot do without ${host}`, [host, ...guests])
 }

@@ -10,11 +10,17 @@ const describedGuests = 3
 /** A guest's status is "unknown" while pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
 export function waitForStatus(request: UpkeepRequest, node: string): Promise<void> {
   const what = `Proxmox VE does not know whether guests of ${node} run (on ${node}: systemctl restart pvestatd)`
-  return demand(request, what, 120, async () => {
-    const rows = await apiRows(request.commands, node, '/cluster/resources', '--type', 'vm')
-    const unknown = rows.filter((row) => row['node'] === node && row['status'] === 'unknown')
-    return unknown.map(({ vmid }) => textOf(vmid)).join(', ') || null
-  })
+  return demand(
+    request,
+    what,
+    120,
+    async () => {
+      const rows = await apiRows(request.commands, node, '/cluster/resources', '--type', 'vm')
+      const unknown = rows.filter((row) => row['node'] === node && row['status'] === 'unknown')
+      return unknown.map(({ vmid }) => textOf(vmid)).join(', ') || null
+    },
+    'guest-status-unknown',
+  )
 }
 
 /** Proxmox VE's error for each of the first few guests whose last task failed. Leaves out a guest whose tasks cannot be read. */

@@ -28,7 +28,11 @@ export async function guestsOn(request: UpkeepRequest, node: string): Promise<Pi
   if (ids(true).length > 0 && !/default|migration/.test(JSON.stringify(bwlimit))) {
     const next =
       'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, with the MB/s that the line can spare, and run again'
-    throw stopped(`HA would move the guests of ${node} at full speed, which can cost the quorum`, next)
+    throw stopped(
+      'quorum-at-risk',
+      `HA would move the guests of ${node} at full speed, which can cost the quorum`,
+      next,
+    )
   }
   await waitForReplication(request, node, ids(true))
   return { managed: ids(true), guests: ids(false) }
@@ -170,7 +174,11 @@ async function untilNone(
     found = (await liveGuests(request.commands, node)).filter(isInTheWay)
     return found.map(({ vmid }) => vmid).join(', ') || null
   })
-  if (why !== null) throw stopped([`${what}: ${why}`, ...(await describeFailedTasks(request, found))].join('; '))
+  if (why !== null)
+    throw stopped(
+      'guests-still-running',
+      [`${what}: ${why}`, ...(await describeFailedTasks(request, found))].join('; '),
+    )
 }
 
 async function run({ commands }: UpkeepRequest, node: string, ...words: readonly string[]): Promise<void> {

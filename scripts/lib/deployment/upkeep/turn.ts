@@ -26,7 +26,7 @@ export async function openTurn(request: UpkeepRequest, host: string): Promise<vo
   const guests = isProxmoxNode(request, host) ? await guestsOn(request, host) : { guests: [], managed: [] }
   await demandHealthy(request, host, `it is not safe to begin with ${host}`)
   const { note, boot, failed, busy } = await conditionOf(request, host)
-  if (busy.length > 0) throw stopped(`it is not safe to begin with ${host}: ${busy.join('; ')}`)
+  if (busy.length > 0) throw stopped('upkeep-blocked', `it is not safe to begin with ${host}: ${busy.join('; ')}`)
   // Before guests are moved, and while deployments can still free the room.
   if (note.kept !== undefined) await doOn(request, host, 'check_room')
   const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
@@ -36,7 +36,7 @@ export async function openTurn(request: UpkeepRequest, host: string): Promise<vo
 /** How the host is afterwards. Throws a FailureError where it is not healthy: then its turn stays open. */
 export async function finishTurn(request: UpkeepRequest, host: string): Promise<Condition> {
   const { note, boot } = await conditionOf(request, host)
-  if (note.turn === undefined) throw stopped(`${host} has lost /var/lib/quorate/upkeep/note`)
+  if (note.turn === undefined) throw stopped('upkeep-state-lost', `${host} has lost /var/lib/quorate/upkeep/note`)
   // Whatever has restarted it has stopped its guests.
   const turn = boot === note.turn.boot ? note.turn : { ...note.turn, isCleared: true }
   const hasRestarted = turn.kernel !== undefined && boot !== turn.boot
@@ -53,7 +53,7 @@ async function update(request: UpkeepRequest, host: string, { kept }: Note, turn
   if (kept !== undefined) {
     const pending = await pendingOn(request, host, 'kept')
     const objections = objectionsTo(pending, bundle)
-    if (objections.length > 0) throw stopped(objections.join('; '))
+    if (objections.length > 0) throw stopped('package-plan-refused', objections.join('; '))
     // Before the packages, because anybody may reboot the host afterwards.
     if (mayRenameNics(pending)) await pinNicNames(request, host)
     if (bringsKernel(pending)) await doOn(request, host, 'pin')
@@ -147,6 +147,7 @@ async function closeTurn(request: UpkeepRequest, host: string): Promise<Conditio
   if (!isBad) return { ...now, note }
   throw new BadKernel(
     {
+      code: 'kernel-boot-failed',
       what: `${host} came back with the kernel ${now.runningKernel}, not with ${tried}`,
       where: host,
       now: 'it is healthy, and no other host gets that kernel',

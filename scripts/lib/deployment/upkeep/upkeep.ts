@@ -143,7 +143,13 @@ function refuse(turns: readonly Turn[]): void {
   const what = `${first.host} cannot be updated: ${first.notes.join('; ')}`
   const where = [first, ...more].map(({ host }) => host).join(', ')
   throw new FailureError(
-    { what, where, now: 'nothing was installed there', next: 'fix that, or name the other hosts with --only' },
+    {
+      code: 'upkeep-blocked',
+      what,
+      where,
+      now: 'nothing was installed there',
+      next: 'fix that, or name the other hosts with --only',
+    },
     4,
   )
 }

@@ -73,6 +73,7 @@ async function tried<T>(folder: string, exit: 2 | 4, does: () => Promise<T>): Pr
   } catch (error) {
     throw new FailureError(
       {
+        code: 'file-unwritable',
         what: `no copy can be kept in ${folder}: ${error instanceof Error ? error.message : String(error)}`,
         where: folder,
         now: 'older copies are as they were',

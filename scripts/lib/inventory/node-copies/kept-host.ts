@@ -20,6 +20,7 @@ export async function keptHost(name: string, remote: Remote): Promise<Uint8Array
   const why = kind === 'refused' ? text(base64) : `the answer broke off (exit ${exit ?? 'by a signal'})`
   throw new FailureError(
     {
+      code: 'node-backup-failed',
       what: `${name} gives no copy of itself: ${why}`,
       where: name,
       now: 'nothing was changed there, and its older copies are as they were',

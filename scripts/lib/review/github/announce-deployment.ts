@@ -143,7 +143,10 @@ async function recordDeployment(
   const id = at(await github.send('POST', listing, asked), 'id')
   if (!Number.isSafeInteger(id)) {
     const what = 'GitHub does not say which deployment it has made'
-    throw new FailureError({ what, where: repository, now: 'it has no status', next: 'run it again' }, 4)
+    throw new FailureError(
+      { code: 'github-malformed-reply', what, where: repository, now: 'it has no status', next: 'run it again' },
+      4,
+    )
   }
   const state = isWell(end) ? 'success' : end.kind === 'unknown' ? 'error' : 'failure'
   const link = run === null ? {} : { log_url: run }

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { harmless } from '../../definition/shown.ts'
 import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
 import { clipped } from '../markdown/markdown.ts'
 
 export interface GitHub {
@@ -47,7 +48,12 @@ export function openGitHub(url: string, token: string, pause: (ms: number) => Pr
     const answer = await answerOf(method, address, token, body).catch((error: unknown) => {
       const words = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : ''
       // The error itself may hold the request: it is no cause for --debug to print.
-      throw failed(`GitHub does not answer ${method} ${where}: ${secretless(words)}`, origin, 'run it again')
+      throw failed(
+        'github-unreachable',
+        `GitHub does not answer ${method} ${where}: ${secretless(words)}`,
+        origin,
+        'run it again',
+      )
     })
     if (answer.status >= 200 && answer.status < 300) return answer
     // What it turned away it has not carried out, so nothing is sent twice.
@@ -57,7 +63,7 @@ export function openGitHub(url: string, token: string, pause: (ms: number) => Pr
       return ask(method, address, body)
     }
     const what = `GitHub answers ${answer.status} to ${method} ${where}: ${secretless(messageIn(answer.json))}`
-    throw new StatusError(answer.status, failed(what, origin, remedy(answer)))
+    throw new StatusError(answer.status, failed('github-refused', what, origin, remedy(answer)))
   }
   const orFailure = (error: unknown): never => {
     throw error instanceof StatusError ? error.failed : error
@@ -72,12 +78,19 @@ export function openGitHub(url: string, token: string, pause: (ms: number) => Pr
       const items: unknown[] = []
       let next: string | null = `${top}${path}`
       for (let page = 0; next !== null; page += 1) {
-        if (page === mostPages) throw failed(`GitHub lists more than ${mostPages} pages`, origin, 'delete old comments')
+        if (page === mostPages)
+          throw failed(
+            'github-malformed-reply',
+            `GitHub lists more than ${mostPages} pages`,
+            origin,
+            'delete old comments',
+          )
         // The token is for this origin only, wherever an answer points.
         if (originOf(next) !== origin)
-          throw failed('GitHub names a next page that is not its own', origin, 'run it again')
+          throw failed('github-malformed-reply', 'GitHub names a next page that is not its own', origin, 'run it again')
         const answer: Answer = await ask('GET', next).catch(orFailure)
-        if (!Array.isArray(answer.json)) throw failed('GitHub answers a listing with no list', origin, 'run it again')
+        if (!Array.isArray(answer.json))
+          throw failed('github-malformed-reply', 'GitHub answers a listing with no list', origin, 'run it again')
         items.push(...(answer.json as unknown[]))
         next = answer.next
       }
@@ -170,12 +183,15 @@ function originOf(url: string): string {
 }
 
 function unusable(what: string, next: string): FailureError {
-  return new FailureError({ what, where: 'environment', now: 'nothing was sent', next }, 2)
+  return new FailureError(
+    { code: 'github-misconfigured', what, where: 'environment', now: 'nothing was sent', next },
+    2,
+  )
 }
 
-function failed(what: string, where: string, next: string): FailureError {
+function failed(code: FailureCode, what: string, where: string, next: string): FailureError {
   return new FailureError(
-    { what, where, now: 'what is there is as it was, unless this was about changing it', next },
+    { code, what, where, now: 'what is there is as it was, unless this was about changing it', next },
     4,
   )
 }

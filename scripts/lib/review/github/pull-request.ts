@@ -62,7 +62,10 @@ export async function pullRequestAfter(run: Run, repository: string, github: Git
   if (numbers.length > 1) {
     const what = `${numbers.length} open pull requests have ${run.head} as their latest commit: ${numbers.join(', ')}`
     const next = 'close all but one, or say which with --pull-request NUMBER'
-    throw new FailureError({ what, where: repository, now: 'nothing was sent', next }, 4)
+    throw new FailureError(
+      { code: 'pull-request-ambiguous', what, where: repository, now: 'nothing was sent', next },
+      4,
+    )
   }
   return numbers[0] === undefined ? null : { number: numbers[0], head: run.head }
 }
@@ -72,7 +75,10 @@ export async function pullRequestAt(number: number, repository: string, github: 
   const head = hash(at(await github.get(`/repos/${repository}/pulls/${number}`), 'head', 'sha'))
   if (head !== null) return { number, head }
   const what = `GitHub does not name the latest commit of pull request ${number}`
-  throw new FailureError({ what, where: repository, now: 'nothing was sent', next: 'run it again' }, 4)
+  throw new FailureError(
+    { code: 'github-malformed-reply', what, where: repository, now: 'nothing was sent', next: 'run it again' },
+    4,
+  )
 }
 
 /** The merged pull request that brought a commit (the full hash); null where none did. Of several, the one that was merged as this commit. */

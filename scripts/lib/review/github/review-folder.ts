@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { SinceDeployed } from '../../bundle/revisions/since-deployed.ts'
 import { harmless } from '../../definition/shown.ts'
 import type { Problem } from '../../definition/problem.ts'
-import { FailureError } from '../../failure.ts'
+import { FailureError, type Failure } from '../../failure.ts'
 import type { Plan } from '../../rollout/rollout.ts'
 import type { RehearsalReport } from '../../twin/report.ts'
 import type { Review } from '../markdown/comment.ts'
@@ -83,7 +83,8 @@ async function textOf(file: string): Promise<string | null> {
 }
 
 function refused(file: string, why: string, cause?: unknown): FailureError {
-  const failure = {
+  const failure: Failure = {
+    code: 'malformed-document',
     what: `the review cannot be read: ${why}`,
     where: file,
     now: 'nothing was sent',

@@ -84,5 +84,8 @@ export function faultTime({ step, phase }: Pick<Fault, 'step' | 'phase'>): strin
 }
 
 function wrong(text: string, why: string, next: string): FailureError {
-  return new FailureError({ what: `${why} (${text})`, where: '--fault', now: 'nothing was built', next }, 2)
+  return new FailureError(
+    { code: 'usage', what: `${why} (${text})`, where: '--fault', now: 'nothing was built', next },
+    2,
+  )
 }

@@ -124,6 +124,7 @@ async function sourceFiles(root: string): Promise<readonly { readonly path: stri
 function noKey(suite: string, key: string): FailureError {
   return new FailureError(
     {
+      code: 'sandbox-unavailable',
       what: `the lab's hosts run Debian (${suite}), and this machine has no ${key} to verify Debian's packages with`,
       where: 'rehearse',
       now: 'nothing was built',

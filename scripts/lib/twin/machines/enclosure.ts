@@ -165,6 +165,7 @@ async function noteInside(enclosure: Enclosure, outer: number): Promise<void> {
 function unstartable(error: Error): FailureError {
   return new FailureError(
     {
+      code: 'sandbox-unavailable',
       what: `the copies cannot be isolated from this machine: ${error.message}`,
       where: 'setpriv',
       now: 'nothing was built',

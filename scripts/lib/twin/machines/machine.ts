@@ -131,6 +131,7 @@ export async function newMachine(options: MachineOptions): Promise<Machine> {
     }
     throw new FailureError(
       {
+        code: 'rehearsal-setup-failed',
         what: `the machine ${name} does not boot: ${said.trim().split('\n').slice(-5).join(' | ') || 'it says nothing'}`,
         where: `twin ${name}`,
         now: 'no real host was touched',

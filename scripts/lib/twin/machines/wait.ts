@@ -38,6 +38,7 @@ export async function untilTrue(what: string, ms: number, ask: () => Promise<boo
     if (performance.now() > until) {
       throw new FailureError(
         {
+          code: 'rehearsal-setup-failed',
           what: `${what} has not appeared after ${ms / 1000} s`,
           where: 'twin',
           now: 'no real host was touched',

@@ -187,6 +187,7 @@ function beyondAll(taken: readonly string[]): Pick<Wiring, 'runner' | 'beyond'> 
   if (clash !== undefined)
     throw new FailureError(
       {
+        code: 'rehearsal-unsupported',
         what: `the lab uses ${clash}, and a rehearsal needs ${uplinks.join(' and ')} for itself`,
         where: 'rehearse',
         now: 'no real host was touched, and nothing was built',

@@ -42,5 +42,5 @@ async function directoryIn(root: string, path: string): Promise<string> {
 function leadsOutside(path: string): FailureError {
   const what = `${path} is behind a symbolic link that leads out of the image`
   const next = 'replace the link in the image by a directory or a relative link'
-  return new FailureError({ what, where: 'rehearse', now: 'no real host was touched', next }, 4)
+  return new FailureError({ code: 'unsafe-path', what, where: 'rehearse', now: 'no real host was touched', next }, 4)
 }

@@ -59,5 +59,8 @@ function isProxmoxNode({ kind, platform }: Bundle): boolean {
 
 function noProxmoxNode(): FailureError {
   const what = 'the lab has no Proxmox VE node, so a node image has no use'
-  return new FailureError({ what, where: '--node-image', now: 'nothing was built', next: 'leave the option out' }, 2)
+  return new FailureError(
+    { code: 'usage', what, where: '--node-image', now: 'nothing was built', next: 'leave the option out' },
+    2,
+  )
 }

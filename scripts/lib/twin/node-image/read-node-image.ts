@@ -1,7 +1,7 @@
 /** A root file system with Proxmox VE installed, which the nodes of a rehearsal boot from instead of Debian with test doubles. */
 import { lstat, readFile, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import { FailureError } from '../../failure.ts'
+import { FailureError, type Failure } from '../../failure.ts'
 import type { Image } from '../machines/image.ts'
 
 export interface NodeImage extends Image {
@@ -52,6 +52,12 @@ function installedPackages(dpkgStatus: string): readonly string[] {
 }
 
 function unusable(path: string, what: string, next: string): FailureError {
-  const failure = { what: `the node image ${path} ${what}`, where: '--node-image', now: 'nothing was built', next }
+  const failure: Failure = {
+    code: 'node-image-invalid',
+    what: `the node image ${path} ${what}`,
+    where: '--node-image',
+    now: 'nothing was built',
+    next,
+  }
   return new FailureError(failure, 2)
 }

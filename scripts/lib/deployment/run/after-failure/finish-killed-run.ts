@@ -43,6 +43,7 @@ function decision(host: string, { name }: Generation, states: readonly Generatio
   if (states.some((state) => state !== 'prepared')) return 'revert'
   throw new FailureError(
     {
+      code: 'step-undecidable',
       what: `${host} waits for the end of a step that a killed run left, and the host that decides it is not there`,
       where: host,
       now: `generation ${name} is prepared there, and its units are stopped`,
@@ -78,6 +79,7 @@ async function finish(
   if (result?.kind === 'stuck') {
     throw new FailureError(
       {
+        code: 'rollback-stuck',
         what: `${host} cannot take back what an earlier run left: ${result.problem}`,
         where: host,
         now: `${standsText(result)}; ${triesText(host, result)}`,

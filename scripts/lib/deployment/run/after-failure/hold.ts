@@ -1,7 +1,7 @@
 /** Whether a deployment may begin while the one before it is not over. */
 import { unfinishedRef, type Git } from '../../../bundle/revisions/git.ts'
 import type { SinceDeployed } from '../../../bundle/revisions/since-deployed.ts'
-import type { Failure } from '../../../failure.ts'
+import { type Failure, nothingChanged } from '../../../failure.ts'
 import type { Held, Outcome } from '../../outcome.ts'
 
 /**
@@ -93,9 +93,10 @@ function failureOf(commit: string, { unfinished, deployed, carries }: Held, why:
           .join(', ')}${carries.length > 5 ? ', …' : ''})`
   const back = deployed === null ? '' : `, back with --at ${short(deployed)}`
   return {
+    code: 'deployment-held',
     what: `the deployment of ${short(unfinished)} has not ended with all hosts there, and ${why}; this one would carry along ${along}`,
     where: unfinishedRef,
-    now: 'nothing was changed on any host',
+    now: nothingChanged,
     next: `look at what happened, then go on with "quorate deploy --apply --at ${short(commit)}"${back}; "quorate status" says what each host is at`,
   }
 }

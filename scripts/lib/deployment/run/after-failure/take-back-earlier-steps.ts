@@ -13,7 +13,7 @@ import type { Begun, Progress, Run } from '../run.ts'
 import { notOurs } from '../../state/not-ours.ts'
 import { viewsOf } from '../../step/job.ts'
 import { assumed } from '../../state/assumed-state.ts'
-import { settledOrNot } from '../../step/soak.ts'
+import { settledOrNot, type HealthFailure } from '../../step/soak.ts'
 import type { GenerationState } from '../../state/facts.ts'
 import { survey } from '../../state/survey.ts'
 import { discardStep } from '../../step/files/stage-step.ts'
@@ -43,7 +43,7 @@ export async function takeBack(run: Begun, course: Course, failed: Failed): Prom
     return stands(ending, `${stay}: ${why}`)
   }
   const unwell = await whole(run, course, confirmed)
-  if (unwell !== null) return stands(ending, `${stay}: it is not safe to take them back (${unwell})`)
+  if (unwell !== null) return stands(ending, `${stay}: it is not safe to take them back (${unwell.why})`)
   run.report({ kind: 'waiting', detail: `all groups are healthy; taking back ${steps}` })
   const back = await backCourse(run, course, confirmed)
   if (typeof back === 'string') return stands(ending, `${stay}: ${back}`)
@@ -79,7 +79,7 @@ function isOpen(end: StepEnd, confirmed: readonly Step[] = []): boolean {
 }
 
 /** Every group that the rollout touched has to be healthy for its soak first. */
-function whole(run: Run, course: Course, confirmed: readonly Step[]): Promise<string | null> {
+function whole(run: Run, course: Course, confirmed: readonly Step[]): Promise<HealthFailure | null> {
   const ids = [...new Set(course.rollout.waves.flat().flatMap(({ gate }) => gate))]
   const missing = confirmed.flatMap((step) => step.missing)
   const groups = viewsOf(afterAll(course, confirmed), ids, () => missing)

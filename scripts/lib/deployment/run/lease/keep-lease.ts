@@ -1,5 +1,5 @@
 /** Keeps a short lease alive while a run is at work, so that a killed one blocks nobody for long. */
-import { FailureError } from '../../../failure.ts'
+import { FailureError, type Failure } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
 import { dropLease, majorityOf, renewLease } from './lease.ts'
 import type { Holder } from '../../host/client/lease.ts'
@@ -76,6 +76,12 @@ export function keepLease(
   }
 }
 
-function stopped(what: string) {
-  return { what, where: 'lease', now: 'no further step was begun', next: 'bring the nodes back, and run again' }
+function stopped(what: string): Failure {
+  return {
+    code: 'lease-lost',
+    what,
+    where: 'lease',
+    now: 'no further step was begun',
+    next: 'bring the nodes back, and run again',
+  }
 }

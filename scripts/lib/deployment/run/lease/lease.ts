@@ -57,6 +57,7 @@ export async function takeLease(session: Session, nodes: readonly string[], hold
   if (held.length >= needed) return { kind: 'held', hosts: held.toSorted(), fence: fence + 1 }
   await dropLease(session, held, holder)
   throw refusedRun(
+    'lease-no-majority',
     `the lease is held on ${held.length} of ${sorted.length} nodes, and ${needed} are needed (${away.join('; ')})`,
     'lease',
     'bring the nodes back first: without a majority two deployers could be at work at once',
@@ -117,6 +118,7 @@ function denialError(node: string, denial: Exclude<LeaseDenial, { readonly kind:
   if (denial.kind === 'refused') return denial.refusal
   const { owner, run, leftSeconds: seconds } = denial
   return refusedRun(
+    'lease-held',
     `${owner} is deploying, and holds the lease on ${node} (${run}); it runs out in ${seconds} s unless that run renews it`,
     node,
     `wait for that run to end; if it was killed, run again in ${seconds} s: what it left is finished or taken back first`,

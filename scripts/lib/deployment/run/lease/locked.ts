@@ -67,5 +67,5 @@ export async function withLock<T>(
 function halfDeployed(host: string): FailureError {
   const what = `a deployment has not come to its end on ${host}`
   const next = '"quorate deploy --apply" finishes it or takes it back; then run again'
-  return new FailureError({ what, where: host, now: 'nothing was changed there', next }, 4)
+  return new FailureError({ code: 'step-pending', what, where: host, now: 'nothing was changed there', next }, 4)
 }

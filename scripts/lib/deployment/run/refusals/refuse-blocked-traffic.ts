@@ -1,5 +1,5 @@
 /** Traffic that a firewall would drop only later, when no rollback timer is left: established connections pass every probe. */
-import { FailureError, type Exit } from '../../../failure.ts'
+import { FailureError, type Exit, type Failure, nothingChanged } from '../../../failure.ts'
 import type { Step } from '../../../rollout/rollout.ts'
 import type { Course } from '../../step/course.ts'
 import { checkClosedPorts, type PortCheck } from '../../traffic/check-closed-ports.ts'
@@ -34,10 +34,11 @@ function refuseFindings(run: Run, all: readonly Findings[], exit: Exit): void {
   const blockers = all.flatMap((findings) => findings.blockers)
   if (blockers.length === 0) return
   const ids = [...new Set(blockers.flatMap((blocker) => blocker.ids))].join(' ')
-  const failure = {
+  const failure: Failure = {
+    code: 'traffic-blocked',
     what: blockers.map(({ what }) => what).join('; '),
     where: [...new Set(blockers.flatMap(({ hosts }) => hosts))].join(', '),
-    now: 'nothing was changed on any host',
+    now: nothingChanged,
     next: `${blockers.map(({ fix }) => fix).join('; ')}; then deploy again. To deploy anyway, add --accept-outage ${ids}`,
   }
   throw new FailureError(failure, exit)

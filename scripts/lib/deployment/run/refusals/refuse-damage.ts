@@ -1,5 +1,5 @@
 /** Before the first step: what a run would destroy in a Proxmox VE cluster, and what its API would refuse. */
-import { FailureError } from '../../../failure.ts'
+import { FailureError, type Failure } from '../../../failure.ts'
 import { allOf } from '../../all-of.ts'
 import { findBackupLoss, findRetentionChanges, listBackups } from '../../cluster/config/backup-loss.ts'
 import { configNames, type ConfigChange, type Objection } from '../../cluster/config/config-files.ts'
@@ -116,7 +116,8 @@ async function checkJoins(run: Run, { formation }: Course, changes: readonly Con
 function toFailure(objections: readonly Objection[], nodes: readonly string[]): FailureError {
   const ids = [...new Set(objections.map(({ accept }) => accept))]
   const anyway = ids.includes(undefined) ? '' : `. To deploy anyway, add --accept-loss ${ids.join(' ')}`
-  const failure = {
+  const failure: Failure = {
+    code: 'cluster-config-unsafe',
     what: objections.map(({ what }) => what).join('; '),
     where: [...new Set(nodes)].join(', '),
     now: 'no step was begun',

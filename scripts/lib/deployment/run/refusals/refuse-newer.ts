@@ -1,5 +1,5 @@
 /** Hosts that are at a commit which what is checked out does not contain: mostly somebody has forgotten "git pull". */
-import { FailureError } from '../../../failure.ts'
+import { FailureError, nothingChanged } from '../../../failure.ts'
 import { few } from '../arrival.ts'
 import type { Facts } from '../../state/facts.ts'
 import { isHeld } from '../record.ts'
@@ -49,6 +49,6 @@ export async function refuseNewer(
   if (others.length === 0) return
   const what = newerText(others)
   const where = others.map(({ host }) => host)
-  if (apply) throw new FailureError({ what, where: few(where), now: 'nothing was changed on any host', next }, 4)
+  if (apply) throw new FailureError({ code: 'hosts-ahead', what, where: few(where), now: nothingChanged, next }, 4)
   report({ kind: 'waiting', detail: `${what}: --apply would not begin (${next})` })
 }

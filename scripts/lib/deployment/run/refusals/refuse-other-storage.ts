@@ -11,7 +11,7 @@ export function refuseOtherStorage({ before, target, facts }: Pick<Course, 'befo
     const actual = /^(?:rootfs|scsi0): ([^:\n]+):/m.exec(facts.get(node)?.texts[old.path] ?? '')?.[1]
     if (actual === undefined || actual === storage) continue
     const what = `the replication of ${host} would be changed for the storage ${storage}, but its disk is on ${actual}`
-    throw refusedRun(what, host, `write  storage: ${actual}  under "create" in guests/${host}.yaml`)
+    throw refusedRun('storage-mismatch', what, host, `write  storage: ${actual}  under "create" in guests/${host}.yaml`)
   }
 }
 

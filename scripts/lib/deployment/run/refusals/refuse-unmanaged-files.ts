@@ -1,6 +1,7 @@
 /** Files on the hosts that are not ours to overwrite: a run that nobody told otherwise ends here, and shows them. */
 import type { Rendering } from '../../../bundle/rendering.ts'
-import { FailureError } from '../../../failure.ts'
+import { FailureError, nothingChanged } from '../../../failure.ts'
+import type { FailureCode } from '../../../failure-codes.ts'
 import type { Assessment } from '../../state/assess.ts'
 import { isShared } from '../../cluster/as-joined.ts'
 import { eachOnce, sharedId, sharing } from '../../state/stores.ts'
@@ -20,8 +21,6 @@ interface Found {
   /** Nodes join or leave the cluster, which --only cannot do in part. */
   readonly isForming: boolean
 }
-
-const untouched = 'nothing was changed on any host'
 
 /** Where the old bytes go, on their host. */
 const keptIn = '/var/lib/quorate/adopted/'
@@ -45,6 +44,7 @@ export function refuseOutside(request: Pick<DeployRequest, 'override' | 'only'>)
   if (outside.length === 0) return
   const next = `name ${outside.map((name) => placeOf(name).host).join(', ')} with --only too`
   throw refused(
+    'usage',
     `${outside.join(', ')} is on a host that --only leaves out`,
     '--override',
     'nothing was changed',
@@ -85,7 +85,14 @@ function refuseStray({ drifted, foreign }: Assessment, { override }: Run): void 
     const ours =
       'name HOST:PATH as "quorate drift" shows it, or leave it out: a file that nobody edited is written anyway'
     const next = foreign.includes(first) ? `quorate never wrote ${first}: --adopt takes it over` : ours
-    throw refused(`${stray.join(', ')} was not edited by anybody`, stray.join(', '), untouched, next, 2)
+    throw refused(
+      'nothing-to-override',
+      `${stray.join(', ')} was not edited by anybody`,
+      stray.join(', '),
+      nothingChanged,
+      next,
+      2,
+    )
   }
 }
 
@@ -114,9 +121,9 @@ async function others(
     needsBlocked ||
     groups.some(({ members }) => members.some(({ host }) => idle.includes(host)))
   )
-    return untouched
+    return nothingChanged
   const names = [...blocked].toSorted().join(', ')
-  return `${untouched}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, and --only ${free.join(' ')} goes on without`
+  return `${nothingChanged}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, and --only ${free.join(' ')} goes on without`
 }
 
 /** Hosts that nothing was deployed to, and on which not all of it runs anyway: a group cannot get healthy without them. */
@@ -136,6 +143,7 @@ function refusalOf(unmanaged: readonly Unmanaged[], now: string): FailureError {
   const isOne = names.length === 1
   if (unmanaged.some(({ kind }) => kind === 'foreign')) {
     return refused(
+      'unmanaged-files',
       `${names.length} ${isOne ? 'file is' : 'files are'} there already, and quorate never wrote ${isOne ? 'it' : 'them'}: ${all}`,
       all,
       now,
@@ -145,6 +153,7 @@ function refusalOf(unmanaged: readonly Unmanaged[], now: string): FailureError {
   }
   const overrides = names.map((name) => `--override ${name}`).join(' ')
   return refused(
+    'files-drifted',
     `${names.length} ${isOne ? 'file was' : 'files were'} changed on the hosts since they were deployed: ${all}`,
     all,
     now,
@@ -153,6 +162,6 @@ function refusalOf(unmanaged: readonly Unmanaged[], now: string): FailureError {
   )
 }
 
-function refused(what: string, where: string, now: string, next: string, exit: 2 | 4): FailureError {
-  return new FailureError({ what, where, now, next }, exit)
+function refused(code: FailureCode, what: string, where: string, now: string, next: string, exit: 2 | 4): FailureError {
+  return new FailureError({ code, what, where, now, next }, exit)
 }

@@ -23,6 +23,7 @@ export function refuseUnreviewed(request: DeployRequest, rollout: Rollout, input
     .flat()
     .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
   throw refusedRun(
+    'rollout-not-reviewed',
     `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; it would do ${steps.join('; ') || 'nothing'}`,
     '--reviewed',
     'look at "quorate plan" again, and deploy with its digest',

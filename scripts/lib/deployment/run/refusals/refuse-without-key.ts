@@ -33,6 +33,7 @@ export async function refuseWithoutKey(session: Session, target: Rendering, roll
   if (first === undefined) return
   const names = lost.map(({ host }) => host).join(', ')
   throw refusedRun(
+    'ssh-lockout',
     `nobody would let quorate in to ${names} any more: its key is only in ${first.path}, and this change takes it out there`,
     lost.map(({ host, path }) => `${host}:${path}`).join(', '),
     'leave that key in the lab; to replace it, add the new one, deploy, deploy once more with "--identity NEW-KEY", and then remove the old one',

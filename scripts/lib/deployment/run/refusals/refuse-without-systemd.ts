@@ -11,6 +11,7 @@ export function refuseWithoutSystemd(facts: ReadonlyMap<string, Facts>, rollout:
   const names = bare.join(', ')
   const isOne = bare.length === 1
   throw refusedRun(
+    'host-unsupported',
     `${names} ${isOne ? 'does' : 'do'} not run systemd, which has to take a step back when nobody is there to do it`,
     names,
     `start ${isOne ? 'it' : 'them'} with systemd as the first process (on Debian: apt-get install systemd-sysv, then restart the host), and deploy again`,

@@ -18,6 +18,7 @@ export async function refuseOtherHostName({ session }: Run, formation: Formation
   const wrong = named.filter(({ host, name }) => name !== host)
   if (wrong.length === 0) return
   throw refusedRun(
+    'node-identity-mismatch',
     wrong
       .map(({ host, name }) => `${host} has the host name ${JSON.stringify(name)}, and would enter the cluster as that`)
       .join('; '),
@@ -58,6 +59,7 @@ export async function refuseOtherNodeAddress({ session, acceptOutage }: Run, cou
   const moved = found.flat()
   if (moved.length === 0) return
   throw refusedRun(
+    'node-identity-mismatch',
     `${moved.map(({ what }) => what).join('; ')}; the other nodes would only connect there after a reboot`,
     moved.map(({ host }) => host).join(', '),
     `in services/hosts.yaml, name the network of the present addresses; or add --accept-outage ${moved.map(({ host }) => `address@${host}`).join(' ')}, and then run "systemctl restart pve-cluster" on each node`,

@@ -92,6 +92,7 @@ async function copiesOn(session: Session, host: string, spreads: readonly Spread
 function differs(host: string, path: string, shared: string): FailureError {
   return new FailureError(
     {
+      code: 'shared-file-differs',
       what: `${path} on ${host} is not what ${shared} holds`,
       where: `${host}:${path}`,
       now: 'the step was not begun',

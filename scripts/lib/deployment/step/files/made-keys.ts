@@ -87,7 +87,7 @@ function there({ id, host, found, deployed }: Asked, facts: ReadonlyMap<string, 
   if (half !== undefined && more.length === 0) return [[id, { publicHalf: half, hash: '' }] as const]
   const what = `${host} is left out, and ${half === undefined ? 'nobody has' : 'its peers do not agree on'} the public half of its key "${id}"`
   const next = `bring ${host} back; or, if it is lost for good, take it out of the lab`
-  throw refusedRun(what, host, next, 4)
+  throw refusedRun('generated-key-unknown', what, host, next, 4)
 }
 
 async function made(
@@ -166,12 +166,12 @@ function pem(publicHalf: string): string {
 function refuseStray({ acceptKey, only }: DeployRequest, unknown: readonly Asked[]): void {
   if (acceptKey.length > 0 && only.length > 0) {
     const next = 'leave --only out: whoever has the public half of the old key has to get that of the new one'
-    throw refusedRun('another key cannot be accepted on some hosts alone', '--accept-key', next, 2)
+    throw refusedRun('usage', 'another key cannot be accepted on some hosts alone', '--accept-key', next, 2)
   }
   const stray = acceptKey.filter((id) => !unknown.some((each) => each.id === id))
   if (stray.length === 0) return
   const next = 'leave it out: only a key that is another one than was deployed has to be accepted'
-  throw refusedRun(`there is no other key to accept for ${stray.join(', ')}`, '--accept-key', next, 2)
+  throw refusedRun('usage', `there is no other key to accept for ${stray.join(', ')}`, '--accept-key', next, 2)
 }
 
 function refuseUnknown(unknown: readonly Asked[]): void {
@@ -187,7 +187,7 @@ function refuseUnknown(unknown: readonly Asked[]): void {
   const places = unknown.map(({ id, host }) => `${host}:/var/lib/quorate/keys/${id}.pem`)
   const accepted = unknown.map(({ id }) => `--accept-key ${id}`).join(' ')
   const next = `find out why: if the host was set up anew, or you removed the key to get another one, deploy with  ${accepted}; else somebody may stand in for the host, or a backup of the file has to be put back`
-  throw refusedRun(what.join('; '), places.join(', '), next, 4)
+  throw refusedRun('generated-key-changed', what.join('; '), places.join(', '), next, 4)
 }
 
 /** "SHA256:…", of the public half. */

@@ -198,6 +198,7 @@ function expectation(course: Course, { host, path }: Change, fresh: Look): strin
 function overtaken(host: string, path: string): FailureError {
   return new FailureError(
     {
+      code: 'concurrent-change',
       what: `${path} on ${host} was changed by somebody while the rollout was going on`,
       where: `${host}:${path}`,
       now: 'the step was not begun',

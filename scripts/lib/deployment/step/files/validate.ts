@@ -27,6 +27,7 @@ export async function validate(
 function refused(host: string, why: string): FailureError {
   return new FailureError(
     {
+      code: 'validation-failed',
       what: `${host} does not accept the new files: ${why}`,
       where: host,
       now: 'they were sent, but nothing was put in place',

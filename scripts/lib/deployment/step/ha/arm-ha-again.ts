@@ -58,6 +58,7 @@ export async function armAgain(
 /** What a run says that leaves HA disarmed. */
 export function stillDisarmed(why: string, hosts: readonly string[], when: string): Failure {
   return {
+    code: 'ha-left-disarmed',
     what: `HA was disarmed, and could not be armed again: ${why}`,
     where: hosts.join(', '),
     now: `as long as HA is disarmed nothing is recovered and no node is fenced, in the whole cluster; ${hosts.join(', ')} will arm it by themselves, ${when}, and try every 10 s until it is armed`,

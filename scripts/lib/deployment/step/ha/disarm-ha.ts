@@ -1,5 +1,6 @@
 /** HA disarmed for one step that could not be over before a watchdog resets a node, and armed again whatever becomes of it. */
 import { FailureError, type Failure } from '../../../failure.ts'
+import type { FailureCode } from '../../../failure-codes.ts'
 import type { Joint } from '../../../rollout/steps/joint.ts'
 import { allOf } from '../../all-of.ts'
 import { armAgain, stillDisarmed } from './arm-ha-again.ts'
@@ -63,7 +64,7 @@ export async function timeFor({ session, clock }: Tools, job: Job, ha: HaWindow)
   const deadline = deadlineOf(job.step, { ...options, fencing: fencing(facts) })
   if (deadline.kind === 'armed') return deadline
   const unhurried = deadlineOf(job.step, { ...options, fencing: [] })
-  if (unhurried.kind === 'refused') throw refused(unhurried.why)
+  if (unhurried.kind === 'refused') throw refused('step-too-long', unhurried.why)
   refuseUnknown(facts)
   await ha.open(facts, deadline.why, unhurried.seconds)
   return unhurried
@@ -77,7 +78,7 @@ function refuseUnknown(facts: readonly HaFact[]): void {
   const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed or took more than 15 s'))]
   const what = `the state of HA on ${names} could not be read (${reasons.join('; ')}), and this step is too long if HA is armed`
   const next = `deploy again when "ha-manager status" answers on ${names}`
-  throw new FailureError({ what, where: 'gate', now: 'the step was not begun', next }, 4)
+  throw new FailureError({ code: 'ha-state-unknown', what, where: 'gate', now: 'the step was not begun', next }, 4)
 }
 
 /** How a run ends that leaves HA disarmed: whatever became of the step, a person has to look first. */
@@ -91,7 +92,8 @@ export function leftDisarmed(
     return { ending: { failure: { ...left, now: `step ${id} is confirmed; ${left.now}` }, exit: 4 }, hold }
   }
   const { what, where, now, next } = ending.failure
-  const failure = {
+  const failure: Failure = {
+    code: left.code,
     what: `${what}; and ${left.what}`,
     where,
     now: `${now}; ${left.now}`,
@@ -155,24 +157,30 @@ function haWindow(tools: Tools, job: Job) {
     isOpen: () => told,
     refuseLate() {
       if (until !== null && clock.now() > latest)
-        throw refused('HA was disarmed for this step too slowly: it would be armed again before the step is over')
+        throw refused(
+          'step-too-long',
+          'HA was disarmed for this step too slowly: it would be armed again before the step is over',
+        )
     },
     async open(facts: readonly HaFact[], why: string, seconds: number): Promise<void> {
-      if (!facts.every(({ ha, canDisarm }) => ha === 'armed' && canDisarm)) throw refused(why)
+      if (!facts.every(({ ha, canDisarm }) => ha === 'armed' && canDisarm)) throw refused('step-too-long', why)
       latest = clock.now() + (beforeSeconds + work) * 1000
       const whole = beforeSeconds + work + seconds + step.maxSeconds + afterSeconds
       try {
         await note(whole)
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
-        throw refused(`${why}; and HA was not disarmed for it: ${error.failure.what}`)
+        throw refused('ha-disarm-failed', `${why}; and HA was not disarmed for it: ${error.failure.what}`)
       }
       const failed = await disarm(whole - beforeSeconds - work + disarmSeconds)
-      if (failed !== null) throw refused(`${why}; and HA could not be disarmed for it: ${failed}`)
+      if (failed !== null) throw refused('ha-disarm-failed', `${why}; and HA could not be disarmed for it: ${failed}`)
       const open = await waitUntilDisarmed()
       if (open.length > 0) {
         const still = open.map(({ host, ha }) => `${ha} on ${host}`).join(', ')
-        throw refused(`${why}; and HA was told to disarm, but after ${disarmSeconds} s is still ${still}`)
+        throw refused(
+          'ha-disarm-failed',
+          `${why}; and HA was told to disarm, but after ${disarmSeconds} s is still ${still}`,
+        )
       }
       tell('disarmed', `HA disarmed for this step; ${managers.join(', ')} arm it again by themselves in ${whole} s`)
     },
@@ -198,7 +206,7 @@ function haWindow(tools: Tools, job: Job) {
   }
 }
 
-function refused(what: string): FailureError {
+function refused(code: FailureCode, what: string): FailureError {
   const next = 'disarm HA first ("ha-manager crm-command disarm-ha freeze"), and arm it again afterwards'
-  return new FailureError({ what, where: 'gate', now: 'the step was not begun', next }, 4)
+  return new FailureError({ code, what, where: 'gate', now: 'the step was not begun', next }, 4)
 }
