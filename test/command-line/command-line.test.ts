@@ -101,7 +101,13 @@ for (const [args, says] of wrong) {
   })
 }
 
-const failure = { what: 'pve2 is gone', where: 'pve2', now: 'nothing was changed', next: 'bring it back' }
+const failure = {
+  code: 'host-unreachable',
+  what: 'pve2 is gone',
+  where: 'pve2',
+  now: 'nothing was changed',
+  next: 'bring it back',
+} as const
 
 test('a failure is four sentences and its own exit code', () => {
   assert.equal(explain(new FailureError(failure, 3), false), {

@@ -11,6 +11,7 @@ import { enableUnit } from './enabled-unit.ts'
 import { voting } from './labs/ha-lab.ts'
 import { smallRendering, web } from './labs/small-lab.ts'
 import { succeeded } from '../tools/succeeded.ts'
+import { assertFailure } from '../tools/assert-refused.ts'
 
 const test = suite<{ bench: Bench }>('deploy')
 
@@ -76,7 +77,7 @@ later(
     const outcome = await bench.deploy(smallRendering({ body: 'two', asks: 'missing.service' }))
     assertContract('outcome', outcome)
     assert.is(outcome.exit, 3)
-    assert.match(outcome.failure?.what ?? '', 'web is active')
+    assertFailure(outcome.failure, 'group-unhealthy', ['web is active'])
     for (const host of hosts) assert.is(read(bench, host), 'one\n')
     assert.equal(ends(outcome).toSorted(), ['reverted', 'unchanged', 'unchanged'])
     const again = await bench.deploy(one)
@@ -108,7 +109,7 @@ later('--keep leaves the earlier steps, and the run says what stands', async ({ 
 later('what the checker refuses never reaches its place', async ({ bench }) => {
   const outcome = await bench.deploy(smallRendering({ body: '# embedded: refuse' }))
   assert.is(outcome.exit, 3)
-  assert.match(outcome.failure?.what ?? '', 'web accepts its file')
+  assertFailure(outcome.failure, 'validation-failed', ['web accepts its file'])
   for (const host of hosts) assert.is(read(bench, host), 'one\n')
   assert.equal((await bench.deploy(one)).exit, 0, 'what was staged is gone')
 })
@@ -117,7 +118,7 @@ later('a group that is unhealthy forbids the step', async ({ bench }) => {
   writeFileSync(join(bench.lab.folder('n3'), 'run/sim/units/web.service'), 'ActiveState=failed\n')
   const outcome = await bench.deploy(two)
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', 'web@n3')
+  assertFailure(outcome.failure, 'group-unhealthy', ['web@n3'])
   for (const host of hosts) assert.is(read(bench, host), 'one\n')
 })
 
@@ -125,7 +126,7 @@ test('a file that was there before us is not overwritten without --adopt, and ke
   writeFileSync(fileOf(bench, 'n2'), 'mine\n')
   const refused = await bench.deploy(one)
   assert.is(refused.exit, 4)
-  assert.match(refused.failure?.what ?? '', 'n2:/etc/web/web.conf')
+  assertFailure(refused.failure, 'unmanaged-files', ['n2:/etc/web/web.conf'])
   assert.is(read(bench, 'n2'), 'mine\n')
   await succeeded(bench.deploy(one, { adopt: true }))
   assert.is(read(bench, 'n2'), 'one\n')
@@ -156,7 +157,7 @@ later('another rollout than the reviewed one is refused', async ({ bench }) => {
   const { rollout } = await bench.deploy(two, { apply: false })
   const other = await bench.deploy(smallRendering({ body: 'three' }), { reviewed: rollout })
   assert.is(other.exit, 4)
-  assert.match(other.failure?.what ?? '', 'not the rollout that was reviewed')
+  assertFailure(other.failure, 'rollout-not-reviewed')
   assert.is((await bench.deploy(two, { reviewed: rollout })).exit, 0)
 })
 
@@ -183,7 +184,7 @@ test('where HA is armed a step that interrupts votes is armed for at most 24 s, 
   const slow = await bench.deploy(voting(smallRendering({ body: 'three' }), 30))
   assert.is(slow.exit, 4)
   assert.match(slow.failure?.what ?? '', 'this one needs 45 s (units 30 s, soak 12 s, confirmation 3 s)')
-  assert.match(slow.failure?.what ?? '', 'HA is armed on')
+  assertFailure(slow.failure, 'step-too-long', ['HA'])
   assert.match(slow.failure?.next ?? '', 'disarm-ha')
   assert.equal(
     hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs),
@@ -204,7 +205,7 @@ test('HA that is armed while the rollout goes on counts from the next step on', 
     keep: true,
   })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.what ?? '', 'HA is armed on')
+  assertFailure(outcome.failure, 'step-too-long', ['HA'])
   assert.equal(
     outcome.steps.map(({ outcome: end }) => end),
     ['confirmed', 'not-started', 'not-started'],

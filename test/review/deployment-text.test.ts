@@ -61,7 +61,13 @@ test('a failure says why, where, what stands and what to do', () => {
       pve2: { outcome: 'reverted', detail: 'step 3 taken back' },
     },
     steps: [{ id: 3, outcome: 'reverted', detail: 'x' }],
-    failure: { what: 'no address', where: 'step 3', now: 'pve2: reverted by the deployer', next: 'fix it' },
+    failure: {
+      code: 'group-unhealthy',
+      what: 'no address',
+      where: 'step 3',
+      now: 'pve2: reverted by the deployer',
+      next: 'fix it',
+    },
   }
   assert.is(
     outcomeText(outcome, true),

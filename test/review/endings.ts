@@ -53,6 +53,7 @@ const reverted: Outcome = {
     { id: 4, outcome: 'not-started', detail: 'not begun' },
   ],
   failure: {
+    code: 'group-unhealthy',
     what: 'keepalived.service is not active',
     where: 'pve2',
     now: 'step 2 was taken back by the deployer, and step 1 after it',
@@ -76,6 +77,7 @@ const person: Outcome = {
     { id: 4, outcome: 'not-started', detail: 'not begun' },
   ],
   failure: {
+    code: 'host-unreachable',
     what: 'pve2 does not answer',
     where: 'pve2',
     now: 'pve1 and pve3 hold the new settings',
@@ -105,7 +107,7 @@ function hostile(): Outcome {
     lab: nasty.join(''),
     hosts: Object.fromEntries(nasty.map((text) => [text, { outcome: 'unknown', detail: words } as const])),
     steps: nasty.map((text, index) => ({ id: index + 1, outcome: 'unknown', detail: text, faults: [words, text] })),
-    failure: { what: words, where: nasty.join(''), now: words, next: words },
+    failure: { code: 'group-unhealthy', what: words, where: nasty.join(''), now: words, next: words },
     logs: nasty,
     failedFiles: nasty,
     edits: nasty.map((text) => ({

@@ -1,14 +1,27 @@
 import * as assert from 'uvu/assert'
-import type { Exit } from '../../scripts/lib/failure.ts'
+import type { FailureCode } from '../../scripts/lib/failure-codes.ts'
+import type { Exit, Failure } from '../../scripts/lib/failure.ts'
 import { failureOf } from './failure-of.ts'
 
-/** Asserts that an action is refused for this reason, with this exit code. */
+/** Asserts the code of a failure. `data`: what its message must contain, such as hosts, paths, numbers or another program's output, but no prose. */
+export function assertFailure(
+  failure: Failure | null | undefined,
+  code: FailureCode,
+  data: readonly string[] = [],
+): void {
+  const what = failure?.what ?? 'there was no failure'
+  assert.is(failure?.code, code, `expected ${code}, got ${failure?.code}: ${what}`)
+  for (const each of data) assert.ok(what.includes(each), `the message lacks ${each}: ${what}`)
+}
+
+/** Asserts that an action is refused with this failure code, data and exit code. */
 export async function assertRefused(
   action: Parameters<typeof failureOf>[0],
-  what: string | RegExp,
+  code: FailureCode,
+  data: readonly string[] = [],
   exit: Exit = 4,
 ): Promise<void> {
   const error = await failureOf(action)
-  assert.match(error.failure.what, what, `refused for another reason: ${error.failure.what}`)
+  assertFailure(error.failure, code, data)
   assert.is(error.exit, exit)
 }

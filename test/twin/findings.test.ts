@@ -13,7 +13,16 @@ const wiring = { nodes: [], guests: [], visitors: [], segments: [] }
 /** The report of one rollout that a fault of a unit struck, and the run after it went through. */
 function found(name: Fault['name'], exit: number, left: Left) {
   const fault: Fault = { name, host: 'a', step: 1, phase: 'gated' }
-  const failure = exit === 0 ? null : { what: 'x.service does not start', where: 'a', now: 'as before', next: 'look' }
+  const failure =
+    exit === 0
+      ? null
+      : ({
+          code: 'group-unhealthy',
+          what: 'x.service does not start',
+          where: 'a',
+          now: 'as before',
+          next: 'look',
+        } as const)
   const outcome = { exit, failure } as Outcome
   const struck = { fault, host: 'a', at: 0, unit: 'x.service' }
   const times = new Map<number, { from: number; to: number }>()

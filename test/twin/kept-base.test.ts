@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync 
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { findBase, keepBase, keptBase, placeOf, type Belongings } from '../../scripts/lib/twin/kept-base.ts'
+import { findBase, keepBase, placeOf, type Belongings } from '../../scripts/lib/twin/kept-base.ts'
 import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
 import { renderEdited } from './edited-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
@@ -58,7 +58,7 @@ test('one that is damaged, or that others can write, is removed, and the rehears
     damage(place)
     await findBase(place).then(
       () => assert.unreachable(),
-      (error: unknown) => assert.is(error instanceof FailureError && error.failure.where, keptBase),
+      (error: unknown) => assert.is(error instanceof FailureError && error.failure.code, 'kept-base-unusable'),
     )
     assert.not(existsSync(place))
   }

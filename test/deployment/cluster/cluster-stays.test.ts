@@ -8,6 +8,7 @@ import { succeeded } from '../../tools/succeeded.ts'
 import { besideNodes, demoCopy } from '../labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
 import { closing } from '../../tools/closing.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const proxmox = `version: 9
 storage: { local: { dir: /var/lib/vz, content: [iso, backup] } }
@@ -25,7 +26,7 @@ test('what nodes of Proxmox VE share stays when its service leaves the lab, and 
     lab.remove('services/corosync.yaml')
     const refused = await bench.deploy(await lab.rendered())
     assert.is(refused.exit, 4)
-    assert.match(refused.failure?.what ?? '', 'corosync leaves the lab')
+    assertFailure(refused.failure, 'no-safe-order', ['corosync'])
     assert.match(refused.failure?.next ?? '', 'quorate release pve1 pve2 pve3')
     lab.write('services/corosync.yaml', links)
     lab.remove('services/proxmox.yaml')

@@ -7,6 +7,7 @@ import { renderers } from '../../../renderers/index.ts'
 import { succeeded } from '../../tools/succeeded.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { guestLab } from '../labs/guest-lab.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const storage = {
   safe: { dir: '/mnt/safe', shared: true, content: ['backup'] },
@@ -151,7 +152,7 @@ test('shutting an HA guest down is drift only if the lab names its state', async
   await succeeded(bench.deploy(started))
   put(bench, 'ha/resources.cfg', 'ct: 110\n\tstate stopped\n')
   const { failure } = await bench.deploy(started, { apply: false })
-  assert.match(failure?.what ?? '', '/etc/pve/ha/resources.cfg')
+  assertFailure(failure, 'files-drifted', ['/etc/pve/ha/resources.cfg'])
   assert.not.match(failure?.now ?? '', '--only', 'all nodes share the file')
   put(bench, 'ha/resources.cfg', 'ct: 110\n\tstate started\n')
 })

@@ -9,6 +9,7 @@ import { closing } from '../../tools/closing.ts'
 import { succeeded } from '../../tools/succeeded.ts'
 import { besideCluster, demoCopy } from '../labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const lab = demoCopy('requirements.yaml', ...besideCluster)
 const three = await lab.rendered()
@@ -53,7 +54,7 @@ test('a dead node is taken out of the cluster by a person, as printed, and then 
     const without = { without: ['pve4'] }
     const early = await bench.deploy(leaving, without)
     assert.is(early.exit, 4)
-    assert.match(early.failure?.what ?? '', 'pve4 leaves the cluster, and cannot be asked')
+    assertFailure(early.failure, 'node-excluded', ['pve4'])
     assert.match(early.failure?.next ?? '', /on pve1: pvecm delnode pve4; then quorate deploy --without pve4/)
     assert.equal(membersIn(bench, 'pve1').length, 4, 'nothing goes before')
     await typed(bench, 'pve1', 'pvecm delnode pve4')

@@ -8,6 +8,7 @@ import { startBench } from '../bench.ts'
 import { rendering, shared } from '../labs/shared-lab.ts'
 import { succeeded } from '../../tools/succeeded.ts'
 import { closing } from '../../tools/closing.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const nodes = ['n1', 'n2', 'n3']
 const name = 'storage.cfg'
@@ -23,7 +24,7 @@ test('a node without quorum is seen before the step begins, and another one writ
     while (quorate()) await bench.lab.clock.sleep(500)
     const refused = await bench.deploy(wanted('/two'))
     assert.is(refused.exit, 4, JSON.stringify(refused.failure))
-    assert.match(refused.failure?.what ?? '', 'not safe to begin: n1 takes no change in /etc/pve: it has no quorum')
+    assertFailure(refused.failure, 'pmxcfs-unavailable', ['n1', '/etc/pve', 'quorum'])
     assert.match(refused.failure?.now ?? '', 'it was not begun')
     await succeeded(bench.deploy(wanted('/two'), { without: ['n1'] }))
     const texts = nodes.map((node) => readFileSync(at(node, `etc/pve/${name}`), 'utf8'))

@@ -2,6 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 import type { Facts, GenerationState } from '../../../scripts/lib/deployment/state/facts.ts'
 import { armTogether } from '../../../scripts/lib/deployment/step/revert-timer.ts'
 import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
@@ -35,7 +36,7 @@ test('where nobody is there who tells how it ended, nothing is done', async () =
   assert.instance(error, FailureError)
   if (!(error instanceof FailureError)) return
   assert.is(error.exit, 4)
-  assert.match(error.failure.what, 'the host that decides it is not there')
+  assertFailure(error.failure, 'step-undecidable')
 })
 
 test('hosts whose timers would be further apart than old and new bear each other are not changed', async () => {

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 import type { Connect, Remote } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startDeployed, type Bench } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
@@ -20,7 +21,8 @@ test.after(async ({ bench }) => {
   await bench?.close()
 })
 
-const gone = () => new FailureError({ what: 'killed', where: 'the deployer', now: 'dead', next: '-' }, 4)
+const gone = () =>
+  new FailureError({ code: 'interrupted', what: 'killed', where: 'the deployer', now: 'dead', next: '-' }, 4)
 
 /** After the n-th message, whose answer it does not see, nothing of this deployer reaches any host. */
 function mortal(connect: Connect, at: number): { readonly connect: Connect; readonly dead: () => boolean } {
@@ -58,7 +60,7 @@ test('a killed run keeps the next one out for its lease and its timers, and says
   const began = clock.now()
   const kept = await bench.deploy(two)
   assert.is(kept.exit, 5, JSON.stringify(kept.failure))
-  assert.match(kept.failure?.what ?? '', who.owner)
+  assertFailure(kept.failure, 'lease-held', [who.owner])
   assert.match(kept.failure?.what ?? '', who.run)
   assert.match(kept.failure?.what ?? '', /it runs out in [0-9]+ s/)
   let next = kept

@@ -99,7 +99,7 @@ test('woken between two nodes’ leases it takes nothing over from whoever has g
   assert.is((await bench.deploy(sides[side])).exit, 0)
 })
 
-const lost = new FailureError({ what: 'away', where: 'n3', now: '-', next: '-' }, 4)
+const lost = new FailureError({ code: 'host-unreachable', what: 'away', where: 'n3', now: '-', next: '-' }, 4)
 
 /** The hosts' whole state, with the time of every file. */
 function everything({ bench: { lab } }: WatchedLab) {

@@ -8,6 +8,7 @@ import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { rendering, shared, type Shared } from '../labs/shared-lab.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite<{ bench: Bench }>('options of guests')
 
@@ -43,7 +44,7 @@ async function deployed(bench: Bench, wanted: Shared): Promise<readonly string[]
 test('one that was moved gets its options where it is now, and keeps all else', async ({ bench }) => {
   write(bench, `etc/pve/${fileOf(201, 'n2')}`, 'cores: 2\nscsi0: local:201/disk.raw\nvga: std\n\n[before]\nvga: std\n')
   const refused = await bench.deploy(rendering(options(201, 'vga: qxl\n')))
-  assert.match(refused.failure?.what ?? '', 'quorate never wrote', 'what somebody else has set is not taken over')
+  assertFailure(refused.failure, 'unmanaged-files')
   await deployed(bench, options(201, 'usb0: spice\n'))
   const conf = 'cores: 2\nscsi0: local:201/disk.raw\nusb0: spice\nvga: std\n\n[before]\nvga: std\n'
   assert.is(read(bench, fileOf(201, 'n2')), conf)

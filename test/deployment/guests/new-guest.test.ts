@@ -17,6 +17,7 @@ import { guestLab as withNodeFiles, labFile } from '../labs/guest-lab.ts'
 import { isEveryCase } from '../../tools/cases.ts'
 import { succeeded } from '../../tools/succeeded.ts'
 import { closing } from '../../tools/closing.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const pace = 20
 /** Only the guest gets a file: steps on nodes would be half of each test. */
@@ -57,7 +58,7 @@ test('where /etc/pve is not mounted nobody sees guests: none is made, and nothin
     const outcome = await bench.deploy(lab)
     assert.not(existsSync(join(tree, '.version')), 'the stand-in for pmxcfs has not come back meanwhile')
     assert.is(outcome.exit, 4)
-    assert.match(outcome.failure?.what ?? '', /^wiki cannot be reached, and .* \/etc\/pve is not mounted on pve1$/)
+    assertFailure(outcome.failure, 'pmxcfs-unavailable', ['wiki', 'pve1'])
     assert.not(existsSync(join(tree, 'quorate')))
     assert.equal(disksOn(bench), {})
   }))
@@ -202,7 +203,7 @@ test('where the node does not have the storage nothing is made, and nothing is l
   })
   return onHosts(async (bench) => {
     const outcome = await bench.deploy(wrong)
-    assert.match(outcome.failure?.what ?? '', /pve1 did not make wiki .*storage 'elsewhere' does not exist/)
+    assertFailure(outcome.failure, 'guest-create-failed', ['pve1', 'wiki', "storage 'elsewhere' does not exist"])
     assert.equal([existsSync(join(bench.lab.folder('pve1'), definition)), disksOn(bench)], [false, {}])
     assert.is((await bench.deploy(lab)).exit, 0)
   })
@@ -228,7 +229,7 @@ test('a guest that existed and is gone is never made anew and empty', () =>
     rmSync(join(bench.lab.folder('pve1'), definition))
     const outcome = await bench.deploy(lab)
     assert.is(outcome.exit, 4)
-    assert.match(outcome.failure?.what ?? '', /^wiki \(container 110\) existed, and no node has it any more/)
+    assertFailure(outcome.failure, 'guest-missing', ['wiki', '110'])
     const backups = ['22', '24', '23'].map((day) => ({
       volid: `local:backup/vzdump-lxc-110-2026_12_${day}-01_00_02.tar.zst`,
       ctime: Number(day),
@@ -293,7 +294,7 @@ test('a guest that was there before the lab said how to make it is not made eith
   onHosts(async (bench) => {
     const { guest: _made, ...way } = lab.hosts['wiki']!.way
     const outcome = await bench.deploy(lab, { formerWays: { wiki: way } })
-    assert.match(outcome.failure?.what ?? '', /existed, and no node has it any more/)
+    assertFailure(outcome.failure, 'guest-missing')
   }))
 
 test('a new guest exists before HA is told of it', () => {
@@ -333,7 +334,7 @@ test('the number of somebody else’s guest is refused, and what an earlier one 
   await onHosts(async (bench, { write }) => {
     write(definition, 'hostname: shop\nrootfs: local-lvm:vm-110-disk-0,size=8G\n')
     const outcome = await bench.deploy(lab)
-    assert.match(outcome.failure?.what ?? '', /^container 110, which wiki is to be, is "shop" on pve1/)
+    assertFailure(outcome.failure, 'guest-conflict', ['110', 'wiki', '"shop"', 'pve1'])
   })
   await onHosts(async (bench, { write }) => {
     write('run/sim/api/nodes/pve1/storage.json', '[{ "storage": "local" }]')
@@ -355,7 +356,7 @@ test('what Proxmox VE says against it is passed on, and the next run makes the g
   onHosts(async (bench, { write, read }) => {
     write('run/sim/fails-to-create', 'not enough space')
     const outcome = await bench.deploy(lab)
-    assert.match(outcome.failure?.what ?? '', /pve1 did not make wiki \(container 110\): .*not enough space/)
+    assertFailure(outcome.failure, 'guest-create-failed', ['pve1', 'wiki', '110', 'not enough space'])
     assert.match(outcome.failure?.what ?? '', 'container 110 does not exist')
     rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-create'))
     write('run/sim/fails-to-boot', '')

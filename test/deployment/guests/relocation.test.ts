@@ -104,18 +104,21 @@ function runFor(rendering: Rendering, more: Partial<Run> = {}): Run {
 }
 
 test('a guest does not migrate to a node that cannot take it', () =>
-  assertRefused(planRelocations(runFor(moved), factsOf(edited({}), moved)), 'wiki cannot migrate to pve2'))
+  assertRefused(planRelocations(runFor(moved), factsOf(edited({}), moved)), 'guest-migration-blocked', [
+    'wiki',
+    'pve2',
+  ]))
 
 test('a guest does not migrate to a node that is left out', () => {
   const facts = new Map([...factsOf(edited({}), moved)].filter(([host]) => host !== 'pve2'))
-  return assertRefused(planRelocations(runFor(moved), facts), 'cannot be moved or renamed without pve1 and pve2')
+  return assertRefused(planRelocations(runFor(moved), facts), 'node-excluded', ['pve1', 'pve2'])
 })
 
 test('a container does not migrate if its restart takes a group below its minimum', () => {
   const dns = { 'services/dnsmasq.yaml': { network: 'lan', servers: { wiki: {}, docker: {} } } }
   const next = edited({ ...dns, [wiki]: { node: 'pve2' } })
   const run = runFor(next, { without: ['docker'] })
-  return assertRefused(planRelocations(run, factsOf(edited(dns), next)), 'would take dnsmasq below its minimum')
+  return assertRefused(planRelocations(run, factsOf(edited(dns), next)), 'group-below-minimum', ['dnsmasq'])
 })
 
 test('with --postpone-restarts a container stays, and the command is printed', async () => {
@@ -133,9 +136,10 @@ test('a migration that exits 0 and leaves the guest where it was is a failure', 
     run: (_host: string, words: readonly string[]) => Promise.resolve((calls.push(words.join(' ')), answer)),
   }
   const relocation = { ...findGuestEdits(facts, moved)[0]!, live: { ...live, isRunning: false }, restarts: false }
-  return assertRefused(relocate(runFor(moved), commands, facts, relocation), 'wiki has not arrived on pve2').then(() =>
-    assert.equal(calls, ['pct migrate 110 pve2 --bwlimit 10240']),
-  )
+  return assertRefused(relocate(runFor(moved), commands, facts, relocation), 'guest-relocation-timeout', [
+    'wiki',
+    'pve2',
+  ]).then(() => assert.equal(calls, ['pct migrate 110 pve2 --bwlimit 10240']))
 })
 
 test('a deployment does not rename a member of etcd', () => {
@@ -143,7 +147,7 @@ test('a deployment does not rename a member of etcd', () => {
     'services/etcd.yaml': { cluster: 'data', network: 'lan', hosts: [first, 'docker', 'pve3'] },
   })
   const next = edited({ [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]!, ...members('docs') })
-  return assertRefused(planRelocations(runFor(next), factsOf(edited(members('wiki')), next)), 'cannot be renamed')
+  return assertRefused(planRelocations(runFor(next), factsOf(edited(members('wiki')), next)), 'guest-rename-refused')
 })
 
 test('a new default storage does not end the replication of a guest that is on the old one', () => {

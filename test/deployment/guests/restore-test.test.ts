@@ -7,6 +7,7 @@ import { restoreTest, type RestoreRequest } from '../../../scripts/lib/deploymen
 import { variant } from '../../analysis/variant.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { hastyClock, withCluster, type Cluster } from '../labs/stand-in-cluster.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const { lab, rendering } = await variant()
 const common = 'memory: 512\nonboot: 1\nprotection: 1\nhookscript: local:snippets/hook\nnovel: 1\n'
@@ -159,7 +160,7 @@ withCluster('an offline storage is named if no backup is found', async (cluster)
       ? Promise.resolve({ exit: 0, stdout: '[{ "storage": "safe", "content": "backup", "active": 0 }]', stderr: '' })
       : cluster.commands.ask(host, words)
   const { failure } = await tried(cluster, { commands: { ...cluster.commands, ask } })
-  assert.is(failure?.what, 'no backup of guest 101 was found, and safe is offline')
+  assertFailure(failure, 'backup-not-found', ['101', 'safe', 'offline'])
 })
 
 withCluster('a copy that could not be isolated is never started', async (cluster) => {

@@ -527,7 +527,7 @@ export const table: Table = {
   ],
   'run/in-cells.ts': [
     ['inCells: deployed === null', 'deployment/run/cells', 'without a word on where all hosts'],
-    ["inCells: refused(what", 'deployment/run/cells', 'without a word on where all hosts'],
+    ['inCells: deployment-held', 'deployment/run/cells', 'without a word on where all hosts'],
     ['inCells: no safe order exists', 'deployment/run/cells', 'no cell is deployed if the whole lab'],
     ['inCells: is not a host', 'deployment/run/cells', 'without a word on where all hosts'],
   ],

@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
 import * as assert from 'uvu/assert'
-import { assertRefused } from '../../tools/assert-refused.ts'
+import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
 import { liveGuests, rowsIn } from '../../../scripts/lib/deployment/cluster/api.ts'
 import { commandsOver, printed } from '../../../scripts/lib/deployment/host/commands.ts'
 import { runOn } from '../../../scripts/lib/deployment/host/probe.ts'
@@ -24,70 +24,76 @@ function commandsOn(script: Script) {
 const inspected = (record: readonly string[]) => inspect('n1', scriptedHosts({ inspect: [record] }).session)
 
 test('a generation in an unknown state is refused', () =>
-  assertRefused(inspected(['generation', 'g1', 'paused', '0']), 'state in the "generation" record is "paused"'))
+  assertRefused(inspected(['generation', 'g1', 'paused', '0']), 'malformed-reply', [
+    'state',
+    '"generation"',
+    '"paused"',
+  ]))
 
 test('a command that exits with an error fails', () =>
-  assertRefused(
-    () => printed('n1', 'the backup', { exit: 1, stdout: '', stderr: 'no room' }),
-    'the backup failed (exit 1): no room',
-  ))
+  assertRefused(() => printed('n1', 'the backup', { exit: 1, stdout: '', stderr: 'no room' }), 'command-failed', [
+    'exit 1',
+    'no room',
+  ]))
 
 test('a fence that is not a number is refused', () =>
-  assertRefused(inspected(['fence', '-1']), 'number in the "fence" record is "-1"'))
+  assertRefused(inspected(['fence', '-1']), 'malformed-reply', ['number', '"fence"', '"-1"']))
 
 test('a count of guests that is not a number is refused', () =>
-  assertRefused(
-    inspected(['pve', 'mounted', '-', '-', 'n1:many', '-', 'none']),
-    'guests in the "pve" record is "n1:many"',
-  ))
+  assertRefused(inspected(['pve', 'mounted', '-', '-', 'n1:many', '-', 'none']), 'malformed-reply', [
+    'guests',
+    '"pve"',
+    '"n1:many"',
+  ]))
 
 test('a public key that cannot be parsed is refused', () =>
-  assertRefused(inspected(['key', 'vpn', 'a'.repeat(64), 'AAAA']), 'its key "vpn" is no RSA key'))
+  assertRefused(inspected(['key', 'vpn', 'a'.repeat(64), 'AAAA']), 'malformed-reply', ['"vpn"', 'RSA']))
 
 test('a record that is not JSON is refused with the error of the parser', async () => {
   const { failure, cause } = await failureOf(inspected(['deployed', '{"commit":']))
-  assert.match(failure.what, '/var/lib/quorate/deployed is not what was written there')
+  assertFailure(failure, 'malformed-reply', ['/var/lib/quorate/deployed'])
   assert.instance(cause, SyntaxError)
 })
 
 test('a length of output that is not a number is refused', () =>
   assertRefused(
     runOn('n1', scriptedHosts({ probe: [['ran', '0', '0', 'many', '0']] }).session, [['true']]),
-    'stdoutBytes in the "ran" record is "many"',
+    'malformed-reply',
+    ['stdoutBytes', '"ran"', '"many"'],
   ))
 
 test('new files are not accepted if the host refuses to check them', () => {
   const { session } = scriptedHosts({ validate: refusing('no room') })
   const check = { title: 'valid', run: ['true'], exit: [0], withinSeconds: 0 }
-  return assertRefused(validate(session, 'n1', 'g1', [check]), 'n1 does not accept the new files: no room', 3)
+  return assertRefused(validate(session, 'n1', 'g1', [check]), 'validation-failed', ['n1', 'no room'], 3)
 })
 
 test('a probe that the host refuses fails with the reason of the host', () => {
   const { session } = scriptedHosts({ probe: refusing('no room') })
-  return assertRefused(runOn('n1', session, [['true']]), 'n1 refuses to probe: no room')
+  return assertRefused(runOn('n1', session, [['true']]), 'host-refused', ['n1', 'no room'])
 })
 
 test('a command that the host refuses fails with the reason of the host', () =>
-  assertRefused(commandsOn({ ask: refusing('no room') }).ask('n1', ['true']), 'n1 refuses to answer: no room'))
+  assertRefused(commandsOn({ ask: refusing('no room') }).ask('n1', ['true']), 'host-refused', ['n1', 'no room']))
 
 test('a command without an exit code has not succeeded', () =>
-  assertRefused(commandsOn({ ask: [['ended', '']] }).ask('n1', ['true']), 'exit in the "ended" record is ""'))
+  assertRefused(commandsOn({ ask: [['ended', '']] }).ask('n1', ['true']), 'malformed-reply', ['exit', '"ended"', '""']))
 
 test('a long command that vanishes without a result has not succeeded', () =>
-  assertRefused(commandsOn({ tasked: [] }).run('n1', ['true']), 'a command has not come to its end'))
+  assertRefused(commandsOn({ tasked: [] }).run('n1', ['true']), 'command-unfinished'))
 
 test('a long command is given up after 12 hours', async () => {
   const { session, clock, keepLease } = scriptedHosts({ tasked: [['running']] })
-  await assertRefused(commandsOver(session, clock, keepLease).run('n1', ['true']), 'has been at work for 12 hours')
+  await assertRefused(commandsOver(session, clock, keepLease).run('n1', ['true']), 'command-timeout', ['12'])
   assert.is(clock.now(), 12 * 3_600_000)
 })
 
 test('output of pvesh that is not JSON is refused', () =>
-  assertRefused(() => rowsIn('n1', 'ipcc_send_rec'), 'it is not JSON'))
+  assertRefused(() => rowsIn('n1', 'ipcc_send_rec'), 'malformed-reply', ['JSON']))
 
 test('a guest without a node is refused', () => {
   const commands = commandsOn({ ask: [['ended', '0', base64('[{"vmid":100,"type":"lxc"}]'), '']] })
-  return assertRefused(liveGuests(commands, 'n1'), 'a guest has no number, kind or node')
+  return assertRefused(liveGuests(commands, 'n1'), 'malformed-reply', ['n1'])
 })
 
 /** A host that replies with exactly these records. */
@@ -98,18 +104,18 @@ test('a reply without a required record is refused', async () => {
   assert.is((await inspect('n1', replying(...complete))).fence, 0)
   for (const record of complete) {
     const session = replying(...complete.filter((other) => other !== record))
-    await assertRefused(inspect('n1', session), `the "${record[0]}" record is missing`)
+    await assertRefused(inspect('n1', session), 'malformed-reply', [`"${record[0]}"`])
   }
 })
 
 test('a record that appears twice is refused', () =>
-  assertRefused(inspect('n1', replying(...completeReply('inspect'), ['fence', '7'])), 'it has 2 "fence" records'))
+  assertRefused(inspect('n1', replying(...completeReply('inspect'), ['fence', '7'])), 'malformed-reply', ['2 "fence"']))
 
 test('a record with too many fields is refused', () =>
-  assertRefused(inspected(['fence', '7', '8']), 'the "fence" record has 2 fields instead of 1'))
+  assertRefused(inspected(['fence', '7', '8']), 'malformed-reply', ['"fence"', '2', '1']))
 
 test('a file without a mode is refused', () =>
-  assertRefused(inspected(['path', '/etc/motd', 'a'.repeat(64)]), 'the mode or owner of /etc/motd is missing'))
+  assertRefused(inspected(['path', '/etc/motd', 'a'.repeat(64)]), 'malformed-reply', ['/etc/motd']))
 
 test('a long malformed field is not quoted, because it may contain a secret', async () => {
   const { message } = await failureOf(inspected(['text', '/etc/pve/user.cfg', `s3cret! ${'x'.repeat(40)}`]))
@@ -121,15 +127,18 @@ test('a greeting from the login shell is ignored', async () => {
 })
 
 test('a rollback without a result has not succeeded', () =>
-  assertRefused(rollBackGeneration(replying(), { host: 'n1', generation: 'g1' }), 'neither a finished nor a stuck'))
+  assertRefused(rollBackGeneration(replying(), { host: 'n1', generation: 'g1' }), 'malformed-reply', ['n1']))
 
 test('a release without a result has not succeeded', () =>
-  assertRefused(releaseHost(replying(['state']), 'n1'), 'the "released" record is missing'))
+  assertRefused(releaseHost(replying(['state']), 'n1'), 'malformed-reply', ['"released"']))
 
 test('an installation without an exit code has not succeeded', () =>
-  assertRefused(queryAptJob(replying(['installing', 'install']), 'n1', { skipLines: 0 }), 'exit in the "installing"'))
+  assertRefused(queryAptJob(replying(['installing', 'install']), 'n1', { skipLines: 0 }), 'malformed-reply', [
+    'exit',
+    '"installing"',
+  ]))
 
 test('a request to disarm HA without a result has not succeeded', () =>
-  assertRefused(requestHaDisarm(replying(), 'n1', { step: 's1', neededSeconds: 60 }), 'the "told" record is missing'))
+  assertRefused(requestHaDisarm(replying(), 'n1', { step: 's1', neededSeconds: 60 }), 'malformed-reply', ['"told"']))
 
 test.run()

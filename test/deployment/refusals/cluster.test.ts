@@ -46,27 +46,31 @@ const count = (verbs: readonly string[], verb: string) => verbs.filter((each) =>
 
 test('no node joins if pvecm exits with 0 but has not created the cluster', async () => {
   const hosts = scriptedHosts({ ...pvecm('0', 'task failed'), inspect: [pve()] })
-  await assertRefused(form({ ...hosts, begins() {} }, founding), 'n1 did not make the cluster "small": task failed')
+  await assertRefused(form({ ...hosts, begins() {} }, founding), 'cluster-create-failed', [
+    'n1',
+    '"small"',
+    'task failed',
+  ])
   assert.is(count(hosts.verbs, 'cluster-move'), 1)
 })
 
 test('no node joins a new cluster that does not become quorate', async () => {
   const hosts = scriptedHosts({ ...pvecm('0', 'done'), inspect: [pve('n1')] })
-  await assertRefused(form({ ...hosts, begins() {} }, founding), 'did not become quorate together within 300 s')
+  await assertRefused(form({ ...hosts, begins() {} }, founding), 'cluster-not-quorate', ['300 s'])
   assert.is(count(hosts.verbs, 'cluster-move'), 1)
 })
 
 test('no node joins while /etc/pve is read-only on its peer', async () => {
   const hosts = scriptedHosts({ look: [['text', '/etc/pve/.members', base64('{"quorate": 0}')]] })
   const joining = form({ ...hosts, begins() {} }, { ...founding, founder: null, inside: [n1] })
-  await assertRefused(joining, 'n1 takes no change in /etc/pve: it has no quorum')
+  await assertRefused(joining, 'pmxcfs-unavailable', ['n1', 'quorum'])
   assert.is(count(hosts.verbs, 'cluster-move'), 0)
 })
 
 test('a node does not join if root cannot log in to its peer', async () => {
   const key = [['key', base64('ssh-rsa AAAA')]]
   const hosts = scriptedHosts({ 'cluster-key': key, ask: answering({ exit: 255, stderr: 'Permission denied' }) })
-  await assertRefused(join(hosts, n2, n1, ['n1']), /^root of n2 cannot log in to n1 .*: Permission denied/)
+  await assertRefused(join(hosts, n2, n1, ['n1']), 'cluster-login-failed', ['n2', 'n1', 'Permission denied'])
   assert.is(count(hosts.verbs, 'cluster-move'), 0)
 })
 
@@ -74,20 +78,20 @@ const canLogIn = { 'cluster-key': [['key', base64('ssh-rsa AAAA')]], inspect: [p
 
 test('a join that is still running after five minutes is reported, and not rolled back', async () => {
   const hosts = scriptedHosts({ ...canLogIn, ...pvecm('running', 'waiting for quorum') })
-  await assertRefused(join(hosts, n2, n1, ['n1']), 'n2 has been joining the cluster of n1 for five minutes')
+  await assertRefused(join(hosts, n2, n1, ['n1']), 'cluster-join-timeout', ['n2', 'n1'])
   assert.is(count(hosts.verbs, 'cluster-leave'), 0)
 })
 
 test('a join that pvecm does not confirm is rolled back and reported', async () => {
   const hosts = scriptedHosts({ ...canLogIn, ...pvecm('0', 'unable to copy ssh ID') })
-  await assertRefused(join(hosts, n2, n1, ['n1']), 'n2 did not join the cluster of n1: unable to copy ssh ID')
+  await assertRefused(join(hosts, n2, n1, ['n1']), 'cluster-join-failed', ['n2', 'n1', 'unable to copy ssh ID'])
   assert.is(count(hosts.verbs, 'cluster-leave'), 1)
 })
 
 test('a join of an earlier run that is still running stops the next run', async () => {
   const hosts = scriptedHosts({ ...pvecm('running', 'waiting for quorum'), inspect: [pve(undefined, 'running')] })
   const facts = await inspect('n2', hosts.session)
-  await assertRefused(finishMoves(hosts, [facts]), 'n2 is still making or joining a cluster')
+  await assertRefused(finishMoves(hosts, [facts]), 'host-busy', ['n2'])
   assert.is(count(hosts.verbs, 'cluster-settled'), 0)
 })
 
@@ -110,41 +114,46 @@ function replacing(more: Script = {}) {
 }
 
 test('a node is not replaced without --off-for-good', () =>
-  assertRefused(findWay({ ...replacing().request, isOff: false }), 'nobody has said that the old n2 is off for good'))
+  assertRefused(findWay({ ...replacing().request, isOff: false }), 'replace-unconfirmed', ['n2']))
 
 test('a node is not replaced from a clone that is behind', () => {
   const deployed = ['deployed', JSON.stringify({ commit: 'b'.repeat(40) })]
   const { request } = replacing({ inspect: [['free', '1000000'], pve('n1,n2,n3'), deployed] })
-  return assertRefused(findWay({ ...request, isInHistory: () => Promise.resolve(false) }), 'not in the history')
+  return assertRefused(findWay({ ...request, isInHistory: () => Promise.resolve(false) }), 'hosts-ahead')
 })
 
 test('a node is not replaced while the old server answers over SSH', () =>
-  assertRefused(
-    findWay(replacing({ probe: probing({}) }).request),
-    'the old n2 still runs: it answers n1 at 192.0.2.99',
-  ))
+  assertRefused(findWay(replacing({ probe: probing({}) }).request), 'node-still-running', ['n2', 'n1', '192.0.2.99']))
 
 test('a node is not replaced while the old server accepts a connection and then hangs', () =>
-  assertRefused(findWay(replacing({ probe: probing({ exit: 124 }) }).request), 'the old n2 still runs'))
+  assertRefused(findWay(replacing({ probe: probing({ exit: 124 }) }).request), 'node-still-running', ['n2']))
 
 test('a timeout of pvesh is not taken for a cluster without running guests or backups', async () => {
   const { session } = scriptedHosts({ ask: answering({ exit: 124 }) })
-  await assertRefused(runningOn(session, 'n1'), 'pvesh get /cluster/resources failed (exit 124): timed out')
+  await assertRefused(runningOn(session, 'n1'), 'command-failed', [
+    'pvesh get /cluster/resources',
+    'exit 124',
+    'timed out',
+  ])
   assert.equal((await backupsOf(session, ['n1'], ['110'])).silent, ['n1: timed out'])
 })
 
 test('a list of guests that is cut off is not taken for an empty one', () =>
-  assertRefused(runningOn(scriptedHosts({ ask: answering({ stdout: '[{"vmid":' }) }).session, 'n1'), 'not a JSON list'))
+  assertRefused(
+    runningOn(scriptedHosts({ ask: answering({ stdout: '[{"vmid":' }) }).session, 'n1'),
+    'malformed-reply',
+    ['JSON'],
+  ))
 
 test('a node is not replaced if the new server does not answer', () => {
-  const down = new FailureError({ what: 'timed out', where: 'n2', now: '-', next: '-' }, 4)
+  const down = new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n2', now: '-', next: '-' }, 4)
   const connect = () => Promise.reject(down)
-  return assertRefused(findWay({ ...replacing().request, connect }), 'the new server for n2 cannot be asked: timed out')
+  return assertRefused(findWay({ ...replacing().request, connect }), 'host-unreachable', ['n2', 'timed out'])
 })
 
 test('a replacement stops if the remaining nodes do not become quorate without the old one', async () => {
   const { request, verbs } = replacing()
-  await assertRefused(makeWay(request, await findWay(request)), 'n1, n3 did not become quorate without it')
+  await assertRefused(makeWay(request, await findWay(request)), 'cluster-not-quorate', ['n1, n3'])
   assert.is(count(verbs, 'cluster-tell'), 1)
 })
 

@@ -27,13 +27,13 @@ function connectToGuest({ lab, connect }: Bench, says: Readonly<Record<string, s
 }
 
 test('a guest that no node has is reported as not created yet', ({ bench }) =>
-  assertRefused(connectToGuest(bench, {}), 'wiki does not exist yet'))
+  assertRefused(connectToGuest(bench, {}), 'guest-not-created', ['wiki']))
 
 test('a guest on a node outside the lab is not connected to', ({ bench }) =>
-  assertRefused(connectToGuest(bench, { n1: 'n9' }), 'n9 has it, which is no node of the lab'))
+  assertRefused(connectToGuest(bench, { n1: 'n9' }), 'host-unreachable', ['n9']))
 
 test('a guest that is migrating is not connected to', ({ bench }) =>
-  assertRefused(connectToGuest(bench, { n1: 'n2', n2: 'n1' }), 'it is moving from n2 to n1'))
+  assertRefused(connectToGuest(bench, { n1: 'n2', n2: 'n1' }), 'host-unreachable', ['n2', 'n1']))
 
 const n1 = { addresses: ['192.0.2.11'], port: 22, user: 'root', via: [] }
 
@@ -45,14 +45,14 @@ test('a host without a pinned key is not even dialled', async ({ bench }) => {
   }
   const identity = { privateKey: bench.lab.privateKey }
   const connect = connector({ ways: { n1 }, knownHosts: parseKnownHosts(''), identity, dial })
-  await assertRefused(connect('n1', n1), 'the key of n1 (192.0.2.11) is not pinned')
+  await assertRefused(connect('n1', n1), 'host-key-unpinned', ['n1', '192.0.2.11'])
   assert.equal(dialled, [])
 })
 
 test('a command on a connection that has ended fails', async ({ bench }) => {
   const remote = await bench.connect('n1', n1)
   remote.close()
-  await assertRefused(remote.exec('true', '', 60_000), 'the command was cut off')
+  await assertRefused(remote.exec('true', '', 60_000), 'host-unreachable')
 })
 
 test.run()

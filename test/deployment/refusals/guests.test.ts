@@ -1,7 +1,7 @@
 /** Guests are not created, backed up or restored on a guess. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { assertRefused } from '../../tools/assert-refused.ts'
+import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
 import type { NewGuest } from '../../../renderers/renderer.ts'
 import { backUp } from '../../../scripts/lib/deployment/guests/back-up.ts'
 import { makeGuest } from '../../../scripts/lib/deployment/guests/make.ts'
@@ -19,12 +19,12 @@ const wiki: NewGuest = { node: 'n1', tool: 'pct', vmid: 110, template: null, com
 
 test('the creation of a guest is given up after half an hour', () => {
   const hosts = scriptedHosts({ made: [['making', 'running', '-']] }, ['n1', 'wiki'])
-  return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'n1 is still making wiki after half an hour')
+  return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'guest-create-timeout', ['n1', 'wiki'])
 })
 
 test('a new guest that does not answer stops the run', () => {
   const hosts = scriptedHosts({ made: [['making', '0', '-']], probe: refusing('no shell') }, ['n1', 'wiki'])
-  return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'wiki was made, and does not answer')
+  return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'guest-unreachable', ['wiki'])
 })
 
 test('a guest is not created on a node that is left out of the run', async () => {
@@ -32,7 +32,7 @@ test('a guest is not created on a node that is left out of the run', async () =>
   const facts = new Map([['wiki', { host: 'wiki', unmade: true }]])
   const course = { facts, target: { guests: { wiki } } } as unknown as Course
   const guests = newGuests({ ...hosts, only: [] } as unknown as Begun, course)
-  await assertRefused(guests.rest(), 'n1, on which wiki is to be made, takes no part in this run')
+  await assertRefused(guests.rest(), 'node-excluded', ['n1', 'wiki'])
   assert.equal(hosts.verbs, [])
 })
 
@@ -50,7 +50,7 @@ test('a new guest gets no files if its disk is full', () => {
     target: { ...smallRendering({ body: 'one' }, {}, ['n1', 'wiki']), guests: { wiki } },
   } as unknown as Course
   const run = { ...hosts, only: [], raiseFence: () => Promise.resolve() } as unknown as Begun
-  return assertRefused(newGuests(run, course).rest(), 'wiki has 12 KiB left')
+  return assertRefused(newGuests(run, course).rest(), 'host-disk-full', ['wiki', '12 KiB'])
 })
 
 const { lab, rendering } = await variant()
@@ -73,27 +73,27 @@ function nodeWith(answers: Readonly<Record<string, unknown>>): Commands {
 
 test('--backup-first is refused for a guest that no backup job covers', () => {
   const commands = nodeWith({ '/cluster/resources': [dns1], '/cluster/backup': [{ vmid: '102' }] })
-  return assertRefused(backUp(commands, 'pve1', 101), 'no backup job says where a backup of guest 101 goes')
+  return assertRefused(backUp(commands, 'pve1', 101), 'backup-job-missing', ['101'])
 })
 
-async function whyNotRestored(answers: Readonly<Record<string, unknown>>): Promise<string | undefined> {
+async function whyNotRestored(answers: Readonly<Record<string, unknown>>) {
   const commands = nodeWith({ '/nodes/pve1/storage': [{ storage: 'local', content: 'backup' }], ...answers })
   const request = { commands, clock: hastyClock(), target: rendering, apply: true, token: 'token', tell() {} }
-  return (await restoreTest(request, lab.hosts['dns1']!)).failure?.what
+  return (await restoreTest(request, lab.hosts['dns1']!)).failure
 }
 
 test('a restore test fails for a guest that is on no node', async () => {
-  assert.is(await whyNotRestored({}), 'no node of the lab has dns1')
+  assertFailure(await whyNotRestored({}), 'guest-missing', ['dns1'])
 })
 
 test('a restore test fails for a guest without a backup', async () => {
-  assert.is(await whyNotRestored({ '/cluster/resources': [dns1] }), 'guest 101 has no backup')
+  assertFailure(await whyNotRestored({ '/cluster/resources': [dns1] }), 'backup-not-found', ['101'])
 })
 
 test('a backup whose disks have no size is not restored', async () => {
   const backup = { '--content': [{ volid: 'local:backup/101' }], extractconfig: 'rootfs: local:vm-101-disk-0\n' }
-  const what = await whyNotRestored({ '/cluster/resources': [dns1], ...backup })
-  assert.is(what, 'local:backup/101 does not say how large its disks are')
+  const failure = await whyNotRestored({ '/cluster/resources': [dns1], ...backup })
+  assertFailure(failure, 'backup-unusable', ['local:backup/101'])
 })
 
 test.run()

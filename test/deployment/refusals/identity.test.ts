@@ -12,6 +12,7 @@ import { succeeded } from '../../tools/succeeded.ts'
 import { startBench, type Bench } from '../bench.ts'
 import { guestLab } from '../labs/guest-lab.ts'
 import { localHost } from '../local-host.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite('names and addresses of nodes')
 const node = (id: number) =>
@@ -36,11 +37,11 @@ test('a server with another host name does not enter the cluster, and neither do
   closing(startBench(labOf({}), 40, renderers, { proxmox: 'as-installed' }), async (bench) => {
     writeFileSync(join(bench.lab.folder('pve2'), 'etc/pve/user.cfg'), 'user:carl@pve:1:0::::::\n')
     const withUser = await bench.deploy(labOf({}), { adopt: true, apply: false })
-    assert.match(withUser.failure?.what ?? '', 'pve2 would lose these when it joins the cluster: the user carl@pve')
+    assertFailure(withUser.failure, 'cluster-config-unsafe', ['pve2', 'carl@pve'])
     editMembers(bench, 'pve2', (text) => text.replace('"pve2"', '"node2"'))
     const { exit, failure, steps } = await bench.deploy(labOf({}), { adopt: true })
     assert.equal([exit, steps], [4, []])
-    assert.match(failure?.what ?? '', 'pve2 has the host name "node2"')
+    assertFailure(failure, 'node-identity-mismatch', ['pve2', '"node2"'])
   }))
 
 test("/etc/hosts does not give a member's name another of its addresses unless that is accepted", () =>
@@ -49,7 +50,7 @@ test("/etc/hosts does not give a member's name another of its addresses unless t
     editMembers(bench, 'pve1', () => JSON.stringify({ nodelist: { pve1: { online: 1, ip: '192.0.2.11' } } }))
     const inner = labOf({ 'services/hosts.yaml': 'network: inner\n' })
     const { failure } = await bench.deploy(inner, { adopt: true, apply: false })
-    assert.match(failure?.what ?? '', 'would give pve1 the address 10.0.0.1, and the cluster knows it as 192.0.2.11')
+    assertFailure(failure, 'node-identity-mismatch', ['pve1', '10.0.0.1', '192.0.2.11'])
     const accepted = await bench.deploy(inner, {
       adopt: true,
       apply: false,

@@ -18,59 +18,56 @@ test.before.each(async (context) => {
 test.after.each(({ lab }) => rm(lab, { recursive: true }))
 
 test('a lab without known_hosts is refused', ({ lab }) =>
-  assertRefused(access({}, { lab: join(lab, 'other') }, 'agent'), "no host's SSH key is pinned yet", 2))
+  assertRefused(access({}, { lab: join(lab, 'other') }, 'agent'), 'known-hosts-missing', [], 2))
 
 test('a known_hosts file with a malformed line is refused', ({ lab }) => {
   writeFileSync(join(lab, 'known_hosts'), 'n1\n')
-  return assertRefused(access({}, { lab }, 'agent'), 'known_hosts line 1 is not "hosts type key"', 2)
+  return assertRefused(access({}, { lab }, 'agent'), 'known-hosts-malformed', ['line 1'], 2)
 })
 
 test('a known_hosts file with an unknown marker is refused', ({ lab }) => {
   writeFileSync(join(lab, 'known_hosts'), '@trusted n1 ssh-ed25519 AAAA\n')
-  return assertRefused(access({}, { lab }, 'agent'), 'the marker "@trusted" is unknown', 2)
+  return assertRefused(access({}, { lab }, 'agent'), 'known-hosts-malformed', ['"@trusted"'], 2)
 })
 
 test('a run with neither --identity nor an agent is refused', ({ lab }) =>
-  assertRefused(access({}, { lab }, undefined), 'there is no key to log in with', 2))
+  assertRefused(access({}, { lab }, undefined), 'ssh-key-missing', [], 2))
 
 test('an --identity that does not exist is refused', ({ lab }) =>
-  assertRefused(access({}, { lab, identity: join(lab, 'id') }, 'agent'), 'the key cannot be read: ENOENT', 2))
+  assertRefused(access({}, { lab, identity: join(lab, 'id') }, 'agent'), 'ssh-key-unreadable', ['ENOENT'], 2))
 
 test('a public key is refused as --identity', ({ lab }) => {
   writeFileSync(join(lab, 'id.pub'), 'ssh-ed25519 AAAA\n')
-  return assertRefused(access({}, { lab, identity: join(lab, 'id.pub') }, 'agent'), 'this is no private key', 2)
+  return assertRefused(access({}, { lab, identity: join(lab, 'id.pub') }, 'agent'), 'ssh-key-invalid', [], 2)
 })
 
 test('a private key with a passphrase is refused as --identity', ({ lab }) => {
   const { privateKey } = generateKeyPairSync('ed25519')
   const encrypted = privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' })
   writeFileSync(join(lab, 'id'), encrypted)
-  return assertRefused(access({}, { lab, identity: join(lab, 'id') }, 'agent'), 'the key has a passphrase', 2)
+  return assertRefused(access({}, { lab, identity: join(lab, 'id') }, 'agent'), 'ssh-key-encrypted', [], 2)
 })
 
 const rendering = smallRendering({ body: 'one' })
 const fingerprint = `SHA256:${'A'.repeat(43)}`
 
 test('a host key is not replaced without a fingerprint', () =>
-  assertRefused(trustRequest({ words: [], replace: ['n1'] }, rendering), 'no fingerprint was given for n1', 2))
+  assertRefused(trustRequest({ words: [], replace: ['n1'] }, rendering), 'usage', ['n1'], 2))
 
 test('a host that is not in the lab is not trusted', () =>
-  assertRefused(trustRequest({ words: ['n9'], replace: [] }, rendering), '"n9" is not a host of the lab', 2))
+  assertRefused(trustRequest({ words: ['n9'], replace: [] }, rendering), 'unknown-host', ['"n9"'], 2))
 
 test('--replace is refused for a host that is not in the lab', () =>
-  assertRefused(trustRequest({ words: [], replace: ['n9'] }, rendering), '"n9" is not a host of the lab', 2))
+  assertRefused(trustRequest({ words: [], replace: ['n9'] }, rendering), 'unknown-host', ['"n9"'], 2))
 
 test('--fingerprint is refused for several hosts', () =>
-  assertRefused(
-    trustRequest({ words: ['n1', 'n2'], fingerprint, replace: [] }, rendering),
-    'a fingerprint is that of one host',
-    2,
-  ))
+  assertRefused(trustRequest({ words: ['n1', 'n2'], fingerprint, replace: [] }, rendering), 'usage', [], 2))
 
 test('a list of fingerprints that does not exist is refused', ({ lab }) =>
   assertRefused(
     trustRequest({ words: [], confirmed: join(lab, 'list'), replace: [] }, rendering),
-    'the file cannot be read: ENOENT',
+    'file-unreadable',
+    ['ENOENT'],
     2,
   ))
 

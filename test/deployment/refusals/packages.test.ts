@@ -27,28 +27,29 @@ function installing(exit: number, more: Script = {}) {
 }
 
 test('an installation fails if apt succeeds and the program is still missing', () =>
-  assertRefused(installing(0).ended, 'web is installed on n1, without the program'))
+  assertRefused(installing(0).ended, 'prerequisite-missing', ['web', 'n1']))
 
 test('an installation that apt fails is not tried again', async () => {
   const { works, ended } = installing(100)
-  await assertRefused(ended, 'web cannot be installed on n1')
+  await assertRefused(ended, 'package-install-failed', ['web', 'n1'])
   assert.equal(works, ['plan', 'install'])
 })
 
 test('a host that refuses to list missing packages is not taken to have them all', () =>
-  assertRefused(installing(0, { look: refusing('no room') }).ended, 'n1 refuses to be inspected: no room'))
+  assertRefused(installing(0, { look: refusing('no room') }).ended, 'host-refused', ['n1', 'no room']))
 
 test('an installation in an unknown state is refused', () =>
-  assertRefused(
-    installing(0, { installing: [['installing', 'paused']] }).ended,
-    'state in the "installing" record is "paused"',
-  ))
+  assertRefused(installing(0, { installing: [['installing', 'paused']] }).ended, 'malformed-reply', [
+    'state',
+    '"installing"',
+    '"paused"',
+  ]))
 
 test('a host that stops answering during an installation is given up', () => {
   const timedOut = () => {
-    throw new FailureError({ what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
+    throw new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
   }
-  return assertRefused(installing(0, { installing: timedOut }).ended, 'n1 does not answer any more')
+  return assertRefused(installing(0, { installing: timedOut }).ended, 'host-unreachable', ['n1', 'timed out'])
 })
 
 test.run()

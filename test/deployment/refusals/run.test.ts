@@ -1,7 +1,7 @@
 /** A run stops before its first step if a host is not in a state to be deployed to. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { assertRefused } from '../../tools/assert-refused.ts'
+import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
 import { renderers } from '../../../renderers/index.ts'
 import { deploy } from '../../../scripts/lib/deployment/deploy.ts'
 import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
@@ -13,7 +13,8 @@ import { withLock } from '../../../scripts/lib/deployment/run/lease/locked.ts'
 import { heldRendering } from '../../../scripts/lib/deployment/state/held.ts'
 import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
 import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { FailureError } from '../../../scripts/lib/failure.ts'
+import { FailureError, nothingChanged } from '../../../scripts/lib/failure.ts'
+import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
 import { quickSecrets } from '../../quick-secrets.ts'
 import { failureOf } from '../../tools/failure-of.ts'
 import { newLab } from '../labs/new-lab.ts'
@@ -27,7 +28,7 @@ const pendingTimer = [['pending', '30'], ...refusing('a timer may fire')]
 /** Asserts that a deployment stops for this reason without staging anything. `said`: what the hosts say when inspected. */
 async function assertStops(
   said: (host: string, hasLease: boolean) => readonly Fields[],
-  [what, exit]: readonly [string, number],
+  [code, data, exit]: readonly [FailureCode, readonly string[], number],
   more: Partial<DeployRequest> = {},
 ): Promise<void> {
   const { connect, clock, report, verbs } = scriptedHosts({
@@ -37,24 +38,24 @@ async function assertStops(
   })
   const request = { target, renderers: [web], secrets: quickSecrets(), commit: null, apply: true, last: [] }
   const outcome = await deploy({ ...noExceptions, ...holder, ...request, connect, clock, report, ...more })
-  assert.match(outcome.failure?.what ?? '', what, `it ended otherwise: ${outcome.failure?.what}`)
+  assertFailure(outcome.failure, code, data)
   assert.is(outcome.exit, exit)
   assert.not.ok(verbs.includes('open'))
 }
 
 test('a deployment is refused while a network change from the web interface is pending', () =>
-  assertStops(() => [['interfaces-new']], ['n1 has /etc/network/interfaces.new', 4]))
+  assertStops(() => [['interfaces-new']], ['network-change-pending', ['n1', '/etc/network/interfaces.new'], 4]))
 
 test('a deployment is refused if a disk is full', () =>
-  assertStops(() => [['free', '12']], ['n1 has 12 KiB left for /var/lib/quorate', 4]))
+  assertStops(() => [['free', '12']], ['host-disk-full', ['n1', '12 KiB', '/var/lib/quorate'], 4]))
 
 test('a deployment is refused while an update of an earlier run is running', () =>
-  assertStops(() => [['task-running']], ['of an earlier run is still at work on n1', 5]))
+  assertStops(() => [['task-running']], ['host-busy', ['n1'], 5]))
 
 test('a deployment is refused if a newer commit was deployed just before it got the lease', () =>
   assertStops(
     (_host, hasLease) => (hasLease ? [['deployed', JSON.stringify({ commit: 'b'.repeat(40) })]] : []),
-    ['n1, n2, n3 are at bbbbbbb, which is not in the history', 4],
+    ['hosts-ahead', ['n1, n2, n3', 'bbbbbbb'], 4],
     { isInHistory: () => Promise.resolve(false) },
   ))
 
@@ -65,7 +66,7 @@ const reinstalled = (host: string) => [
     : ['pve', 'mounted', 'c'.repeat(64), 'n1,n2,n3', '-', '-', 'none'],
 ]
 const cluster = { target: await newLab(['n1', 'n2', 'n3']), renderers }
-const needsReplace = ['n1, n3 count on n2, and the server in its place is in no cluster', 4] as const
+const needsReplace = ['node-needs-replace', ['n1, n3', 'n2'], 4] as const
 
 test('a plan is refused if a reinstalled node is still listed in the cluster', () =>
   assertStops(reinstalled, needsReplace, { ...cluster, apply: false }))
@@ -74,10 +75,10 @@ test('a deployment is refused if a node turns out to be reinstalled once the lea
   assertStops((host, hasLease) => (hasLease ? reinstalled(host) : [['fence', host.slice(1)]]), needsReplace, cluster))
 
 test('--only is refused for a host that is not in the lab', () =>
-  assertStops(() => [], ['"n9" is not a host of the lab', 2], { only: ['n9'], apply: false }))
+  assertStops(() => [], ['unknown-host', ['"n9"'], 2], { only: ['n9'], apply: false }))
 
 test('--only is refused if it leaves out nodes that have to join the cluster', () =>
-  assertStops(() => [...reinstalled('n2'), ['ha', 'none']], ['n2, n3 would join or leave the cluster', 2], {
+  assertStops(() => [...reinstalled('n2'), ['ha', 'none']], ['node-excluded', ['n2, n3'], 2], {
     ...cluster,
     only: ['n1'],
     apply: false,
@@ -86,7 +87,7 @@ test('--only is refused if it leaves out nodes that have to join the cluster', (
 test('a plan is refused if a host refuses to show a file that quorate does not manage', () =>
   assertStops(
     () => [['path', '/etc/web/web.conf', 'a'.repeat(64), '0644', 'root:root']],
-    ['refuses to show files: no room', 4],
+    ['host-refused', ['no room'], 4],
     {
       apply: false,
     },
@@ -96,18 +97,18 @@ test('a host that belongs to another lab is refused', () => {
   const facts = ['n1', 'n2'].map((host) => {
     return { host, manifest: { ...target.hosts[host], lab: host === 'n2' ? 'other' : 'small' } } as Facts
   })
-  return assertRefused(() => heldRendering('small', facts), 'n2 holds a manifest of host "n2" in lab "other"')
+  return assertRefused(() => heldRendering('small', facts), 'foreign-manifest', ['n2', '"other"'])
 })
 
 test('a run ends if a host refuses to raise its fence', () => {
   const { session } = scriptedHosts({ fence: [['refused', 'fenced', base64('another run has taken over')]] })
-  return assertRefused(raiseFence(session, 'n1', 1, holder), 'n1 refuses to raise the fence', 5)
+  return assertRefused(raiseFence(session, 'n1', 1, holder), 'lease-lost', ['n1'], 5)
 })
 
 test('a prepared step is neither confirmed nor rolled back without the host that decides it', async () => {
   const hosts = scriptedHosts({ inspect: [['generation', 'g1', 'prepared', '0']] })
   const facts = await inspect('n1', hosts.session)
-  await assertRefused(finishKilledRun(hosts, [facts]), 'the host that decides it is not there')
+  await assertRefused(finishKilledRun(hosts, [facts]), 'step-undecidable')
   assert.equal(hosts.verbs, ['inspect'])
 })
 
@@ -115,28 +116,25 @@ const maintenance = (script: Script) =>
   withLock({ ...scriptedHosts(script), target, holder }, () => assert.unreachable('the work began') as never)
 
 test('maintenance does not start while a rollback timer is pending', () =>
-  assertRefused(maintenance({ lease: pendingTimer }), 'a deployment has not come to its end on n1'))
+  assertRefused(maintenance({ lease: pendingTimer }), 'step-pending', ['n1']))
 
 test('maintenance does not start on a host with an unfinished step', () =>
-  assertRefused(
-    maintenance({ inspect: [['generation', 'g1', 'armed', '0']] }),
-    'a deployment has not come to its end on n1',
-  ))
+  assertRefused(maintenance({ inspect: [['generation', 'g1', 'armed', '0']] }), 'step-pending', ['n1']))
 
 function released(script: Script, connect = scriptedHosts({ inspect: [['fence', '1']], ...script }).connect) {
   return releaseHosts({ ...holder, rendering: target, hosts: ['n1'], apply: true, connect })
 }
 
 test('a host is not released while a rollback timer is pending', () =>
-  assertRefused(released({ release: [['state']], lease: pendingTimer }), 'a timer on n1 may still take a step back', 5))
+  assertRefused(released({ release: [['state']], lease: pendingTimer }), 'step-pending', ['n1'], 5))
 
 test('a host that refuses to list its state is not reported as empty', () =>
-  assertRefused(released({ release: refusing('no room') }), 'n1 refuses to say what it keeps: no room'))
+  assertRefused(released({ release: refusing('no room') }), 'host-refused', ['n1', 'no room']))
 
 test('a host that does not answer is not released', async () => {
-  const down = new FailureError({ what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
+  const down = new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
   const { failure } = await failureOf(released({}, () => Promise.reject(down)))
-  assert.equal([failure.what, failure.now], ['timed out', 'nothing was changed on any host'])
+  assert.equal([failure.code, failure.what, failure.now], ['host-unreachable', 'timed out', nothingChanged])
 })
 
 test.run()

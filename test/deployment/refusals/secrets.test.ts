@@ -40,33 +40,33 @@ test.after.each(async ({ folder, env }) => {
 })
 
 test('secrets are refused if there is no age identity', ({ file }) =>
-  assertRefused(secretValues(file), 'there is no age identity to decrypt the secrets with'))
+  assertRefused(secretValues(file), 'age-identity-missing'))
 
 test('secrets are refused if the age identity is not a recipient', async ({ file }) => {
   process.env['SOPS_AGE_KEY'] = await generateIdentity()
-  await assertRefused(secretValues(file), `does not decrypt the secrets, which are encrypted for ${recipient}`)
+  await assertRefused(secretValues(file), 'age-identity-rejected', [recipient])
 })
 
 test('a SOPS_AGE_KEY_CMD with an open quote is refused', ({ file }) => {
   process.env['SOPS_AGE_KEY_CMD'] = '"pass show'
-  return assertRefused(secretValues(file), 'a quote stays open')
+  return assertRefused(secretValues(file), 'age-command-failed', ['quote'])
 })
 
 test('a SOPS_AGE_KEY_CMD that fails is reported', ({ file }) => {
   process.env['SOPS_AGE_KEY_CMD'] = '/bin/sh -c "exit 3"'
-  return assertRefused(secretValues(file), 'gives no age identity: it ended with 3')
+  return assertRefused(secretValues(file), 'age-command-failed', ['3'])
 })
 
 test('a secret that was not loaded has no value', async ({ folder }) => {
   const secrets = await sopsSecrets(folder, {})
-  await assertRefused(() => secrets.value('password', 'text', 'whole'), 'the secret "password" has no value', 1)
+  await assertRefused(() => secrets.value('password', 'text', 'whole'), 'secret-missing', ['"password"'], 1)
 })
 
 test('no file of secrets is created if sops fails to encrypt', async ({ folder, file }) => {
   await rm(file)
   await standInSops(folder, { code: 1 })
   const lab = { file, text: null, rule: {}, declared: {} } as unknown as Parameters<typeof setSecret>[0]
-  await assertRefused(setSecret(lab, 'password', 'hunter2secret'), 'sops did not encrypt the secret')
+  await assertRefused(setSecret(lab, 'password', 'hunter2secret'), 'sops-failed')
   assert.not.ok(existsSync(file))
 })
 

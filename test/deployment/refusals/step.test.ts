@@ -1,7 +1,7 @@
 /** Refusals on the way from a plan to an armed step. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { assertRefused } from '../../tools/assert-refused.ts'
+import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
 import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
 import { withCopies } from '../../../scripts/lib/deployment/step/files/copies.ts'
@@ -22,7 +22,7 @@ test('hosts that change in lockstep have to be armed within the time that the se
   const armedIn = (seconds: number) =>
     armTogether(hosts, { apartSeconds: 30 } as Lockstep, () => hosts.clock.sleep(seconds * 1000))
   await armedIn(30)
-  await assertRefused(armedIn(31), 'the hosts were armed 31.0 s apart', 3)
+  await assertRefused(armedIn(31), 'timer-skew', ['31.0 s'], 3)
 })
 
 test('a file in /etc/pve is not changed while the local copy on a node differs from it', () => {
@@ -32,10 +32,11 @@ test('a file in /etc/pve is not changed while the local copy on a node differs f
   const course = { facts: new Map([['n1', { host: 'n1' }]]), lost: new Set(), target: { hosts: { n1 } }, before: {} }
   const file = { path, op: 'put', store: 'pmxcfs', expect: 'old bytes', serial: { prefix: 'version', onRevert: 3 } }
   const staged = { host: 'n1', generation: 'g1', files: [file] } as unknown as Stage
-  return assertRefused(
-    withCopies(session, course as unknown as Course, [staged]),
-    `${local} on n1 is not what ${path} holds`,
-  )
+  return assertRefused(withCopies(session, course as unknown as Course, [staged]), 'shared-file-differs', [
+    local,
+    'n1',
+    path,
+  ])
 })
 
 test('a plan is refused if a new management address does not answer and no step opens it', () => {
@@ -44,16 +45,19 @@ test('a plan is refused if a new management address does not answer and no step 
   return closing(startDeployed(one, 20, [web]), async (bench) => {
     const { exit, failure } = await bench.deploy({ ...one, hosts: { ...one.hosts, n1 } }, { apply: false })
     assert.is(exit, 4)
-    assert.match(failure?.what ?? '', /^n1 does not let the deployer in at 192.0.2.99/)
+    assertFailure(failure, 'ssh-lockout', ['n1', '192.0.2.99'])
   })
 })
 
 test('a step does not open an address at which another host key answers', () => {
-  const otherKey = new HostKeyError({ what: 'its key is not pinned', where: 'n1', now: '-', next: '-' }, 4)
+  const otherKey = new HostKeyError(
+    { code: 'host-key-unpinned', what: 'its key is not pinned', where: 'n1', now: '-', next: '-' },
+    4,
+  )
   const session: Session = { ...scriptedHosts({}).session, comeIn: () => Promise.resolve(otherKey) }
   const opens = [{ address: '192.0.2.99', port: 22, user: 'root' }]
   const ways = [{ host: 'n1', keeps: [], opens, closes: [], carriers: [] }]
-  return assertRefused(doorsOf(session, { ways }), 'its key is not pinned')
+  return assertRefused(doorsOf(session, { ways }), 'host-key-unpinned')
 })
 
 test('nothing is uploaded to a folder that is not the one of the generation', async () => {
@@ -66,7 +70,7 @@ test('nothing is uploaded to a folder that is not the one of the generation', as
 
 test('no further step begins once the lease cannot be renewed on a majority', () =>
   closing(startDeployed(smallRendering({ body: 'one' }), 20, [web]), async (bench) => {
-    const lost = new FailureError({ what: 'timed out', where: 'n2', now: '-', next: '-' }, 4)
+    const lost = new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n2', now: '-', next: '-' }, 4)
     const connect = between(bench.connect, async ({ host, verb }, send) => {
       if (verb === 'lease renew' && host !== 'n1') throw lost
       const answer = await send()
@@ -75,7 +79,7 @@ test('no further step begins once the lease cannot be renewed on a majority', ()
       return answer
     })
     const { exit, failure } = await bench.deploy(smallRendering({ body: 'two' }), { connect, leaseSeconds: 60 })
-    assert.match(failure?.what ?? '', 'the lease could be renewed on 1 of 3 nodes only')
+    assertFailure(failure, 'lease-lost', ['1 of 3'])
     assert.equal([exit, read(bench, 'n3')], [4, 'one\n'])
   }))
 

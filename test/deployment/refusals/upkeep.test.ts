@@ -32,28 +32,34 @@ function hostsSaying(look: string, pending = '', without: readonly string[] = []
 }
 
 test('a host that does not name its boot and kernel is refused', () =>
-  assertRefused(conditionOf(hostsSaying('time 0\n'), 'n1'), 'it does not say what it runs'))
+  assertRefused(conditionOf(hostsSaying('time 0\n'), 'n1'), 'malformed-reply', ['n1']))
 
 test('a damaged record of an update is not taken for an empty one', () =>
-  assertRefused(conditionOf(hostsSaying(`${running}note {"turn":`), 'n1'), '/var/lib/quorate/upkeep/note is damaged'))
+  assertRefused(conditionOf(hostsSaying(`${running}note {"turn":`), 'n1'), 'malformed-reply', [
+    '/var/lib/quorate/upkeep/note',
+  ]))
 
 test('an update does not start on a busy host', () =>
-  assertRefused(
-    openTurn(hostsSaying(`${running}busy a pool is resilvering`), 'n1'),
-    'it is not safe to begin with n1: a pool is resilvering',
-  ))
+  assertRefused(openTurn(hostsSaying(`${running}busy a pool is resilvering`), 'n1'), 'upkeep-blocked', [
+    'n1',
+    'resilvering',
+  ]))
 
 test('an update does not continue on a host that has lost its record', () =>
-  assertRefused(finishTurn(hostsSaying(running), 'n1'), 'n1 has lost /var/lib/quorate/upkeep/note'))
+  assertRefused(finishTurn(hostsSaying(running), 'n1'), 'upkeep-state-lost', ['n1', '/var/lib/quorate/upkeep/note']))
 
 test('an interrupted update does not continue if apt would now remove a needed package', () => {
   const note = JSON.stringify({ kept: 1, turn: { boot: '1', failed: [], managed: [], guests: [] } })
-  return assertRefused(finishTurn(hostsSaying(`${running}note ${note}`, 'Remv web [1]'), 'n1'), 'apt would remove web')
+  return assertRefused(
+    finishTurn(hostsSaying(`${running}note ${note}`, 'Remv web [1]'), 'n1'),
+    'package-plan-refused',
+    ['web'],
+  )
 })
 
 test('a host is not rebooted if that takes a group below its minimum', async () => {
   await demandSpare(hostsSaying(running), 'n1')
-  await assertRefused(demandSpare(hostsSaying(running, '', ['n3']), 'n1'), 'web would be left with 1, and needs 2')
+  await assertRefused(demandSpare(hostsSaying(running, '', ['n3']), 'n1'), 'group-below-minimum', ['web', '1', '2'])
 })
 
 /** A node whose guest 110 keeps this status. Every command exits 0. */
@@ -70,15 +76,16 @@ function nodeWithGuest(status: string): UpkeepRequest {
 const turn = { boot: '1', failed: [], managed: [], guests: [110] }
 
 test('a guest that does not shut down stops the reboot, with the error of its task', () =>
-  assertRefused(
-    clearNode(nodeWithGuest('running'), 'n1', turn),
-    'guests still run on n1: 110; the task qmshutdown of 110 failed: VM quit/powerdown failed - got timeout',
-  ))
+  assertRefused(clearNode(nodeWithGuest('running'), 'n1', turn), 'guests-still-running', [
+    'n1',
+    '110',
+    'qmshutdown',
+    'VM quit/powerdown failed - got timeout',
+  ]))
 
 test('a guest whose status is unknown is not taken for a stopped one', async () => {
-  const message = 'Proxmox VE does not know whether guests of n1 run'
-  await assertRefused(guestsOn(nodeWithGuest('unknown'), 'n1'), message)
-  await assertRefused(clearNode(nodeWithGuest('unknown'), 'n1', turn), message)
+  await assertRefused(guestsOn(nodeWithGuest('unknown'), 'n1'), 'guest-status-unknown', ['n1'])
+  await assertRefused(clearNode(nodeWithGuest('unknown'), 'n1', turn), 'guest-status-unknown', ['n1'])
 })
 
 test.run()

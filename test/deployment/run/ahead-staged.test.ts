@@ -9,6 +9,7 @@ import { fileOf, startDeployed, type Bench } from '../bench.ts'
 import { between, type Message } from '../between.ts'
 import { remainsOn } from '../remains.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite<{ bench: Bench }>('files that are sent ahead')
 
@@ -79,7 +80,7 @@ test('what somebody edits after it was staged ahead is noticed, and stays', asyn
     if (isStaged(message)) writeFileSync(fileOf(bench, 'n2'), 'by hand\n')
   })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.what ?? '', '/etc/web/web.conf on n2 was changed by somebody')
+  assertFailure(outcome.failure, 'concurrent-change', ['/etc/web/web.conf', 'n2'])
   assert.not.ok(asked.some(({ what }) => what === 'n2 arm'))
   assert.equal(texts(bench), ['one', 'by hand', 'one'])
   assert.equal(remains(bench), [])

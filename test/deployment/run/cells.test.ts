@@ -92,7 +92,7 @@ test('no cell is deployed if the whole lab has no safe order', async ({ lab }) =
   }
   lab.repository.git('update-ref', 'refs/quorate/deployed', await lab.commit(listeningOn(22)))
   await lab.commit(listeningOn(2222))
-  await assertRefused(lab.deploy({ cells: ['n1'] }), 'no safe order exists')
+  await assertRefused(lab.deploy({ cells: ['n1'] }), 'no-safe-order')
   assert.is(lab.hosts.messages(), 0)
 })
 

@@ -12,6 +12,7 @@ import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts
 import { fileOf, startBench, startDeployed } from '../bench.ts'
 import { smallLab, smallRendering, web, type Web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const one = smallRendering({ body: 'one' })
 const two = smallRendering({ body: 'two' })
@@ -49,7 +50,7 @@ test('a host without systemd is refused alike by a run that only looks and by on
     for (const apply of [false, true]) {
       const refused = await bench.deploy(one, { apply })
       assert.is(refused.exit, 4)
-      assert.match(refused.failure?.what ?? '', 'n2 does not run systemd')
+      assertFailure(refused.failure, 'host-unsupported', ['n2', 'systemd'])
       assert.match(refused.failure?.next ?? '', 'apt-get install systemd-sysv')
     }
     mkdirSync(booted)
@@ -121,7 +122,7 @@ test('while somebody deploys, a run that only looks says so, and one that applie
     const second = (await Promise.all(others))[1]
     assert.match(looked.join(), 'test is deploying (by hand): until that run is over --apply does not begin')
     assert.is(second?.exit, 5)
-    assert.match(second?.failure?.what ?? '', 'test is deploying, and holds the lease on n')
+    assertFailure(second?.failure, 'lease-held', ['test'])
     assert.is(second?.failure?.now, 'nothing was changed on any host')
   }))
 

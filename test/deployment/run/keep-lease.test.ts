@@ -42,7 +42,10 @@ function bench() {
       return done
     },
     away: () =>
-      (answer = () => Promise.reject(new FailureError({ what: 'away', where: 'n1', now: '-', next: '-' }, 4))),
+      (answer = () =>
+        Promise.reject(
+          new FailureError({ code: 'host-unreachable', what: 'away', where: 'n1', now: '-', next: '-' }, 4),
+        )),
     /** Lets `seconds` pass, one by one, and what falls due be done. */
     async pass(seconds: number) {
       for (let second = 0; second < seconds; second += 1) {

@@ -7,6 +7,7 @@ import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { startDeployed } from '../bench.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const one = smallRendering({ body: 'one' })
 const two = smallRendering({ body: 'two' })
@@ -82,7 +83,7 @@ test('a run is refused if two of three nodes do not answer, and leaves no lease 
     // The outage is accepted, so that only the lease can stop the run.
     const { exit, failure } = await bench.deploy(two, { without: ['n2', 'n3'], acceptOutage: ['web'] })
     assert.is(exit, 4)
-    assert.match(failure?.what ?? '', 'the lease is held on 1 of 3 nodes, and 2 are needed')
+    assertFailure(failure, 'lease-no-majority', ['1 of 3', '2'])
     assert.not.ok(existsSync(join(bench.lab.folder('n1'), 'var/lib/quorate/lease')))
     assert.is(readFileSync(join(bench.lab.folder('n1'), 'etc/web/web.conf'), 'utf8'), 'one\n')
   }))

@@ -11,6 +11,7 @@ import { closing } from '../../tools/closing.ts'
 import { succeeded } from '../../tools/succeeded.ts'
 import { demoCopy } from '../labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const hosts = (count: number) => Array.from({ length: count }, (_, index) => `n${index + 1}`)
 const rendered = (count: number, body: string, by: Readonly<Record<string, Partial<Web>>> = {}) =>
@@ -32,7 +33,7 @@ test('a lost host does not stand: what would be left without it is refused, with
     await bench.lab.node('n3').kill()
     const outcome = await bench.deploy(rendered(3, 'two'), { without: ['n3'] })
     assert.is(outcome.exit, 4)
-    assert.match(outcome.failure?.what ?? '', 'takes web from 2 to 1 of 3 members (needs 2)')
+    assertFailure(outcome.failure, 'no-safe-order', ['web', '2 to 1 of 3'])
     assert.equal(bodies(bench, 3), ['one', 'one', 'one'])
   })
 })
@@ -56,7 +57,7 @@ test('another one that is down meanwhile forbids the step', async () => {
     fail(bench, 'n3')
     const outcome = await bench.deploy(rendered(4, 'two'), { without: ['n4'] })
     assert.is(outcome.exit, 4)
-    assert.match(outcome.failure?.what ?? '', 'web@n3')
+    assertFailure(outcome.failure, 'group-unhealthy', ['web@n3'])
     assert.equal(bodies(bench, 4), ['one', 'one', 'one', 'one'])
   })
 })
@@ -76,7 +77,7 @@ test('the gate counts again without the lost host, and refuses a step that would
     })
     const outcome = await bench.deploy({ ...target, hosts: Object.fromEntries(bundles) }, { without: ['n4'], connect })
     assert.is(outcome.exit, 4)
-    assert.match(outcome.failure?.what ?? '', 'web would be left with 2, and needs 3')
+    assertFailure(outcome.failure, 'group-below-minimum', ['web', '2', '3'])
     assert.match(outcome.failure?.next ?? '', 'bring what is missing back first')
     assert.equal([verbs.has('stage'), verbs.has('arm')], [true, false])
     assert.equal(bodies(bench, 4), ['one', 'one', 'one', 'one'])
@@ -129,7 +130,7 @@ test('of the example lab with a dead node the router can change, and the VPN und
     edit('services/tinc.yaml', 'port: 655', 'port: 655\n    options: { PingInterval: 20 }')
     const refused = await bench.deploy(await rendering(), { without: ['pve3'] })
     assert.is(refused.exit, 4)
-    assert.match(refused.failure?.what ?? '', 'takes corosync from 2 to 1 of 3 votes (needs 2)')
+    assertFailure(refused.failure, 'no-safe-order', ['corosync', '2 to 1 of 3'])
     edit('services/tinc.yaml', '\n    options: { PingInterval: 20 }', '')
     edit('services/keepalived.yaml', 'pve2: 230', 'pve2: 220')
     bench.events.length = 0

@@ -10,6 +10,7 @@ import { noExceptions, type DeployRequest } from '../../../scripts/lib/deploymen
 import { meshRendering } from '../labs/mesh-lab.ts'
 import { failureOf } from '../../tools/failure-of.ts'
 import { fakeSession } from '../raw-calls.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
 const target = meshRendering(hosts, {}, { keys: 'on-host' })
@@ -87,7 +88,7 @@ test("a lost host's public half is the one that its peers have; where they have 
   const request = await asked([says('n1'), says('n2')], without)
   assert.equal(request.target.hosts['n1'], deployed('n1'))
   const unknown = await refusal([says('n1', halves.n1, null), says('n2', halves.n2, null)], without)
-  assert.match(unknown.failure.what, 'nobody has the public half of its key "tinc.mesh.n3"')
+  assertFailure(unknown.failure, 'generated-key-unknown', ['"tinc.mesh.n3"'])
   const two = [says('n1'), says('n2', halves.n2, deployed('n2', { ...halves, n3: other }))]
   assert.match((await refusal(two, without)).failure.what, 'its peers do not agree')
 })

@@ -11,6 +11,7 @@ import { AnsweredError } from '../../../scripts/lib/deployment/ssh/answered.ts'
 import { openSshSkip } from '../openssh-skip.ts'
 import { failureOf } from '../../tools/failure-of.ts'
 import { unless } from '../../tools/unless.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const real = unless(openSshSkip, test)
 
@@ -50,7 +51,7 @@ real('a server that looks at no more keys has answered, and its reason is told',
     const connect = await access({ n1: way }, { lab: folder, identity, knownHosts }, undefined)
     const error = await failureOf(() => connect('n1', way))
     assert.instance(error, AnsweredError)
-    assert.match(error.failure.what, 'looks at no more (MaxAuthTries')
+    assertFailure(error.failure, 'ssh-too-many-keys', ['MaxAuthTries'])
     assert.match(error.failure.next, '--identity')
   } finally {
     child.kill()

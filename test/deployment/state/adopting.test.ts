@@ -13,6 +13,7 @@ import { enableUnit } from '../enabled-unit.ts'
 import { smallRendering, web } from '../labs/small-lab.ts'
 import { closing } from '../../tools/closing.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const one = smallRendering({ body: 'one' })
 const hosts = ['n1', 'n2', 'n3']
@@ -60,7 +61,7 @@ test('one that has failed already does not count, and the others are not touched
     byHand(bench, 'n3', 'failed', 'one\n')
     const outcome = await bench.deploy(one, { adopt: true })
     assert.is(outcome.exit, 4, JSON.stringify(gates(bench)))
-    assert.match(outcome.failure?.what ?? '', 'takes web from 2 to 1 of 3 members (needs 2)')
+    assertFailure(outcome.failure, 'no-safe-order', ['web', '2 to 1 of 3'])
     assert.equal([read(bench, 'n1'), read(bench, 'n2')], ['mine', 'mine'])
   })
 })
@@ -127,7 +128,7 @@ test('a cluster that runs with two of three votes is not touched by adopting it'
       writeFileSync(fileOf(bench, 'pve3', `run/sim/units/${unit}.service`), 'ActiveState=failed\n')
     const outcome = await bench.deploy(rendering, { adopt: true })
     assert.is(outcome.exit, 4, JSON.stringify(gates(bench)))
-    assert.match(outcome.failure?.what ?? '', 'takes corosync from 2 to 1 of 3 votes (needs 2)')
+    assertFailure(outcome.failure, 'no-safe-order', ['corosync', '2 to 1 of 3'])
     for (const node of nodes) assert.match(read(bench, node, 'etc/network/interfaces'), /auto byhand$/)
   })
 })

@@ -11,6 +11,7 @@ import { assertContract } from '../../contracts/contract.ts'
 import { read, fileOf, startBench, type Bench } from '../bench.ts'
 import { smallLab, web, type Web } from '../labs/small-lab.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 /** The web service, whose files may have comments and other blanks. */
 const worded: Renderer = {
@@ -145,7 +146,7 @@ test('a unit that runs and that the next boot would leave out is named, with the
   rmSync(fileOf(bench, 'n2', 'etc/systemd/system/multi-user.target.wants/web.service'))
   const refused = await bench.deploy(one, { apply: false })
   assert.is(refused.exit, 4)
-  assert.is(refused.failure?.what, 'web.service is not enabled on n2: after a boot it would be gone')
+  assertFailure(refused.failure, 'unit-disabled', ['web.service', 'n2'])
   assert.is(refused.failure?.next, 'on n2: systemctl enable --now web.service')
 })
 

@@ -4,6 +4,7 @@ import type { Agreement, Probe } from '../../../renderers/renderer.ts'
 import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
 import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 import { bundleBetween, heldRendering } from '../../../scripts/lib/deployment/state/held.ts'
 import { doorLab, old, young } from '../labs/door-lab.ts'
 
@@ -88,7 +89,7 @@ test('hosts of a lab that got another name are let go for it, all at once', () =
     assert.unreachable()
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    assert.match(error.failure.what, 'n1, n2 belong to the lab "old", and this one is called "young"')
+    assertFailure(error.failure, 'foreign-lab', ['n1, n2', '"old"', '"young"'])
     assert.match(error.failure.next, 'quorate release n1 n2 --apply, then quorate deploy')
   }
 })

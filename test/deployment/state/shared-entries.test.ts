@@ -9,6 +9,7 @@ import { beginAdding, put } from '../own-tools.ts'
 import { rendering, shared, type Shared } from '../labs/shared-lab.ts'
 import { succeeded } from '../../tools/succeeded.ts'
 import { closing } from '../../tools/closing.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 const local = 'dir: local\n\tpath /var/lib/vz\n\tcontent iso\n\n'
 const ours = (more = '') => `nfs: shared\n\tserver 10.0.0.1\n\texport /srv${more}\n\n`
@@ -59,7 +60,7 @@ test('an edit of our own entry blocks and is shown, without the lines of others'
   const wanted = { name, text: ours('2') }
   const refused = await bench.deploy(rendering(wanted), { apply: false })
   assert.is(refused.exit, 4)
-  assert.match(refused.failure?.what ?? '', 'changed on the hosts since they were deployed: n1:/etc/pve/edited.cfg')
+  assertFailure(refused.failure, 'files-drifted', ['n1:/etc/pve/edited.cfg'])
   assert.is(
     refused.edits?.[0]?.hunks,
     '@@ -1,5 +1,5 @@\n nfs: shared\n \tserver 10.0.0.1\n-\texport /srv\n+\texport /srv/other\n \tpassword <not shown>\n \n',
@@ -79,7 +80,7 @@ test('an edit of our own entry between planning and staging stops the step, and 
   }
   const outcome = await bench.deploy(rendering({ name, text: ours('2') }), { report })
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', 'was changed by somebody while the rollout was going on')
+  assertFailure(outcome.failure, 'concurrent-change')
   assert.is(read(bench, name), edited)
   write(bench, name, ours())
 })
@@ -94,7 +95,7 @@ test('a guest’s file is not set: ours wait for it, and take no key over that s
   const disks = 'scsi0: local:100/disk.raw\n\n[before]\nvga: std\n'
   write(bench, name, `vga: std\n${disks}`)
   const refused = await bench.deploy(rendering(wanted), { apply: false })
-  assert.match(refused.failure?.what ?? '', 'quorate never wrote')
+  assertFailure(refused.failure, 'unmanaged-files')
   await deployed(bench, wanted, { adopt: true })
   assert.is(read(bench, name), `vga: qxl\n${disks}`)
 })

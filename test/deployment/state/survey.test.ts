@@ -9,8 +9,14 @@ import { smallRendering } from '../labs/small-lab.ts'
 import { HostKeyError } from '../../../scripts/lib/deployment/ssh/unreached.ts'
 import { hostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
 
-const lost = new FailureError({ what: 'n1 cannot be reached', where: 'n1', now: '-', next: '-' }, 4)
-const strange = new HostKeyError({ what: 'the key of n1 is not pinned', where: 'n1', now: '-', next: '-' }, 4)
+const lost = new FailureError(
+  { code: 'host-unreachable', what: 'n1 cannot be reached', where: 'n1', now: '-', next: '-' },
+  4,
+)
+const strange = new HostKeyError(
+  { code: 'host-key-unpinned', what: 'the key of n1 is not pinned', where: 'n1', now: '-', next: '-' },
+  4,
+)
 const full = garbled('n1', 'its files are damaged', undefined, 'on n1: rm /var/lib/quorate/files')
 
 function toldTo(error: FailureError): string {

@@ -6,6 +6,7 @@ import type { StepEnd } from '../../../scripts/lib/deployment/step/step-end.ts'
 
 const undone = (more: Partial<Extract<StepEnd, { readonly kind: 'undone' }>> = {}): StepEnd => ({
   kind: 'undone',
+  code: 'concurrent-change',
   why: 'somebody else is changing it',
   faults: [],
   since: '2026-01-01T00:00:00.000Z',

@@ -7,6 +7,7 @@ import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { Event } from '../../../scripts/lib/deployment/event.ts'
 import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 import { deploymentLines, outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
 import { startDeployed, type Bench } from '../bench.ts'
@@ -39,7 +40,8 @@ const deadlines = (events: readonly Event[]) =>
   events.flatMap((event) => (event.kind === 'phase' && event.phase === 'armed' ? [event.detail] : []))
 const has = (outcome: Outcome) => outcome.steps.map(({ ha }) => ha ?? null)
 
-const lost = () => new FailureError({ what: 'n3 is gone', where: 'n3', now: 'not known', next: '-' }, 4)
+const lost = () =>
+  new FailureError({ code: 'host-unreachable', what: 'n3 is gone', where: 'n3', now: 'not known', next: '-' }, 4)
 
 /** Nothing of a window is left. */
 function assertClosed(bench: Bench, ha: Ha): void {
@@ -117,7 +119,7 @@ for (const version of ['5.1.2', null]) {
 test('an HA state that cannot be read is not called armed', async ({ bench, ha }) => {
   writeFileSync(join(dirname(bench.lab.folder('n1')), '.lab/bin/ha-manager'), '#!/bin/sh\nexit 124\n')
   const { exit, failure } = await bench.deploy(two)
-  assert.match(failure?.what ?? '', /^the state of HA on n1, n2, n3 could not be read/)
+  assertFailure(failure, 'ha-state-unknown', ['n1, n2, n3'])
   assert.equal([exit, ha.told(), content(bench, 'n1')], [4, [], 'one'])
 })
 
@@ -178,7 +180,7 @@ test('where no host can tell the manager the step is refused, and HA armed: what
   ha.defect('disarm-fails', true)
   const outcome = await bench.deploy(single({ body: 'two' }))
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', /could not be disarmed for it: n2: unable to open file: Permission denied/)
+  assertFailure(outcome.failure, 'ha-disarm-failed', ['n2: unable to open file: Permission denied'])
   assert.equal(ha.told(), ['arm-ha'])
   assertClosed(bench, ha)
 })
@@ -222,7 +224,7 @@ test('a step is not begun if a member goes away while HA is being disarmed, and 
     [['not-started', 'armed-again']],
   )
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', /^it is not safe to begin: web@n3/)
+  assertFailure(outcome.failure, 'group-unhealthy', ['web@n3'])
   assert.equal([deadlines(bench.events), content(bench, 'n1')], [[], 'one'])
   assert.equal(ha.told(), ['disarm-ha freeze', 'arm-ha'])
   assertClosed(bench, ha)
@@ -380,7 +382,7 @@ test('a run that only looks says that HA is disarmed, and does nothing about it'
   assert.is(ha.told().length, told)
   const next = await bench.deploy(one)
   assert.is(next.exit, 4)
-  assert.match(next.failure?.what ?? '', 'could not be armed again')
+  assertFailure(next.failure, 'ha-left-disarmed')
 })
 
 test.run()

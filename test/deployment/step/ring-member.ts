@@ -15,7 +15,9 @@ export function ringMember(rings: readonly string[], { within = 5, each = 0, pau
     looks += 1
     now += each * 1000
     if (ring === 'gone')
-      return Promise.reject(new FailureError({ what: 'a is gone', where: 'a', now: '-', next: '-' }, 4))
+      return Promise.reject(
+        new FailureError({ code: 'host-unreachable', what: 'a is gone', where: 'a', now: '-', next: '-' }, 4),
+      )
     if (ring === 'garbage') return Promise.resolve({ records: [['ran', '0', 'x']], refused: null })
     return Promise.resolve({
       records: [

@@ -6,8 +6,8 @@ import { ringMember } from './ring-member.ts'
 /** What the soak came to, and how long it took. */
 async function soaked(rings: readonly string[], untilSeconds: number, how?: Parameters<typeof ringMember>[1]) {
   const { session, clock, view } = ringMember(rings, how)
-  const why = await settledOrNot({ session, clock }, { groups: [view], lost: new Set(), until: untilSeconds * 1000 })
-  return { why, seconds: clock.now() / 1000 }
+  const unwell = await settledOrNot({ session, clock }, { groups: [view], lost: new Set(), until: untilSeconds * 1000 })
+  return { why: unwell?.why ?? null, seconds: clock.now() / 1000 }
 }
 
 test('a ring that holds still is watched for its soak and no longer', async () => {

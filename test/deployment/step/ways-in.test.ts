@@ -10,6 +10,7 @@ import { startBench, type Bench } from '../bench.ts'
 import { doorLab, old, young } from '../labs/door-lab.ts'
 import { typedOn } from '../typed-on.ts'
 import { succeeded } from '../../tools/succeeded.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
 
 interface Doors {
   readonly bench: Bench
@@ -199,7 +200,7 @@ test('a place whose key is not pinned is not opened: nobody could tell who answe
   const stranger = '198.51.100.55'
   const outcome = await doors.deploy(doorLab({ addresses: [old, stranger] }), start)
   assert.is(outcome.exit, 4)
-  assert.match(outcome.failure?.what ?? '', `${stranger}) is not pinned`)
+  assertFailure(outcome.failure, 'host-key-unpinned', [stranger])
   assert.not.match(interfaces(doors), stranger)
 })
 
@@ -207,7 +208,7 @@ test('a key that is not pinned is missed before the first step, not by the one t
   const stranger = '198.51.100.55'
   const outcome = await doors.deploy(doorLab({ addresses: [old, stranger], listens: [22, 2222] }), start)
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
-  assert.match(outcome.failure?.what ?? '', `${stranger}) is not pinned`)
+  assertFailure(outcome.failure, 'host-key-unpinned', [stranger])
   assert.match(outcome.failure?.next ?? '', 'quorate trust n1=')
   assert.equal([...new Set(outcome.steps.map((step) => step.outcome))], ['not-started'])
 })

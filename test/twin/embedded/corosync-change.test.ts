@@ -107,7 +107,9 @@ test('the last confirmation gets lost: who had let go already has what was put b
         const isLast = !lost && host === 'pve1' && stdin.startsWith("main 'confirm ")
         if (!isLast) return remote.exec(command, stdin, ms, parts)
         lost = true
-        return Promise.reject(new FailureError({ what: 'lost', where: host, now: '-', next: '-' }, 4))
+        return Promise.reject(
+          new FailureError({ code: 'host-unreachable', what: 'lost', where: host, now: '-', next: '-' }, 4),
+        )
       },
     }
   }
@@ -227,7 +229,8 @@ function latency({ lab }: Bench, hosts: readonly string[], ms: number): void {
 /** A deployment whose deployer is cut off from every host as soon as it says so; `then`: what happens at that moment. */
 async function abandoned(bench: Bench, target: Rendering, at: Phase, then = () => {}): Promise<void> {
   let dead = false
-  const gone = () => new FailureError({ what: 'killed', where: 'the deployer', now: 'dead', next: '-' }, 4)
+  const gone = () =>
+    new FailureError({ code: 'interrupted', what: 'killed', where: 'the deployer', now: 'dead', next: '-' }, 4)
   const alive = async <T>(does: () => Promise<T>): Promise<T> => {
     if (dead) throw gone()
     return does()
