@@ -1,4 +1,4 @@
-/** The registry: the only place where a service is listed. Sorted by service. */
+/** The registry of all renderers, sorted by service name. A service is listed nowhere else. */
 import { corosync } from './corosync/index.ts'
 import { custom } from './custom/index.ts'
 import { dnsmasq } from './dnsmasq/index.ts'

@@ -1,81 +1,109 @@
-/** What a renderer is: lab → settings, settings → files and all that has to be known about them, as plain data (JSON). */
+/**
+ * The renderer API. A renderer turns the lab into settings, and settings into files and their metadata, all as plain
+ * JSON data.
+ */
 import type { Flow } from './shared/model/flow.ts'
-import type { Id, Json, Lab, PerHost, Place } from './shared/model/lab.ts'
+import type { Id, Json, Lab, PerHost, LabPath } from './shared/model/lab.ts'
 import type { LabEffect } from './shared/model/lab-effect.ts'
-import type { Reader } from './shared/model/reader.ts'
-import type { Activation, Rollback } from './shared/model/rollback.ts'
-import type { SpecialServices } from './shared/model/special-services.ts'
+import type { ImportReader } from './shared/model/import-reader.ts'
+import type { PartActivation, RollbackScope } from './shared/model/rollback.ts'
+import type { OptionalRendererHooks } from './shared/model/optional-hooks.ts'
 import type { Part } from './shared/model/part.ts'
 import type { Group } from './shared/model/group.ts'
-import type { Transition } from './shared/model/transition.ts'
+import type { RolloutTransition } from './shared/model/transition.ts'
 
-export { agreed, type Claim } from './shared/model/agreed.ts'
-export * from './shared/model/effect.ts'
-export type * from './shared/model/file.ts'
+export * from './deprecated-names.ts'
+export { reconcileObservedValues, type ObservedValue } from './shared/model/reconcile-values.ts'
+export * from './shared/model/host-effect.ts'
+export type * from './shared/model/managed-file.ts'
 export * from './shared/model/flow.ts'
 export * from './shared/model/group.ts'
 export * from './shared/model/lab.ts'
 export * from './shared/model/lab-effect.ts'
-export { doubt, mistake, mistakenKey } from './shared/model/mistake.ts'
+export { warningFinding, errorFinding, keyErrorFinding } from './shared/model/findings.ts'
 export type * from './shared/model/part.ts'
-export type * from './shared/model/reader.ts'
+export type * from './shared/model/import-reader.ts'
 export * from './shared/model/rollback.ts'
-export type * from './shared/model/special-services.ts'
-export { template, type Hole, type Template } from './shared/templates/template.ts'
+export type * from './shared/model/optional-hooks.ts'
+export { template, type Placeholder, type Template } from './shared/templates/template.ts'
 export type * from './shared/model/transition.ts'
-export { inferredRollback } from './shared/units/inferred-rollback.ts'
+export { inferRollbackScope } from './shared/units/infer-rollback.ts'
 
-/** One service: everything about it is in its folder under renderers/, and one line in the registry. */
-export interface Renderer<S extends Json = Json> extends SpecialServices<S> {
-  /** The service's name: its folder, its file under lab/services/ and its daemon. */
+/** Implements one service. All its code lives in one folder under renderers/, plus one line in the registry. */
+export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S> {
+  /** The service name, which is also the name of its folder, its file in lab/services/ and its daemon. */
   readonly service: string
-  /** Raised when the same settings come to mean other files; hosts whose files an older version made are changed one at a time. */
+  /**
+   * Increase this when the same settings start to render different files. Hosts with files from an older version are
+   * then changed one at a time.
+   */
   readonly version: number
   /** JSON Schema (2020-12) of lab/services/<service>.yaml. */
   readonly schema: object
-  /** What is wrong or doubtful beyond the schema; every finding at once. Called with a lab that its schema accepted. */
+  /** Returns all errors and warnings that the schema cannot detect. Only called with a lab that passed the schema. */
   problems(lab: Lab): readonly Finding[]
-  /** What would make the service outlast more, and what it costs: no problems, and nothing has to be done. Called with a lab without mistakes. */
+  /**
+   * Returns optional suggestions that make the service more fault tolerant, with their cost. Only called with a lab
+   * without errors.
+   */
   advice?(lab: Lab): readonly Advice[]
-  /** Who has to reach whom for the service to work; all of them are in `lab.flows` when settings are asked for. Called with a lab without mistakes. */
+  /**
+   * Returns the network connections that the service needs. They are collected in `lab.flows` before `settings` is
+   * called. Only called with a lab without errors.
+   */
   flows?(lab: Lab): readonly Flow[]
-  /** What the service is set to on each host that runs it. Two labs with equal settings have equal files. */
+  /** Returns the settings of each host that runs the service. Equal settings must render equal files. */
   settings(lab: Lab): PerHost<S>
-  /** The files of one host, in parts; each part is changed in a step of its own. */
+  /** Renders the files of one host, grouped into parts. Each part is deployed in its own step. */
   parts(host: string, settings: S): readonly Part[]
-  /** Whose quorum or minimum must hold. */
+  /** Returns the groups whose quorum or minimum must be kept during a rollout. */
   groups(all: PerHost<S>): readonly Group[]
   /**
-   * How the hosts get from one set of settings to another. `secrets`: those whose value is another one afterwards. `found`: hosts with a file that
-   * somebody else wrote, on either side, and that says something else on the other: nobody knows what, so "rolling" is done one host at a time.
+   * Decides how the hosts move from one set of settings to another.
+   * `secrets`: the secrets whose value changes.
+   * `found`: hosts with a file that was not rendered by quorate on one side, and that differs on the other side. Such a
+   * difference is unknown, so a "rolling" transition changes one host at a time.
    */
-  transition(before: PerHost<S>, after: PerHost<S>, secrets?: ReadonlySet<Id>, found?: ReadonlySet<string>): Transition
-  /** What a step changes on a host besides files and units, and what a rollback cannot undo. Absent: inferred from the step's layer, files and commands. */
-  rollback?(activation: Activation<S>): Rollback
-  /** What a change means for guests, data and people. Called with any two labs without errors, whether they run the service or not. */
+  transition(
+    before: PerHost<S>,
+    after: PerHost<S>,
+    secrets?: ReadonlySet<Id>,
+    found?: ReadonlySet<string>,
+  ): RolloutTransition
+  /**
+   * Declares what a step changes on a host besides files and units, and what a rollback cannot undo. If absent, this is
+   * inferred from the step's layer, files and commands.
+   */
+  rollback?(activation: PartActivation<S>): RollbackScope
+  /**
+   * Describes how a change affects guests, data and users. Called with any two labs without errors, even if they do not
+   * run the service.
+   */
   effects?(before: Lab, after: Lab): readonly LabEffect[]
-  /** What is wrong with its secrets, by the size of their values in bytes. */
+  /** Validates the service's secrets, given the size of each value in bytes. */
   secretProblems?(lab: Lab, sizes: Readonly<Record<Id, number>>): readonly Finding[]
-  /** The service stores the names of its hosts, so none of them can be renamed. */
+  /** Set if the service stores the names of its hosts, so that they cannot be renamed. */
   readonly hasNamedMembers?: true
-  /** Reads back what running hosts have; loaded when it is asked for. Absent: `quorate import` leaves the service as it is. */
-  reader?(): Promise<Reader>
+  /**
+   * Lazily loads the reader that imports the service from running hosts. If absent, `quorate import` skips the service.
+   */
+  reader?(): Promise<ImportReader>
 }
 
-/** A problem in the definition, before it is known on which line its place is. */
+/** An error or warning in the lab definition, before its path is resolved to a line number. */
 export interface Finding {
   readonly rule: string
   readonly severity: 'error' | 'warning'
-  readonly at: Place
-  /** What is wrong, with the value. */
+  readonly at: LabPath
+  /** Describes the problem and quotes the offending value. */
   readonly message: string
-  /** What to do. */
+  /** How to fix the problem. */
   readonly help: string
-  /** Point at the key instead of its value. */
+  /** Report the problem at the YAML key instead of at its value. */
   readonly onKey?: boolean
 }
 
 export interface Advice extends Finding {
-  /** Whoever follows it has the service use one more network, which a requirement of the lab may forbid. */
+  /** Set if following the advice makes the service use an additional network, which a lab requirement may forbid. */
   readonly takesNetwork?: true
 }

@@ -1,24 +1,29 @@
-/** The process that a benchmark times: `quorate deploy` with everything but the hosts' real addresses, which are ports of this machine. */
+/**
+ * The child process that a benchmark times. It runs a complete `quorate deploy`, but maps the host addresses to local
+ * ports.
+ */
 import { readFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { deploy } from './deploy.ts'
-import type { Reach } from './lib/bench/stage.ts'
+import type { BenchSshAccess } from './lib/bench/environment.ts'
 import { parseKnownHosts } from './lib/deployment/ssh/known-hosts.ts'
 import { wallClock } from './lib/deployment/wall-clock.ts'
-import type { Exit } from './lib/failure.ts'
+import type { ExitCode } from './lib/failure.ts'
 import type { Terminal } from './cli/terminal.ts'
-import { connector } from './lib/deployment/ssh/connector.ts'
+import { createSshConnector } from './lib/deployment/ssh/connector.ts'
 
-/** `part`: "deploy", or "preview" without --apply. Where the hosts are comes on standard input. */
+/**
+ * `part` is "deploy", or "preview" for a run without --apply. Reads the hosts' connection details from standard input.
+ */
 export async function benchPart(
   { part, lab }: { readonly part: string; readonly lab: string },
   terminal: Terminal,
-): Promise<Exit> {
-  const { ports, knownHosts, identity } = JSON.parse(await text(process.stdin)) as Reach
+): Promise<ExitCode> {
+  const { ports, knownHosts, identity } = JSON.parse(await text(process.stdin)) as BenchSshAccess
   const privateKey = await readFile(identity, 'utf8')
-  const none = {
+  const defaults = {
     only: [],
     cells: [],
     without: [],
@@ -29,11 +34,11 @@ export async function benchPart(
     adopt: false,
     keep: false,
   }
-  return await deploy({ lab, apply: part === 'deploy', json: true, ...none }, terminal, {
+  return await deploy({ lab, apply: part === 'deploy', json: true, ...defaults }, terminal, {
     connect: (ways) =>
       Promise.resolve(
-        connector({
-          ways,
+        createSshConnector({
+          routes: ways,
           knownHosts: parseKnownHosts(knownHosts),
           identity: { privateKey },
           dial: (address) => dialPort(ports[address] ?? 0),

@@ -1,27 +1,27 @@
-/** `quorate demo`: the whole way on the example lab, or on one's own, on simulated hosts in this process. */
+/** `quorate demo`: runs the whole workflow on in-process simulated hosts, with the example lab or the user's own. */
 import { writeFile } from 'node:fs/promises'
 import { join, relative, resolve } from 'node:path'
-import { tryOut } from './demo/own-lab.ts'
-import { tell } from './demo/story.ts'
-import { freshSampleLab } from './demo/sample-lab.ts'
-import { bothSides } from './lib/bundle/revisions/both-sides.ts'
-import { sortedKeys } from './lib/bundle/canonical.ts'
-import type { Exit } from './lib/failure.ts'
+import { runUserLabDemo } from './demo/user-lab-demo.ts'
+import { runExampleDemo } from './demo/example-lab-demo.ts'
+import { resetDemoFolder } from './demo/demo-folder.ts'
+import { compareWithBase } from './lib/bundle/revisions/compare-with-base.ts'
+import { sortKeysDeep } from './lib/bundle/canonical.ts'
+import type { ExitCode } from './lib/failure.ts'
 import type { Terminal } from './cli/terminal.ts'
 
 export interface DemoOptions {
-  /** Where lab, bundles, plan and report are left. */
+  /** Output folder for the lab, the bundles, the plan and the report. */
   readonly folder?: string
-  /** The folder of one's own lab; without it, the example lab is shown. */
+  /** Folder of the user's own lab. Defaults to the example lab. */
   readonly lab?: string
   readonly json: boolean
 }
 
-/** Tells the story and shows it happening; 0 when it went as told. */
-export async function demo(options: DemoOptions, terminal: Terminal): Promise<Exit> {
+/** Runs the demo and explains each stage. Returns 0 if everything went as expected. */
+export async function demo(options: DemoOptions, terminal: Terminal): Promise<ExitCode> {
   const folder = resolve(options.folder ?? 'quorate-demo')
-  const own = options.lab === undefined ? null : await bothSides({ lab: options.lab }, terminal)
-  const lab = await freshSampleLab(folder, options.lab)
+  const userLab = options.lab === undefined ? null : await compareWithBase({ lab: options.lab }, terminal)
+  const lab = await resetDemoFolder(folder, options.lab)
   let report = ''
   const print = (text: string) => {
     report += text
@@ -29,13 +29,13 @@ export async function demo(options: DemoOptions, terminal: Terminal): Promise<Ex
     else terminal.out(text)
   }
   const scene = { folder, lab, print, columns: terminal.columns }
-  const outcomes = own === null ? await tell(scene) : await tryOut(scene, own)
-  const at = (name: string) => join(relative(process.cwd(), folder) || '.', name)
+  const outcomes = userLab === null ? await runExampleDemo(scene) : await runUserLabDemo(scene, userLab)
+  const displayPath = (name: string) => join(relative(process.cwd(), folder) || '.', name)
   print(
-    `\nLook around: bundles in ${at('bundles')}, the plan in ${at('plan.json')}, this report in ${at('report.txt')},\n`,
+    `\nLook around: bundles in ${displayPath('bundles')}, the plan in ${displayPath('plan.json')}, this report in ${displayPath('report.txt')},\n`,
   )
-  print(`the simulated hosts' files in ${at('hosts')}. The lab that was used is in ${at('lab')}.\n`)
+  print(`the simulated hosts' files in ${displayPath('hosts')}. The lab that was used is in ${displayPath('lab')}.\n`)
   await writeFile(join(folder, 'report.txt'), report)
-  if (options.json) terminal.out(`${JSON.stringify(sortedKeys({ format: 1, folder, outcomes }), null, 2)}\n`)
+  if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep({ format: 1, folder, outcomes }), null, 2)}\n`)
   return outcomes.asTold ? 0 : 4
 }

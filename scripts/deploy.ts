@@ -1,19 +1,19 @@
-/** `quorate deploy`: brings the hosts to the definition, or says how it would. */
+/** `quorate deploy`: applies the lab definition to the hosts, or shows what it would do. */
 import { resolve } from 'node:path'
-import { redacting } from './cli/redacting-terminal.ts'
-import { deployTarget } from './lib/bundle/revisions/deploy-target.ts'
+import { createRedactingTerminal } from './cli/redacting-terminal.ts'
+import { loadDeployTarget } from './lib/bundle/revisions/deploy-target.ts'
 import type { Rendering } from './lib/bundle/rendering.ts'
-import { arrival } from './lib/deployment/run/arrival.ts'
-import { deploy as rollOut } from './lib/deployment/deploy.ts'
-import { fixOf } from './lib/deployment/run/after-failure/fix.ts'
-import { fewFiles, withHold } from './lib/deployment/run/after-failure/hold.ts'
-import { waysTo } from './lib/deployment/ssh/addresses.ts'
-import type { Exit } from './lib/failure.ts'
-import { journeyText } from './lib/review/text/since-deployed-text.ts'
-import { jumpHosts } from './lib/rollout/planner-options.ts'
-import { hostsBeneath, overSsh, thisRun, type Reach } from './cli/reach.ts'
+import { checkDeploymentCoverage } from './lib/deployment/run/deployment-coverage.ts'
+import { runDeployment as rollOut } from './lib/deployment/deploy.ts'
+import { checkCommitFixesFailure } from './lib/deployment/run/after-failure/detect-fix.ts'
+import { abbreviateFileList, addNextCommitHint } from './lib/deployment/run/after-failure/unfinished-deployment.ts'
+import { mergeSshRoutes } from './lib/deployment/ssh/routes.ts'
+import type { ExitCode } from './lib/failure.ts'
+import { formatDeploymentRange } from './lib/review/text/deployed-commit-text.ts'
+import { listJumpHosts } from './lib/rollout/planner-options.ts'
+import { hostsUsedByDeployer, sshTransport, createRunIdentity, type HostTransport } from './cli/host-transport.ts'
 import type { Terminal } from './cli/terminal.ts'
-import type { HostOptions } from './cli/options.ts'
+import type { HostCommandOptions } from './cli/options.ts'
 import {
   readDeploymentRefs,
   decideHold,
@@ -25,12 +25,12 @@ import { printOutcome, createDeployPrinter } from './cli/deploy-output.ts'
 import { selectHosts } from './lib/deployment/run/select-hosts.ts'
 import { loadDeploySecrets } from './cli/deploy-secrets.ts'
 
-export interface DeployOptions extends HostOptions {
+export interface DeployOptions extends HostCommandOptions {
   readonly apply: boolean
-  /** Deploy this revision instead of what is in the working tree. */
+  /** Deploy this revision instead of the working tree. */
   readonly at?: string
   readonly only: readonly string[]
-  /** Only the cells of these hosts; empty: the whole lab. */
+  /** Deploy only the cells of these hosts. Empty means the whole lab. */
   readonly cells: readonly string[]
   readonly without: readonly string[]
   readonly adopt: boolean
@@ -38,27 +38,36 @@ export interface DeployOptions extends HostOptions {
   readonly acceptOutage: readonly string[]
   readonly acceptLoss?: readonly string[]
   readonly acceptKey: readonly string[]
-  /** No guest is started anew now. Absent: as the plan says. */
+  /** Do not reboot any guest in this run. If absent, guests reboot as planned. */
   readonly postponeRestarts?: boolean
   readonly backupFirst?: boolean
   readonly keep: boolean
   readonly reviewed?: string
-  /** A node that the others count on until right before this is carried out (quorate replace); only for a run that looks. */
+  /** A node that `quorate replace` will remove from the cluster right before the real deployment. Only for dry runs. */
   readonly gone?: string
-  /** Files and folders that others get to see, to be searched for secrets when the run is over. */
+  /** Files and folders that will be published. They are scanned for secrets after the run. */
   readonly artifacts: readonly string[]
 }
 
 /** Prints the progress, then the outcome. Throws a FailureError if it fails before it contacts a host. */
-export async function deploy(given: DeployOptions, output: Terminal, reach: Reach = overSsh): Promise<Exit> {
-  const terminal = redacting(output)
+export async function deploy(
+  given: DeployOptions,
+  output: Terminal,
+  transport: HostTransport = sshTransport,
+): Promise<ExitCode> {
+  const terminal = createRedactingTerminal(output)
   const options = { ...given, lab: resolve(given.lab) }
-  const target = await deployTarget(given, terminal)
+  const target = await loadDeployTarget(given, terminal)
   const refs = await readDeploymentRefs(options.lab, target, options.at)
-  terminal.note(journeyText(refs.since, target.commit, target.uncommitted))
+  terminal.note(formatDeploymentRange(refs.since, target.commit, target.uncommitted))
 
   const isForAllHosts = [options.only, options.cells, options.without].every(({ length }) => length === 0)
-  const findFix = () => fixOf(target.rendering, () => reach.connect(waysTo(target.rendering, {}), options), reach.clock)
+  const findFix = () =>
+    checkCommitFixesFailure(
+      target.rendering,
+      () => transport.connect(mergeSshRoutes(target.rendering, {}), options),
+      transport.clock,
+    )
   const hold = await decideHold(refs, { isForAllHosts, findFix })
   if (hold.kind === 'held' && (options.apply || options.gone !== undefined)) {
     printOutcome(hold.outcome, options, terminal)
@@ -67,32 +76,35 @@ export async function deploy(given: DeployOptions, output: Terminal, reach: Reac
   terminal.note(describeHold(hold))
 
   const { wholeLab, ...hosts } = await selectHosts(refs, options.cells)
-  const connect = await reach.connect(waysTo(wholeLab, hosts.formerWays), options)
+  const connect = await transport.connect(mergeSshRoutes(wholeLab, hosts.formerWays), options)
   const secrets = await loadDeploySecrets(hosts.target, options, terminal)
   const printer = await createDeployPrinter(refs, options, terminal)
   const refUpdater = createRefUpdater(refs, options)
   const result = await rollOut({
     ...options,
     ...hosts,
-    ...lastHosts(hosts.target),
+    ...hostsToDeployLast(hosts.target),
     ...historyCallbacks(refs, { isForAllHosts }),
-    ...thisRun(),
+    ...createRunIdentity(),
     renderers: target.renderers,
     commit: target.commit,
     reviewed: options.reviewed ?? null,
     relocatesGuests: true,
     secrets,
     connect,
-    clock: reach.clock,
+    clock: transport.clock,
     begins: refUpdater.markUnfinished,
     report: printer.report,
   })
 
-  const outcome = target.git !== null && options.apply ? withHold(result) : result
+  const outcome = target.git !== null && options.apply ? addNextCommitHint(result) : result
   printer.finish(outcome)
   const only = options.cells.length === 0 ? options.only : Object.keys(hosts.target.hosts)
   terminal.note(
-    await refUpdater.finish(outcome, arrival(outcome, { ...options, only }, Object.keys(target.rendering.hosts))),
+    await refUpdater.finish(
+      outcome,
+      checkDeploymentCoverage(outcome, { ...options, only }, Object.keys(target.rendering.hosts)),
+    ),
   )
   return outcome.exit
 }
@@ -100,11 +112,11 @@ export async function deploy(given: DeployOptions, output: Terminal, reach: Reac
 function describeHold(hold: HoldDecision): string {
   if (hold.kind === 'free') return ''
   if (hold.kind === 'held') return `with --apply it would not start: ${hold.outcome.failure?.what}\n`
-  return `this commit changes what failed in the deployment of ${hold.commit.slice(0, 7)}, which was taken back: ${fewFiles(hold.files)}\n`
+  return `this commit changes what failed in the deployment of ${hold.commit.slice(0, 7)}, which was taken back: ${abbreviateFileList(hold.files)}\n`
 }
 
-/** The nodes that guests are reached through, and the hosts that this runs on or goes out through. */
-function lastHosts(rendering: Rendering) {
-  const own = hostsBeneath(rendering)
-  return { last: [...new Set([...jumpHosts(rendering), ...own])].toSorted(), own }
+/** The jump hosts of guests, plus the hosts that this process runs on or is routed through. */
+function hostsToDeployLast(rendering: Rendering) {
+  const own = hostsUsedByDeployer(rendering)
+  return { last: [...new Set([...listJumpHosts(rendering), ...own])].toSorted(), own }
 }

@@ -1,58 +1,58 @@
-/** `quorate diff`: what changes on which host, compared with another revision. */
-import { reachChange } from './lib/analysis/reach.ts'
-import { renamedText } from './lib/analysis/renamed.ts'
-import { bothSides } from './lib/bundle/revisions/both-sides.ts'
-import { codeChanges } from './lib/bundle/revisions/code-changes.ts'
+/** `quorate diff`: shows what changes on which host, compared with another revision. */
+import { diffReachability } from './lib/analysis/reachability.ts'
+import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
+import { compareWithBase } from './lib/bundle/revisions/compare-with-base.ts'
+import { changedCodeAndTrustFiles } from './lib/bundle/revisions/code-changes.ts'
 import { diffChanges } from './lib/bundle/diff.ts'
-import { sinceDeployed } from './lib/bundle/revisions/since-deployed.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
+import { commitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
 import { changesMarkdown } from './lib/review/markdown/changes-markdown.ts'
-import { changesText } from './lib/review/text/changes-text.ts'
-import { reachText } from './lib/review/text/reach-text.ts'
-import { labMarks, type LabMarks } from './lib/review/markdown/lab-marks.ts'
-import { labMermaid } from './lib/review/markdown/lab-mermaid.ts'
-import { neverDeployedText, undeployedText } from './lib/review/text/since-deployed-text.ts'
+import { formatFileDiffs } from './lib/review/text/changes-text.ts'
+import { formatReachabilityChange } from './lib/review/text/reachability-text.ts'
+import { diffTopology, type TopologyDiff } from './lib/review/markdown/topology-diff.ts'
+import { labMermaidDiagram } from './lib/review/markdown/lab-mermaid.ts'
+import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
 import type { Terminal } from './cli/terminal.ts'
-import type { LabOptions } from './cli/options.ts'
+import type { LabCommandOptions } from './cli/options.ts'
 
-export interface DiffOptions extends LabOptions {
-  /** The revision to compare with; without it, the merge base with the main branch. */
+export interface DiffOptions extends LabCommandOptions {
+  /** The revision to compare with. Defaults to the merge base with the main branch. */
   readonly base?: string
   readonly format: 'text' | 'markdown' | 'mermaid' | 'json'
 }
 
-/** Prints the changes from the base to the working tree. */
-export async function diff(options: DiffOptions, terminal: Terminal): Promise<Exit> {
-  const { before, after, changes, base, labs, formerLab, renderers } = await bothSides(options, terminal)
+/** Prints the changes from the base revision to the working tree. */
+export async function diff(options: DiffOptions, terminal: Terminal): Promise<ExitCode> {
+  const { before, after, changes, base, labs, baseLab, renderers } = await compareWithBase(options, terminal)
   const diffs = diffChanges(before, after, changes)
-  // Without the lab as it was nobody can say what is new.
-  const [old, now] = labs.length === 1 || formerLab === null ? [] : [formerLab, labs[1]]
-  const reach = old === undefined || now === undefined ? undefined : reachChange(old, now, renderers)
+  // Changes in reachability can be computed only if the previous lab is available.
+  const [oldLab, newLab] = labs.length === 1 || baseLab === null ? [] : [baseLab, labs[1]]
+  const reach = oldLab === undefined || newLab === undefined ? undefined : diffReachability(oldLab, newLab, renderers)
   if (options.json || options.format === 'json') {
-    const since = await sinceDeployed(options.lab, base.commit)
-    const code = await codeChanges(options.lab, base.commit)
-    const marks = labMarks(before, after, changes)
+    const since = await commitsSinceDeployment(options.lab, base.commit)
+    const code = await changedCodeAndTrustFiles(options.lab, base.commit)
+    const marks = diffTopology(before, after, changes)
     const document = { format: 1, lab: after.lab, base, code, changes, diffs, sinceDeployed: since, marks, reach }
     terminal.out(`${JSON.stringify(document)}\n`)
     return 0
   }
-  if (old !== undefined && now !== undefined) terminal.note(renamedText(old, now))
+  if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   terminal.note(`${base.note ?? `compared with ${base.commit?.slice(0, 7)}`}\n`)
   if (options.base === undefined) {
-    const since = await sinceDeployed(options.lab, base.commit)
-    terminal.note(`${neverDeployedText(since)}${undeployedText(since)}`)
+    const since = await commitsSinceDeployment(options.lab, base.commit)
+    terminal.note(`${formatNeverDeployedWarning(since)}${formatUndeployedCommits(since)}`)
   }
   if (options.format === 'mermaid') {
-    terminal.out(drawn(labMarks(before, after, changes)))
+    terminal.out(renderDiagram(diffTopology(before, after, changes)))
     return 0
   }
   if (options.format === 'markdown') terminal.out(changesMarkdown(diffs))
-  else terminal.out(`${changesText(diffs, terminal)}${reach === undefined ? '' : reachText(reach)}`)
+  else terminal.out(`${formatFileDiffs(diffs, terminal)}${reach === undefined ? '' : formatReachabilityChange(reach)}`)
   return 0
 }
 
-function drawn(marks: LabMarks): string {
-  const text = labMermaid(marks)
+function renderDiagram(marks: TopologyDiff): string {
+  const text = labMermaidDiagram(marks)
   if (text !== null) return text
   const what = `${marks.hosts.length} hosts are too many for a diagram`
   const next = 'use "quorate site", which draws labs of any size, or leave --format mermaid out'

@@ -1,22 +1,24 @@
-/** `quorate drift`: the hosts against what was last deployed to them. Needs no secret. */
-import { sortedKeys } from './lib/bundle/canonical.ts'
-import type { LabState } from './lib/deployment/drift.ts'
-import type { Exit } from './lib/failure.ts'
-import { driftText } from './lib/review/text/lab-state-text.ts'
-import { labState, type StatusOptions } from './status.ts'
+/** `quorate drift`: compares the hosts with what was last deployed to them. Needs no secrets. */
+import { sortKeysDeep } from './lib/bundle/canonical.ts'
+import type { LabStatus } from './lib/deployment/drift.ts'
+import type { ExitCode } from './lib/failure.ts'
+import { formatDriftReport } from './lib/review/text/lab-state-text.ts'
+import { queryLabState, type StatusOptions } from './status.ts'
 import type { Terminal } from './cli/terminal.ts'
 
-/** 0: every file is as deployed; 1: some are not; 4: a host did not answer. */
-export async function drift(options: StatusOptions, terminal: Terminal): Promise<Exit> {
-  const state = await labState(options, terminal)
-  terminal.out(options.json ? `${JSON.stringify(sortedKeys(driftDocument(state)), null, 2)}\n` : driftText(state))
+/** Returns 0 if every file is as deployed, 1 if there is drift, and 4 if a host is unreachable. */
+export async function drift(options: StatusOptions, terminal: Terminal): Promise<ExitCode> {
+  const state = await queryLabState(options, terminal)
+  terminal.out(
+    options.json ? `${JSON.stringify(sortKeysDeep(driftDocument(state)), null, 2)}\n` : formatDriftReport(state),
+  )
   const states = Object.values(state.hosts)
   if (states.some(({ drift: files, behind }) => files.length > 0 || behind !== undefined)) return 1
   return states.every(({ reachable }) => reachable) ? 0 : 4
 }
 
-/** What --json prints. */
-export function driftDocument({ format, lab, hosts }: LabState) {
+/** Builds the --json output. */
+export function driftDocument({ format, lab, hosts }: LabStatus) {
   const entries = Object.entries(hosts).map(([host, { reachable, why, commit, behind, drift: files }]) => [
     host,
     { reachable, why, commit, drift: files, ...(behind === undefined ? {} : { behind }) },

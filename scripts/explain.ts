@@ -1,52 +1,55 @@
-/** `quorate explain`: what the lab's files, services and keys mean, from the schema that the editor and `check` read. */
+/** `quorate explain`: documents the lab's files, services and keys, using the same schema as the editor and `check`. */
 import { resolve } from 'node:path'
-import { explanations, type Explanation } from './lib/definition/schema/explanation.ts'
-import { loadRenderers } from './lib/definition/registry.ts'
+import { buildSchemaDocs, type SchemaKeyDoc } from './lib/definition/schema/key-docs.ts'
+import { loadRenderers } from './lib/definition/load-renderers.ts'
 import { assembleSchema } from './lib/definition/schema/schema.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
-import { explanationText, topicsText } from './lib/review/text/explanation-text.ts'
-import { repoRootOf } from './lib/roots.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
+import { formatExplanation, formatExplainTopics } from './lib/review/text/explanation-text.ts'
+import { findRepoRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
-import { nearest } from '../renderers/shared/nearest.ts'
-import type { LabOptions } from './cli/options.ts'
+import { closestMatch } from '../renderers/shared/did-you-mean.ts'
+import type { LabCommandOptions } from './cli/options.ts'
 
-export interface ExplainOptions extends LabOptions {
-  /** The lab's folder; its repository may have services of its own. The folder need not be there. */
-  /** Each a file, a service or a key: "nodes", "haproxy", "haproxy.backends.port". */
+export interface ExplainOptions extends LabCommandOptions {
+  /** Positional arguments. Each names a file, a service or a key: "nodes", "haproxy", "haproxy.backends.port". */
   readonly words: readonly string[]
 }
 
-/** Prints what each word means, or what there is. Throws a FailureError (exit 2) for a word that nobody knows. */
-export async function explain({ lab, json, words }: ExplainOptions, terminal: Terminal): Promise<Exit> {
-  const topics = explanations(assembleSchema(await loadRenderers(repoRootOf(resolve(lab)))))
-  const wanted = words.length === 0 ? topics : words.map((word) => named(word, topics))
-  if (json) terminal.out(`${JSON.stringify({ format: 1, explanations: wanted }, null, 2)}\n`)
-  else if (words.length === 0) terminal.out(topicsText(topics, terminal.columns))
-  else terminal.out(wanted.map((each) => explanationText(each, terminal.columns)).join('\n'))
+/**
+ * Explains each argument, or lists all topics if there is none. The lab's folder need not exist, and only locates the
+ * repository's custom services. Throws a FailureError (exit 2) for an unknown topic.
+ */
+export async function explain({ lab, json, words }: ExplainOptions, terminal: Terminal): Promise<ExitCode> {
+  const topics = buildSchemaDocs(assembleSchema(await loadRenderers(findRepoRoot(resolve(lab)))))
+  const selected = words.length === 0 ? topics : words.map((name) => findTopic(name, topics))
+  if (json) terminal.out(`${JSON.stringify({ format: 1, explanations: selected }, null, 2)}\n`)
+  else if (words.length === 0) terminal.out(formatExplainTopics(topics, terminal.columns))
+  else terminal.out(selected.map((topic) => formatExplanation(topic, terminal.columns)).join('\n'))
   return 0
 }
 
-function named(word: string, topics: readonly Explanation[]): Explanation {
-  const all = topics.flatMap(withKeys)
-  const found = all.find(({ key }) => short(key) === short(word))
+function findTopic(name: string, topics: readonly SchemaKeyDoc[]): SchemaKeyDoc {
+  const all = topics.flatMap(flattenKeys)
+  const found = all.find(({ key }) => stripNamePlaceholders(key) === stripNamePlaceholders(name))
   if (found !== undefined) return found
-  const meant = nearest(
-    word,
-    all.map(({ key }) => short(key)),
+  const suggestion = closestMatch(
+    name,
+    all.map(({ key }) => stripNamePlaceholders(key)),
   )
-  const next = meant === null ? '"quorate explain" lists everything' : `did you mean "quorate explain ${meant}"?`
-  const what = `the lab has no file, service or key ${JSON.stringify(word)}`
+  const next =
+    suggestion === null ? '"quorate explain" lists everything' : `did you mean "quorate explain ${suggestion}"?`
+  const what = `the lab has no file, service or key ${JSON.stringify(name)}`
   throw new FailureError({ code: 'unknown-name', what, where: 'command line', now: 'nothing was explained', next }, 2)
 }
 
-/** NAME, for a name that the user gives, may be left out. */
-function short(key: string): string {
+/** NAME is the placeholder for a user-chosen name, and may be omitted from a key. */
+function stripNamePlaceholders(key: string): string {
   return key
     .split('.')
-    .filter((step) => step !== 'NAME')
+    .filter((segment) => segment !== 'NAME')
     .join('.')
 }
 
-function withKeys(explanation: Explanation): readonly Explanation[] {
-  return [explanation, ...explanation.keys.flatMap(withKeys)]
+function flattenKeys(explanation: SchemaKeyDoc): readonly SchemaKeyDoc[] {
+  return [explanation, ...explanation.keys.flatMap(flattenKeys)]
 }

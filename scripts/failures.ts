@@ -1,45 +1,45 @@
-/** `quorate failures`: what is lost when a node, a guest or what carries a network fails, and when two nodes do. */
+/** `quorate failures`: shows the impact if a node, a guest or a network's carrier fails, or two nodes fail at once. */
 import { resolve } from 'node:path'
 import type { Finding } from '../renderers/renderer.ts'
-import { aftermaths, type Aftermath } from './lib/analysis/aftermath.ts'
-import { fixesOf } from './lib/analysis/fixes.ts'
-import { sortedKeys } from './lib/bundle/canonical.ts'
-import { requireLab } from './lib/bundle/lab-rendering.ts'
-import type { Definition } from './lib/definition/definition.ts'
-import { loadRenderers } from './lib/definition/registry.ts'
-import type { Exit } from './lib/failure.ts'
-import { failuresText } from './lib/review/text/failures-text.ts'
-import { repoRootOf } from './lib/roots.ts'
+import { analyzeFailures, type FailureImpact } from './lib/analysis/failure-impact.ts'
+import { collectFailureFixes } from './lib/analysis/failure-fixes.ts'
+import { sortKeysDeep } from './lib/bundle/canonical.ts'
+import { requireValidLab } from './lib/bundle/load-lab.ts'
+import type { LabDefinition } from './lib/definition/definition.ts'
+import { loadRenderers } from './lib/definition/load-renderers.ts'
+import type { ExitCode } from './lib/failure.ts'
+import { formatFailureAnalysis } from './lib/review/text/failures-text.ts'
+import { findRepoRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
-import type { LabOptions } from './cli/options.ts'
+import type { LabCommandOptions } from './cli/options.ts'
 
-export type FailuresOptions = LabOptions
+export type FailuresOptions = LabCommandOptions
 
-/** Prints them, the worst first. Throws a FailureError for a lab that cannot be rendered. */
-export async function failures(options: FailuresOptions, terminal: Terminal): Promise<Exit> {
+/** Prints the failure scenarios, worst first. Throws a FailureError if the lab cannot be rendered. */
+export async function failures(options: FailuresOptions, terminal: Terminal): Promise<ExitCode> {
   const folder = resolve(options.lab)
-  const repoRoot = repoRootOf(folder)
+  const repoRoot = findRepoRoot(folder)
   const renderers = await loadRenderers(repoRoot)
-  const { lab, rendering, definition } = await requireLab(folder, repoRoot, renderers, terminal)
-  const all = aftermaths(lab, rendering, renderers)
+  const { lab, rendering, definition } = await requireValidLab(folder, repoRoot, renderers, terminal)
+  const impacts = analyzeFailures(lab, rendering, renderers)
   terminal.out(
     options.json
-      ? `${JSON.stringify(sortedKeys(document(lab.name, all, definition)), null, 2)}\n`
-      : failuresText(all, fixesOf(all, definition.located), terminal.columns),
+      ? `${JSON.stringify(sortKeysDeep(failuresDocument(lab.name, impacts, definition)), null, 2)}\n`
+      : formatFailureAnalysis(impacts, collectFailureFixes(impacts, definition.locate), terminal.columns),
   )
   return 0
 }
 
-/** What --json prints. Its format 1 calls a fix "mend". */
-function document(lab: string, all: readonly Aftermath[], definition: Definition) {
-  const placed = (finding: Finding) => {
-    const { file, line, message, help } = definition.located(finding)
+/** Builds the --json output. Format 1 uses the key "mend" for a fix. */
+function failuresDocument(lab: string, impacts: readonly FailureImpact[], definition: LabDefinition) {
+  const locate = (finding: Finding) => {
+    const { file, line, message, help } = definition.locate(finding)
     return { file, line, message, help }
   }
-  const failed = all.map(({ fixes, restarts, ...rest }) => ({
+  const failed = impacts.map(({ fixes, restarts, ...rest }) => ({
     ...rest,
-    restarts: restarts.map(({ fix, ...restart }) => ({ ...restart, mend: fix === null ? null : placed(fix) })),
-    mends: fixes.map(placed),
+    restarts: restarts.map(({ fix, ...restart }) => ({ ...restart, mend: fix === null ? null : locate(fix) })),
+    mends: fixes.map(locate),
   }))
   return { format: 1, lab, failures: failed }
 }

@@ -1,60 +1,66 @@
-/** `quorate init`: a new lab's repository, from options or from questions. No network and no host is asked. */
+/**
+ * `quorate init`: creates the repository of a new lab from options or interactive prompts. Needs no network and
+ * contacts no host.
+ */
 import { join, resolve } from 'node:path'
-import { openQuestions, type Keyboard } from './cli/keyboard.ts'
-import { loadRenderers } from './lib/definition/registry.ts'
-import type { Exit } from './lib/failure.ts'
-import { answered, type Given } from './lib/repository/answered.ts'
-import { labNameFor } from './lib/repository/lab-name.ts'
-import { ownPackage } from './lib/repository/own-package.ts'
-import { repositoryFiles } from './lib/repository/repository-files.ts'
-import { requireEmpty, writeRepository, type History } from './lib/repository/write-repository.ts'
+import { createPrompter, type KeyboardInput } from './cli/prompts.ts'
+import { loadRenderers } from './lib/definition/load-renderers.ts'
+import type { ExitCode } from './lib/failure.ts'
+import { collectInitAnswers, type InitOptionValues } from './lib/repository/collect-answers.ts'
+import { defaultLabName } from './lib/repository/lab-name.ts'
+import { packQuorateTarball } from './lib/repository/pack-quorate.ts'
+import { generateRepositoryFiles } from './lib/repository/repository-files.ts'
+import { requireEmptyRepoFolder, writeRepository, type GitInitResult } from './lib/repository/write-repository.ts'
 import { packageRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
-import { plural } from './lib/plural.ts'
+import { pluralize } from './lib/plural.ts'
 
-export interface InitOptions extends Given {
-  /** The folder. */
+export interface InitOptions extends InitOptionValues {
+  /** Positional argument: the folder. */
   readonly words: readonly string[]
   readonly json: boolean
 }
 
-/** Writes all of it and says where. Throws a FailureError (exit 2), and then nothing was written. */
+/** Writes the repository and prints its location. On a FailureError (exit 2), nothing was written. */
 export async function init(
   options: InitOptions,
   terminal: Terminal,
-  keyboard: Keyboard = process.stdin,
-): Promise<Exit> {
-  const [named = '.'] = options.words
-  const folder = resolve(named)
-  await requireEmpty(folder)
+  keyboard: KeyboardInput = process.stdin,
+): Promise<ExitCode> {
+  const [folderArg = '.'] = options.words
+  const folder = resolve(folderArg)
+  await requireEmptyRepoFolder(folder)
   const renderers = await loadRenderers(packageRoot)
-  const person = keyboard.isTTY === true ? openQuestions(keyboard, terminal) : null
+  const prompter = keyboard.isTTY === true ? createPrompter(keyboard, terminal) : null
   try {
-    const answers = await answered(options, labNameFor(folder), renderers, person?.ask ?? null)
-    const files = { ...(await repositoryFiles(answers, renderers)), ...(await ownPackage()) }
+    const answers = await collectInitAnswers(options, defaultLabName(folder), renderers, prompter?.ask ?? null)
+    const files = { ...(await generateRepositoryFiles(answers, renderers)), ...(await packQuorateTarball()) }
     const git = await writeRepository(folder, files)
     const paths = Object.keys(files).toSorted()
-    const count = plural(paths.length, 'file')
+    const count = pluralize(paths.length, 'file')
     if (options.json) terminal.out(`${JSON.stringify({ format: 1, folder, git, files: paths }, null, 2)}\n`)
-    else terminal.out(`${count} in ${folder}${histories[git]}\n\n${nextSteps(named)}`)
+    else terminal.out(`${count} in ${folder}${gitStatusNotes[git]}\n\n${nextSteps(folderArg)}`)
     return 0
   } finally {
-    person?.close()
+    prompter?.close()
   }
 }
 
-/** Commands that work as they stand: quorate comes with the folder, and "npx quorate" elsewhere would ask npm's registry for one. */
+/**
+ * Returns commands that can be pasted as they are. They change into the folder first, because quorate is installed
+ * there and "npx quorate" elsewhere would query the npm registry.
+ */
 function nextSteps(folder: string): string {
-  const there = /^[\w./@:+-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", String.raw`'\''`)}'`
+  const quotedFolder = /^[\w./@:+-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", String.raw`'\''`)}'`
   return `next, install quorate there, look for mistakes, and try the lab on simulated servers:
-  ${resolve(folder) === process.cwd() ? '' : `cd ${there} && `}npm install
+  ${resolve(folder) === process.cwd() ? '' : `cd ${quotedFolder} && `}npm install
   npx quorate check
   npx quorate demo --lab lab
 ${join(folder, 'README.md')} leads from there to the first deployment.
 `
 }
 
-const histories: Readonly<Record<History, string>> = {
+const gitStatusNotes: Readonly<Record<GitInitResult, string>> = {
   begun: ', a git repository without a commit',
   there: '; GitHub runs workflows only if .github is at the top of a repository',
   missing: '; git is not installed, and quorate needs it to see what changes',

@@ -1,51 +1,59 @@
-/** `quorate plan`: the rollout that takes the lab from a base revision to what is in the working tree. */
+/** `quorate plan`: shows the rollout from a base revision to the working tree. */
 import { planWithEffects } from './lib/analysis/plan-with-effects.ts'
-import { renamedText } from './lib/analysis/renamed.ts'
-import { bothSides } from './lib/bundle/revisions/both-sides.ts'
-import { currentRevision } from './lib/bundle/revisions/current-revision.ts'
-import { changedLines } from './lib/bundle/diff.ts'
-import { sinceDeployed } from './lib/bundle/revisions/since-deployed.ts'
-import type { Exit } from './lib/failure.ts'
-import { rolloutDocument } from './lib/review/rollout-document.ts'
-import { rolloutMermaid } from './lib/review/markdown/rollout-mermaid.ts'
-import { rolloutText } from './lib/review/text/rollout-text.ts'
-import { neverDeployedText, undeployedText } from './lib/review/text/since-deployed-text.ts'
-import type { Plan } from './lib/rollout/rollout.ts'
-import { repoRootOf } from './lib/roots.ts'
+import { describeRenamedHosts } from './lib/analysis/renamed-hosts.ts'
+import { compareWithBase } from './lib/bundle/revisions/compare-with-base.ts'
+import { describeCurrentRevision } from './lib/bundle/revisions/current-revision.ts'
+import { createChangedLineCounter } from './lib/bundle/diff.ts'
+import { commitsSinceDeployment } from './lib/bundle/revisions/since-deployed.ts'
+import type { ExitCode } from './lib/failure.ts'
+import { buildPlanDocument } from './lib/review/rollout-document.ts'
+import { rolloutMermaidDiagram } from './lib/review/markdown/rollout-mermaid.ts'
+import { formatRolloutPlan } from './lib/review/text/rollout-text.ts'
+import { formatNeverDeployedWarning, formatUndeployedCommits } from './lib/review/text/deployed-commit-text.ts'
+import type { RolloutPlan } from './lib/rollout/rollout.ts'
+import { findRepoRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
-import type { LabOptions } from './cli/options.ts'
+import type { LabCommandOptions } from './cli/options.ts'
 
-export interface PlanOptions extends LabOptions {
-  /** A revision; without it, the merge base with the main branch. */
+export interface PlanOptions extends LabCommandOptions {
+  /** The base revision. Defaults to the merge base with the main branch. */
   readonly base?: string
   readonly format: 'text' | 'mermaid' | 'json'
 }
 
-/** Prints the rollout, or why there is none. 0: it is safe; 4: refused. Throws a FailureError for a lab that cannot be rendered. */
-export async function plan(options: PlanOptions, terminal: Terminal): Promise<Exit> {
-  const sides = await bothSides(options, terminal)
+/**
+ * Prints the rollout, or why it is refused. Returns 0 if it is safe and 4 if it is refused. Throws a FailureError if
+ * the lab cannot be rendered.
+ */
+export async function plan(options: PlanOptions, terminal: Terminal): Promise<ExitCode> {
+  const sides = await compareWithBase(options, terminal)
   const { before, after, base, labs } = sides
   if (base.note !== null) terminal.note(`${base.note}\n`)
-  const [old, now] = labs
-  if (old !== undefined && now !== undefined) terminal.note(renamedText(old, now))
+  const [oldLab, newLab] = labs
+  if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   if (options.base === undefined) {
-    const since = await sinceDeployed(options.lab, base.commit)
-    terminal.note(`${neverDeployedText(since)}${undeployedText(since)}`)
+    const since = await commitsSinceDeployment(options.lab, base.commit)
+    terminal.note(`${formatNeverDeployedWarning(since)}${formatUndeployedCommits(since)}`)
   }
   const { result, effects } = planWithEffects(sides)
-  const text = {
+  const textOptions = {
     columns: terminal.columns,
     from: base.commit?.slice(0, 7) ?? null,
-    to: await currentRevision(repoRootOf(options.lab)),
-    lines: changedLines(before, after),
+    to: await describeCurrentRevision(findRepoRoot(options.lab)),
+    lines: createChangedLineCounter(before, after),
   }
-  const document = () => rolloutDocument(result, before.hosts, after, effects)
-  terminal.out(printed(result, options, document, () => rolloutText(result, { ...text, effects })))
+  const document = () => buildPlanDocument(result, before.hosts, after, effects)
+  terminal.out(formatPlan(result, options, document, () => formatRolloutPlan(result, { ...textOptions, effects })))
   return result.kind === 'rollout' ? 0 : 4
 }
 
-function printed(result: Plan, { format, json }: PlanOptions, document: () => object, text: () => string): string {
+function formatPlan(
+  result: RolloutPlan,
+  { format, json }: PlanOptions,
+  document: () => object,
+  text: () => string,
+): string {
   if (json || format === 'json') return `${JSON.stringify(document(), null, 2)}\n`
-  if (format === 'mermaid' && result.kind === 'rollout') return rolloutMermaid(result.rollout)
+  if (format === 'mermaid' && result.kind === 'rollout') return rolloutMermaidDiagram(result.rollout)
   return text()
 }

@@ -1,82 +1,93 @@
-/** The command line: runs one verb and turns whatever comes of it into lines for a person and an exit code. */
-import { commandLine, type Surroundings } from './cli/command-line.ts'
-import { redacting, type RedactingTerminal } from './cli/redacting-terminal.ts'
-import { leakIn, writtenTo } from './lib/deployment/secrets/leaks.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
+/** The CLI entry point. Runs one command and turns its result or error into a message and an exit code. */
+import { createCliRunner, type ProcessContext } from './cli/command-line.ts'
+import { createRedactingTerminal, type RedactingTerminal } from './cli/redacting-terminal.ts'
+import { findSecretLeak, readOutputFiles } from './lib/deployment/secrets/leaks.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
 import { openTerminal, type Terminal } from './cli/terminal.ts'
-import { witness } from './cli/witness.ts'
-import { stepFiles, tellOfLeak } from './cli/workflow-step.ts'
+import { recordOutput } from './cli/output-recorder.ts'
+import { workflowStepFiles, setLeakOutput } from './cli/workflow-step.ts'
 
-/** Runs the verb that the process was called with and sets the exit code; throws nothing. */
+/** Runs the command given in process.argv and sets the exit code. Never throws. */
 export async function main(): Promise<void> {
-  const streams = witness({ 'standard output': process.stdout, 'standard error': process.stderr })
-  const terminal = redacting(openTerminal(process.stdout, process.stderr, process.env))
+  const streams = recordOutput({ 'standard output': process.stdout, 'standard error': process.stderr })
+  const terminal = createRedactingTerminal(openTerminal(process.stdout, process.stderr, process.env))
   const args = process.argv.slice(2)
-  failSafely(terminal, args.includes('--debug'))
+  installCrashHandler(terminal, args.includes('--debug'))
   const isWorkflow = process.env['GITHUB_ACTIONS'] === 'true'
-  const written = async () => [...streams(), ...(await writtenTo(stepFiles(process.env)))]
-  const onLeak = () => tellOfLeak(process.env)
-  process.exitCode = await run(args, terminal, { onInterrupt, isWorkflow, written, onLeak })
+  const written = async () => [...streams(), ...(await readOutputFiles(workflowStepFiles(process.env)))]
+  const onLeak = () => setLeakOutput(process.env)
+  process.exitCode = await runCli(args, terminal, { onInterrupt, isWorkflow, written, onLeak })
 }
 
-/** What goes wrong outside of a verb's promise is a bug (4), where Node's own exit codes would read as a verdict on the definition (1). */
-function failSafely(terminal: Terminal, debug: boolean): void {
+/**
+ * Treats an error outside the command's promise as a bug (exit 4). Node's default exit code, 1, would be mistaken for a
+ * problem in the lab definition.
+ */
+function installCrashHandler(terminal: Terminal, debug: boolean): void {
   process.exitCode = 4
   process.once('uncaughtException', (error) => {
-    terminal.note(explain(error, debug).text)
+    terminal.note(formatCliError(error, debug).text)
     process.exit(4)
   })
 }
 
-/** What a verb's run comes to. `args` are the words after "quorate". */
-export async function run(args: readonly string[], terminal: Terminal, surroundings: Surroundings): Promise<Exit> {
-  const verb = async (quiet: RedactingTerminal) => await commandLine(quiet, surroundings)(args)
-  return await attempted(verb, terminal, surroundings, args.includes('--debug'))
+/** Runs a command and returns its exit code. `args` are the arguments after "quorate". */
+export async function runCli(args: readonly string[], terminal: Terminal, context: ProcessContext): Promise<ExitCode> {
+  const command = async (redacted: RedactingTerminal) => await createCliRunner(redacted, context)(args)
+  return await runWithErrorHandling(command, terminal, context, args.includes('--debug'))
 }
 
-/** What it comes to: errors become lines, and so does a secret in what was written. */
-export async function attempted(
-  verb: (quiet: RedactingTerminal) => Promise<Exit>,
+/**
+ * Runs a command and returns its exit code. Prints errors as messages, and fails if a secret leaked into the output.
+ */
+export async function runWithErrorHandling(
+  command: (redacted: RedactingTerminal) => Promise<ExitCode>,
   terminal: Terminal,
-  around: Pick<Surroundings, 'written' | 'onLeak'>,
+  context: Pick<ProcessContext, 'written' | 'onLeak'>,
   debug: boolean,
-): Promise<Exit> {
-  const quiet = redacting(terminal)
-  const attempt = async (action: () => Promise<Exit>): Promise<Exit> => {
+): Promise<ExitCode> {
+  const redacted = createRedactingTerminal(terminal)
+  const attempt = async (action: () => Promise<ExitCode>): Promise<ExitCode> => {
     try {
       return await action()
     } catch (error) {
-      const { exit, text } = explain(error, debug)
-      quiet.note(text)
+      const { exit, text } = formatCliError(error, debug)
+      redacted.note(text)
       return exit
     }
   }
-  const exit = await attempt(async () => await verb(quiet))
-  return quiet.hidden.length === 0 ? exit : await attempt(async () => await unlessLeaked(exit, quiet, around))
+  const exit = await attempt(async () => await command(redacted))
+  return redacted.hidden.length === 0
+    ? exit
+    : await attempt(async () => await checkForSecretLeak(exit, redacted, context))
 }
 
-/** Throws a FailureError (exit 4) where a secret is in what was written. */
-async function unlessLeaked(
-  exit: Exit,
+/** Throws a FailureError (exit 4) if the output or a scanned file contains a secret. */
+async function checkForSecretLeak(
+  exit: ExitCode,
   { hidden, searched }: RedactingTerminal,
-  around: Pick<Surroundings, 'written' | 'onLeak'>,
-): Promise<Exit> {
-  const leak = leakIn([...(await around.written()), ...(await writtenTo(searched))], hidden)
+  context: Pick<ProcessContext, 'written' | 'onLeak'>,
+): Promise<ExitCode> {
+  const leak = findSecretLeak([...(await context.written()), ...(await readOutputFiles(searched))], hidden)
   if (leak === null) return exit
-  around.onLeak()
+  context.onLeak()
   throw leak
 }
 
-/** An error as a person reads it, and what the run comes to. Where in the code it came from is for `debug`. */
-export function explain(error: unknown, debug: boolean): { readonly exit: Exit; readonly text: string } {
-  const trace = debug && error instanceof Error ? traceOf(error) : ''
-  if (!(error instanceof FailureError)) return { exit: 4, text: (notInstalled(error) ?? bug(error)) + trace }
+/** Returns the user-facing message and the exit code for an error. Includes the stack trace if `debug` is set. */
+export function formatCliError(error: unknown, debug: boolean): { readonly exit: ExitCode; readonly text: string } {
+  const trace = debug && error instanceof Error ? formatStackTrace(error) : ''
+  if (!(error instanceof FailureError))
+    return { exit: 4, text: (formatMissingLibrary(error) ?? formatInternalError(error)) + trace }
   const { what, where, now, next } = error.failure
   return { exit: error.exit, text: `error: ${what}\n  where ${where}\n  now   ${now}\n  next  ${next}\n${trace}` }
 }
 
-/** Libraries are loaded when they are needed. Without one it is no FailureError, which would pass for a host that is away. */
-function notInstalled(error: unknown): string | null {
+/**
+ * Libraries are loaded lazily, so one can turn out to be missing mid-run. That is deliberately not a FailureError,
+ * which would be mistaken for an unreachable host.
+ */
+function formatMissingLibrary(error: unknown): string | null {
   if (!(error instanceof Error && 'code' in error && /^(?:ERR_)?MODULE_NOT_FOUND$/.test(String(error.code))))
     return null
   return (
@@ -86,7 +97,7 @@ function notInstalled(error: unknown): string | null {
   )
 }
 
-function bug(error: unknown): string {
+function formatInternalError(error: unknown): string {
   return (
     `error: this is a bug in quorate: ${error instanceof Error ? error.message : String(error)}\n` +
     '  now   what was printed above is all that was done\n' +
@@ -94,12 +105,12 @@ function bug(error: unknown): string {
   )
 }
 
-function traceOf(error: Error): string {
-  const own = `${error.stack ?? error.message}\n`
-  return error.cause instanceof Error ? `${own}caused by ${traceOf(error.cause)}` : own
+function formatStackTrace(error: Error): string {
+  const stack = `${error.stack ?? error.message}\n`
+  return error.cause instanceof Error ? `${stack}caused by ${formatStackTrace(error.cause)}` : stack
 }
 
-/** The first Ctrl-C of a run that touches hosts only says what ending it means; the second ends it. */
+/** In a run that changes hosts, the first Ctrl-C only prints a warning. The second one exits. */
 function onInterrupt(warn: () => void): void {
   process.once('SIGINT', () => {
     warn()

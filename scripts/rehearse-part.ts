@@ -1,14 +1,17 @@
-/** The parts of a rehearsal that are processes of their own: inside its namespaces, its deployer, and those who use what the lab offers. */
+/**
+ * The child processes of a rehearsal: the main process inside its namespaces, the deployer, and the clients that use
+ * the lab's services.
+ */
 import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { loadRenderers } from './lib/definition/registry.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
-import { repoRootOf } from './lib/roots.ts'
-import { followOrder } from './lib/twin/deployer.ts'
-import { rehearse } from './lib/twin/rehearsal.ts'
+import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
+import { findRepoRoot } from './lib/roots.ts'
+import { serveDeployerRequest } from './lib/twin/deployer-process.ts'
+import { runRehearsal } from './lib/twin/rehearsal.ts'
 import type { RehearsalRequest } from './lib/twin/request.ts'
-import { visit } from './lib/twin/sampling/visitor.ts'
-import type { InsideWord } from './rehearse.ts'
+import { runTestClient } from './lib/twin/sampling/test-client.ts'
+import type { RehearsalMessage } from './rehearse.ts'
 import type { Terminal } from './cli/terminal.ts'
 
 export interface RehearsePartOptions {
@@ -17,25 +20,29 @@ export interface RehearsePartOptions {
   readonly lab: string
 }
 
-/** What it is to do comes on standard input; what it finds goes to standard output, a JSON document a line. */
-export async function rehearsePart({ part, lab }: RehearsePartOptions, terminal: Terminal): Promise<Exit> {
-  const say = (line: string) => terminal.out(line)
-  if (part === 'visitor') await visit(process.stdin, say)
-  else if (part === 'deployer') await followOrder(process.stdin, say, await loadRenderers(repoRootOf(resolve(lab))))
-  else await inside(say).finally(() => process.stdout.write('', () => process.exit()))
+/** Reads its instructions from standard input and writes results to standard output, one JSON document per line. */
+export async function rehearsePart({ part, lab }: RehearsePartOptions, terminal: Terminal): Promise<ExitCode> {
+  const print = (line: string) => terminal.out(line)
+  if (part === 'visitor') await runTestClient(process.stdin, print)
+  else if (part === 'deployer')
+    await serveDeployerRequest(process.stdin, print, await loadRenderers(findRepoRoot(resolve(lab))))
+  else await runInsideNamespaces(print).finally(() => process.stdout.write('', () => process.exit()))
   return 0
 }
 
-/** What still runs in here, machines above all, must not keep the process alive: with it everything ends. */
-async function inside(say: (line: string) => void): Promise<void> {
-  const tell = (word: InsideWord) => say(`${JSON.stringify(word)}\n`)
+/**
+ * The caller exits explicitly afterwards, because running machines would keep the process alive. Exiting stops
+ * everything in the namespaces.
+ */
+async function runInsideNamespaces(print: (line: string) => void): Promise<void> {
+  const send = (message: RehearsalMessage) => print(`${JSON.stringify(message)}\n`)
   try {
     const request = JSON.parse(await text(process.stdin)) as RehearsalRequest
-    tell({ kind: 'report', report: await rehearse(request, tell) })
-    // Whoever started it ends it, and all that is in here.
+    send({ kind: 'report', report: await runRehearsal(request, send) })
+    // Wait until the parent process kills this one, and with it everything in the namespaces.
     if (request.keep) await new Promise(() => setInterval(() => {}, 60_000))
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    tell({ kind: 'failure', failure: error.failure, exit: error.exit })
+    send({ kind: 'failure', failure: error.failure, exit: error.exit })
   }
 }

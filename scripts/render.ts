@@ -1,38 +1,38 @@
-/** `quorate render`: every host's bundle, as folders or as one JSON document. */
+/** `quorate render`: writes every host's bundle as folders, or prints them as one JSON document. */
 import { resolve } from 'node:path'
-import { sortedKeys } from './lib/bundle/canonical.ts'
-import { requireRendering } from './lib/bundle/lab-rendering.ts'
-import { onlyHosts } from './lib/bundle/only-hosts.ts'
-import { writeBundles } from './lib/bundle/write.ts'
-import { loadRenderers } from './lib/definition/registry.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
-import { repoRootOf } from './lib/roots.ts'
+import { sortKeysDeep } from './lib/bundle/canonical.ts'
+import { requireRendering } from './lib/bundle/load-lab.ts'
+import { restrictRenderingToHosts } from './lib/bundle/select-hosts.ts'
+import { writeBundles } from './lib/bundle/write-bundles.ts'
+import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
+import { findRepoRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
-import type { LabOptions } from './cli/options.ts'
+import type { LabCommandOptions } from './cli/options.ts'
 
-export interface RenderOptions extends LabOptions {
-  /** The folder to write to. */
+export interface RenderOptions extends LabCommandOptions {
+  /** Output folder. */
   readonly out?: string
-  /** These hosts only; none: all. */
+  /** Render only these hosts. Empty means all. */
   readonly host: readonly string[]
 }
 
-/** Renders the lab and writes or prints what its hosts should hold. */
-export async function render(options: RenderOptions, terminal: Terminal): Promise<Exit> {
-  if (options.out === undefined && !options.json) throw nowhere
+/** Renders the lab and writes or prints the hosts' files. */
+export async function render(options: RenderOptions, terminal: Terminal): Promise<ExitCode> {
+  if (options.out === undefined && !options.json) throw missingOutputError
   const lab = resolve(options.lab)
-  const repoRoot = repoRootOf(lab)
-  const whole = await requireRendering(lab, repoRoot, await loadRenderers(repoRoot), terminal)
-  const rendering = onlyHosts(whole, options.host)
+  const repoRoot = findRepoRoot(lab)
+  const fullRendering = await requireRendering(lab, repoRoot, await loadRenderers(repoRoot), terminal)
+  const rendering = restrictRenderingToHosts(fullRendering, options.host)
   if (options.out !== undefined) {
     const files = await writeBundles(rendering, resolve(options.out))
     terminal.note(`${files} files of ${Object.keys(rendering.hosts).length} hosts written to ${options.out}\n`)
   }
-  if (options.json) terminal.out(`${JSON.stringify(sortedKeys(rendering))}\n`)
+  if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep(rendering))}\n`)
   return 0
 }
 
-const nowhere = new FailureError(
+const missingOutputError = new FailureError(
   {
     code: 'usage',
     what: 'nothing says where to write the files',

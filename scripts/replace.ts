@@ -1,37 +1,44 @@
-/** `quorate replace`: puts a new server into the place of one that is gone for good. */
+/** `quorate replace`: replaces a permanently lost node with a new server. */
 import { randomBytes } from 'node:crypto'
 import { hostname, userInfo } from 'node:os'
 import { resolve } from 'node:path'
 import { deploy, type DeployOptions } from './deploy.ts'
-import { sortedKeys } from './lib/bundle/canonical.ts'
-import { deployTarget } from './lib/bundle/revisions/deploy-target.ts'
-import { findWay, makeWay, type Replaced } from './lib/deployment/replace.ts'
+import { sortKeysDeep } from './lib/bundle/canonical.ts'
+import { loadDeployTarget } from './lib/bundle/revisions/deploy-target.ts'
+import { planNodeReplacement, prepareNodeReplacement, type ReplacementPlan } from './lib/deployment/replace-node.ts'
 import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
-import { waysTo } from './lib/deployment/ssh/addresses.ts'
-import type { Exit } from './lib/failure.ts'
-import { deploymentLines } from './lib/review/text/deployment-text.ts'
-import { replacementDocument, replacementText } from './lib/review/text/replacement-text.ts'
-import { historyOf } from './cli/history.ts'
-import { overSsh, type Reach } from './cli/reach.ts'
+import { mergeSshRoutes } from './lib/deployment/ssh/routes.ts'
+import type { ExitCode } from './lib/failure.ts'
+import { createProgressFormatter } from './lib/review/text/deployment-text.ts'
+import { nodeReplacementDocument, formatNodeReplacement } from './lib/review/text/replacement-text.ts'
+import { createAncestryCheck } from './cli/git-history.ts'
+import { sshTransport, type HostTransport } from './cli/host-transport.ts'
 import type { Terminal } from './cli/terminal.ts'
 
-type Shared =
+type SharedOptionNames =
   'lab' | 'apply' | 'at' | 'without' | 'adopt' | 'acceptOutage' | 'acceptLoss' | 'identity' | 'knownHosts' | 'json'
 
-export interface ReplaceOptions extends Pick<DeployOptions, Shared> {
-  /** The old server never starts again with its old disks. */
+export interface ReplaceOptions extends Pick<DeployOptions, SharedOptionNames> {
+  /** Confirms that the old server will never boot again from its old disks. */
   readonly offForGood: boolean
-  /** The node. */
+  /** Positional argument: the node. */
   readonly words: readonly string[]
 }
 
-/** Ends as the deployment does that brings the new server in. Throws a FailureError where it does not come to that. */
-export async function replace(options: ReplaceOptions, terminal: Terminal, reach: Reach = overSsh): Promise<Exit> {
+/**
+ * Returns the exit code of the deployment that adds the new server. Throws a FailureError if it fails before that
+ * deployment.
+ */
+export async function replace(
+  options: ReplaceOptions,
+  terminal: Terminal,
+  transport: HostTransport = sshTransport,
+): Promise<ExitCode> {
   const lab = resolve(options.lab)
   const note = (text: string) => terminal.note(text)
-  const { rendering: target, renderers } = await deployTarget({ ...options, lab }, terminal)
+  const { rendering: target, renderers } = await loadDeployTarget({ ...options, lab }, terminal)
   refuseUnknownHosts(target, [...options.words, ...options.without], 'quorate replace')
-  const lines = deploymentLines({ now: () => Date.now(), groups: false })
+  const lines = createProgressFormatter({ now: () => Date.now(), groups: false })
   const request = {
     node: options.words[0] ?? '',
     isOff: options.offForGood,
@@ -39,47 +46,51 @@ export async function replace(options: ReplaceOptions, terminal: Terminal, reach
     without: options.without,
     target,
     renderers,
-    ...(options.at === undefined ? await historyOf(lab) : {}),
-    connect: await reach.connect(waysTo(target, {}), { ...options, lab }),
-    clock: reach.clock,
+    ...(options.at === undefined ? await createAncestryCheck(lab) : {}),
+    connect: await transport.connect(mergeSshRoutes(target, {}), { ...options, lab }),
+    clock: transport.clock,
     report: (event: Parameters<typeof lines.lines>[0]) => note(lines.lines(event)),
     owner: `${userInfo().username}@${hostname()}`,
     run: 'quorate replace',
     token: randomBytes(8).toString('hex'),
   }
-  const found = await findWay(request)
-  const told = deploymentFor(options, found)
-  const print = (deployment: Exit | null) => {
-    const document = replacementDocument(target.lab, found, deployment)
-    terminal.out(options.json ? `${JSON.stringify(sortedKeys(document), null, 2)}\n` : replacementText(document))
+  const replacement = await planNodeReplacement(request)
+  const deployOptions = toDeployOptions(options, replacement)
+  const print = (deployment: ExitCode | null) => {
+    const document = nodeReplacementDocument(target.lab, replacement, deployment)
+    terminal.out(
+      options.json ? `${JSON.stringify(sortKeysDeep(document), null, 2)}\n` : formatNodeReplacement(document),
+    )
   }
-  // Nobody is taken out of a cluster before it is known that the new server can be deployed to.
-  const isAhead = !options.apply || found.vacancy.place === 'taken'
-  const first = isAhead ? await deploy({ ...told, apply: false, gone: request.node }, quietly(terminal), reach) : 0
-  if (first !== 0) {
-    // What a deployment advises is to deploy, and that would only lead back here.
+  // Do not remove a node from the cluster until a dry run shows that the new server can be deployed to.
+  const needsDryRun = !options.apply || replacement.vacancy.place === 'taken'
+  const dryRunExit = needsDryRun
+    ? await deploy({ ...deployOptions, apply: false, gone: request.node }, redirectToStderr(terminal), transport)
+    : 0
+  if (dryRunExit !== 0) {
+    // The deployment's error advises deploying again, which would only lead back here.
     const at = options.at === undefined ? '; where a commit has to be named: --at COMMIT' : ''
     note(`nothing was changed. Do what is said above, then run quorate replace ${request.node} again${at}\n`)
-    return first
+    return dryRunExit
   }
   if (!options.apply) {
     print(null)
     return 0
   }
-  await makeWay(request, found)
-  const exit = await deploy(told, quietly(terminal), reach)
+  await prepareNodeReplacement(request, replacement)
+  const exit = await deploy(deployOptions, redirectToStderr(terminal), transport)
   print(exit)
   return exit
 }
 
-/** Standard output is for what becomes of the node. */
-function quietly(terminal: Terminal): Terminal {
+/** Standard output is reserved for the result of the replacement. */
+function redirectToStderr(terminal: Terminal): Terminal {
   return { ...terminal, out: (text) => terminal.note(text) }
 }
 
-/** Of the whole lab, as far as it is there. */
-function deploymentFor(options: ReplaceOptions, { without, otherKeys }: Replaced): DeployOptions {
-  const { words: _node, offForGood: _isOff, ...same } = options
-  const whole = { only: [], cells: [], override: [], keep: false, artifacts: [], json: false }
-  return { ...same, ...whole, without, acceptKey: otherKeys }
+/** Options that deploy to the whole lab, except for hosts that are down. */
+function toDeployOptions(options: ReplaceOptions, { without, otherKeys }: ReplacementPlan): DeployOptions {
+  const { words: _node, offForGood: _isOff, ...shared } = options
+  const wholeLab = { only: [], cells: [], override: [], keep: false, artifacts: [], json: false }
+  return { ...shared, ...wholeLab, without, acceptKey: otherKeys }
 }

@@ -1,20 +1,23 @@
-/** `quorate restore-test`: restores the newest backup of guests beside them, tries it, and removes it again. */
-import { atWork, type WorkOptions } from './cli/at-work.ts'
-import { harmless } from './lib/definition/shown.ts'
-import { restoreTest, type Restored } from './lib/deployment/restore/restore-test.ts'
+/**
+ * `quorate restore-test`: restores each guest's latest backup next to the original, tests the restored guest and
+ * removes it.
+ */
+import { prepareMaintenance, type MaintenanceOptions } from './cli/maintenance-context.ts'
+import { sanitizeForDisplay } from './lib/definition/display-value.ts'
+import { runRestoreTest, type RestoreTestResult } from './lib/deployment/proxmox-restore-test/restore-test.ts'
 import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
-import { overSsh } from './cli/reach.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
+import { sshTransport } from './cli/host-transport.ts'
 import type { Terminal } from './cli/terminal.ts'
 
-/** `words`: the guests; none: all that have `backup:`. 4 where one of them fails. */
+/** `words` names the guests, and defaults to all that have `backup:`. Returns 4 if any test fails. */
 export async function testRestores(
-  options: WorkOptions & { readonly words: readonly string[] },
+  options: MaintenanceOptions & { readonly words: readonly string[] },
   terminal: Terminal,
-  reach = overSsh,
-): Promise<Exit> {
+  transport = sshTransport,
+): Promise<ExitCode> {
   const { words, apply } = options
-  const { lab, onHosts, ...work } = await atWork(options, terminal, reach)
+  const { lab, onHosts, ...work } = await prepareMaintenance(options, terminal, transport)
   refuseUnknownHosts(work.target, words, 'quorate restore-test')
   const hosts = Object.values(lab.hosts).filter(({ name, guest }) =>
     words.length === 0 ? guest?.backup !== undefined : words.includes(name),
@@ -27,16 +30,16 @@ export async function testRestores(
       2,
     )
   }
-  const guests: Restored[] = []
-  await onHosts(async (place) => {
-    for (const host of hosts) guests.push(await restoreTest({ ...place, ...work, apply }, host))
+  const guests: RestoreTestResult[] = []
+  await onHosts(async (context) => {
+    for (const host of hosts) guests.push(await runRestoreTest({ ...context, ...work, apply }, host))
   })
-  const text = guests.flatMap(linesOf).map(harmless).join('\n')
+  const text = guests.flatMap(formatRestoreResult).map(sanitizeForDisplay).join('\n')
   terminal.out(`${options.json ? JSON.stringify({ format: 1, lab: lab.name, guests }, null, 2) : text}\n`)
   return guests.every(({ failure }) => failure === null) ? 0 : 4
 }
 
-function linesOf({ guest, backup, passed, skipped, failure }: Restored): readonly string[] {
+function formatRestoreResult({ guest, backup, passed, skipped, failure }: RestoreTestResult): readonly string[] {
   if (failure !== null)
     return [`${guest}  failed: ${failure.what} (${failure.where})`, `  now   ${failure.now}`, `  next  ${failure.next}`]
   if (passed.length === 0) return [`${guest}  there is room for ${backup}; --apply restores and tries it`]

@@ -1,49 +1,56 @@
-/** `quorate site`: the lab's documentation as web pages, from its definition. No key is asked for, and no host unless that is wanted. */
+/**
+ * `quorate site`: generates the lab's documentation as web pages. Needs no key, and contacts hosts only with --live.
+ */
 import { join, resolve } from 'node:path'
-import { aftermaths } from './lib/analysis/aftermath.ts'
-import { evaluate } from './lib/analysis/evaluate.ts'
-import { currentRevision } from './lib/bundle/revisions/current-revision.ts'
-import { requireLab } from './lib/bundle/lab-rendering.ts'
-import { loadRenderers } from './lib/definition/registry.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
-import { requirementReports } from './lib/review/text/requirements-text.ts'
-import { readReview } from './lib/review/github/review-folder.ts'
-import { repoRootOf } from './lib/roots.ts'
-import type { Live } from './lib/site/live.ts'
-import { sitePages } from './lib/site/pages.ts'
+import { analyzeFailures } from './lib/analysis/failure-impact.ts'
+import { evaluateRequirements } from './lib/analysis/evaluate-requirements.ts'
+import { describeCurrentRevision } from './lib/bundle/revisions/current-revision.ts'
+import { requireValidLab } from './lib/bundle/load-lab.ts'
+import { loadRenderers } from './lib/definition/load-renderers.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
+import { buildRequirementReports } from './lib/review/text/requirements-text.ts'
+import { readReviewFolder } from './lib/review/github/review-folder.ts'
+import { findRepoRoot } from './lib/roots.ts'
+import type { LiveLabState } from './lib/site/live-state.ts'
+import { generateSitePages } from './lib/site/generate-pages.ts'
 import { writeSite } from './lib/site/write-site.ts'
 import type { Terminal } from './cli/terminal.ts'
-import type { HostOptions } from './cli/options.ts'
+import type { HostCommandOptions } from './cli/options.ts'
 
-export interface SiteOptions extends HostOptions {
-  /** The folder to write to. */
+export interface SiteOptions extends HostCommandOptions {
+  /** Output folder. */
   readonly out?: string
-  /** A folder that may hold rollout.json and rehearsal.json. */
+  /** A folder that may contain rollout.json and rehearsal.json. */
   readonly review?: string
-  /** Ask the hosts what they are at; without it the same commit gives the same bytes. */
+  /**
+   * Also query the hosts for their deployed state. Without this option, the same commit always gives identical output.
+   */
   readonly live: boolean
 }
 
-/** Writes the pages and says where. Throws a FailureError for a lab that cannot be rendered and for a folder that holds something else. */
-export async function site(options: SiteOptions, terminal: Terminal): Promise<Exit> {
-  if (options.out === undefined) throw nowhere
+/**
+ * Writes the pages and prints their location. Throws a FailureError if the lab cannot be rendered or the folder
+ * contains other files.
+ */
+export async function site(options: SiteOptions, terminal: Terminal): Promise<ExitCode> {
+  if (options.out === undefined) throw missingOutputError
   const folder = resolve(options.lab)
-  const repoRoot = repoRootOf(folder)
+  const repoRoot = findRepoRoot(folder)
   const renderers = await loadRenderers(repoRoot)
-  const { lab, rendering, definition } = await requireLab(folder, repoRoot, renderers, terminal)
-  const evaluated = evaluate(definition.requirements, lab, rendering, renderers)
-  const review = options.review === undefined ? null : await readReview(options.review)
-  const live = options.live ? await askHosts(options, terminal) : null
-  const pages = sitePages({
+  const { lab, rendering, definition } = await requireValidLab(folder, repoRoot, renderers, terminal)
+  const evaluated = evaluateRequirements(definition.requirements, lab, rendering, renderers)
+  const review = options.review === undefined ? null : await readReviewFolder(options.review)
+  const live = options.live ? await queryLiveState(options, terminal) : null
+  const pages = generateSitePages({
     lab,
     title: definition.title,
-    revision: await currentRevision(repoRoot),
+    revision: await describeCurrentRevision(repoRoot),
     rendering,
     renderers,
     problems: definition.problems,
-    requirements: requirementReports(evaluated, definition.located),
-    failures: aftermaths(lab, rendering, renderers),
-    located: definition.located,
+    requirements: buildRequirementReports(evaluated, definition.locate),
+    failures: analyzeFailures(lab, rendering, renderers),
+    located: definition.locate,
     live,
     plan: review?.plan ?? null,
     rehearsal: review?.rehearsal ?? null,
@@ -56,14 +63,14 @@ export async function site(options: SiteOptions, terminal: Terminal): Promise<Ex
   return 0
 }
 
-/** What reaches hosts is loaded for this alone. */
-async function askHosts(options: SiteOptions, terminal: Terminal): Promise<Live> {
-  const { labState } = await import('./status.ts')
+/** Imports the SSH code lazily, because only --live needs it. */
+async function queryLiveState(options: SiteOptions, terminal: Terminal): Promise<LiveLabState> {
+  const { queryLabState } = await import('./status.ts')
   const at = new Date().toISOString()
-  return { at, state: await labState({ ...options, host: [] }, terminal) }
+  return { at, state: await queryLabState({ ...options, host: [] }, terminal) }
 }
 
-const nowhere = new FailureError(
+const missingOutputError = new FailureError(
   {
     code: 'usage',
     what: 'nothing says where to write the pages',

@@ -1,34 +1,36 @@
-/** `quorate upgrade`: brings what a repository has from quorate to the version that is installed. No host is asked. */
+/**
+ * `quorate upgrade`: updates the repository's workflows and lab files to the installed version of quorate. Contacts no
+ * host.
+ */
 import { resolve } from 'node:path'
-import type { Exit } from './lib/failure.ts'
-import { upgradeRepository, type Upgraded } from './lib/repository/upgraded.ts'
-import { repoRootOf } from './lib/roots.ts'
+import type { ExitCode } from './lib/failure.ts'
+import { upgradeRepository, type RepositoryUpgradeResult } from './lib/repository/upgrade-repository.ts'
+import { findRepoRoot } from './lib/roots.ts'
 import type { Terminal } from './cli/terminal.ts'
-import { plural } from './lib/plural.ts'
-import type { LabOptions } from './cli/options.ts'
+import { pluralize } from './lib/plural.ts'
+import type { LabCommandOptions } from './cli/options.ts'
 
-export type UpgradeOptions = LabOptions
+export type UpgradeOptions = LabCommandOptions
 
-/** Prints what was written. Throws a FailureError (exit 2), and then nothing was. */
-export async function upgrade(options: UpgradeOptions, terminal: Terminal): Promise<Exit> {
+/** Prints the updated files. On a FailureError (exit 2), nothing was written. */
+export async function upgrade(options: UpgradeOptions, terminal: Terminal): Promise<ExitCode> {
   const lab = resolve(options.lab)
-  const upgraded = await upgradeRepository(repoRootOf(lab), lab)
-  terminal.out(options.json ? `${JSON.stringify(upgradeDocument(upgraded), null, 2)}\n` : upgradeText(upgraded))
+  const upgraded = await upgradeRepository(findRepoRoot(lab), lab)
+  terminal.out(options.json ? `${JSON.stringify(upgradeDocument(upgraded), null, 2)}\n` : formatUpgradeResult(upgraded))
   return 0
 }
 
-/** What --json prints. */
-export function upgradeDocument({ from, to, changes, files }: Upgraded) {
+/** Builds the --json output. */
+export function upgradeDocument({ from, to, changes, files }: RepositoryUpgradeResult) {
   return { format: 1, lab: { from, to, changes }, files }
 }
 
-/** For a person. */
-export function upgradeText({ from, to, changes, files }: Upgraded): string {
+export function formatUpgradeResult({ from, to, changes, files }: RepositoryUpgradeResult): string {
   const state =
     from === to ? `the lab's files are in format ${to}, the newest` : `the lab's files go from format ${from} to ${to}`
   if (files.length === 0) return `${state}; everything is up to date\n`
   return [
-    `${state}; ${plural(files.length, 'file')} updated:`,
+    `${state}; ${pluralize(files.length, 'file')} updated:`,
     ...files.map((file) => `  ${file}`),
     ...(changes.length === 0 ? [] : ['what changed in the lab:', ...changes.map((change) => `  ${change}`)]),
     'next: read "git diff"; "npx quorate diff --base HEAD" shows whether any host would get another file',

@@ -1,16 +1,16 @@
-/** `quorate upkeep`: what updates and restarts are pending; with --apply, brings them. */
-import { atWork, type WorkOptions } from './cli/at-work.ts'
+/** `quorate upkeep`: shows pending updates and reboots, and performs them with --apply. */
+import { prepareMaintenance, type MaintenanceOptions } from './cli/maintenance-context.ts'
 import { refuseUnknownHosts } from './lib/bundle/unknown-hosts.ts'
-import { healthBy } from './lib/deployment/upkeep/gate.ts'
+import { createGroupHealthCheck } from './lib/deployment/upkeep/health-gates.ts'
 import type { UpkeepRequest } from './lib/deployment/upkeep/request.ts'
-import { upkeep, type UpkeepOutcome } from './lib/deployment/upkeep/upkeep.ts'
-import { isInWindow } from './lib/deployment/upkeep/window.ts'
-import { FailureError, type Exit } from './lib/failure.ts'
-import { upkeepText } from './lib/review/text/upkeep-text.ts'
-import { hostsBeneath, overSsh } from './cli/reach.ts'
+import { runUpkeep, type UpkeepOutcome } from './lib/deployment/upkeep/rolling-update.ts'
+import { isInMaintenanceWindow } from './lib/deployment/upkeep/maintenance-window.ts'
+import { FailureError, type ExitCode } from './lib/failure.ts'
+import { formatUpkeepOutcome } from './lib/review/text/upkeep-text.ts'
+import { hostsUsedByDeployer, sshTransport } from './cli/host-transport.ts'
 import type { Terminal } from './cli/terminal.ts'
 
-type Choices =
+type UpkeepOptionNames =
   | 'only'
   | 'without'
   | 'acceptOutage'
@@ -20,10 +20,10 @@ type Choices =
   | 'powerSwitchTried'
   | 'backupFirst'
   | 'retryKernel'
-export type UpkeepOptions = WorkOptions & Pick<UpkeepRequest, Choices>
+export type UpkeepOptions = MaintenanceOptions & Pick<UpkeepRequest, UpkeepOptionNames>
 
-export async function keepUp(options: UpkeepOptions, terminal: Terminal, reach = overSsh): Promise<Exit> {
-  const { lab, target, renderers, tell, onHosts } = await atWork(options, terminal, reach)
+export async function keepUp(options: UpkeepOptions, terminal: Terminal, transport = sshTransport): Promise<ExitCode> {
+  const { lab, target, renderers, reportProgress, onHosts } = await prepareMaintenance(options, terminal, transport)
   refuseUnknownHosts(target, options.only, '--only')
   refuseUnknownHosts(target, options.without, '--without')
   const window = lab.upkeep?.window
@@ -40,22 +40,22 @@ export async function keepUp(options: UpkeepOptions, terminal: Terminal, reach =
       2,
     )
   }
-  if (options.unattended && !isInWindow(window, reach.clock.now())) {
+  if (options.unattended && !isInMaintenanceWindow(window, transport.clock.now())) {
     terminal.note(`it is not ${window} UTC: no host was asked\n`)
     if (options.json)
       terminal.out(`${JSON.stringify({ format: 1, lab: lab.name, hosts: [], failure: null, exit: 0 })}\n`)
     return 0
   }
   const programs = renderers.flatMap((renderer) => renderer.program?.(lab) ?? [])
-  const request = { ...options, lab, target, programs, tell, own: hostsBeneath(target) }
-  const outcome = await onHosts((place, session) =>
-    upkeep({ ...request, ...place, unhealthy: healthBy(session, place.clock) }),
+  const request = { ...options, lab, target, programs, reportProgress, own: hostsUsedByDeployer(target) }
+  const outcome = await onHosts((context, session) =>
+    runUpkeep({ ...request, ...context, checkGroupHealth: createGroupHealthCheck(session, context.clock) }),
   ).catch((error: unknown): UpkeepOutcome => {
-    // The workflow reports the document, also of a run that met the lock.
+    // Return an outcome even if the lock is taken, because the workflow reports this document.
     if (!(error instanceof FailureError)) throw error
     return { format: 1, lab: lab.name, hosts: [], failure: error.failure, exit: error.exit }
   })
-  terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : upkeepText(outcome))
+  terminal.out(options.json ? `${JSON.stringify(outcome, null, 2)}\n` : formatUpkeepOutcome(outcome))
   if (outcome.failure !== null) throw new FailureError(outcome.failure, outcome.exit)
   return 0
 }

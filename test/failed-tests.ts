@@ -1,8 +1,8 @@
-/** What failed in a run, short enough for the end of a log of which only the end is kept. */
+/** Summarizes the failures of a test run, briefly enough to fit into a log that is truncated to its end. */
 import { stripVTControlCharacters } from 'node:util'
 
-/** Of each failure its first and last lines; of a run that names none, its own. */
-export function failuresIn(output: string): string {
+/** Returns the first and last lines of each failure, or of the whole output if it names no failure. */
+export function summarizeTestFailures(output: string): string {
   const text = stripVTControlCharacters(output)
   const failures = text.match(/^ +FAIL .*?(?=^ +at |^ +FAIL |^ +Total:|^\S+\.test\.ts$)/gms) ?? [text]
   return failures

@@ -1,22 +1,22 @@
-/** What a test file cost, as test/run.ts prints it and test/lanes.ts reads it. */
+/** The time that a test file used. test/run.ts prints it and test/lanes.ts parses it. */
 import { readFileSync } from 'node:fs'
 
 export interface FileCost {
   readonly file: string
-  /** Of a processor, with that of all programs that were started and have ended. The machines of a twin are not among them. Seconds. */
+  /** CPU time in seconds, including child processes that have exited. Rehearsal hosts are not included. */
   readonly processor: number
-  /** From its start to its end. Seconds. */
+  /** Wall-clock time in seconds. */
   readonly took: number
   readonly skipped: number
 }
 
-/** As Linux counts for programs, on every machine: sysconf(_SC_CLK_TCK) in proc_pid_stat(5). */
+/** The value of sysconf(_SC_CLK_TCK) on every Linux machine. See proc_pid_stat(5). */
 const ticksPerSecond = 100
 
-/** What this process and its children that have ended used of a processor until now, in seconds; elsewhere than on Linux without the children. */
+/** Returns the CPU seconds used so far by this process and, on Linux only, by its exited children. */
 export function processorSeconds(): number {
   try {
-    // The second field is a name in brackets and may hold anything; 14 to 17 are utime, stime, cutime and cstime.
+    // Field 2 is a name in parentheses and may contain anything. Fields 14 to 17 are utime, stime, cutime and cstime.
     const fields = readFileSync('/proc/self/stat', 'utf8')
       .replace(/^.*\) /s, '')
       .split(' ')
@@ -27,12 +27,12 @@ export function processorSeconds(): number {
   }
 }
 
-export function costLine({ file, processor, took, skipped }: FileCost): string {
+export function formatCostLine({ file, processor, took, skipped }: FileCost): string {
   return `cost: ${file} ${processor.toFixed(1)} ${took.toFixed(1)} ${skipped}\n`
 }
 
-/** The costs among what a run printed, and the rest of it. */
-export function costsIn(output: string): { readonly costs: readonly FileCost[]; readonly rest: string } {
+/** Splits the output of a run into its costs and the remaining text. */
+export function parseCostLines(output: string): { readonly costs: readonly FileCost[]; readonly rest: string } {
   const line = /^cost: (\S+) ([\d.]+) ([\d.]+) (\d+)\n/gm
   const costs = [...output.matchAll(line)].map(([, file = '', processor, took, skipped]) => ({
     file,
@@ -43,15 +43,15 @@ export function costsIn(output: string): { readonly costs: readonly FileCost[]; 
   return { costs, rest: output.replace(line, '') }
 }
 
-/** The dearest, in two lines, and what all cost together. */
-export function dearest(costs: readonly FileCost[], many = 12): string {
-  const by = (what: 'processor' | 'took') =>
+/** Returns two lines: the total CPU time with the files that used most of it, and the files that took longest. */
+export function formatCostSummary(costs: readonly FileCost[], limit = 12): string {
+  const topFiles = (metric: 'processor' | 'took') =>
     costs
-      .toSorted((a, b) => b[what] - a[what])
-      .slice(0, many)
-      .filter((cost) => cost[what] >= 1)
-      .map((cost) => `${cost.file.replace(/\.test\.ts$/, '')} ${Math.round(cost[what])}`)
+      .toSorted((a, b) => b[metric] - a[metric])
+      .slice(0, limit)
+      .filter((cost) => cost[metric] >= 1)
+      .map((cost) => `${cost.file.replace(/\.test\.ts$/, '')} ${Math.round(cost[metric])}`)
       .join(', ')
-  const all = Math.round(costs.reduce((sum, { processor }) => sum + processor, 0))
-  return `seconds of processor time: ${all}${by('processor') === '' ? '' : `; ${by('processor')}`}\nlongest, in seconds: ${by('took') || 'none'}\n`
+  const total = Math.round(costs.reduce((sum, { processor }) => sum + processor, 0))
+  return `seconds of processor time: ${total}${topFiles('processor') === '' ? '' : `; ${topFiles('processor')}`}\nlongest, in seconds: ${topFiles('took') || 'none'}\n`
 }

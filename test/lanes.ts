@@ -1,13 +1,18 @@
 /**
- * Runs the test files, several runs of run.ts side by side: of the twin's, whose machines mostly wait for each other, three at a time and each in a run
- * of its own; beside them all others, which may wait for a processor. Their simulated hosts live faster than the clock, and bear being held up.
+ * Runs the test files in several parallel run.ts processes. Files that start rehearsal hosts mostly wait, so they run
+ * three at a time, each in its own process. All other files run alongside them at a lower priority, because their
+ * simulated hosts run faster than real time and tolerate delays.
  *
- *   node test/ts.js test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips] [--costs FILE]
+ * node test/ts.js test/lanes.ts [--long] [--part N/ALL] [--bare] [--no-skips] [--costs FILE]
  *
- * Without --long those are left out that take longest and that few changes concern; with it all are run, with every case that some of them try only a
- * few of otherwise. --part: of as many parts as there are machines for it, the one with this number. --bare: also what .ci/bare does, and what takes
- * long and passed there whole is not run again. --costs: writes what every file cost there.
- * What a run prints comes when it is over, and at the end what failed and what the dearest files cost. The last line is the sum: "N passed, N failed, N skipped".
+ * --long: also runs the slowest files, which few changes affect, and every case of the tests that otherwise try a
+ * sample.
+ * --part: runs part N of ALL, to split the files across machines.
+ * --bare: also runs .ci/bare. Slow files that ran there without skips are not run again.
+ * --costs: writes the cost of every file to FILE.
+ *
+ * The output of each process is printed when it exits. The failures and the most expensive files follow at the end. The
+ * last line is the total: "N passed, N failed, N skipped".
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,9 +22,9 @@ import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import pLimit from 'p-limit'
 import { freshBuild } from '../scripts/build/build.js'
-import { failuresIn } from './failed-tests.ts'
-import { costLine, costsIn, dearest, type FileCost } from './file-cost.ts'
-import { typescript } from './tools/typescript.ts'
+import { summarizeTestFailures } from './failed-tests.ts'
+import { formatCostLine, parseCostLines, formatCostSummary, type FileCost } from './file-cost.ts'
+import { nodeTypeScriptArgs } from './tools/typescript.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -30,22 +35,23 @@ const { values: options } = parseArgs({
     part: { type: 'string', default: '1/1' },
   },
 })
-const words = options['no-skips'] ? ['--no-skips'] : []
+const runFlags = options['no-skips'] ? ['--no-skips'] : []
 const env = options.long ? { ...process.env, QUORATE_EVERY_CASE: '1' } : process.env
-// Every Node.js reads these certificates before it starts, which takes longer than the start. Only npm needs them, in the tests of the package.
+// Node.js reads these certificates at every start, which more than doubles its startup time. Only npm needs them, in
+// the package tests.
 const { NODE_EXTRA_CA_CERTS: _certificates, ...offline } = env
 const [part = 1, parts = 1] = options.part.split('/').map(Number)
 const bare = join(import.meta.dirname, '../.ci/bare')
 const run = join(import.meta.dirname, 'run.ts')
 
 /** Too slow for every change. Run them after a change to what they cover, and before a release. */
-const long: readonly string[] = [
+const longFiles: readonly string[] = [
   'bench/bench',
   'deployment/faults/accidents',
   'deployment/faults/every-message',
-  'deployment/cluster/forming-kills',
-  'deployment/cluster/replace-kills',
-  'deployment/guests/new-guest',
+  'deployment/proxmox-cluster/forming-kills',
+  'deployment/proxmox-cluster/replace-kills',
+  'deployment/proxmox-guests/new-guest',
   'deployment/run/three-hundred',
   'deployment/step/disarm',
   'keys/every-deployed',
@@ -53,7 +59,7 @@ const long: readonly string[] = [
   'twin/machines/broken-line',
   'twin/machines/corosync-change',
   'twin/machines/each-node',
-  'twin/embedded/corosync-change',
+  'twin/simulated/corosync-change',
   'twin/machines/faults',
   'twin/machines/fourth-node',
   'twin/machines/kept-base-and-wiki',
@@ -71,7 +77,7 @@ const long: readonly string[] = [
   'twin/machines/web-edits',
 ].map((name) => `${name}.test.ts`)
 
-/** Files of the twin, and runs of the others: those that take longest come first, so that the lanes end together. */
+/** Twin files and batches of other files, slowest first, so that all lanes finish at about the same time. */
 const longestFirst = [
   ...['operated', 'broken-line'].map((name) => `twin/machines/${name}.test.ts`),
   'deployment/faults/accidents.test.ts',
@@ -80,10 +86,10 @@ const longestFirst = [
   ),
   'deployment/faults',
   'others',
-  ...['step', 'cluster'].map((room) => `deployment/${room}`),
+  ...['step', 'cluster'].map((folder) => `deployment/${folder}`),
   'twin',
   'package',
-  ...['guests', 'run', 'state'].map((room) => `deployment/${room}`),
+  ...['guests', 'run', 'state'].map((folder) => `deployment/${folder}`),
   'deployment',
   'deployment/services',
   'deployment/host-script',
@@ -98,88 +104,99 @@ interface Outcome {
   readonly costs: readonly FileCost[]
 }
 
-/** What a program that ends as run.ts does came to. `niceness`: how far it stands back for others, 0 to 19. */
-async function outcomeOf(program: string, args: readonly string[], niceness: number): Promise<Outcome> {
+/**
+ * Runs a program whose output ends like that of run.ts, and parses its result. `niceness` is the nice value, 0 to 19.
+ */
+async function runTestProcess(program: string, args: readonly string[], niceness: number): Promise<Outcome> {
   const child = spawn(program, args, {
-    env: args.some((word) => word.startsWith('package/')) ? env : offline,
+    env: args.some((arg) => arg.startsWith('package/')) ? env : offline,
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   if (child.pid !== undefined) setPriority(child.pid, niceness)
   let output = ''
-  const hear = (chunk: Buffer) => void (output += chunk.toString())
-  child.stdout.on('data', hear)
-  child.stderr.on('data', hear)
+  const collectOutput = (chunk: Buffer) => void (output += chunk.toString())
+  child.stdout.on('data', collectOutput)
+  child.stderr.on('data', collectOutput)
   const [code] = (await once(child, 'close')) as [number | null]
-  const { costs, rest } = costsIn(output)
+  const { costs, rest } = parseCostLines(output)
   process.stdout.write(`\n${rest}\n`)
-  // Something that a test left open may say a word after the last line.
+  // A handle that a test left open may print something after the summary line.
   const last = [...rest.matchAll(/^(\d+) passed, (\d+) failed, (\d+) skipped$/gm)].at(-1) ?? null
-  // A run that came to no count failed, whatever it says.
+  // A run without a summary line counts as failed.
   const counts = last === null ? [0, 1, 0] : last.slice(1).map(Number)
   return { counts, costs, printed: rest, isWell: code === 0 && last !== null }
 }
 
 const runFiles = (files: readonly string[], niceness: number) =>
-  outcomeOf(process.execPath, typescript(run, '--costs', ...words, ...files), niceness)
+  runTestProcess(process.execPath, nodeTypeScriptArgs(run, '--costs', ...runFlags, ...files), niceness)
 
-/** By their paths below this folder. Those in vm/ and proxmox/ have commands of their own: `npm run test:vm` and `npm run test:proxmox`. */
+/**
+ * Paths relative to this folder. The files in vm/ and proxmox/ have their own commands: `npm run test:vm` and `npm run
+ * test:proxmox`.
+ */
 const files = readdirSync(import.meta.dirname, { recursive: true, encoding: 'utf8' })
   .filter(
-    (name) => name.endsWith('.test.ts') && !/^(vm|proxmox)\//.test(name) && (options.long || !long.includes(name)),
+    (name) => name.endsWith('.test.ts') && !/^(vm|proxmox)\//.test(name) && (options.long || !longFiles.includes(name)),
   )
   .toSorted()
   .filter((_name, index) => index % parts === part - 1)
 const startsMachines = (file: string) => dirname(file) === 'twin/machines'
 const rank = (name: string) => (longestFirst.includes(name) ? longestFirst.indexOf(name) : longestFirst.length)
-const inOrder = (names: readonly string[]) => [...new Set(names)].toSorted((a, b) => rank(a) - rank(b))
-const ofTheTwin = inOrder(files.filter((file) => startsMachines(file)))
-const others = files.filter((file) => !ofTheTwin.includes(file))
-const ofTheBare = options.bare ? execFileSync(bare, ['--list'], { encoding: 'utf8' }).split('\n') : []
+const sortLongestFirst = (names: readonly string[]) => [...new Set(names)].toSorted((a, b) => rank(a) - rank(b))
+const twinFiles = sortLongestFirst(files.filter((file) => startsMachines(file)))
+const others = files.filter((file) => !twinFiles.includes(file))
+const bareFiles = options.bare ? execFileSync(bare, ['--list'], { encoding: 'utf8' }).split('\n') : []
 
 const machines = pLimit(3)
-// One waits while the others work.
+// One more than there are CPUs, because one lane is usually waiting.
 const lanes = pLimit(availableParallelism() + 1)
 
-const early = others.filter((file) => !ofTheBare.includes(file))
-/** Files of one run load their code once, and copy the same deployed hosts. A long file is one by itself. */
-const runOf = (file: string) =>
-  long.includes(file)
+const early = others.filter((file) => !bareFiles.includes(file))
+/** The files of a batch load their code once and copy the same deployed hosts. A long file is a batch of its own. */
+const batchName = (file: string) =>
+  longFiles.includes(file)
     ? file
     : ([dirname(file), dirname(dirname(file))].find((folder) => longestFirst.includes(folder)) ?? 'others')
-const shares = inOrder(early.map(runOf)).map((name) => early.filter((file) => runOf(file) === name))
+const batches = sortLongestFirst(early.map(batchName)).map((name) => early.filter((file) => batchName(file) === name))
 
-/** On this machine only those are not run once more that take long, and of which nothing was skipped on the bare one. No lane has more to do. */
+/**
+ * Runs .ci/bare, then runs its files again on this machine, except slow files in which nothing was skipped. This is the
+ * longest lane.
+ */
 async function runBare(): Promise<readonly Outcome[]> {
-  const { counts, ...outcome } = await outcomeOf(bare, ['--costs'], 7)
-  const whole = outcome.costs
+  const { counts, ...outcome } = await runTestProcess(bare, ['--costs'], 7)
+  const completeFiles = outcome.costs
     .filter(({ skipped, processor }) => skipped === 0 && processor >= 2)
     .map(({ file }) => file)
-  const again = others.filter((file) => ofTheBare.includes(file) && !whole.includes(file))
-  // Those of the real daemons mostly wait: behind each other with the rest they would end last, on idle processors.
-  const ofDaemons = again.filter((file) => file.startsWith('renderers/'))
-  const runs = [ofDaemons, again.filter((file) => !ofDaemons.includes(file))].filter(({ length }) => length > 0)
+  const rerunFiles = others.filter((file) => bareFiles.includes(file) && !completeFiles.includes(file))
+  // Tests of real daemons mostly wait. They get their own process, because otherwise they would finish last while the
+  // CPUs are idle.
+  const daemonFiles = rerunFiles.filter((file) => file.startsWith('renderers/'))
+  const runs = [daemonFiles, rerunFiles.filter((file) => !daemonFiles.includes(file))].filter(
+    ({ length }) => length > 0,
+  )
   return [
     { ...outcome, counts: [...counts.slice(0, 2), 0] },
-    ...(await Promise.all(runs.map((each) => runFiles(each, 7)))),
+    ...(await Promise.all(runs.map((batch) => runFiles(batch, 7)))),
   ]
 }
 
 const outcomes = (
   await Promise.all([
-    // Or the first three would each make a build.
+    // Builds first, because otherwise each of the first three files would start its own build.
     freshBuild()
-      .then(() => machines.map(ofTheTwin, (file) => runFiles([file], 0)))
+      .then(() => machines.map(twinFiles, (file) => runFiles([file], 0)))
       .finally(() => (lanes.concurrency += 3)),
     options.bare ? lanes(runBare) : [],
-    lanes.map(shares, (share) => runFiles(share, 10)),
+    lanes.map(batches, (batch) => runFiles(batch, 10)),
   ])
 ).flat()
 const [passed, failed, skipped] = [0, 1, 2].map((at) =>
   outcomes.reduce((sum, { counts }) => sum + (counts[at] ?? 0), 0),
 )
-for (const { isWell, printed } of outcomes) if (!isWell) process.stdout.write(failuresIn(printed))
+for (const { isWell, printed } of outcomes) if (!isWell) process.stdout.write(summarizeTestFailures(printed))
 const allCosts = outcomes.flatMap(({ costs }) => costs)
-if (options.costs !== undefined) writeFileSync(options.costs, allCosts.map(costLine).join(''))
-process.stdout.write(dearest(allCosts))
+if (options.costs !== undefined) writeFileSync(options.costs, allCosts.map(formatCostLine).join(''))
+process.stdout.write(formatCostSummary(allCosts))
 process.stdout.write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
 process.exitCode = outcomes.length > 0 && outcomes.every(({ isWell }) => isWell) ? 0 : 1

@@ -1,35 +1,41 @@
-/** Folders for simulated hosts, whose thousands of small files are written and removed again: in memory where there is room for them. */
+/**
+ * Temporary folders for simulated hosts, which write and remove thousands of small files. The folders are in memory if
+ * enough is free.
+ */
 import { spawn } from 'node:child_process'
 import { accessSync, constants, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { freemem, tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-const memory = '/dev/shm'
-/** linux/magic.h. */
-const tmpfs = 0x01_02_19_94
-/** A lab takes some megabytes; a machine that has less than this free needs it for something else. Bytes. */
-const room = 2 ** 31
+const sharedMemoryPath = '/dev/shm'
+/** From linux/magic.h. */
+const tmpfsMagic = 0x01_02_19_94
+/** A lab needs only a few megabytes, but a machine with less free memory than this needs it for other things. */
+const minFreeBytes = 2 ** 31
 
 let parent: string | null = null
 
-/** Makes a folder whose name begins with `prefix`. Whoever asks for it removes it; what is left in memory goes when this process does, however. */
-export function memoryFolder(prefix: string): string {
-  parent ??= hasRoom() ? ownFolder() : tmpdir()
+/**
+ * Creates a folder whose name starts with `prefix`. The caller removes it. Anything left in memory is removed when this
+ * process ends, even if it is killed.
+ */
+export function createMemoryFolder(prefix: string): string {
+  parent ??= hasFreeMemory() ? createParentFolder() : tmpdir()
   return mkdtempSync(join(parent, prefix))
 }
 
-function hasRoom(): boolean {
+function hasFreeMemory(): boolean {
   try {
-    const { type, bavail, bsize } = statfsSync(memory)
-    return type === tmpfs && Math.min(bavail * bsize, freemem()) >= room
+    const { type, bavail, bsize } = statfsSync(sharedMemoryPath)
+    return type === tmpfsMagic && Math.min(bavail * bsize, freemem()) >= minFreeBytes
   } catch {
     return false
   }
 }
 
-/** The system's where no program may be run in memory, as in many containers. */
-function ownFolder(): string {
-  const folder = mkdtempSync(join(memory, 'quorate-tests-'))
+/** Falls back to the system's temporary folder if /dev/shm is mounted noexec, as in many containers. */
+function createParentFolder(): string {
+  const folder = mkdtempSync(join(sharedMemoryPath, 'quorate-tests-'))
   const program = join(folder, 'program')
   writeFileSync(program, '', { mode: 0o755 })
   try {
@@ -38,12 +44,15 @@ function ownFolder(): string {
     rmSync(folder, { recursive: true })
     return tmpdir()
   }
-  removeInTheEnd(folder)
+  removeOnExit(folder)
   return folder
 }
 
-/** By a process beside this one, in a group of its own: neither Ctrl-C nor SIGKILL lets this one do it. What still writes is ended meanwhile. */
-function removeInTheEnd(folder: string): void {
+/**
+ * Uses a helper in its own process group, because this process cannot clean up after Ctrl-C or SIGKILL. The helper
+ * removes the folder twice, to let remaining writers exit.
+ */
+function removeOnExit(folder: string): void {
   const script = 'cat; rm -rf -- "$1"; sleep 1; exec rm -rf -- "$1"'
   const guard = spawn('/bin/sh', ['-c', script, 'sh', folder], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
   guard.unref()

@@ -1,35 +1,35 @@
-/** Stand-in secrets whose RSA keys are made once on a machine: to make one takes longer than most of what a test does with it. */
+/** Fake secrets whose RSA keys are cached on disk, because generating a key takes longer than most tests. */
 import { generateKeyPairSync } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Secrets } from '../scripts/lib/bundle/fill.ts'
-import { standInSecrets } from '../scripts/lib/deployment/secrets/secrets.ts'
+import type { SecretSource } from '../scripts/lib/bundle/fill-placeholders.ts'
+import { createFakeSecrets } from '../scripts/lib/deployment/secrets/sources.ts'
 import { packageRoot } from '../scripts/lib/roots.ts'
 
 const folder = join(packageRoot, 'node_modules/.cache/quorate/test-keys')
 
-/** No two of its keys are the same; another one's are. */
-export function quickSecrets(): Secrets {
-  return standInSecrets(new KeptKeys())
+/** The keys are unique within one result, but every result uses the same keys. */
+export function cachedFakeSecrets(): SecretSource {
+  return createFakeSecrets(new RsaKeyCache())
 }
 
-/** What `standInSecrets` made before, by kind and id: a key is here before it is made. */
-class KeptKeys extends Map<string, string> {
+/** The cache of `createFakeSecrets`, by kind and id. It always has an RSA key, so that none is generated there. */
+class RsaKeyCache extends Map<string, string> {
   #given = 0
 
-  override get(what: string): string | undefined {
-    const known = super.get(what)
-    return known === undefined && what.startsWith('rsa-key-pair ') ? keptKey((this.#given += 1)) : known
+  override get(id: string): string | undefined {
+    const cached = super.get(id)
+    return cached === undefined && id.startsWith('rsa-key-pair ') ? cachedRsaKey((this.#given += 1)) : cached
   }
 }
 
-function keptKey(number: number): string {
-  const file = join(folder, `${number}.pem`)
+function cachedRsaKey(index: number): string {
+  const file = join(folder, `${index}.pem`)
   if (existsSync(file)) return readFileSync(file, 'utf8')
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const pem = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
   mkdirSync(folder, { recursive: true })
-  // Others run beside this process, and read only what is whole.
+  // Writes atomically, because other test processes may read the file at the same time.
   writeFileSync(`${file}.${process.pid}`, pem, { mode: 0o600 })
   renameSync(`${file}.${process.pid}`, file)
   return pem

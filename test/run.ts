@@ -1,23 +1,26 @@
 /**
- * Runs the test files with uvu and cannot report success for a failing suite.
+ * Runs the test files with uvu, and never reports success for a failing suite.
  *
- *   node test/ts.js test/run.ts [--no-skips] [--costs] [--dir DIR] [PATTERN …]
+ * node test/ts.js test/run.ts [--no-skips] [--costs] [--dir DIR] [PATTERN …]
  *
- * Files whose path contains one of the patterns are run; all of them where there is none. --costs: a line for each file, not only for the dearest.
+ * Runs the files whose path contains one of the patterns, or all files if none is given. --costs prints a line for
+ * every file, not only the most expensive ones.
  *
- * uvu 0.5.6 exits 0 when a `before` hook throws, when a test throws something that is no Error, when `.run()` is forgotten and when no
- * file matches. So the counts that it prints are compared here. The last line is always "N passed, N failed, N skipped".
+ * uvu 0.5.6 exits 0 if a `before` hook throws, if a test throws something that is not an Error, if `.run()` is missing
+ * and if no file matches. This script therefore checks the counts that uvu prints. The last line is always "N passed, N
+ * failed, N skipped".
  */
 import { basename } from 'node:path'
 import { parseArgs, stripVTControlCharacters } from 'node:util'
 import fc from 'fast-check'
 import { parse } from 'uvu/parse'
-import { costLine, dearest, processorSeconds, type FileCost } from './file-cost.ts'
+import { formatCostLine, formatCostSummary, processorSeconds, type FileCost } from './file-cost.ts'
 import { importBundled } from './tools/bundle.js'
-import { isEveryCase } from './tools/cases.ts'
+import { isExhaustiveRun } from './tools/cases.ts'
 
-// Every change meets the same inputs, so that none fails by chance. The night draws new ones, and a failure there prints its seed.
-if (!isEveryCase) fc.configureGlobal({ seed: 1 })
+// A fixed seed keeps ordinary runs from failing by chance. The nightly run uses a random seed, and prints it on
+// failure.
+if (!isExhaustiveRun) fc.configureGlobal({ seed: 1 })
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -39,10 +42,10 @@ process.on('exit', () => {
 })
 
 const found = await parse(values.dir, String.raw`\.test\.ts$`)
-// Those need the namespaces and the image that "npm run test:proxmox" gives them.
+// The tests in proxmox/ need the namespaces and the image that "npm run test:proxmox" provides.
 const suites = found.suites.filter(({ name }) => !name.startsWith('proxmox/'))
 const patterns = positionals.length === 0 ? [''] : positionals
-const wanted = suites.filter((suite) => patterns.some((pattern) => suite.name.includes(pattern)))
+const selected = suites.filter((suite) => patterns.some((pattern) => suite.name.includes(pattern)))
 for (const pattern of patterns) {
   if (!suites.some((suite) => suite.name.includes(pattern)))
     problems.push(`no test file matches "${pattern}" below ${values.dir}/`)
@@ -56,21 +59,21 @@ process.stdout.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
   return write(chunk, ...(rest as []))
 }
 
-/** What a file queues for each of its suites: it runs it, and the third of what it gives is how many tests were skipped. */
+/** The function that uvu queues for each suite. The third element of its result is the number of skipped tests. */
 type RunSuite = () => Promise<readonly [unknown, number, number, number]>
 const uvu = globalThis as { UVU_QUEUE?: [string, ...RunSuite[]][]; UVU_DEFER?: 1; UVU_INDEX?: number }
 const queue = (uvu.UVU_QUEUE ??= [])
 const costs: FileCost[] = []
 
-/** As uvu/run does it, and looks at the clocks before and after each suite. */
+/** Works like uvu/run, but also measures the CPU and wall-clock time of each suite. */
 async function runAll(): Promise<void> {
   uvu.UVU_DEFER = 1
   const { exec } = await import('uvu')
-  const imports = wanted.map(({ file }) => `() => import(${JSON.stringify(file)})`)
+  const imports = selected.map(({ file }) => `() => import(${JSON.stringify(file)})`)
   const { loads } = (await importBundled(`export const loads = [${imports.join()}]`)) as {
     loads: (() => Promise<void>)[]
   }
-  for (const [index, { name }] of wanted.entries()) {
+  for (const [index, { name }] of selected.entries()) {
     uvu.UVU_INDEX = index
     const group: [string, ...RunSuite[]] = [name]
     queue.push(group)
@@ -84,29 +87,29 @@ async function runAll(): Promise<void> {
     }
     costs.push(cost)
     const queued = group.splice(1) as RunSuite[]
-    group.push(...queued.map((suite) => () => measured(suite, cost)))
+    group.push(...queued.map((suite) => () => measureSuite(suite, cost)))
   }
   await exec()
 }
 
-async function measured(suite: RunSuite, cost: { -readonly [key in keyof FileCost]: FileCost[key] }) {
+async function measureSuite(suite: RunSuite, cost: { -readonly [key in keyof FileCost]: FileCost[key] }) {
   const [at, used] = [Date.now(), processorSeconds()]
-  const ended = await suite()
+  const result = await suite()
   cost.took += (Date.now() - at) / 1000
   cost.processor += processorSeconds() - used
-  cost.skipped += ended[2]
-  return ended
+  cost.skipped += result[2]
+  return result
 }
 
 try {
-  if (wanted.length > 0) await runAll()
+  if (selected.length > 0) await runAll()
 } catch (error) {
   problems.push(`the run broke off: ${error instanceof Error ? error.stack : String(error)}`)
 }
 process.stdout.write = write
 
-// uvu takes the name off each group and leaves the suites that the file queued.
-wanted.forEach((suite, index) => {
+// uvu removes the name from each group, which leaves only the suites that the file queued.
+selected.forEach((suite, index) => {
   if (queue[index]?.length === 0 || queue[index] === undefined) {
     problems.push(`${basename(suite.file)} queued no suite: is .run() missing at its end?`)
   }
@@ -125,10 +128,10 @@ if (passed !== total) problems.push(`${total - passed} of ${total} tests did not
 if (values['no-skips'] && skipped > 0) problems.push(`${skipped} tests were skipped, and none may be (--no-skips)`)
 
 finished = true
-write(values.costs ? costs.map(costLine).join('') : dearest(costs, 5))
+write(values.costs ? costs.map(formatCostLine).join('') : formatCostSummary(costs, 5))
 for (const problem of problems) write(`${problem}\n`)
 const failed = Math.max(total - passed, problems.length > 0 ? 1 : 0)
 write(`${passed} passed, ${failed} failed, ${skipped} skipped\n`)
 process.exitCode = problems.length > 0 ? 1 : 0
-// A test that failed may have left something open, for which the run would wait for ever.
+// Exits explicitly, because a failed test may have left a handle open that would keep the process alive.
 if (problems.length > 0) write('', () => process.exit())

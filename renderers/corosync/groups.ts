@@ -1,62 +1,69 @@
 import {
-  clusterFilesId,
-  netId,
-  type Agreement,
+  clusterFilesystemId,
+  networkAttachmentId,
+  type AgreementCheck,
   type Group,
-  type Member,
+  type GroupMember,
   type PerHost,
   type Probe,
 } from '../renderer.ts'
-import { tokenOf, type Cluster, type CorosyncSettings } from './settings.ts'
+import { tokenTimeoutMs, type CorosyncCluster, type CorosyncSettings } from './settings.ts'
 
 /**
- * After its VPN was restarted a node was now and then away for 30 s (measured with corosync 3.1.9): knet looks for the size of packets that get through
- * every 30 s, and until then what is larger is lost.
+ * After a restart of its VPN, a node sometimes took 30 s to rejoin (measured with corosync 3.1.9). knet runs path MTU
+ * discovery every 30 s, and larger packets are lost until then.
  */
 const joinSeconds = 45
 
-/** The quorum. Judged on every host, by ring id and members: one host alone goes on naming those who are gone (measured: for 6 s). */
-export function groups(all: PerHost<CorosyncSettings>): readonly Group[] {
+/**
+ * Returns the quorum group. The ring ID and the members are checked on every host, because a single host keeps listing
+ * members that have left (measured: for 6 s).
+ */
+export function corosyncGroups(all: PerHost<CorosyncSettings>): readonly Group[] {
   const hosts = Object.entries(all)
   const cluster = hosts[0]?.[1].cluster
   if (cluster === undefined) return []
-  const votes = sum(cluster) + (cluster.device?.votes ?? 0)
-  const members = hosts.map(([host, mine]) => ({
+  const votes = totalNodeVotes(cluster) + (cluster.device?.votes ?? 0)
+  const members = hosts.map(([host, settings]) => ({
     id: `corosync@${host}`,
     host,
     votes: cluster.nodes.find((node) => node.name === host)?.votes ?? 0,
-    // Links stand in for each other.
-    needs: [mine.links.map((network) => netId(network, host))],
-    provides: mine.platform === 'proxmox' ? [clusterFilesId(host)] : [],
+    // Any one of the links is enough.
+    needs: [settings.links.map((network) => networkAttachmentId(network, host))],
+    provides: settings.platform === 'proxmox' ? [clusterFilesystemId(host)] : [],
     up: [
-      quorate(host, cluster),
-      ...deviceVotes(host, cluster),
-      ...[allVotes(host, votes), ...links(host, cluster)].map((probe) => ({ ...probe, peers: others(host) })),
+      quorateProbe(host, cluster),
+      ...qdeviceVoteProbes(host, cluster),
+      ...[totalVotesProbe(host, votes), ...linkProbes(host, cluster)].map((probe) => ({
+        ...probe,
+        peers: otherHosts(host),
+      })),
     ],
   }))
-  function others(host: string): readonly string[] {
+  function otherHosts(host: string): readonly string[] {
     return hosts.map(([peer]) => peer).filter((peer) => peer !== host)
   }
   const minimum = cluster.twoNode ? 1 : Math.floor(votes / 2) + 1
-  const ways = waysOut(cluster)
+  const remedies = twoNodeRemedies(cluster)
   return [
     {
       id: 'corosync',
       kind: 'quorum',
       minimum,
       soakSeconds: soakSeconds(cluster),
-      members: [...members, ...deviceVoter(cluster, hosts)],
+      members: [...members, ...qdeviceMember(cluster, hosts)],
       agree: agreements,
-      ...(ways.length > 0 ? { waysOut: ways } : {}),
+      ...(remedies.length > 0 ? { waysOut: remedies } : {}),
     },
   ]
 }
 
 /**
- * Two nodes cannot spare one unless they are told to, or somebody else votes. With two_node, which implies wait_for_all, one is enough, but it has to
- * go on running: one that starts alone never becomes quorate (tried with corosync 3.1.7).
+ * Suggests fixes for a two-node cluster, which can only lose a node with two_node or a quorum device. two_node implies
+ * wait_for_all, so the remaining node must keep running: a node that starts alone never becomes quorate (tested with
+ * corosync 3.1.7).
  */
-function waysOut({ nodes, twoNode, device }: Cluster): readonly string[] {
+function twoNodeRemedies({ nodes, twoNode, device }: CorosyncCluster): readonly string[] {
   if (nodes.length !== 2) return []
   if (device !== null) return ['bring back who is away first: two nodes and a quorum device can spare one of the three']
   if (twoNode) {
@@ -69,21 +76,20 @@ function waysOut({ nodes, twoNode, device }: Cluster): readonly string[] {
   ]
 }
 
-/** Three times the token, within which a lost one is noticed. */
-function soakSeconds(cluster: Cluster): number {
-  return Math.max(15, Math.ceil((3 * tokenOf(cluster, cluster.nodes.length)) / 1000))
+/** Three times the token timeout, which is long enough to detect a lost token. */
+function soakSeconds(cluster: CorosyncCluster): number {
+  return Math.max(15, Math.ceil((3 * tokenTimeoutMs(cluster, cluster.nodes.length)) / 1000))
 }
 
-/** The votes of all nodes. */
-function sum(cluster: Cluster): number {
+function totalNodeVotes(cluster: CorosyncCluster): number {
   return cluster.nodes.reduce((votes, node) => votes + node.votes, 0)
 }
 
 /**
- * corosync-quorumtool -s: exit 0 quorate, 2 not, 1 error. Of two nodes: also that the running corosync counts as its file says, for with two_node one
- * vote is enough.
+ * `corosync-quorumtool -s` exits with 0 if quorate, 2 if not, and 1 on error. With two nodes, the probe also checks
+ * that the running two_node flag matches the file, because the flag makes one vote enough.
  */
-function quorate(host: string, { nodes, twoNode }: Cluster): Probe {
+function quorateProbe(host: string, { nodes, twoNode }: CorosyncCluster): Probe {
   const flag = twoNode ? String.raw`.*\b2Node\b` : String.raw`(?!.*\b2Node\b)`
   return {
     title: `corosync@${host} is a member of a quorate cluster`,
@@ -95,7 +101,7 @@ function quorate(host: string, { nodes, twoNode }: Cluster): Probe {
   }
 }
 
-function allVotes(host: string, votes: number): Probe {
+function totalVotesProbe(host: string, votes: number): Probe {
   return {
     title: `corosync@${host} counts all ${votes} votes`,
     run: ['corosync-quorumtool', '-s'],
@@ -106,8 +112,11 @@ function allVotes(host: string, votes: number): Probe {
   }
 }
 
-/** As corosync-quorumtool 3.1.7 -s prints it: A (alive) or NA, V (it votes) or NV; NR where corosync-qdevice does not run. */
-function deviceVotes(host: string, { device, nodes }: Cluster): readonly Probe[] {
+/**
+ * Matches the flags that `corosync-quorumtool -s` 3.1.7 prints: A (alive) or NA, V (votes) or NV, and NR if
+ * corosync-qdevice is not running.
+ */
+function qdeviceVoteProbes(host: string, { device, nodes }: CorosyncCluster): readonly Probe[] {
   const id = nodes.find(({ name }) => name === host)?.id
   if (device === null || id === undefined) return []
   return [
@@ -123,10 +132,13 @@ function deviceVotes(host: string, { device, nodes }: Cluster): readonly Probe[]
 }
 
 /**
- * A voter on no host of ours. Its votes count only while every node that stands has a way to it, and its own host is there where that is one of the
- * lab; whether it is alive and votes is asked on every node.
+ * Models the quorum device as a member without a host. Its votes count only while every running node can reach it and,
+ * if it is a lab host, while that host is up. The probes for the device run on the nodes.
  */
-function deviceVoter({ device }: Cluster, hosts: readonly (readonly [string, CorosyncSettings])[]): readonly Member[] {
+function qdeviceMember(
+  { device }: CorosyncCluster,
+  hosts: readonly (readonly [string, CorosyncSettings])[],
+): readonly GroupMember[] {
   if (device === null) return []
   const { network, host, votes } = device
   return [
@@ -134,8 +146,8 @@ function deviceVoter({ device }: Cluster, hosts: readonly (readonly [string, Cor
       id: `qdevice@${host ?? device.address}`,
       host: '',
       votes,
-      needs: host === null ? [] : [[netId(network, host)]],
-      needsWhile: Object.fromEntries(hosts.map(([node]) => [`corosync@${node}`, [netId(network, node)]])),
+      needs: host === null ? [] : [[networkAttachmentId(network, host)]],
+      needsWhile: Object.fromEntries(hosts.map(([node]) => [`corosync@${node}`, [networkAttachmentId(network, node)]])),
       provides: [],
       up: [],
     },
@@ -143,13 +155,14 @@ function deviceVoter({ device }: Cluster, hosts: readonly (readonly [string, Cor
 }
 
 /**
- * A VPN that looks often for broken lines takes a busy server's silence of some seconds for one, and tinc may lose a ping whenever it makes new keys. The link
- * is back a few seconds later; the votes go by the other one meanwhile. Longer than that, and it is one link less.
+ * How long a link may be down before it counts as failed. A VPN with fast failure detection mistakes a few seconds of
+ * silence from a busy server for a broken link, and tinc may drop a ping when it rekeys. The link recovers within
+ * seconds, and corosync uses the other link meanwhile.
  */
-const linkSeconds = 20
+const linkRecoverySeconds = 20
 
-/** Of several links each has to be connected: members that hear each other by one of them are healthy in all other respects. */
-function links(host: string, { numbers, nodes }: Cluster): readonly Probe[] {
+/** Checks each of several links separately, because the other probes pass as long as any one link works. */
+function linkProbes(host: string, { numbers, nodes }: CorosyncCluster): readonly Probe[] {
   if (numbers.length < 2) return []
   return numbers.map((number) => {
     const rows = nodes.map(({ id }) => String.raw`(?=(?:\t.*\n)*\t+nodeid:\s+${id}:\s+(?:connected|localhost)$)`)
@@ -160,12 +173,12 @@ function links(host: string, { numbers, nodes }: Cluster): readonly Probe[] {
       stdout: String.raw`^LINK ID ${number} .*\n${rows.join('')}`,
       quote: String.raw`nodeid:\s+\d+:\s+(?!connected$|localhost$)\S.*$(?<=^LINK ID ${number} .*(?:\n\t.*)+)`,
       withinSeconds: joinSeconds,
-      pausesSeconds: linkSeconds,
+      pausesSeconds: linkRecoverySeconds,
     }
   })
 }
 
-const agreements: readonly Agreement[] = [
+const agreements: readonly AgreementCheck[] = [
   {
     title: 'the ring id',
     run: ['corosync-quorumtool', '-s'],
@@ -174,7 +187,7 @@ const agreements: readonly Agreement[] = [
   },
   {
     title: 'the members',
-    // By node id: the name in the same row has "(local)" behind it on one host and not on the others.
+    // Compares node IDs, because the name in the same row is followed by "(local)" on one host only.
     run: ['corosync-quorumtool', '-s'],
     pick: String.raw`^\s+(\d+)\s+\d+\s+\S`,
     across: 'same',

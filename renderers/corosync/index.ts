@@ -1,56 +1,58 @@
-/** corosync.conf, one for the whole cluster, and what makes the unit wait for its links. */
-import { filesAndUnits, quiet, servicePlace, type Part, type Place, type Renderer } from '../renderer.ts'
-import { flows } from './flows.ts'
-import { witnessPart } from './witness-part.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitDropIn } from '../shared/units/unit-drop-in.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { cluster } from './cluster.ts'
-import { clustering } from './clustering.ts'
-import { confFile } from './conf-file.ts'
-import { groups } from './groups.ts'
-import { morePings } from './pings.ts'
-import { problems } from './problems.ts'
+/** Renders the cluster-wide corosync.conf, and a drop-in that makes the unit wait for the interfaces of its links. */
+import { filesAndUnitsRollback, noEffect, serviceLabPath, type Part, type LabPath, type Renderer } from '../renderer.ts'
+import { corosyncFlows } from './flows.ts'
+import { qdeviceParts } from './qdevice-part.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { proxmoxCluster } from './proxmox-cluster.ts'
+import { initialCorosyncService } from './new-lab-defaults.ts'
+import { renderCorosyncConf } from './render-conf.ts'
+import { corosyncGroups } from './groups.ts'
+import { pingIntervalAdvice } from './pings.ts'
+import { corosyncProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { secondLink } from './second-link.ts'
-import { settings, type CorosyncSettings } from './settings.ts'
-import { transition } from './transition.ts'
+import { secondLinkAdvice } from './second-link-advice.ts'
+import { corosyncSettings, type CorosyncSettings } from './settings.ts'
+import { corosyncTransition } from './transition.ts'
 
 export const corosync: Renderer<CorosyncSettings> = {
   service: 'corosync',
   version: 2,
   schema,
-  problems,
-  flows,
-  settings,
-  parts: (_host, mine) => [confPart(mine), unitPart(mine), ...witnessPart(mine)],
-  groups,
-  transition,
-  rollback: filesAndUnits,
-  clustering,
-  cluster,
-  advice: (lab) => [...secondLink(lab), ...morePings(lab)],
-  reader: async () => (await import('./read.ts')).reader,
+  problems: corosyncProblems,
+  flows: corosyncFlows,
+  settings: corosyncSettings,
+  parts: (_host, hostSettings) => [confPart(hostSettings), unitPart(hostSettings), ...qdeviceParts(hostSettings)],
+  groups: corosyncGroups,
+  transition: corosyncTransition,
+  rollback: filesAndUnitsRollback,
+  clustering: initialCorosyncService,
+  cluster: proxmoxCluster,
+  advice: (lab) => [...secondLinkAdvice(lab), ...pingIntervalAdvice(lab)],
+  reader: async () => (await import('./read.ts')).corosyncReader,
 }
 
 const unit = 'corosync.service'
-/** corosync-keygen(8) writes it, for root alone. */
-const sharedKey =
+/** corosync-keygen(8) writes the key so that only root can read it. */
+const authkeyInstructions =
   'on one node: corosync-keygen; then bring its /etc/corosync/authkey to all others, as it is and with mode 0400'
 
-function confPart(mine: CorosyncSettings): Part {
-  const file = confFile(mine)
+function confPart(hostSettings: CorosyncSettings): Part {
+  const file = renderCorosyncConf(hostSettings)
   return {
     id: 'corosync',
     layer: 8,
     reach: 'cluster',
     files: [file],
-    onRemove: quiet,
+    onRemove: noEffect,
     needs: {
       packages: { corosync: '/usr/sbin/corosync' },
       directories: ['/etc/corosync'],
-      // On Proxmox VE pvecm makes it, and hands it out.
-      ...(mine.cluster.crypto && mine.platform === 'debian' ? { byHand: { '/etc/corosync/authkey': sharedKey } } : {}),
+      // On Proxmox VE, pvecm generates and distributes the key.
+      ...(hostSettings.cluster.crypto && hostSettings.platform === 'debian'
+        ? { byHand: { '/etc/corosync/authkey': authkeyInstructions } }
+        : {}),
     },
     check: [
       {
@@ -61,18 +63,19 @@ function confPart(mine: CorosyncSettings): Part {
         withinSeconds: 0,
       },
     ],
-    // The first deployment writes the file everywhere before any corosync is started; later the group is asked.
+    // No probe, because the first deployment writes the file everywhere before corosync starts. Later deployments use
+    // the group's probes.
     probe: [],
   }
 }
 
-function unitPart(mine: CorosyncSettings): Part {
-  const places: readonly Place[] = [servicePlace('corosync', 'links')]
-  const waiting = unitDropIn(
-    { unit, after: ['networking.service'], interfaces: mine.interfaces, startPost: null, stopPost: null },
-    places,
+function unitPart(hostSettings: CorosyncSettings): Part {
+  const labPaths: readonly LabPath[] = [serviceLabPath('corosync', 'links')]
+  const dropIn = renderUnitDropIn(
+    { unit, after: ['networking.service'], interfaces: hostSettings.interfaces, startPost: null, stopPost: null },
+    labPaths,
     {
-      // On a running corosync "start" does nothing.
+      // "start" is a no-op if corosync is already running.
       acts: [{ run: ['systemctl', 'daemon-reload'] }, { unit, do: 'enable' }, { unit, do: 'start' }],
       interrupts: [],
       maxSeconds: 0,
@@ -82,15 +85,15 @@ function unitPart(mine: CorosyncSettings): Part {
     id: 'corosync.unit',
     layer: 8,
     reach: 'host',
-    // The cluster of Proxmox VE goes on where the lab knows it no more.
-    files: [mine.platform === 'proxmox' ? { ...waiting, stays: true } : waiting],
+    // A Proxmox VE cluster keeps running after it is removed from the lab.
+    files: [hostSettings.platform === 'proxmox' ? { ...dropIn, stays: true } : dropIn],
     onRemove: {
-      acts: unitGone(unit),
-      interrupts: [`corosync@${mine.node}`],
+      acts: stopAndDisableUnit(unit),
+      interrupts: [`corosync@${hostSettings.node}`],
       maxSeconds: 30,
     },
     needs: { packages: { corosync: '/usr/sbin/corosync' }, directories: [] },
     check: [],
-    probe: [unitActive(unit, 30)],
+    probe: [unitActiveProbe(unit, 30)],
   }
 }

@@ -1,126 +1,140 @@
-/** Which changes of links corosync takes while it runs. */
+/** Decides which link changes a running corosync can apply. */
 import type { PerHost } from '../renderer.ts'
-import { anotherFirst, zeroMoves } from './link-zero.ts'
-import { addressOf, freeNumber, movedNodes, networkOf } from './links.ts'
-import type { Refusal } from './refusal.ts'
+import { temporaryLinkProcedure, planLinkZeroMove } from './link-zero.ts'
+import { nodeLinkAddress, freeLinkNumber, linkAddressChanges, linkNetwork } from './links.ts'
+import type { CorosyncChangeRefusal } from './refusal.ts'
 import type { CorosyncSettings } from './settings.ts'
 
 /**
- * Null where a reload brings the links from old to new without taking the last one away. Tried with corosync 3.1.7: links are added and taken away
- * while the others carry on, and the ring stays the same; but the addresses of a link that stays are kept, -R fails ("To reconfigure an
- * interface it must be deleted and recreated. A working interface needs to be available to corosync at all times") and no other key is read.
- * So a link goes elsewhere by becoming another number, which is one reload and one version. Link 0 cannot: see link-zero.ts.
+ * Returns null if a reload can apply the link changes while one link stays up.
+ * Tested with corosync 3.1.7: links can be added and removed while the others carry the traffic, and the ring stays the
+ * same. The addresses of an existing link cannot change: -R fails ("To reconfigure an interface it must be deleted and
+ * recreated. A working interface needs to be available to corosync at all times") and no other key is reloaded. A link
+ * therefore moves by getting a new number, which takes one reload and one config version. Link 0 cannot be renumbered;
+ * see link-zero.ts.
  */
-export function linkChange(old: CorosyncSettings, after: PerHost<CorosyncSettings>): Refusal | null {
-  const now = Object.values(after)[0]
-  if (now === undefined) return null
-  const [was, is] = [old.cluster.numbers, now.cluster.numbers]
+export function checkLinkChange(old: CorosyncSettings, after: PerHost<CorosyncSettings>): CorosyncChangeRefusal | null {
+  const next = Object.values(after)[0]
+  if (next === undefined) return null
+  const [oldNumbers, newNumbers] = [old.cluster.numbers, next.cluster.numbers]
   const changes = {
-    moved: was.filter((number) => is.includes(number) && movedNodes(number, old, now).length > 0),
-    gone: was.filter((number) => !is.includes(number)),
-    added: is.filter((number) => !was.includes(number)),
+    moved: oldNumbers.filter(
+      (number) => newNumbers.includes(number) && linkAddressChanges(number, old, next).length > 0,
+    ),
+    gone: oldNumbers.filter((number) => !newNumbers.includes(number)),
+    added: newNumbers.filter((number) => !oldNumbers.includes(number)),
   }
-  const kept = was.filter((number) => is.includes(number) && !changes.moved.includes(number))
+  const kept = oldNumbers.filter((number) => newNumbers.includes(number) && !changes.moved.includes(number))
   if (Object.values(changes).every((numbers) => numbers.length === 0)) return null
   return (
-    reordered(changes, old, now) ??
-    sole(changes, kept, old, now) ??
-    several(changes) ??
-    inPlace(changes, old, after) ??
-    cutOff(changes, old, after)
+    refuseReorder(changes, old, next) ??
+    refuseWithoutStableLink(changes, kept, old, next) ??
+    refuseMultipleChanges(changes) ??
+    refuseAddressChange(changes, old, after) ??
+    refuseEarlyAddressRemoval(changes, old, after)
   )
 }
 
-/** Numbers of links by what becomes of them. */
-interface Changes {
+/** Link numbers, grouped by kind of change. */
+interface LinkChanges {
   readonly moved: readonly number[]
   readonly gone: readonly number[]
   readonly added: readonly number[]
 }
 
-/** The same links in another order: it is their numbers that changed, and nobody meant that. */
-function reordered({ moved }: Changes, old: CorosyncSettings, now: CorosyncSettings): Refusal | null {
-  const swapped = moved.filter((number) => networkOf(number, old) !== networkOf(number, now))
-  if (swapped.length < 2 || !now.links.every((network) => old.links.includes(network))) return null
-  const links = now.links.map((network, index) => {
-    const priority = now.cluster.priorities[index] ?? null
+/** Refuses the same links in a different order, because that renumbers them unintentionally. */
+function refuseReorder(
+  { moved }: LinkChanges,
+  old: CorosyncSettings,
+  next: CorosyncSettings,
+): CorosyncChangeRefusal | null {
+  const swapped = moved.filter((number) => linkNetwork(number, old) !== linkNetwork(number, next))
+  if (swapped.length < 2 || !next.links.every((network) => old.links.includes(network))) return null
+  const links = next.links.map((network, index) => {
+    const priority = next.cluster.priorities[index] ?? null
     const number = old.cluster.numbers[old.links.indexOf(network)]
     return `{ network: ${network}, number: ${number}${priority === null ? '' : `, priority: ${priority}`} }`
   })
   return {
-    why: `the links ${swapped.map((number) => nameOf(number, old)).join(' and ')} change places, and a running corosync keeps each where it is`,
+    why: `the links ${swapped.map((number) => describeLink(number, old)).join(' and ')} change places, and a running corosync keeps each where it is`,
     manual: `Keep the number of each link; the order of the list does not matter then: links: [${links.join(', ')}].`,
   }
 }
 
-function sole(
-  { moved, gone }: Changes,
+function refuseWithoutStableLink(
+  { moved, gone }: LinkChanges,
   kept: readonly number[],
   old: CorosyncSettings,
-  now: CorosyncSettings,
-): Refusal | null {
+  next: CorosyncSettings,
+): CorosyncChangeRefusal | null {
   if (kept.length > 0) return null
   const numbers = [...moved, ...gone].toSorted((a, b) => a - b)
-  const what = numbers.map((number) => nameOf(number, old)).join(' and ')
+  const description = numbers.map((number) => describeLink(number, old)).join(' and ')
   return {
-    why: `${what} ${numbers.length === 1 ? 'is the only link, and it changes' : 'change, and no link stays as it is'}: nothing would carry the cluster meanwhile`,
-    // One after the other would have two links in one network meanwhile.
+    why: `${description} ${numbers.length === 1 ? 'is the only link, and it changes' : 'change, and no link stays as it is'}: nothing would carry the cluster meanwhile`,
+    // Changing one link at a time would temporarily put two links in the same network.
     manual:
-      numbers.length === 1 || old.links.indexOf(networkOf(0, now)) > 0
-        ? anotherFirst(old, now)
-        : onePerVersion(numbers),
+      numbers.length === 1 || old.links.indexOf(linkNetwork(0, next)) > 0
+        ? temporaryLinkProcedure(old, next)
+        : oneLinkAtATimeAdvice(numbers),
   }
 }
 
-function several({ moved, gone, added }: Changes): Refusal | null {
-  const [away, come] = [[...moved, ...gone], added]
-  if (away.length <= 1 && come.length <= 1) return null
-  const many = (away.length > 1 ? away : come).toSorted((a, b) => a - b)
-  const verb = away.length > 1 ? 'change' : 'are added'
+function refuseMultipleChanges({ moved, gone, added }: LinkChanges): CorosyncChangeRefusal | null {
+  const [removedOrMoved, newLinks] = [[...moved, ...gone], added]
+  if (removedOrMoved.length <= 1 && newLinks.length <= 1) return null
+  const many = (removedOrMoved.length > 1 ? removedOrMoved : newLinks).toSorted((a, b) => a - b)
+  const verb = removedOrMoved.length > 1 ? 'change' : 'are added'
   return {
     why: `links ${many.join(' and ')} ${verb} in one version of services/corosync.yaml`,
-    manual: onePerVersion(many),
+    manual: oneLinkAtATimeAdvice(many),
   }
 }
 
-function onePerVersion([first, ...others]: readonly number[]): string {
+function oneLinkAtATimeAdvice([first, ...others]: readonly number[]): string {
   return `One link per version: change link ${first} first, run quorate deploy, then link ${others.join(', then link ')}.`
 }
 
-function inPlace(
-  { moved, gone, added }: Changes,
+function refuseAddressChange(
+  { moved, gone, added }: LinkChanges,
   old: CorosyncSettings,
   after: PerHost<CorosyncSettings>,
-): Refusal | null {
-  const [number, now] = [moved[0], Object.values(after)[0]]
-  if (number === undefined || now === undefined) return null
-  const [first] = movedNodes(number, old, now)
-  const file = first === undefined ? '' : ` (nodes/${first.name}.yaml, addresses.${networkOf(number, now)})`
-  const why = `link ${number} gets another address on ${movedNodes(number, old, now)
+): CorosyncChangeRefusal | null {
+  const [number, next] = [moved[0], Object.values(after)[0]]
+  if (number === undefined || next === undefined) return null
+  const [first] = linkAddressChanges(number, old, next)
+  const file = first === undefined ? '' : ` (nodes/${first.name}.yaml, addresses.${linkNetwork(number, next)})`
+  const why = `link ${number} gets another address on ${linkAddressChanges(number, old, next)
     .map(({ name, from, to }) => `${name}: ${from} → ${to}`)
     .join(', ')}${file}; corosync keeps the address of a link for as long as the link has its number`
-  if (number === 0) return zeroMoves(why, old, after)
+  if (number === 0) return planLinkZeroMove(why, old, after)
   const more = gone.length + added.length > 0 ? ' Leave the other links as they are.' : ''
   return {
     why,
-    manual: `In services/corosync.yaml give the link another number in the same change: links: [ …, { network: ${networkOf(number, now)}, number: ${freeNumber(old) ?? 'a free one'} } ], and let each node keep its old address behind the new one until that is deployed: ${networkOf(number, now)}: [NEW, OLD]. Then run quorate deploy.${more}`,
+    manual: `In services/corosync.yaml give the link another number in the same change: links: [ …, { network: ${linkNetwork(number, next)}, number: ${freeLinkNumber(old) ?? 'a free one'} } ], and let each node keep its old address behind the new one until that is deployed: ${linkNetwork(number, next)}: [NEW, OLD]. Then run quorate deploy.${more}`,
   }
 }
 
-/** Until corosync lets go of a link, its address has to be there: otherwise the link is down while other steps count on it. */
-function cutOff({ gone }: Changes, old: CorosyncSettings, after: PerHost<CorosyncSettings>): Refusal | null {
+/**
+ * A link's address must exist until corosync drops the link. Otherwise the link is down while other steps depend on it.
+ */
+function refuseEarlyAddressRemoval(
+  { gone }: LinkChanges,
+  old: CorosyncSettings,
+  after: PerHost<CorosyncSettings>,
+): CorosyncChangeRefusal | null {
   for (const number of gone) {
-    const network = networkOf(number, old)
-    const cut = old.cluster.nodes.flatMap((node) => {
-      const address = addressOf(number, old.cluster, node.name)
+    const network = linkNetwork(number, old)
+    const affectedNodes = old.cluster.nodes.flatMap((node) => {
+      const address = nodeLinkAddress(number, old.cluster, node.name)
       const host = after[node.name]
       if (host === undefined || address === null) return []
-      const standing = host.standing[network]
-      return standing === undefined || standing.includes(address) ? [] : [{ name: node.name, address }]
+      const nodeAddresses = host.standing[network]
+      return nodeAddresses === undefined || nodeAddresses.includes(address) ? [] : [{ name: node.name, address }]
     })
-    const [first] = cut
+    const [first] = affectedNodes
     if (first === undefined) continue
-    const names = cut.map(({ name, address }) => `${name} (${address})`).join(', ')
+    const names = affectedNodes.map(({ name, address }) => `${name} (${address})`).join(', ')
     return {
       why: `link ${number} is taken away while ${names} gives up its address in "${network}" in the same change (nodes/${first.name}.yaml, addresses.${network})`,
       manual: `Keep the old address behind the new one for this change, ${network}: [NEW, ${first.address}], run quorate deploy, and take it out afterwards.`,
@@ -129,6 +143,6 @@ function cutOff({ gone }: Changes, old: CorosyncSettings, after: PerHost<Corosyn
   return null
 }
 
-function nameOf(number: number, settings: CorosyncSettings): string {
-  return `link ${number} ("${networkOf(number, settings)}")`
+function describeLink(number: number, settings: CorosyncSettings): string {
+  return `link ${number} ("${linkNetwork(number, settings)}")`
 }

@@ -1,31 +1,36 @@
-/** Nodes that come to the cluster and leave it. */
+/** Handles nodes that join or leave the cluster. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Refusal } from './refusal.ts'
-import type { Cluster } from './settings.ts'
+import type { CorosyncChangeRefusal } from './refusal.ts'
+import type { CorosyncCluster } from './settings.ts'
 
 /**
- * Null where corosync's file can follow. On Proxmox VE, which has commands of its own for its nodes, a deployment lets them come and go before it writes the
- * file (see cluster.ts): either of the two at a time.
+ * Returns null if the membership change can be deployed. On Proxmox VE, the deployment adds or removes nodes with pvecm
+ * before it writes corosync.conf (see proxmox-cluster.ts), and cannot do both in one change.
  */
-export function membership(old: Cluster, now: Cluster, isProxmox: boolean): Refusal | null {
-  const why = comingAndGoing(old, now)
+export function checkMembershipChange(
+  old: CorosyncCluster,
+  next: CorosyncCluster,
+  isProxmox: boolean,
+): CorosyncChangeRefusal | null {
+  const why = describeMembershipChange(old, next)
   if (why === null) return null
-  if (!isDeepStrictEqual(old.numbers, now.numbers)) {
+  if (!isDeepStrictEqual(old.numbers, next.numbers)) {
     const manual = 'Change the links in a commit of their own, run quorate deploy, and then the nodes.'
     return { why: `${why} while links come or go`, manual }
   }
-  if (!isProxmox || namesOnlyIn(old, now).length === 0 || namesOnlyIn(now, old).length === 0) return null
+  if (!isProxmox || nodeNameDifference(old, next).length === 0 || nodeNameDifference(next, old).length === 0)
+    return null
   return { why, manual: 'Let nodes leave first, run quorate deploy, and bring the new ones in a commit of their own.' }
 }
 
-/** "pve4 joins the cluster"; null where the nodes are the same. */
-export function comingAndGoing(old: Cluster, now: Cluster): string | null {
-  const told = (names: readonly string[], verb: string) =>
+/** Returns a phrase such as "pve4 joins the cluster", or null if the nodes are unchanged. */
+export function describeMembershipChange(old: CorosyncCluster, next: CorosyncCluster): string | null {
+  const describe = (names: readonly string[], verb: string) =>
     names.length === 0 ? [] : [`${names.join(', ')} ${names.length === 1 ? `${verb}s` : verb} the cluster`]
-  const all = [...told(namesOnlyIn(now, old), 'join'), ...told(namesOnlyIn(old, now), 'leave')]
+  const all = [...describe(nodeNameDifference(next, old), 'join'), ...describe(nodeNameDifference(old, next), 'leave')]
   return all.length === 0 ? null : all.join(' and ')
 }
 
-function namesOnlyIn(one: Cluster, other: Cluster): readonly string[] {
+function nodeNameDifference(one: CorosyncCluster, other: CorosyncCluster): readonly string[] {
   return one.nodes.map(({ name }) => name).filter((name) => !other.nodes.some((node) => node.name === name))
 }

@@ -1,40 +1,47 @@
-/** knet's pings, by which corosync knows whether a link is up. */
-import { doubt, mistake, servicePlace, serviceOf, type Finding, type Lab } from '../renderer.ts'
+/** Checks the timing of the knet pings with which corosync detects whether a link is up. */
+import { warningFinding, errorFinding, serviceLabPath, serviceDefinition, type Finding, type Lab } from '../renderer.ts'
 import type { CorosyncService } from './schema.ts'
-import { linksOf, nodesOf, tokenOf } from './settings.ts'
+import { corosyncLinks, corosyncNodes, tokenTimeoutMs } from './settings.ts'
 
 /**
- * Milliseconds; knet's clock is no finer. By default a link is given up after two intervals, so after one lost ping, and comes back with two answers
- * (corosync 3.1.9, totemconfig.c; libknet, threads_heartbeat.c). Measured in docs/figures.md, "Lost pings".
+ * The shortest interval that knet's timer supports. By default a link goes down after two intervals, that is after one
+ * lost ping, and comes back after two responses (corosync 3.1.9, totemconfig.c; libknet, threads_heartbeat.c). For
+ * measurements see docs/figures.md, "Lost pings".
  */
-export const often = 200
+export const fastPingIntervalMs = 200
 
-/** Advice where a link goes through a VPN, which loses a packet now and then, and the lab says nothing of pings. */
-export function morePings(lab: Lab): readonly Finding[] {
-  const service = serviceOf<CorosyncService>(lab, 'corosync')
+/**
+ * Suggests more frequent pings if the lab sets no ping times and a link runs over a VPN, which drops a packet
+ * occasionally.
+ */
+export function pingIntervalAdvice(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<CorosyncService>(lab, 'corosync')
   if (service === null || service.pingInterval !== undefined || service.pingTimeout !== undefined) return []
-  const link = linksOf(service).find(({ network }) => (lab.networks[network]?.carrier ?? 'physical') !== 'physical')
-  // With a token as short as that they go often enough.
-  if (link === undefined || tokenOf(service, nodesOf(lab, service).length) <= 8 * often) return []
+  const link = corosyncLinks(service).find(
+    ({ network }) => (lab.networks[network]?.carrier ?? 'physical') !== 'physical',
+  )
+  // With such a short token timeout, the default pings are frequent enough.
+  if (link === undefined || tokenTimeoutMs(service, corosyncNodes(lab, service).length) <= 8 * fastPingIntervalMs)
+    return []
   const message = `one ping that is lost in the VPN "${link.network}" takes corosync's link down for seconds`
-  const help = `add  pingInterval: ${often}  to this file; corosync takes it without a restart`
-  return [doubt('rare-pings', servicePlace('corosync', 'links'), message, help)]
+  const help = `add  pingInterval: ${fastPingIntervalMs}  to this file; corosync takes it without a restart`
+  return [warningFinding('rare-pings', serviceLabPath('corosync', 'links'), message, help)]
 }
 
-/** corosync -t takes any pair of times without a word (3.1.7). */
-export function pingProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
+/** Validates the ping interval and timeout, because `corosync -t` accepts any combination (3.1.7). */
+export function knetPingProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
   const { pingInterval, pingTimeout } = service
   if (pingInterval === undefined && pingTimeout === undefined) return []
-  const token = tokenOf(service, nodesOf(lab, service).length)
+  const token = tokenTimeoutMs(service, corosyncNodes(lab, service).length)
   const [interval, timeout] = [pingInterval ?? Math.floor(token / 4), pingTimeout ?? Math.floor(token / 2)]
-  const at = servicePlace('corosync', pingTimeout === undefined ? 'pingInterval' : 'pingTimeout')
-  // A ping waits for the next tick of that clock.
-  if (timeout <= Math.ceil(interval / often) * often) {
+  const at = serviceLabPath('corosync', pingTimeout === undefined ? 'pingInterval' : 'pingTimeout')
+  // A ping is delayed until the next tick of knet's timer.
+  if (timeout <= Math.ceil(interval / fastPingIntervalMs) * fastPingIntervalMs) {
     const message = `a ping goes every ${interval} ms, and a link counts as down after ${timeout} ms without an answer: it would not stay up`
     const help = 'leave pingInterval and pingTimeout out, or set both, the timeout to three intervals or more'
-    return [mistake('pings-too-rare', at, message, help)]
+    return [errorFinding('pings-too-rare', at, message, help)]
   }
   if (timeout < token || service.links.length < 2) return []
   const message = `a broken link is noticed after ${timeout} ms, and a node is given up after ${token} ms: the next link takes over too late`
-  return [doubt('ping-timeout-too-long', at, message, 'leave pingTimeout out: then it is half the token')]
+  return [warningFinding('ping-timeout-too-long', at, message, 'leave pingTimeout out: then it is half the token')]
 }

@@ -1,38 +1,46 @@
-/** The nodes of a running cluster, by the addresses that they have. */
-import type { Host, Lab, RunningHost, Spot } from '../renderer.ts'
-import { isAddress } from '../shared/network/subnet.ts'
-import { valueOf, type RunningCluster } from './running.ts'
+/** Reads the nodes of a running cluster and matches them to lab hosts by address. */
+import type { Host, Lab, RunningHost, HostFileLocation } from '../renderer.ts'
+import { isIpAddress } from '../shared/network/subnet.ts'
+import { findConfEntry, type ParsedCorosyncConf } from './parse-corosync-conf.ts'
 
-export interface Member {
+export interface CorosyncConfNode {
   readonly name: string
   readonly id: number
   readonly votes: number
-  readonly at: Spot
-  readonly votesAt: Spot
-  /** Its addresses, by ring. */
+  readonly at: HostFileLocation
+  readonly votesAt: HostFileLocation
+  /** The node's address on each ring. */
   readonly rings: readonly { readonly number: number; readonly ip: string; readonly written: string }[]
 }
 
-/** A node without a name has its first address for one, and an address may be a name that the hosts know (corosync.conf(5)). */
-export function membersOf({ host, nodes }: RunningCluster, hosts: readonly RunningHost[]): readonly Member[] {
-  const known = namesIn(hosts.find((one) => one.name === host)?.files['/etc/hosts']?.text ?? '')
-  return nodes.flatMap((node): readonly Member[] => {
-    const ringed = node.flatMap(({ key, value }) => {
+/**
+ * A node without a name is named after its first address. An address may be a host name, which is resolved through
+ * /etc/hosts (corosync.conf(5)).
+ */
+export function readClusterMembers(
+  { host, nodes }: ParsedCorosyncConf,
+  hosts: readonly RunningHost[],
+): readonly CorosyncConfNode[] {
+  const addressByName = parseHostsFile(
+    hosts.find((candidate) => candidate.name === host)?.files['/etc/hosts']?.text ?? '',
+  )
+  return nodes.flatMap((node): readonly CorosyncConfNode[] => {
+    const ringAddresses = node.flatMap(({ key, value }) => {
       const [, number] = /^nodelist\.node\.ring([0-7])_addr$/.exec(key) ?? []
       return number === undefined ? [] : [{ number: Number(number), value }]
     })
-    const id = valueOf(node, 'nodelist.node.nodeid')
+    const id = findConfEntry(node, 'nodelist.node.nodeid')
     if (id === undefined || !/^\d+$/.test(id.value)) return []
-    const votes = valueOf(node, 'nodelist.node.quorum_votes')
+    const votes = findConfEntry(node, 'nodelist.node.quorum_votes')
     return [
       {
-        name: valueOf(node, 'nodelist.node.name')?.value ?? ringed[0]?.value ?? `node ${id.value}`,
+        name: findConfEntry(node, 'nodelist.node.name')?.value ?? ringAddresses[0]?.value ?? `node ${id.value}`,
         id: Number(id.value),
         votes: Number(votes?.value ?? 1),
         at: id.at,
         votesAt: votes?.at ?? id.at,
-        rings: ringed.flatMap(({ number, value }) => {
-          const ip = isAddress(value) ? value : known.get(value.toLowerCase())
+        rings: ringAddresses.flatMap(({ number, value }) => {
+          const ip = isIpAddress(value) ? value : addressByName.get(value.toLowerCase())
           return ip === undefined ? [] : [{ number, ip, written: value }]
         }),
       },
@@ -40,21 +48,23 @@ export function membersOf({ host, nodes }: RunningCluster, hosts: readonly Runni
   })
 }
 
-/** hosts(5): an address and its names. */
-function namesIn(text: string): ReadonlyMap<string, string> {
+/** Maps each name in a hosts(5) file to its address. */
+function parseHostsFile(text: string): ReadonlyMap<string, string> {
   const lines = text.split('\n').map((line) => line.replace(/#.*/, '').trim().split(/\s+/))
-  // The first line with a name says its address.
+  // The first line that lists a name wins.
   const pairs = lines.flatMap(([ip = '', ...names]) =>
-    isAddress(ip) ? names.map((name) => [name.toLowerCase(), ip] as const) : [],
+    isIpAddress(ip) ? names.map((name) => [name.toLowerCase(), ip] as const) : [],
   )
   return new Map(pairs.toReversed())
 }
 
-/** The lab's host with one of its addresses, or with its name in small letters; null for none. */
-export function hostOf({ name, rings }: Pick<Member, 'name' | 'rings'>, lab: Lab): string | null {
+/** Returns the lab node that has one of the member's addresses, or else its lower-case name. Null if there is none. */
+export function findLabNodeName({ name, rings }: Pick<CorosyncConfNode, 'name' | 'rings'>, lab: Lab): string | null {
   const ips = new Set(rings.map(({ ip }) => ip))
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
-  const isHere = ({ addresses }: Host) =>
+  const hasRingAddress = ({ addresses }: Host) =>
     Object.values(addresses).some((attachment) => attachment.addresses.some(({ ip }) => ips.has(ip)))
-  return (nodes.find(isHere) ?? nodes.find((node) => node.name === name.split('.')[0]?.toLowerCase()))?.name ?? null
+  return (
+    (nodes.find(hasRingAddress) ?? nodes.find((node) => node.name === name.split('.')[0]?.toLowerCase()))?.name ?? null
+  )
 }

@@ -1,28 +1,28 @@
-import { often } from './pings.ts'
-import { valueOf, type RunningCluster, type Setting } from './running.ts'
+import { fastPingIntervalMs } from './pings.ts'
+import { findConfEntry, type ParsedCorosyncConf, type CorosyncConfEntry } from './parse-corosync-conf.ts'
 import schema from './schema.json' with { type: 'json' }
 
-/** By the word of lab/services/corosync.yaml. */
-const keys = [
+/** Pairs of a key in lab/services/corosync.yaml and its key in corosync.conf. */
+const pingKeys = [
   ['pingInterval', 'totem.interface.knet_ping_interval'],
   ['pingTimeout', 'totem.interface.knet_ping_timeout'],
 ] as const
 
-export type Pings = { readonly [word in (typeof keys)[number][0]]?: number }
+export type KnetPingTimes = { readonly [word in (typeof pingKeys)[number][0]]?: number }
 
-/** The times of pings that every link has alike: a lab has one for all. */
-export function readPings({ links, settings }: RunningCluster): Pings {
+/** Returns the ping times that are equal on all links, because a lab has one value for all links. */
+export function readPingTimes({ links, settings }: ParsedCorosyncConf): KnetPingTimes {
   const rings = new Set(settings.map(({ key }) => key).filter((key) => /^nodelist\.node\.ring[0-7]_addr$/.test(key)))
   if (links.length !== rings.size) return {}
-  const found = keys.flatMap(([word, key]) => {
-    const [value = '', ...others] = new Set(links.map((link) => valueOf(link, key)?.value ?? ''))
+  const entries = pingKeys.flatMap(([labKey, key]) => {
+    const [value = '', ...others] = new Set(links.map((link) => findConfEntry(link, key)?.value ?? ''))
     const ms = others.length === 0 && /^\d+$/.test(value) ? Number(value) : 0
-    return ms >= often && ms <= schema.properties[word].maximum ? [[word, ms] as const] : []
+    return ms >= fastPingIntervalMs && ms <= schema.properties[labKey].maximum ? [[labKey, ms] as const] : []
   })
-  return Object.fromEntries(found)
+  return Object.fromEntries(entries)
 }
 
-/** Whether a line of corosync.conf says the same as these. */
-export function isAmong(pings: Pings, { key, value }: Setting): boolean {
-  return keys.some(([word, own]) => own === key && pings[word] === Number(value))
+/** Whether a corosync.conf setting is already covered by `pings`. */
+export function isImportedPingSetting(pings: KnetPingTimes, { key, value }: CorosyncConfEntry): boolean {
+  return pingKeys.some(([labKey, confKey]) => confKey === key && pings[labKey] === Number(value))
 }

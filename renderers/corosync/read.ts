@@ -1,72 +1,84 @@
-/** corosync.conf of running hosts → lab/services/corosync.yaml, and the nodes' numbers. */
+/** Imports lab/services/corosync.yaml and the node IDs from the corosync.conf of running hosts. */
 import {
-  agreed,
-  type Disagreement,
-  type Fact,
+  reconcileObservedValues,
+  type ImportConflict,
+  type ImportFact,
   type Json,
   type Lab,
-  type Reader,
-  type ReadService,
+  type ImportReader,
+  type ImportedService,
   type RunningHost,
 } from '../renderer.ts'
-import { readDevice } from './read-device.ts'
-import { hostOf, membersOf, type Member } from './read-members.ts'
-import { isAmong, readPings } from './read-pings.ts'
-import { clustersOn, paths, valueOf, type RunningCluster, type Setting } from './running.ts'
+import { readQdevice } from './read-qdevice.ts'
+import { findLabNodeName, readClusterMembers, type CorosyncConfNode } from './read-members.ts'
+import { isImportedPingSetting, readPingTimes } from './read-pings.ts'
+import {
+  parseCorosyncConfs,
+  corosyncConfPaths,
+  findConfEntry,
+  type ParsedCorosyncConf,
+  type CorosyncConfEntry,
+} from './parse-corosync-conf.ts'
 
-export const reader: Reader = { paths: [...paths, '/etc/hosts'], facts, service }
+export const corosyncReader: ImportReader = {
+  paths: [...corosyncConfPaths, '/etc/hosts'],
+  facts: readFacts,
+  service: readService,
+}
 
-function facts(hosts: readonly RunningHost[]): readonly Fact[] {
-  return clustersOn(hosts).flatMap((cluster): readonly Fact[] => {
-    const name = valueOf(cluster.settings, 'totem.cluster_name')
+function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
+  return parseCorosyncConfs(hosts).flatMap((cluster): readonly ImportFact[] => {
+    const name = findConfEntry(cluster.settings, 'totem.cluster_name')
     return [
       ...(name === undefined ? [] : [{ at: name.at, kind: 'lab', name: name.value } as const]),
-      ...membersOf(cluster, hosts).map(({ at, name: called, id, rings }): Fact => {
-        return { at, kind: 'node', name: called, id, addresses: rings.map(({ ip }) => ip) }
+      ...readClusterMembers(cluster, hosts).map(({ at, name: nodeName, id, rings }): ImportFact => {
+        return { at, kind: 'node', name: nodeName, id, addresses: rings.map(({ ip }) => ip) }
       }),
     ]
   })
 }
 
-function service(hosts: readonly RunningHost[], lab: Lab): ReadService {
-  const clusters = clustersOn(hosts)
-  const disagreements: Disagreement[] = []
-  const one = (key: string) => {
+function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
+  const clusters = parseCorosyncConfs(hosts)
+  const disagreements: ImportConflict[] = []
+  const commonValue = (key: string) => {
     const claims = clusters.map(({ host, settings }) => {
-      const found = valueOf(settings, key)
-      return { at: found?.at ?? spotOf(host, settings), value: found?.value ?? null }
+      const found = findConfEntry(settings, key)
+      return { at: found?.at ?? confLocation(host, settings), value: found?.value ?? null }
     })
-    return agreed(`"${key}" of corosync`, claims, disagreements) ?? null
+    return reconcileObservedValues(`"${key}" of corosync`, claims, disagreements) ?? null
   }
-  const name = one('totem.cluster_name')
+  const name = commonValue('totem.cluster_name')
   const [first] = clusters
-  const pings = first === undefined ? {} : readPings(first)
+  const pings = first === undefined ? {} : readPingTimes(first)
   const remarks = clusters.flatMap(({ settings }) =>
-    settings.filter((setting) => isUnknown(setting) && !isAmong(pings, setting)).map(remarkOn),
+    settings
+      .filter((setting) => isUnsupported(setting) && !isImportedPingSetting(pings, setting))
+      .map(unsupportedRemark),
   )
   if (first === undefined) return { service: null, remarks }
-  const members = membersOf(first, hosts).map((member) => ({ ...member, host: hostOf(member, lab) }))
-  const links = linksOf(members, first.links, lab)
-  const why = whyUnwatched(name, members, links)
-  if (why !== null) {
-    const message = `${why}: the lab does not have the cluster, and quorate does not look after its quorum`
-    return { service: null, remarks: [...remarks, { at: spotOf(first.host, first.settings), message }] }
+  const members = readClusterMembers(first, hosts).map((member) => ({ ...member, host: findLabNodeName(member, lab) }))
+  const links = readLinks(members, first.links, lab)
+  const reason = reasonNotImported(name, members, links)
+  if (reason !== null) {
+    const message = `${reason}: the lab does not have the cluster, and quorate does not look after its quorum`
+    return { service: null, remarks: [...remarks, { at: confLocation(first.host, first.settings), message }] }
   }
   const numbers = Object.fromEntries(
-    Object.entries(timers).flatMap(([word, key]) => {
-      const value = one(`totem.${key}`)
-      return value !== null && /^\d+$/.test(value) ? [[word, Number(value)] as const] : []
+    Object.entries(timerKeys).flatMap(([labKey, key]) => {
+      const value = commonValue(`totem.${key}`)
+      return value !== null && /^\d+$/.test(value) ? [[labKey, Number(value)] as const] : []
     }),
   )
-  const votes = votesOf(clusters, hosts, lab, disagreements)
-  const [secauth, cipher] = [one('totem.secauth'), one('totem.crypto_cipher')]
+  const votes = readVotes(clusters, hosts, lab, disagreements)
+  const [secauth, cipher] = [commonValue('totem.secauth'), commonValue('totem.crypto_cipher')]
   const isEncrypted = cipher === null ? secauth === 'on' : cipher !== 'none'
-  const device = readDevice(first.settings, lab)
+  const device = readQdevice(first.settings, lab)
   const value: Json = {
     cluster: name,
     links,
     ...(isEncrypted ? {} : { crypto: false }),
-    ...(one('quorum.two_node') === '1' ? { twoNode: true } : {}),
+    ...(commonValue('quorum.two_node') === '1' ? { twoNode: true } : {}),
     ...(device === null ? {} : { device }),
     ...numbers,
     ...pings,
@@ -75,31 +87,34 @@ function service(hosts: readonly RunningHost[], lab: Lab): ReadService {
   return { service: value, remarks, disagreements }
 }
 
-/** A quorum of which some votes are not known would be counted wrong. */
-function whyUnwatched(
+/**
+ * Returns why the cluster cannot be imported, or null. All nodes are required, because the quorum would be
+ * miscalculated with unknown votes.
+ */
+function reasonNotImported(
   name: string | null,
   members: readonly { readonly name: string; readonly host: string | null }[],
   links: readonly Json[],
 ) {
-  const strangers = members.filter(({ host }) => host === null).map((member) => member.name)
-  if (strangers.length > 0) return `not all nodes were named (${strangers.join(', ')})`
+  const unknownNodes = members.filter(({ host }) => host === null).map((member) => member.name)
+  if (unknownNodes.length > 0) return `not all nodes were named (${unknownNodes.join(', ')})`
   if (name === null) return 'corosync.conf has no cluster_name'
   return links.length === 0 ? 'no address of a node is in a network of the lab' : null
 }
 
-/** By the word of lab/services/corosync.yaml. */
-const timers = {
+/** Maps a key in lab/services/corosync.yaml to its key in the totem section. */
+const timerKeys = {
   token: 'token',
-  // pvecm create writes it: read in pve-cluster 9.1.6, API2/ClusterConfig.pm.
+  // Written by `pvecm create` (pve-cluster 9.1.6, API2/ClusterConfig.pm).
   tokenCoefficient: 'token_coefficient',
   consensus: 'consensus',
   retransmits: 'token_retransmits_before_loss_const',
 }
 
-/** The networks in which the nodes have their ring addresses, by number. */
-function linksOf(
-  members: readonly (Member & { host: string | null })[],
-  own: RunningCluster['links'],
+/** Returns the links in order of link number, each as the network that contains the nodes' ring addresses. */
+function readLinks(
+  members: readonly (CorosyncConfNode & { host: string | null })[],
+  interfaceSections: ParsedCorosyncConf['links'],
   lab: Lab,
 ): readonly Json[] {
   const numbers = [...new Set(members.flatMap(({ rings }) => rings.map(({ number }) => number)))].toSorted(
@@ -110,48 +125,51 @@ function linksOf(
     const ips = members.flatMap(({ rings }) => rings.filter((ring) => ring.number === number).map(({ ip }) => ip))
     const network = attachments.find(({ addresses }) => addresses.some(({ ip }) => ips.includes(ip)))?.network
     if (network === undefined) return []
-    const links = own.filter((one) => numberOf(one) === number)
-    // The last one counts.
-    const priority = links.flatMap((link) => valueOf(link, 'totem.interface.knet_link_priority') ?? []).at(-1)
+    const links = interfaceSections.filter((section) => linkNumber(section) === number)
+    // The last value wins.
+    const priority = links.flatMap((link) => findConfEntry(link, 'totem.interface.knet_link_priority') ?? []).at(-1)
     const names = members.flatMap(({ host, rings }) =>
       rings
         .filter((ring) => ring.number === number && ring.written !== ring.ip && host !== null)
-        .map(({ written }) => [host, written] as const),
+        .map(({ written: supportedSettings }) => [host, supportedSettings] as const),
     )
-    const more = {
+    const options = {
       ...(number === index ? {} : { number }),
       ...(priority === undefined ? {} : { priority: Number(priority.value) }),
       ...(names.length === 0 ? {} : { names: Object.fromEntries(names) }),
     }
-    return [Object.keys(more).length === 0 ? network : { network, ...more }]
+    return [Object.keys(options).length === 0 ? network : { network, ...options }]
   })
 }
 
-/** What corosync 2 called "ringnumber" says nothing to corosync 3: such a section is about link 0, whatever its number. */
-function numberOf(link: readonly Setting[]): number {
-  return Number(valueOf(link, 'totem.interface.linknumber')?.value ?? 0)
+/** corosync 3 ignores the "ringnumber" of corosync 2, so a section without "linknumber" applies to link 0. */
+function linkNumber(link: readonly CorosyncConfEntry[]): number {
+  return Number(findConfEntry(link, 'totem.interface.linknumber')?.value ?? 0)
 }
 
-/** Of nodes that have another number than one. */
-function votesOf(
-  clusters: readonly RunningCluster[],
+/** Returns the votes of the nodes that do not have exactly one. */
+function readVotes(
+  clusters: readonly ParsedCorosyncConf[],
   hosts: readonly RunningHost[],
   lab: Lab,
-  disagreements: Disagreement[],
+  disagreements: ImportConflict[],
 ): Readonly<Record<string, number>> {
   const all = clusters
-    .flatMap((cluster) => membersOf(cluster, hosts))
-    .map((member) => ({ name: hostOf(member, lab) ?? member.name, at: member.votesAt, value: member.votes }))
+    .flatMap((cluster) => readClusterMembers(cluster, hosts))
+    .map((member) => ({ name: findLabNodeName(member, lab) ?? member.name, at: member.votesAt, value: member.votes }))
   const names = [...new Set(all.map(({ name }) => name))].toSorted()
   const votes = names.map((name) => {
-    const claims = all.filter((one) => one.name === name)
-    return [name, agreed(`the votes of the node "${name}"`, claims, disagreements) ?? 1] as const
+    const claims = all.filter((claim) => claim.name === name)
+    return [name, reconcileObservedValues(`the votes of the node "${name}"`, claims, disagreements) ?? 1] as const
   })
   return Object.fromEntries(votes.filter(([, value]) => value !== 1))
 }
 
-/** What the rendered file says as well, whatever the lab says; null: what the lab has a word for. */
-const written: Readonly<Record<string, RegExp | null>> = {
+/**
+ * The settings that survive an import. A pattern matches the values that the renderer always writes. Null accepts any
+ * value, because the lab can express the setting.
+ */
+const supportedSettings: Readonly<Record<string, RegExp | null>> = {
   'logging.debug': /^off$/,
   'logging.to_syslog': /^yes$/,
   'nodelist.node.name': null,
@@ -170,7 +188,7 @@ const written: Readonly<Record<string, RegExp | null>> = {
   'totem.consensus': null,
   'totem.crypto_cipher': /^(?:aes256|none)$/,
   'totem.crypto_hash': /^(?:sha256|none)$/,
-  // It is for udp only (corosync.conf(5)).
+  // Only used by the udp transport (corosync.conf(5)).
   'totem.interface.bindnetaddr': null,
   'totem.interface.knet_link_priority': null,
   'totem.interface.linknumber': null,
@@ -184,16 +202,16 @@ const written: Readonly<Record<string, RegExp | null>> = {
   'totem.version': /^2$/,
 }
 
-function isUnknown({ key, value }: Setting): boolean {
+function isUnsupported({ key, value }: CorosyncConfEntry): boolean {
   if (/^nodelist\.node\.ring[0-7]_addr$/.test(key)) return false
-  const usual = Object.hasOwn(written, key) ? written[key] : undefined
-  return usual === undefined || (usual !== null && !usual.test(value))
+  const expected = Object.hasOwn(supportedSettings, key) ? supportedSettings[key] : undefined
+  return expected === undefined || (expected !== null && !expected.test(value))
 }
 
-function remarkOn({ key, at }: Setting) {
+function unsupportedRemark({ key, at }: CorosyncConfEntry) {
   return { at, message: `a lab has no setting for "${key}" of corosync, or not for this value` }
 }
 
-function spotOf(host: string, settings: readonly Setting[]) {
-  return { host, path: settings[0]?.at.path ?? paths[1] ?? '', line: 0 }
+function confLocation(host: string, settings: readonly CorosyncConfEntry[]) {
+  return { host, path: settings[0]?.at.path ?? corosyncConfPaths[1] ?? '', line: 0 }
 }

@@ -1,7 +1,10 @@
-/** Why a change of the cluster is not rolled out, and what a person can do. */
-export interface Refusal {
+/** The reason why a cluster change is not rolled out, with instructions for the administrator. */
+export interface CorosyncChangeRefusal {
   readonly why: string
   readonly manual: string
-  /** Once the person has done it, the running corosync tells so, and the rollout goes on; until then the rest of it goes on, or waits. */
+  /**
+   * Set if quorate can detect in the running corosync that the manual step is done, and then continue. Until then, the
+   * rest of the rollout proceeds ("goes-on") or is blocked ("waits").
+   */
   readonly byHand?: 'goes-on' | 'waits'
 }

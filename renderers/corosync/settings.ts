@@ -1,98 +1,107 @@
-import { serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { deviceOf, type Device } from './device.ts'
-import { nodeInterface } from '../shared/network/node-interface.ts'
+import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { resolveQdevice, type QdeviceSettings } from './qdevice.ts'
+import { nodeInterfaceName } from '../shared/network/node-interface.ts'
 import type { CorosyncService } from './schema.ts'
 
 export type CorosyncSettings = {
-  /** The host's own name. */
+  /** The name of this host. */
   readonly node: string
   readonly platform: 'proxmox' | 'debian'
-  /** The same on every host. */
-  readonly cluster: Cluster
-  /** The networks of the links; link 0 first. */
+  /** Identical on every host. */
+  readonly cluster: CorosyncCluster
+  /** The network of each link, starting with link 0. */
   readonly links: readonly string[]
-  /** The host's own interfaces in them, sorted. */
+  /** This host's interfaces in those networks, sorted. */
   readonly interfaces: readonly string[]
-  /** All addresses that the host has in them, by network: the first is its link's. */
+  /** All addresses of this host in those networks, keyed by network. The link uses the first address. */
   readonly standing: PerHost<readonly string[]>
 }
 
-export type Cluster = {
+export type CorosyncCluster = {
   readonly name: string
   readonly crypto: boolean
   readonly twoNode: boolean
-  readonly device: Device | null
-  /** Milliseconds; null: corosync's default, 3000. */
+  readonly device: QdeviceSettings | null
+  /** In milliseconds. Null uses corosync's default of 3000. */
   readonly token: number | null
-  /** Milliseconds more for each node beyond the second. Absent: corosync's default, 650. */
+  /**
+   * Milliseconds added to the token timeout for each node beyond the second. If absent, corosync's default of 650
+   * applies.
+   */
   readonly tokenCoefficient?: number
   readonly consensus: number | null
   readonly retransmits: number | null
-  /** Milliseconds, on every link. Absent: a quarter of the token. */
+  /** In milliseconds, for all links. Defaults to a quarter of the token timeout. */
   readonly pingInterval?: number
-  /** Milliseconds, on every link. Absent: half the token. */
+  /** In milliseconds, for all links. Defaults to half the token timeout. */
   readonly pingTimeout?: number
-  /** linknumber by link. */
+  /** The linknumber of each link. */
   readonly numbers: readonly number[]
-  /** knet_link_priority by link; null where it is not set. */
+  /** The knet_link_priority of each link, or null if unset. */
   readonly priorities: readonly (number | null)[]
-  /** Sorted by id. */
-  readonly nodes: readonly ClusterNode[]
+  /** Sorted by node ID. */
+  readonly nodes: readonly CorosyncNode[]
 }
 
-export type ClusterNode = {
+export type CorosyncNode = {
   readonly name: string
   readonly id: number
   readonly votes: number
-  /** One literal address per link. */
+  /** One literal IP address per link. */
   readonly addresses: readonly string[]
-  /** What stands in corosync.conf for them, link by link. Absent where that are the addresses. */
+  /**
+   * The value written to corosync.conf for each link, which may be a host name. Absent if the addresses are written as
+   * they are.
+   */
   readonly written?: readonly string[]
 }
 
-/** Per node of the cluster: every node that stands in all networks of the links. */
-export function settings(lab: Lab): PerHost<CorosyncSettings> {
-  const service = serviceOf<CorosyncService>(lab, 'corosync')
+/** Returns the settings of each cluster node, that is each node attached to the networks of the links. */
+export function corosyncSettings(lab: Lab): PerHost<CorosyncSettings> {
+  const service = serviceDefinition<CorosyncService>(lab, 'corosync')
   if (service === null) return {}
-  const links = linksOf(service)
-  const nodes = nodesOf(lab, service)
-  const cluster = clusterOf(lab, service, nodes)
+  const links = corosyncLinks(service)
+  const nodes = corosyncNodes(lab, service)
+  const cluster = buildCluster(lab, service, nodes)
   return Object.fromEntries(
     nodes.map((node) => {
-      const interfaces = links.flatMap(({ network }) => nodeInterface(lab, node, network) ?? [])
-      const mine: CorosyncSettings = {
+      const interfaces = links.flatMap(({ network }) => nodeInterfaceName(lab, node, network) ?? [])
+      const hostSettings: CorosyncSettings = {
         node: node.name,
         platform: node.platform,
         cluster,
         links: links.map(({ network }) => network),
         interfaces: [...new Set(interfaces)].toSorted(),
-        standing: Object.fromEntries(links.map(({ network }) => [network, addressesOf(node, network)])),
+        standing: Object.fromEntries(links.map(({ network }) => [network, nodeAddresses(node, network)])),
       }
-      return [node.name, mine]
+      return [node.name, hostSettings]
     }),
   )
 }
 
-/** Milliseconds that a cluster of so many nodes waits for its token. corosync.conf(5): token_coefficient more for each node beyond the second. */
-export function tokenOf(
+/**
+ * Returns the effective token timeout for a cluster of this size. corosync adds token_coefficient for each node beyond
+ * the second (corosync.conf(5)).
+ */
+export function tokenTimeoutMs(
   { token, tokenCoefficient = 650 }: { readonly token?: number | null; readonly tokenCoefficient?: number },
   nodes: number,
 ): number {
   return (token ?? 3000) + tokenCoefficient * Math.max(0, nodes - 2)
 }
 
-/** A link as the definition has it. */
-export interface Link {
+/** A link from the lab definition, with defaults applied. */
+export interface CorosyncLink {
   readonly network: string
-  /** linknumber, 0–7. */
+  /** The linknumber, 0–7. */
   readonly number: number
   readonly priority: number | null
-  /** By node: what stands in corosync.conf for its address. */
+  /** Per node, the host name to write to corosync.conf instead of its address. */
   readonly names: Readonly<Record<string, string>>
 }
 
-/** The links in order, with their numbers and priorities. */
-export function linksOf(service: CorosyncService): readonly Link[] {
+/** Returns the links in definition order, with their numbers and priorities. */
+export function corosyncLinks(service: CorosyncService): readonly CorosyncLink[] {
   return service.links.map((link, index) =>
     typeof link === 'string'
       ? { network: link, number: index, priority: null, names: {} }
@@ -105,22 +114,25 @@ export function linksOf(service: CorosyncService): readonly Link[] {
   )
 }
 
-function addressesOf(node: Host, network: string): readonly string[] {
+function nodeAddresses(node: Host, network: string): readonly string[] {
   return node.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
 }
 
-/** The nodes that have an address in one of the links' networks at least; problems() wants one in each. */
-export function nodesOf(lab: Lab, service: CorosyncService): readonly Host[] {
-  const networks = linksOf(service).map(({ network }) => network)
+/**
+ * Returns the nodes with an address in at least one link network. `corosyncProblems` requires an address in each of
+ * them.
+ */
+export function corosyncNodes(lab: Lab, service: CorosyncService): readonly Host[] {
+  const networks = corosyncLinks(service).map(({ network }) => network)
   return Object.values(lab.hosts).filter(
     (host) => host.kind === 'node' && networks.some((network) => host.addresses[network] !== undefined),
   )
 }
 
-function clusterOf(lab: Lab, service: CorosyncService, nodes: readonly Host[]): Cluster {
-  const links = linksOf(service)
+function buildCluster(lab: Lab, service: CorosyncService, nodes: readonly Host[]): CorosyncCluster {
+  const links = corosyncLinks(service)
   const entries = nodes.map((node) => {
-    const addresses = links.map(({ network }) => addressesOf(node, network)[0] ?? '')
+    const addresses = links.map(({ network }) => nodeAddresses(node, network)[0] ?? '')
     const written = links.map(({ names }, index) => names[node.name] ?? addresses[index] ?? '')
     return {
       name: node.name,
@@ -134,7 +146,7 @@ function clusterOf(lab: Lab, service: CorosyncService, nodes: readonly Host[]): 
     name: service.cluster,
     crypto: service.crypto ?? true,
     twoNode: service.twoNode ?? false,
-    device: deviceOf(
+    device: resolveQdevice(
       lab,
       service.device,
       entries.reduce((sum, { votes }) => sum + votes, 0),

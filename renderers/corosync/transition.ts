@@ -1,107 +1,122 @@
 import { isDeepStrictEqual } from 'node:util'
-import { quiet, type PerHost, type Transition } from '../renderer.ts'
-import { keyChanges } from './key-change.ts'
-import { loaded } from './loaded.ts'
-import { comingAndGoing, membership } from './membership.ts'
-import type { Refusal } from './refusal.ts'
+import { noEffect, type PerHost, type RolloutTransition } from '../renderer.ts'
+import { checkSettingChanges } from './setting-changes.ts'
+import { runningConfigProbe } from './running-config-probe.ts'
+import { describeMembershipChange, checkMembershipChange } from './membership.ts'
+import type { CorosyncChangeRefusal } from './refusal.ts'
 import type { CorosyncSettings } from './settings.ts'
 
-/** Rolling for the first deployment and for what corosync-cfgtool -R can change; everything else is for a person. */
-export function transition(held: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): Transition {
-  const before = withoutComing(held, after)
+/**
+ * Returns a rolling transition for the first deployment and for changes that `corosync-cfgtool -R` can apply. All other
+ * changes are left to the administrator.
+ */
+export function corosyncTransition(
+  deployed: PerHost<CorosyncSettings>,
+  after: PerHost<CorosyncSettings>,
+): RolloutTransition {
+  const before = withoutJoiningNodes(deployed, after)
   const old = Object.values(before)[0]
-  const now = Object.values(after)[0]
-  if (now === undefined) {
+  const next = Object.values(after)[0]
+  if (next === undefined) {
     if (old === undefined) return { kind: 'rolling' }
-    const manual = old.platform === 'proxmox' ? keep(Object.keys(before)) : dissolve
+    const manual = old.platform === 'proxmox' ? keepClusterAdvice(Object.keys(before)) : dissolveClusterAdvice
     return refuse({ why: 'corosync leaves the lab', manual })
   }
-  if (old === undefined) return first(after)
-  const apart = Object.keys(after).find((host) => !isDeepStrictEqual(after[host]?.cluster, now.cluster))
-  if (apart !== undefined) {
-    const why = `${apart} would keep another corosync.conf than the others`
+  if (old === undefined) return firstDeployment(after)
+  const divergentHost = Object.keys(after).find((host) => !isDeepStrictEqual(after[host]?.cluster, next.cluster))
+  if (divergentHost !== undefined) {
+    const why = `${divergentHost} would keep another corosync.conf than the others`
     return refuse({ why, manual: 'Change all nodes in one run, without --only.' })
   }
   const isProxmox = Object.values({ ...before, ...after }).some(({ platform }) => platform === 'proxmox')
-  // Some hosts may have the new one already: an earlier run did not get through.
-  const replaced = replacedNodes(held, after)
+  // Some hosts may already have the new settings, if an earlier run was interrupted.
+  const replaced = replacedNodes(deployed, after)
   const others = withoutNodes(after, replaced)
-  const refusals = Object.values(before).flatMap((each) =>
+  const refusals = Object.values(before).flatMap((previous) =>
     [
-      // The number of votes stays when a server is replaced, so a quorum device can stay too.
-      ...keyChanges(each, each.cluster.device === null ? after : others, isProxmox),
-      membership(each.cluster, now.cluster, isProxmox) ?? [],
+      // Replacing a server does not change the number of votes, so the quorum device can stay.
+      ...checkSettingChanges(previous, previous.cluster.device === null ? after : others, isProxmox),
+      checkMembershipChange(previous.cluster, next.cluster, isProxmox) ?? [],
     ].flat(),
   )
   const [refusal] = refusals.toSorted((a, b) => Number(a.byHand !== undefined) - Number(b.byHand !== undefined))
   if (refusal === undefined) {
-    const moved = isProxmox ? comingAndGoing(old.cluster, now.cluster) : null
-    return { kind: 'rolling', ...(moved === null ? {} : { first: `${moved} right before (pvecm)` }) }
+    const membershipChange = isProxmox ? describeMembershipChange(old.cluster, next.cluster) : null
+    return {
+      kind: 'rolling',
+      ...(membershipChange === null ? {} : { first: `${membershipChange} right before (pvecm)` }),
+    }
   }
   const { why, byHand: rest } = refusal
   if (rest === undefined) return refuse(refusal)
-  const isDeviceGone = old.cluster.device !== null && now.cluster.device === null
-  const manual = isDeviceGone && replaced.length > 0 ? removeDeviceWithout(replaced) : refusal.manual
-  return { kind: 'by-hand', why, manual, done: loaded(now.cluster, replaced), rest }
+  const isDeviceGone = old.cluster.device !== null && next.cluster.device === null
+  const manual = isDeviceGone && replaced.length > 0 ? qdeviceRemovalInstructions(replaced) : refusal.manual
+  return { kind: 'by-hand', why, manual, done: runningConfigProbe(next.cluster, replaced), rest }
 }
 
 /**
- * A node of Proxmox VE that holds nothing comes to the cluster, whether the others know its name or not: a new server in the place of one that is gone has
- * joined with its own addresses by the time the file is written.
+ * Treats a Proxmox VE node with nothing deployed as joining, even if the other nodes already list its name. A
+ * replacement server has joined with its own addresses by the time the file is written.
  */
-function withoutComing(held: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): PerHost<CorosyncSettings> {
-  return withoutNodes(held, comingNodes(held, after))
+function withoutJoiningNodes(
+  deployed: PerHost<CorosyncSettings>,
+  after: PerHost<CorosyncSettings>,
+): PerHost<CorosyncSettings> {
+  return withoutNodes(deployed, joiningNodes(deployed, after))
 }
 
-function comingNodes(held: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): readonly string[] {
+function joiningNodes(deployed: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): readonly string[] {
   return Object.values(after).flatMap(({ node, platform }) =>
-    platform === 'proxmox' && held[node] === undefined ? [node] : [],
+    platform === 'proxmox' && deployed[node] === undefined ? [node] : [],
   )
 }
 
-/** New servers in the place of nodes that the others already list. */
-function replacedNodes(held: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): readonly string[] {
-  const listed = Object.values(held).flatMap(({ cluster }) => cluster.nodes.map(({ name }) => name))
-  return comingNodes(held, after).filter((node) => listed.includes(node))
+/** Returns the new servers that replace nodes which the cluster already lists. */
+function replacedNodes(deployed: PerHost<CorosyncSettings>, after: PerHost<CorosyncSettings>): readonly string[] {
+  const listed = Object.values(deployed).flatMap(({ cluster }) => cluster.nodes.map(({ name }) => name))
+  return joiningNodes(deployed, after).filter((node) => listed.includes(node))
 }
 
 function withoutNodes(settings: PerHost<CorosyncSettings>, names: readonly string[]): PerHost<CorosyncSettings> {
   if (names.length === 0) return settings
-  const all = Object.entries(settings).map(([host, mine]) => {
-    const nodes = mine.cluster.nodes.filter(({ name }) => !names.includes(name))
-    return [host, { ...mine, cluster: { ...mine.cluster, nodes } }] as const
+  const all = Object.entries(settings).map(([host, hostSettings]) => {
+    const nodes = hostSettings.cluster.nodes.filter(({ name }) => !names.includes(name))
+    return [host, { ...hostSettings, cluster: { ...hostSettings.cluster, nodes } }] as const
   })
   return Object.fromEntries(all)
 }
 
-/** pvecm refuses to remove the device while a node is offline. */
-function removeDeviceWithout(dead: readonly string[]): string {
-  const forget = dead.map((node) => `pvecm delnode ${node}; `).join('')
-  return `Keep "device:" in services/corosync.yaml until the server is replaced. Or, on a running node: ${forget}pvecm qdevice remove. Then run the same command again.`
+/** pvecm refuses to remove the quorum device while a node is offline. */
+function qdeviceRemovalInstructions(offlineNodes: readonly string[]): string {
+  const deleteCommands = offlineNodes.map((node) => `pvecm delnode ${node}; `).join('')
+  return `Keep "device:" in services/corosync.yaml until the server is replaced. Or, on a running node: ${deleteCommands}pvecm qdevice remove. Then run the same command again.`
 }
 
-/** No corosync runs yet: the file alone tells nobody; the unit's own part starts it host by host. */
-function first(after: PerHost<CorosyncSettings>): Transition {
+/**
+ * corosync is not running yet, so writing the file triggers no reload. The unit's part then starts corosync host by
+ * host.
+ */
+function firstDeployment(after: PerHost<CorosyncSettings>): RolloutTransition {
   const nodes = Object.values(after)
   const names = nodes.map(({ node }) => node).join(', ')
   const isProxmox = nodes.some(({ platform }) => platform === 'proxmox')
   return {
     kind: 'rolling',
-    effects: Object.fromEntries(Object.keys(after).map((host) => [host, { corosync: quiet }])),
+    effects: Object.fromEntries(Object.keys(after).map((host) => [host, { corosync: noEffect }])),
     ...(isProxmox
       ? { first: `${names} become one cluster before corosync changes, if they are none yet (pvecm create, pvecm add)` }
       : {}),
   }
 }
 
-/** Without its cluster a node waits for a quorum at every boot, and starts no guest. */
-function keep(nodes: readonly string[]): string {
+/** Without its cluster, a node waits for quorum at every boot and starts no guests. */
+function keepClusterAdvice(nodes: readonly string[]): string {
   return `Nodes of Proxmox VE need their cluster whenever they start. Leave corosync.yaml in the lab; or let the nodes go as they are: quorate release ${nodes.toSorted().join(' ')}`
 }
 
-const dissolve =
+const dissolveClusterAdvice =
   'Decide what becomes of what needs the quorum first. Then, on each node: systemctl disable --now corosync; and release the host: quorate release HOST.'
 
-function refuse({ why, manual }: Refusal): Transition {
+function refuse({ why, manual }: CorosyncChangeRefusal): RolloutTransition {
   return { kind: 'refuse', why, manual }
 }

@@ -1,44 +1,47 @@
-/** The user's own files, with units, checks and probes: all in YAML, and nothing that the other services do not have as well. */
+/**
+ * Deploys user-supplied files, with unit actions, checks and probes declared in YAML. It uses only features that the
+ * other services have too.
+ */
 import {
-  doubt,
-  hostPlace,
-  servicePlace,
-  type Effect,
+  warningFinding,
+  hostLabPath,
+  serviceLabPath,
+  type HostEffect,
   type Group,
   type Part,
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
-import { needed } from './needed.ts'
-import { problems } from './problems.ts'
-import { routing } from './routing.ts'
+import { fileRemovalPolicy } from './essential-files.ts'
+import { customProblems } from './problems.ts'
+import { initialMasquerading } from './new-lab-masquerading.ts'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type CustomSettings, type Item } from './settings.ts'
+import { customSettings, type CustomSettings, type CustomItem } from './settings.ts'
 
 export const custom: Renderer<CustomSettings> = {
   service: 'custom',
   version: 1,
   schema,
-  problems,
+  problems: customProblems,
   missed: ({ files }) =>
     Object.keys(files)
       .toSorted()
       .map((source) => {
         const at = { file: `files/${source}`, path: [] }
         const help = 'name its path on the hosts in services/custom.yaml ("quorate explain custom"), or remove the file'
-        return doubt('source-unused', at, `no host gets lab/files/${source}`, help)
+        return warningFinding('source-unused', at, `no host gets lab/files/${source}`, help)
       }),
-  settings,
-  parts: (host, { kind, items }) => Object.entries(items).map(([name, item]) => part(host, kind, name, item)),
-  groups,
+  settings: customSettings,
+  parts: (host, { kind, items }) => Object.entries(items).map(([name, item]) => itemPart(host, kind, name, item)),
+  groups: itemGroups,
   transition: () => ({ kind: 'rolling' }),
-  routing,
-  reader: async () => (await import('./read.ts')).reader,
+  routing: initialMasquerading,
+  reader: async () => (await import('./read.ts')).customReader,
 }
 
-function part(host: string, kind: 'node' | 'guest', name: string, item: Item): Part {
-  const onChange = effect(host, name, item, item.onChange)
-  const from = [servicePlace('custom', name), hostPlace({ name: host, kind })]
+function itemPart(host: string, kind: 'node' | 'guest', name: string, item: CustomItem): Part {
+  const onChange = itemEffect(host, name, item, item.onChange)
+  const from = [serviceLabPath('custom', name), hostLabPath({ name: host, kind })]
   return {
     id: `custom.${name}`,
     layer: item.layer,
@@ -51,26 +54,26 @@ function part(host: string, kind: 'node' | 'guest', name: string, item: Item): P
       text: file.text,
       from,
       onChange,
-      ...needed(file.path),
+      ...fileRemovalPolicy(file.path),
     })),
-    onRemove: effect(host, name, item, item.onRemove),
+    onRemove: itemEffect(host, name, item, item.onRemove),
     needs: { packages: item.packages, directories: item.directories },
     check: item.check,
     probe: item.probe,
   }
 }
 
-/** An item with a minimum is a group of its own. */
-function groups(all: PerHost<CustomSettings>): readonly Group[] {
+/** Each item that sets `minimum` forms its own group. */
+function itemGroups(all: PerHost<CustomSettings>): readonly Group[] {
   const names = new Set(Object.values(all).flatMap(({ items }) => Object.keys(items)))
   return [...names].toSorted().flatMap((name): readonly Group[] => {
-    const ours = Object.entries(all).flatMap(([host, { items }]) => {
+    const instances = Object.entries(all).flatMap(([host, { items }]) => {
       const item = items[name]
       return item === undefined || item.minimum === null ? [] : [{ host, item }]
     })
-    const first = ours[0]?.item
+    const first = instances[0]?.item
     if (first === undefined) return []
-    const members = ours.map(({ host, item }) => ({
+    const members = instances.map(({ host, item }) => ({
       id: memberId(name, host),
       host,
       votes: 1,
@@ -91,9 +94,9 @@ function groups(all: PerHost<CustomSettings>): readonly Group[] {
   })
 }
 
-function effect(host: string, name: string, item: Item, acts: Effect['acts']): Effect {
-  const own = item.minimum !== null && item.maxSeconds > 0 ? [memberId(name, host)] : []
-  const interrupts = acts.length === 0 ? [] : [...own, ...item.interrupts.map((id) => `${id}@${host}`)]
+function itemEffect(host: string, name: string, item: CustomItem, acts: HostEffect['acts']): HostEffect {
+  const ownMemberIds = item.minimum !== null && item.maxSeconds > 0 ? [memberId(name, host)] : []
+  const interrupts = acts.length === 0 ? [] : [...ownMemberIds, ...item.interrupts.map((id) => `${id}@${host}`)]
   return { acts, interrupts, maxSeconds: interrupts.length === 0 ? 0 : item.maxSeconds }
 }
 

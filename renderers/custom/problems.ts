@@ -1,151 +1,166 @@
 import {
-  doubt,
-  hostsOf,
-  mistake,
-  serviceOf,
-  servicePlace,
+  warningFinding,
+  selectHosts,
+  errorFinding,
+  serviceDefinition,
+  serviceLabPath,
   type Finding,
   type Host,
   type Lab,
-  unknownHosts,
-  unsaidRelease,
+  unknownHostNames,
+  defaultDebianRelease,
 } from '../renderer.ts'
-import { nearest } from '../shared/nearest.ts'
-import { unknownMembers } from '../shared/unknown-name.ts'
+import { closestMatch } from '../shared/did-you-mean.ts'
+import { unknownHostListErrors } from '../shared/unknown-name.ts'
 import { TemplateError } from '../shared/templates/template.ts'
-import { hasSecrets, pathOf, textOf, type AskedItem } from './settings.ts'
-import { candidates, sourceOf } from './source.ts'
-import { wayInProblems } from './way-in.ts'
+import { customFileHasSecrets, customFilePath, renderCustomFile, type CustomItemDefinition } from './settings.ts'
+import { sourceCandidates, findCustomSource } from './source-lookup.ts'
+import { customLockoutProblems } from './lockout-problems.ts'
 import type { CustomService } from './schema.ts'
 
-/** Hosts and sources that are not there, templates that do not render, paths asked for twice, sources that nothing uses. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<CustomService>(lab, 'custom') ?? {}
+/**
+ * Reports unknown hosts, missing or unused sources, templates that fail to render, and paths that are written twice.
+ */
+export function customProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<CustomService>(lab, 'custom') ?? {}
   return [
     ...Object.entries(service).flatMap(([name, item]) => [
-      ...unknownMembers(lab, item.hosts, servicePlace('custom', name, 'hosts')),
-      ...files(lab, name, item),
-      ...unread(lab, name, item),
-      ...patterns(name, item),
+      ...unknownHostListErrors(lab, item.hosts, serviceLabPath('custom', name, 'hosts')),
+      ...fileProblems(lab, name, item),
+      ...retiredFileProblems(lab, name, item),
+      ...patternProblems(name, item),
     ]),
-    ...twice(lab, service),
-    ...unused(lab, service),
-    ...wayInProblems(lab, service),
+    ...duplicatePathProblems(lab, service),
+    ...unusedSourceProblems(lab, service),
+    ...customLockoutProblems(lab, service),
   ]
 }
 
-function files(lab: Lab, name: string, item: AskedItem): readonly Finding[] {
-  const hosts = hostsOf(lab, item.hosts)
-  return item.files.flatMap((asked, index) => {
-    const at = servicePlace('custom', name, 'files', index)
+function fileProblems(lab: Lab, name: string, item: CustomItemDefinition): readonly Finding[] {
+  const hosts = selectHosts(lab, item.hosts)
+  return item.files.flatMap((entry, index) => {
+    const at = serviceLabPath('custom', name, 'files', index)
     const searched = new Set<string>()
     for (const host of hosts) {
-      const wrong = file(lab, host, name, asked, at)
-      if (wrong !== null) return [wrong]
-      // Most hosts share their sources.
-      const source = sourceOf(lab, host, pathOf(asked))
+      const error = firstFileProblem(lab, host, name, entry, at)
+      if (error !== null) return [error]
+      // Most hosts share a source, so each source is scanned only once.
+      const source = findCustomSource(lab, host, customFilePath(entry))
       if (source === null || searched.has(source)) continue
       searched.add(source)
-      const found = openSecret(lab, source, pathOf(asked), at) ?? mergeConflict(lab, source, at)
-      if (found !== null) return [found]
+      const finding = findPlaintextSecret(lab, source, customFilePath(entry), at) ?? findMergeConflict(lab, source, at)
+      if (finding !== null) return [finding]
     }
     return []
   })
 }
 
-/** By path: the first release of Debian that does not read the file, and the file that it reads instead. */
+/** Maps a path to the first Debian release that ignores it, and to the file that replaces it. */
 const retiredFiles = new Map([
   ['/etc/ntp.conf', { since: 12, instead: '/etc/ntpsec/ntp.conf' }],
   ['/etc/sysctl.conf', { since: 13, instead: '/etc/sysctl.d/60-lab.conf' }],
 ])
 
-function unread(lab: Lab, name: string, item: AskedItem): readonly Finding[] {
-  return item.files.flatMap((asked, index) => {
-    const retired = retiredFiles.get(pathOf(asked))
+function retiredFileProblems(lab: Lab, name: string, item: CustomItemDefinition): readonly Finding[] {
+  return item.files.flatMap((entry, index) => {
+    const retired = retiredFiles.get(customFilePath(entry))
     if (retired === undefined) return []
-    const host = hostsOf(lab, item.hosts).find(({ debian = unsaidRelease }) => debian >= retired.since)
+    const host = selectHosts(lab, item.hosts).find(({ debian = defaultDebianRelease }) => debian >= retired.since)
     if (host === undefined) return []
-    const message = `Debian ${host.debian ?? unsaidRelease}, which ${host.name} runs, does not read ${pathOf(asked)} at boot`
-    return [doubt('file-not-read', servicePlace('custom', name, 'files', index), message, `use ${retired.instead}`)]
+    const message = `Debian ${host.debian ?? defaultDebianRelease}, which ${host.name} runs, does not read ${customFilePath(entry)} at boot`
+    return [
+      warningFinding(
+        'file-not-read',
+        serviceLabPath('custom', name, 'files', index),
+        message,
+        `use ${retired.instead}`,
+      ),
+    ]
   })
 }
 
-/** The first thing wrong with one file on one host. */
-function file(
+/** Returns the first problem with one file on one host, or null. */
+function firstFileProblem(
   lab: Lab,
   host: Host,
   item: string,
-  asked: AskedItem['files'][number],
+  entry: CustomItemDefinition['files'][number],
   at: Finding['at'],
 ): Finding | null {
-  const path = pathOf(asked)
+  const path = customFilePath(entry)
   if (path.split('/').includes('..') || path.includes('//')) {
-    return mistake('path-not-plain', at, `${path} is not a plain path`, 'write it without ".." and "//"')
+    return errorFinding('path-not-plain', at, `${path} is not a plain path`, 'write it without ".." and "//"')
   }
   if (path.startsWith('/etc/pve/')) {
-    return mistake(
+    return errorFinding(
       'path-in-pmxcfs',
       at,
       `${path} is in the cluster's file system, which the Proxmox web interface writes to as well`,
       'leave it to Proxmox VE',
     )
   }
-  const source = sourceOf(lab, host, path)
-  if (source !== null && hasSecrets(asked) && !source.endsWith('.njk')) {
+  const source = findCustomSource(lab, host, path)
+  if (source !== null && customFileHasSecrets(entry) && !source.endsWith('.njk')) {
     const message = `lab/files/${source} is not a template, so it cannot contain a secret`
-    return mistake('secret-without-template', at, message, `rename it to ${source}.njk, and print {{ secrets.NAME }}`)
+    return errorFinding(
+      'secret-without-template',
+      at,
+      message,
+      `rename it to ${source}.njk, and print {{ secrets.NAME }}`,
+    )
   }
   if (source === null) {
-    const places = candidates(host, path)
-    const place = places.at(-4) ?? path
-    const meant = nearest(place, Object.keys(lab.files))
-    const help = `write lab/files/${place}${meant === null ? '' : `, or rename lab/files/${meant}, if that was meant`}`
-    return mistake('source-missing', at, `${host.name} has no source for ${path} in lab/files/`, help)
+    const candidatePaths = sourceCandidates(host, path)
+    const suggestedPath = candidatePaths.at(-4) ?? path
+    const similar = closestMatch(suggestedPath, Object.keys(lab.files))
+    const help = `write lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar}, if that was meant`}`
+    return errorFinding('source-missing', at, `${host.name} has no source for ${path} in lab/files/`, help)
   }
   try {
-    textOf(lab, host, item, asked)
+    renderCustomFile(lab, host, item, entry)
     return null
   } catch (cause) {
     if (!(cause instanceof TemplateError)) throw cause
-    return mistake('template-fails', at, `${cause.message} (for ${host.name})`, 'correct the template')
+    return errorFinding('template-fails', at, `${cause.message} (for ${host.name})`, 'correct the template')
   }
 }
 
 /**
- * Lines that set a password, a token or the like to a value, and private keys. Not where the value is a path, a variable, a placeholder or a plain yes or no.
+ * Matches private keys and lines that assign a password, token or similar. Ignores values that are paths, variables,
+ * placeholders or booleans.
  */
-const open =
+const plaintextSecretPattern =
   /^[ \t]*(?:export[ \t]+)?[\w.-]*(?:password|passwd|secret|token|api[_-]?key)["']?[ \t]*[=:][ \t]*["']?(?!(?:yes|no|true|false|none|null|on|off)\b)[^\s"'{}<>$/%*][^\s"']{3,}|^-----BEGIN [A-Z ]*PRIVATE KEY-----/im
 
-/** A secret in clear would be in git, in every comment on a pull request and on the screen of whoever compares. */
-function openSecret(lab: Lab, source: string, path: string, at: Finding['at']): Finding | null {
-  const found = open.exec(lab.files[source] ?? '')
-  if (found === null) return null
-  const line = found.input.slice(0, found.index).split('\n').length
+/** A plaintext secret would end up in git, in pull request comments and in every diff. */
+function findPlaintextSecret(lab: Lab, source: string, path: string, at: Finding['at']): Finding | null {
+  const match = plaintextSecretPattern.exec(lab.files[source] ?? '')
+  if (match === null) return null
+  const line = match.input.slice(0, match.index).split('\n').length
   const message = `line ${line} of lab/files/${source} looks like a secret in clear: git keeps it, and comparisons show it`
   const help = `name it here, { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${source.replace(/\.njk$/, '')}.njk, and set its value: quorate secrets set custom.ITEM.password`
-  return doubt('secret-in-file', at, message, help)
+  return warningFinding('secret-in-file', at, message, help)
 }
 
-function mergeConflict(lab: Lab, source: string, at: Finding['at']): Finding | null {
+function findMergeConflict(lab: Lab, source: string, at: Finding['at']): Finding | null {
   if (!/^<{7} [^]*^>{7} /m.test(lab.files[source] ?? '')) return null
   const help = 'keep one side, and remove the three marker lines'
-  return doubt('merge-conflict', at, `git left a merge conflict in lab/files/${source}`, help)
+  return warningFinding('merge-conflict', at, `git left a merge conflict in lab/files/${source}`, help)
 }
 
-/** Patterns that are no regular expressions would be found on the host only. */
-function patterns(name: string, item: AskedItem): readonly Finding[] {
+/** Validates the regular expressions of checks and probes, which would otherwise only fail on the host. */
+function patternProblems(name: string, item: CustomItemDefinition): readonly Finding[] {
   return (['check', 'probe'] as const).flatMap((list) =>
     (item[list] ?? []).flatMap((probe, index) =>
       (['stdout', 'stderrNot'] as const).flatMap((key) => {
         const pattern = probe[key]
-        const why = pattern === undefined ? null : fault(pattern)
-        if (why === null) return []
+        const reason = pattern === undefined ? null : regExpError(pattern)
+        if (reason === null) return []
         return [
-          mistake(
+          errorFinding(
             'bad-pattern',
-            servicePlace('custom', name, list, index, key),
-            `"${pattern}" is not a regular expression: ${why}`,
+            serviceLabPath('custom', name, list, index, key),
+            `"${pattern}" is not a regular expression: ${reason}`,
             'correct it, or put a backslash before special characters',
           ),
         ]
@@ -154,7 +169,7 @@ function patterns(name: string, item: AskedItem): readonly Finding[] {
   )
 }
 
-function fault(pattern: string): string | null {
+function regExpError(pattern: string): string | null {
   try {
     return RegExp(pattern, 'm') && null
   } catch (cause) {
@@ -162,21 +177,26 @@ function fault(pattern: string): string | null {
   }
 }
 
-function twice(lab: Lab, service: CustomService): readonly Finding[] {
+function duplicatePathProblems(lab: Lab, service: CustomService): readonly Finding[] {
   const uses = Object.entries(service).flatMap(([name, item]) =>
-    item.files.map((asked, index) => ({ name, index, path: pathOf(asked), hosts: hostsOf(lab, item.hosts) })),
+    item.files.map((entry, index) => ({
+      name,
+      index,
+      path: customFilePath(entry),
+      hosts: selectHosts(lab, item.hosts),
+    })),
   )
   const byPath = new Map<string, typeof uses>()
   return uses.flatMap((use) => {
-    const { name, index, path, hosts: mine } = use
+    const { name, index, path, hosts: useHosts } = use
     const earlier = byPath.get(path) ?? []
     byPath.set(path, [...earlier, use])
-    const other = earlier.find(({ hosts }) => hosts.some((host) => mine.includes(host)))
+    const other = earlier.find(({ hosts }) => hosts.some((host) => useHosts.includes(host)))
     if (other === undefined) return []
     return [
-      mistake(
+      errorFinding(
         'file-taken',
-        servicePlace('custom', name, 'files', index),
+        serviceLabPath('custom', name, 'files', index),
         `"${other.name}" already writes ${path}`,
         'keep it in one of the two',
       ),
@@ -184,23 +204,31 @@ function twice(lab: Lab, service: CustomService): readonly Finding[] {
   })
 }
 
-function unused(lab: Lab, service: CustomService): readonly Finding[] {
+function unusedSourceProblems(lab: Lab, service: CustomService): readonly Finding[] {
   const items = Object.values(service)
   const used = new Set(
     items.flatMap((item) =>
-      hostsOf(lab, item.hosts).flatMap((host) => item.files.map((asked) => sourceOf(lab, host, pathOf(asked)))),
+      selectHosts(lab, item.hosts).flatMap((host) =>
+        item.files.map((entry) => findCustomSource(lab, host, customFilePath(entry))),
+      ),
     ),
   )
-  // Of an item with a misspelt host nobody knows which sources it would use.
-  const unsure = items
-    .filter(({ hosts }) => unknownHosts(lab, hosts).length > 0)
-    .flatMap((item) => item.files.map(pathOf))
-  const mayBeUsed = (source: string) => unsure.some((path) => [path, `${path}.njk`].some((end) => source.endsWith(end)))
+  // If an item has a misspelled host, the sources that it would use are unknown.
+  const uncertainPaths = items
+    .filter(({ hosts }) => unknownHostNames(lab, hosts).length > 0)
+    .flatMap((item) => item.files.map(customFilePath))
+  const mayBeUsed = (source: string) =>
+    uncertainPaths.some((path) => [path, `${path}.njk`].some((end) => source.endsWith(end)))
   return Object.keys(lab.files)
     .filter((source) => !used.has(source) && !mayBeUsed(source))
     .toSorted()
     .map((source) => {
       const message = `nothing uses lab/files/${source}`
-      return doubt('source-unused', servicePlace('custom'), message, 'name its path in an entry, or remove the file')
+      return warningFinding(
+        'source-unused',
+        serviceLabPath('custom'),
+        message,
+        'name its path in an entry, or remove the file',
+      )
     })
 }

@@ -1,14 +1,23 @@
-/** Files of running hosts that no service writes → lab/files/ and lab/services/custom.yaml, unchanged. */
-import type { Act, Json, Lab, Reader, ReadService, Remark, RunningFile, RunningHost } from '../renderer.ts'
-import { filtersInput } from './nft.ts'
-import { layers } from './settings.ts'
+/** Imports files that no other service writes, unchanged, into lab/files/ and lab/services/custom.yaml. */
+import type {
+  HostAction,
+  Json,
+  Lab,
+  ImportReader,
+  ImportedService,
+  ImportRemark,
+  RunningHostFile,
+  RunningHost,
+} from '../renderer.ts'
+import { hasInputHook } from './nftables-analysis.ts'
+import { customLayersByName } from './settings.ts'
 
-/** What people write by hand, what its program says of it, and what is told when it changes. */
-const usual: readonly {
+/** Files that are commonly written by hand, each with its validation command and the actions to run when it changes. */
+const commonFiles: readonly {
   readonly path: string
-  readonly layer: keyof typeof layers
+  readonly layer: keyof typeof customLayersByName
   readonly check?: readonly string[]
-  readonly acts: readonly Act[]
+  readonly acts: readonly HostAction[]
 }[] = [
   { path: '/etc/cron.d/*', layer: 'monitoring', acts: [] },
   {
@@ -40,8 +49,8 @@ const usual: readonly {
   { path: '/etc/systemd/system/*.timer', layer: 'router', acts: [{ run: ['systemctl', 'daemon-reload'] }] },
 ]
 
-/** sshd_config(5), sysctl.d(5), modprobe.d(5), modules-load.d(5). */
-const plain = [
+/** These formats contain no secrets: sshd_config(5), sysctl.d(5), modprobe.d(5), modules-load.d(5). */
+const secretFreePaths = [
   '/etc/modprobe.d/*.conf',
   '/etc/modules-load.d/*.conf',
   '/etc/ssh/sshd_config.d/*.conf',
@@ -49,87 +58,94 @@ const plain = [
   '/etc/sysctl.d/*.conf',
 ]
 
-export const reader: Reader = { paths: usual.map(({ path }) => path), plain, takesRest: true, service }
-
-interface Placed {
-  readonly host: string
-  readonly path: string
-  readonly file: RunningFile
+export const customReader: ImportReader = {
+  paths: commonFiles.map(({ path }) => path),
+  plain: secretFreePaths,
+  takesRest: true,
+  service: readService,
 }
 
-function service(hosts: readonly RunningHost[], lab: Lab): ReadService {
+interface FileOnHost {
+  readonly host: string
+  readonly path: string
+  readonly file: RunningHostFile
+}
+
+function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const all = hosts.flatMap(({ name: host, files }) =>
-    Object.entries(files).map(([path, file]): Placed => ({ host, path, file })),
+    Object.entries(files).map(([path, file]): FileOnHost => ({ host, path, file })),
   )
-  const remarks = all.flatMap(({ host, path, file }): readonly Remark[] => {
-    const why = unfit(file)
-    return why === null ? [] : [{ at: { host, path, line: 0 }, message: `it stays on the host only: ${why}` }]
+  const remarks = all.flatMap(({ host, path, file }): readonly ImportRemark[] => {
+    const reason = reasonNotImported(file)
+    return reason === null ? [] : [{ at: { host, path, line: 0 }, message: `it stays on the host only: ${reason}` }]
   })
-  const fit = all.filter(({ file }) => unfit(file) === null)
+  const importable = all.filter(({ file }) => reasonNotImported(file) === null)
   const files: Record<string, string> = {}
   const items: Record<string, Json> = {}
-  for (const path of [...new Set(fit.map((one) => one.path))].toSorted()) {
-    // One item has one mode and one owner.
-    const own = fit.filter((one) => one.path === path)
-    for (const [index, access] of [...new Set(own.map(accessOf))].entries()) {
-      const same = own.filter((one) => accessOf(one) === access)
-      items[labelOf(path, index)] = itemOf(path, same, lab)
-      for (const { host, file } of same) files[`${ownerOf(host, path, own, lab)}${path}`] = file.text
+  for (const path of [...new Set(importable.map((entry) => entry.path))].toSorted()) {
+    // An item has a single mode and owner, so each combination becomes its own item.
+    const samePath = importable.filter((entry) => entry.path === path)
+    for (const [index, access] of [...new Set(samePath.map(modeAndOwner))].entries()) {
+      const sameAccess = samePath.filter((entry) => modeAndOwner(entry) === access)
+      items[itemName(path, index)] = buildItem(path, sameAccess, lab)
+      for (const { host, file } of sameAccess) files[`${sourceFolder(host, path, samePath, lab)}${path}`] = file.text
     }
   }
   return { service: Object.keys(items).length === 0 ? null : items, files, remarks }
 }
 
-/** Why a lab cannot hold it as it is. */
-function unfit({ text, mode }: RunningFile): string | null {
+/** Returns why the file cannot be stored in a lab unchanged, or null if it can. */
+function reasonNotImported({ text, mode }: RunningHostFile): string | null {
   if (text === '') return 'it is empty'
   if (!text.endsWith('\n')) return 'its last line does not end with a newline'
   return /^0[0-7]{3}$/.test(mode) ? null : `a lab has no files with the mode ${mode}`
 }
 
-function accessOf({ file }: Placed): string {
+function modeAndOwner({ file }: FileOnHost): string {
   return `${file.mode} ${file.owner}`
 }
 
-function itemOf(path: string, placed: readonly Placed[], lab: Lab): Json {
-  const [first] = placed
-  const known = usual.find((one) => patternOf(one.path).test(path))
-  const isFirewall = known?.path === '/etc/nftables.conf' && placed.some(({ file }) => filtersInput(file.text))
+function buildItem(path: string, hostFiles: readonly FileOnHost[], lab: Lab): Json {
+  const [first] = hostFiles
+  const commonFile = commonFiles.find((entry) => globToRegExp(entry.path).test(path))
+  const isFirewall = commonFile?.path === '/etc/nftables.conf' && hostFiles.some(({ file }) => hasInputHook(file.text))
   const { mode = '0644', owner = 'root:root' } = first?.file ?? {}
-  const isPlain = mode === '0644' && owner === 'root:root'
-  const acts = (known?.acts ?? []) as readonly Json[]
+  const hasDefaultAccess = mode === '0644' && owner === 'root:root'
+  const acts = (commonFile?.acts ?? []) as readonly Json[]
   return {
     title: `${path}, as it was found`,
-    hosts: groupOf(
-      placed.map(({ host }) => host),
+    hosts: hostSelector(
+      hostFiles.map(({ host }) => host),
       lab,
     ),
-    layer: isFirewall ? 'access' : (known?.layer ?? 'router'),
-    files: [isPlain ? path : { path, mode, owner }],
-    ...(known?.check === undefined
+    layer: isFirewall ? 'access' : (commonFile?.layer ?? 'router'),
+    files: [hasDefaultAccess ? path : { path, mode, owner }],
+    ...(commonFile?.check === undefined
       ? {}
-      : { check: [{ title: `${known.check[0]} accepts ${path}`, run: known.check }] }),
+      : { check: [{ title: `${commonFile.check[0]} accepts ${path}`, run: commonFile.check }] }),
     ...(acts.length === 0 ? {} : { onChange: acts }),
   }
 }
 
-function groupOf(hosts: readonly string[], lab: Lab): readonly string[] {
+function hostSelector(hosts: readonly string[], lab: Lab): readonly string[] {
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
-  const isEvery = nodes.length === hosts.length && nodes.every(({ name }) => hosts.includes(name))
-  return isEvery && nodes.length > 1 ? ['nodes'] : hosts
+  const isAllNodes = nodes.length === hosts.length && nodes.every(({ name }) => hosts.includes(name))
+  return isAllNodes && nodes.length > 1 ? ['nodes'] : hosts
 }
 
-/** The folder of its source: that of all nodes, where each has the same. */
-function ownerOf(host: string, path: string, placed: readonly Placed[], lab: Lab): string {
-  const isSame = new Set(placed.map(({ file }) => file.text)).size === 1
-  const [group] = groupOf(
-    placed.map((one) => one.host),
+/**
+ * Returns the folder in lab/files/ for the source: "nodes" if all nodes have the same file, otherwise the host name.
+ */
+function sourceFolder(host: string, path: string, hostFiles: readonly FileOnHost[], lab: Lab): string {
+  const isSame = new Set(hostFiles.map(({ file }) => file.text)).size === 1
+  const [group] = hostSelector(
+    hostFiles.map((entry) => entry.host),
     lab,
   )
-  return isSame && group === 'nodes' && placed.every((one) => one.path === path) ? 'nodes' : host
+  return isSame && group === 'nodes' && hostFiles.every((entry) => entry.path === path) ? 'nodes' : host
 }
 
-function labelOf(path: string, index: number): string {
+function itemName(path: string, index: number): string {
   const name = path
     .replace(/^\/(?:etc\/)?/, '')
     .toLowerCase()
@@ -138,7 +154,7 @@ function labelOf(path: string, index: number): string {
   return `${name.slice(0, 36).replace(/-$/, '')}${index === 0 ? '' : `-${index + 1}`}`
 }
 
-function patternOf(path: string): RegExp {
+function globToRegExp(path: string): RegExp {
   return new RegExp(
     `^${path
       .split('*')

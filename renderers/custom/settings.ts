@@ -1,60 +1,60 @@
 import {
-  isMeant,
-  serviceOf,
+  isHostSelected,
+  serviceDefinition,
   template,
-  type Act,
+  type HostAction,
   type Host,
   type Lab,
-  type Layer,
+  type RolloutLayer,
   type PerHost,
   type Probe,
-  type SecretHole,
+  type SecretPlaceholder,
 } from '../renderer.ts'
-import { sourceOf } from './source.ts'
+import { findCustomSource } from './source-lookup.ts'
 import type { CustomService } from './schema.ts'
 
 export type CustomSettings = {
   readonly kind: 'node' | 'guest'
-  readonly items: Readonly<Record<string, Item>>
+  readonly items: Readonly<Record<string, CustomItem>>
 }
 
-/** One item, as one host has it. */
-export type Item = {
-  readonly layer: Layer
-  readonly files: readonly ItemFile[]
+/** One entry of services/custom.yaml, resolved for one host. */
+export type CustomItem = {
+  readonly layer: RolloutLayer
+  readonly files: readonly CustomItemFile[]
   readonly packages: Readonly<Record<string, string>>
   readonly directories: readonly string[]
   readonly check: readonly ItemProbe[]
   readonly probe: readonly ItemProbe[]
-  readonly onChange: readonly Act[]
-  readonly onRemove: readonly Act[]
-  /** Ids without the host: "net:services", "keepalived.services". */
+  readonly onChange: readonly HostAction[]
+  readonly onRemove: readonly HostAction[]
+  /** IDs without the "@host" suffix, such as "net:services" or "keepalived.services". */
   readonly interrupts: readonly string[]
   readonly needs: readonly string[]
   readonly maxSeconds: number
-  /** Null: no group. */
+  /** Null if the item does not form a group. */
   readonly minimum: number | null
   readonly soak: number
 }
 
-/** A Probe, as plain JSON. */
+/** `Probe` as a mapped type, which makes it assignable to `Json`. */
 type ItemProbe = { readonly [K in keyof Probe]: Probe[K] }
 
-export type ItemFile = {
+export type CustomItemFile = {
   readonly path: string
   readonly mode: string
   readonly owner: string
-  /** Rendered. */
-  readonly text: readonly (string | Hole)[]
+  /** The rendered content. */
+  readonly text: readonly (string | JsonSecretPlaceholder)[]
 }
 
-/** A SecretHole, as plain JSON. */
-type Hole = { readonly [K in keyof SecretHole]: SecretHole[K] }
+/** `SecretPlaceholder` as a mapped type, which makes it assignable to `Json`. */
+type JsonSecretPlaceholder = { readonly [K in keyof SecretPlaceholder]: SecretPlaceholder[K] }
 
-export type AskedItem = CustomService[string]
+export type CustomItemDefinition = CustomService[string]
 
-/** The layers' names in lab/services/custom.yaml. */
-export const layers = {
+/** Maps the layer names of lab/services/custom.yaml to layer numbers. */
+export const customLayersByName = {
   monitoring: 1,
   names: 2,
   router: 3,
@@ -63,102 +63,121 @@ export const layers = {
   interfaces: 7,
 } as const
 
-/** Per host, the items it has, files rendered. */
-export function settings(lab: Lab): PerHost<CustomSettings> {
-  const service = serviceOf<CustomService>(lab, 'custom') ?? {}
+/** Returns the items of each host, with their files rendered. */
+export function customSettings(lab: Lab): PerHost<CustomSettings> {
+  const service = serviceDefinition<CustomService>(lab, 'custom') ?? {}
   const all = Object.entries(service)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, asked]) => ({ name, asked, on: itemOn(lab, name, asked) }))
+    .map(([name, asked]) => ({ name, asked, on: createItemRenderer(lab, name, asked) }))
   const hosts = Object.values(lab.hosts).map((host) => {
-    const mine = all.filter(({ asked }) => isMeant(host, asked.hosts))
-    const items = mine.map(({ name, on }) => [name, on(host)] as const)
+    const hostItems = all.filter(({ asked }) => isHostSelected(host, asked.hosts))
+    const items = hostItems.map(({ name, on }) => [name, on(host)] as const)
     return [host.name, { kind: host.kind, items: Object.fromEntries(items) }] as const
   })
   return Object.fromEntries(hosts.filter(([, { items }]) => Object.keys(items).length > 0))
 }
 
-/** The path of a file that was asked for. */
-export function pathOf(asked: AskedItem['files'][number]): string {
-  return typeof asked === 'string' ? asked : asked.path
+/** Returns the destination path of an entry in an item's `files`. */
+export function customFilePath(entry: CustomItemDefinition['files'][number]): string {
+  return typeof entry === 'string' ? entry : entry.path
 }
 
-/** The secrets that a file may print, by the names that its template has for them. */
-export function secretsOf(item: string, asked: AskedItem['files'][number]): Readonly<Record<string, Hole>> {
-  const names = typeof asked === 'string' ? [] : (asked.secrets ?? [])
-  const holes = names.map((name) => [name, { secret: `custom.${item}.${name}`, kind: 'text', half: 'whole' }] as const)
-  return Object.fromEntries(holes)
+/** Returns the secrets that a file's template may print, keyed by the name that the template uses. */
+export function customFileSecrets(
+  item: string,
+  entry: CustomItemDefinition['files'][number],
+): Readonly<Record<string, JsonSecretPlaceholder>> {
+  const names = typeof entry === 'string' ? [] : (entry.secrets ?? [])
+  const placeholders = names.map(
+    (name) => [name, { secret: `custom.${item}.${name}`, kind: 'text', half: 'whole' }] as const,
+  )
+  return Object.fromEntries(placeholders)
 }
 
-/** A file's text on a host; throws a TemplateError. Without a source it is empty: problems() says so before. */
-export function textOf(
+/**
+ * Renders a file for one host, or throws a TemplateError. The result is empty if the source is missing, which
+ * `customProblems` reports earlier.
+ */
+export function renderCustomFile(
   lab: Lab,
   host: Host,
   item: string,
-  asked: AskedItem['files'][number],
-): readonly (string | Hole)[] {
-  const path = pathOf(asked)
-  const source = sourceOf(lab, host, path)
+  entry: CustomItemDefinition['files'][number],
+): readonly (string | JsonSecretPlaceholder)[] {
+  const path = customFilePath(entry)
+  const source = findCustomSource(lab, host, path)
   if (source === null) return []
   const text = lab.files[source] ?? ''
   if (!source.endsWith('.njk')) return text === '' ? [] : [text]
-  const secrets = secretsOf(item, asked)
-  const values = { lab: visible(lab), host, ...(Object.keys(secrets).length === 0 ? {} : { secrets }) }
-  return template({ name: `files/${source}`, text }, values) as readonly (string | Hole)[]
+  const secrets = customFileSecrets(item, entry)
+  const values = { lab: labForTemplates(lab), host, ...(Object.keys(secrets).length === 0 ? {} : { secrets }) }
+  return template({ name: `files/${source}`, text }, values) as readonly (string | JsonSecretPlaceholder)[]
 }
 
-/** An item as each of its hosts has it. Those with the same source have one file together, unless it is a template. */
-function itemOn(lab: Lab, name: string, asked: AskedItem): (host: Host) => Item {
-  const common = commonOf(asked)
-  const plain = new Map<string, ItemFile>()
-  const fileOn = (host: Host, file: AskedItem['files'][number]): ItemFile => {
-    const source = sourceOf(lab, host, pathOf(file)) ?? ''
-    const made = plain.get(source) ?? fileOf(lab, host, name, file)
-    if (source !== '' && !source.endsWith('.njk')) plain.set(source, made)
-    return made
+/**
+ * Returns a function that resolves the item for a host. Hosts with the same source share one file object, unless the
+ * source is a template.
+ */
+function createItemRenderer(lab: Lab, name: string, definition: CustomItemDefinition): (host: Host) => CustomItem {
+  const common = sharedItemSettings(definition)
+  const staticFiles = new Map<string, CustomItemFile>()
+  const hostFile = (host: Host, file: CustomItemDefinition['files'][number]): CustomItemFile => {
+    const source = findCustomSource(lab, host, customFilePath(file)) ?? ''
+    const rendered = staticFiles.get(source) ?? buildItemFile(lab, host, name, file)
+    if (source !== '' && !source.endsWith('.njk')) staticFiles.set(source, rendered)
+    return rendered
   }
-  return (host) => ({ ...common, files: asked.files.map((file) => fileOn(host, file)) })
+  return (host) => ({ ...common, files: definition.files.map((file) => hostFile(host, file)) })
 }
 
-function fileOf(lab: Lab, host: Host, item: string, asked: AskedItem['files'][number]): ItemFile {
-  const { mode, owner } = typeof asked === 'string' ? {} : asked
+function buildItemFile(
+  lab: Lab,
+  host: Host,
+  item: string,
+  entry: CustomItemDefinition['files'][number],
+): CustomItemFile {
+  const { mode, owner } = typeof entry === 'string' ? {} : entry
   return {
-    mode: mode ?? (hasSecrets(asked) ? '0600' : '0644'),
+    mode: mode ?? (customFileHasSecrets(entry) ? '0600' : '0644'),
     owner: owner ?? 'root:root',
-    path: pathOf(asked),
-    text: textOf(lab, host, item, asked),
+    path: customFilePath(entry),
+    text: renderCustomFile(lab, host, item, entry),
   }
 }
 
-/** What an item is on each of its hosts. */
-function commonOf(asked: AskedItem): Omit<Item, 'files'> {
+/** Returns the settings of an item that are the same on all its hosts. */
+function sharedItemSettings(definition: CustomItemDefinition): Omit<CustomItem, 'files'> {
   return {
-    layer: layers[asked.layer],
-    packages: asked.packages ?? {},
-    directories: asked.directories ?? [],
-    check: (asked.check ?? []).map((probe) => ({ exit: [0], withinSeconds: 0, ...probe })),
-    probe: (asked.probe ?? []).map((probe) => ({ exit: [0], withinSeconds: 10, ...probe })),
-    onChange: asked.onChange ?? [],
-    onRemove: asked.onRemove ?? [],
-    interrupts: asked.interrupts ?? [],
-    needs: asked.needs ?? [],
-    maxSeconds: asked.maxSeconds ?? 5,
-    minimum: asked.minimum ?? null,
-    soak: asked.soak ?? 5,
+    layer: customLayersByName[definition.layer],
+    packages: definition.packages ?? {},
+    directories: definition.directories ?? [],
+    check: (definition.check ?? []).map((probe) => ({ exit: [0], withinSeconds: 0, ...probe })),
+    probe: (definition.probe ?? []).map((probe) => ({ exit: [0], withinSeconds: 10, ...probe })),
+    onChange: definition.onChange ?? [],
+    onRemove: definition.onRemove ?? [],
+    interrupts: definition.interrupts ?? [],
+    needs: definition.needs ?? [],
+    maxSeconds: definition.maxSeconds ?? 5,
+    minimum: definition.minimum ?? null,
+    soak: definition.soak ?? 5,
   }
 }
 
-/** Whether only its owner should read it. */
-export function hasSecrets(file: AskedItem['files'][number]): boolean {
+/** Whether the file contains secrets, and so should be readable only by its owner. */
+export function customFileHasSecrets(file: CustomItemDefinition['files'][number]): boolean {
   return typeof file !== 'string' && (file.secrets ?? []).length > 0
 }
 
-const shown = new WeakMap<Lab, Omit<Lab, 'files' | 'asFound'>>()
+const templateLabCache = new WeakMap<Lab, Omit<Lab, 'files' | 'asFound'>>()
 
-/** What a template sees: all but the sources of other files. One object per lab, so that it is searched for holes once. */
-function visible(lab: Lab): Omit<Lab, 'files' | 'asFound'> {
-  const known = shown.get(lab)
-  if (known !== undefined) return known
+/**
+ * Returns the lab as templates see it, without the sources of other files. Cached per lab, so that it is searched for
+ * placeholders only once.
+ */
+function labForTemplates(lab: Lab): Omit<Lab, 'files' | 'asFound'> {
+  const cached = templateLabCache.get(lab)
+  if (cached !== undefined) return cached
   const { files: _, asFound: __, ...rest } = lab
-  shown.set(lab, rest)
+  templateLabCache.set(lab, rest)
   return rest
 }

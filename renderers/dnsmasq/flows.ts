@@ -1,21 +1,21 @@
-import { anybodyIn, serviceOf, type Flow, type Lab } from '../renderer.ts'
+import { allNetworkSources, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
 import type { DnsmasqService } from './schema.ts'
 
-/** Who has no address yet asks for one from 0.0.0.0 (RFC 2131, 4.1). */
-const nobody = '0.0.0.0'
+/** The source address of a DHCP client that has no lease yet (RFC 2131, 4.1). */
+const unspecifiedAddress = '0.0.0.0'
 
-/** Everybody in the network asks the servers for names and leases. */
-export function flows(lab: Lab): readonly Flow[] {
-  const service = serviceOf<DnsmasqService>(lab, 'dnsmasq')
+/** Allows DNS and DHCP requests from the whole network to the dnsmasq servers. */
+export function dnsmasqFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
   if (service === null) return []
   const { network } = service
   const to = Object.keys(service.servers).toSorted()
-  const all = anybodyIn(lab, network)
-  const four = all.filter((subnet) => !subnet.includes(':'))
+  const subnets = allNetworkSources(lab, network)
+  const ipv4Subnets = subnets.filter((subnet) => !subnet.includes(':'))
   return [
     {
       title: 'dnsmasq names',
-      from: all,
+      from: subnets,
       network,
       to,
       traffic: [
@@ -23,6 +23,12 @@ export function flows(lab: Lab): readonly Flow[] {
         { protocol: 'udp', ports: [53] },
       ],
     },
-    { title: 'dnsmasq leases', from: [nobody, ...four], network, to, traffic: [{ protocol: 'udp', ports: [67] }] },
+    {
+      title: 'dnsmasq leases',
+      from: [unspecifiedAddress, ...ipv4Subnets],
+      network,
+      to,
+      traffic: [{ protocol: 'udp', ports: [67] }],
+    },
   ]
 }

@@ -1,145 +1,159 @@
-/** dnsmasq: names and leases of one network. */
+/** Renderer for dnsmasq, which provides DNS and DHCP in one network. */
 import {
-  filesAndUnits,
-  hostPlace,
-  netId,
-  networkPlace,
-  servicePlace,
-  type Act,
-  type Effect,
-  type File,
+  filesAndUnitsRollback,
+  hostLabPath,
+  networkAttachmentId,
+  networkLabPath,
+  serviceLabPath,
+  type HostAction,
+  type HostEffect,
+  type ManagedFile,
   type Group,
-  type Offer,
+  type ClientFacingService,
   type Part,
   type PerHost,
-  type Place,
+  type LabPath,
   type Probe,
   type Renderer,
-  type Syntax,
+  type FileSyntax,
   type Template,
 } from '../renderer.ts'
-import { addressThere } from '../shared/network/address-there.ts'
+import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { bindingChecks, bindingOf, restartDropIn } from './binding.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { bindModeConflictChecks, interfaceBindMode, restartUntilInterfaceDropIn } from './interface-binding.ts'
 import conf from './dnsmasq.conf.njk'
-import { flows } from './flows.ts'
+import { dnsmasqFlows } from './flows.ts'
 import names from './names.njk'
 import ownConf from './own.conf.njk'
-import { problems } from './problems.ts'
+import { dnsmasqProblems } from './problems.ts'
 import reservations from './reservations.njk'
 import schema from './schema.json' with { type: 'json' }
-import { path, settings, type DnsmasqSettings } from './settings.ts'
+import { dnsmasqConfPath, dnsmasqSettings, type DnsmasqSettings } from './settings.ts'
 
 export const dnsmasq: Renderer<DnsmasqSettings> = {
   service: 'dnsmasq',
   version: 1,
   schema,
-  problems,
-  flows,
-  settings,
+  problems: dnsmasqProblems,
+  flows: dnsmasqFlows,
+  settings: dnsmasqSettings,
   parts,
   groups,
   transition: () => ({ kind: 'rolling' }),
-  rollback: filesAndUnits,
-  reader: async () => (await import('./read.ts')).reader,
+  rollback: filesAndUnitsRollback,
+  reader: async () => (await import('./read.ts')).dnsmasqReader,
 }
 
 const unit = 'dnsmasq.service'
-/** Not in /etc/dnsmasq.d, where Debian's unit would read them as configuration. */
+/** These files are outside /etc/dnsmasq.d, because Debian's unit would read them there as configuration. */
 const namesPath = '/etc/dnsmasq.names'
 const reservationsPath = '/etc/dnsmasq.reservations'
 
-function parts(host: string, mine: DnsmasqSettings): readonly Part[] {
+function parts(host: string, settings: DnsmasqSettings): readonly Part[] {
   const from = [
-    servicePlace('dnsmasq'),
-    hostPlace({ name: host, kind: mine.kind }, 'addresses', mine.network),
-    networkPlace(mine.network),
+    serviceLabPath('dnsmasq'),
+    hostLabPath({ name: host, kind: settings.kind }, 'addresses', settings.network),
+    networkLabPath(settings.network),
   ]
   return [
     {
       id: 'dnsmasq',
       layer: 2,
       reach: 'host',
-      files: [...filesOf(host, mine, from), ...restartDropIn(unit, mine, from)],
+      files: [...renderFiles(host, settings, from), ...restartUntilInterfaceDropIn(unit, settings, from)],
       onRemove: {
-        acts: unitGone(unit),
+        acts: stopAndDisableUnit(unit),
         interrupts: [memberId(host)],
         maxSeconds: 5,
       },
       needs: { packages: { dnsmasq: '/usr/sbin/dnsmasq', 'bind9-dnsutils': '/usr/bin/dig' }, directories: [] },
       check: [
         {
-          title: `dnsmasq accepts ${path}`,
-          // As Debian's unit calls it: without -7 it does not read /etc/dnsmasq.d, and a mistake there shows at the restart only.
-          run: ['dnsmasq', '--test', '-C', path, '-7', '/etc/dnsmasq.d,.dpkg-dist,.dpkg-old,.dpkg-new'],
+          title: `dnsmasq accepts ${dnsmasqConfPath}`,
+          // Uses the same options as Debian's unit. Without -7, dnsmasq skips /etc/dnsmasq.d, and an error there would
+          // only show up at the restart.
+          run: ['dnsmasq', '--test', '-C', dnsmasqConfPath, '-7', '/etc/dnsmasq.d,.dpkg-dist,.dpkg-old,.dpkg-new'],
           exit: [0],
           stderrNot: 'error|bad |unknown|illegal|cannot',
           withinSeconds: 0,
         },
-        ...bindingChecks(mine),
+        ...bindModeConflictChecks(settings),
       ],
       probe: [
-        unitActive(unit, 10),
-        ...mine.addresses.map((ip) => addressThere(ip, mine.interface, 10)),
-        ...answers(host, mine),
+        unitActiveProbe(unit, 10),
+        ...settings.addresses.map((ip) => interfaceAddressProbe(ip, settings.interface, 10)),
+        ...dnsProbes(host, settings),
       ],
     },
   ]
 }
 
-function filesOf(host: string, mine: DnsmasqSettings, from: readonly Place[]): readonly File[] {
-  const { options = [] } = mine
-  if (mine.own === true) {
-    const syntax: Syntax = { ...lines, between: '=', order: 'keys', sets: ['dhcp-host'] }
-    return [{ ...file(path, ownConf, { ...mine, options }, from, restart(host)), syntax }]
+function renderFiles(host: string, settings: DnsmasqSettings, from: readonly LabPath[]): readonly ManagedFile[] {
+  const { options = [] } = settings
+  if (settings.own === true) {
+    const syntax: FileSyntax = { ...lineSyntax, between: '=', order: 'keys', sets: ['dhcp-host'] }
+    return [{ ...configFile(dnsmasqConfPath, ownConf, { ...settings, options }, from, restartEffect(host)), syntax }]
   }
   return [
     {
-      ...file(
-        path,
+      ...configFile(
+        dnsmasqConfPath,
         conf,
-        { ...mine, ...offered(mine), ...bound(mine), namesPath, reservationsPath },
+        {
+          ...settings,
+          ...dhcpTemplateValues(settings),
+          ...bindingTemplateValues(settings),
+          namesPath,
+          reservationsPath,
+        },
         from,
-        restart(host),
+        restartEffect(host),
       ),
-      syntax: { ...lines, between: '=', order: 'keys' },
+      syntax: { ...lineSyntax, between: '=', order: 'keys' },
     },
-    { ...file(namesPath, names, { hosts: mine.hosts, domain: mine.domain }, from, reload), syntax: lines },
-    { ...file(reservationsPath, reservations, { reservations: mine.reservations }, from, reload), syntax: lines },
+    {
+      ...configFile(namesPath, names, { hosts: settings.hosts, domain: settings.domain }, from, reloadEffect),
+      syntax: lineSyntax,
+    },
+    {
+      ...configFile(reservationsPath, reservations, { reservations: settings.reservations }, from, reloadEffect),
+      syntax: lineSyntax,
+    },
   ]
 }
 
 /**
- * An authoritative server answers what a client asks of another one with a refusal ("wrong server-ID"), and the client loses its address: dnsmasq(8)
- * has it for the only server of a network. A client that is not told the MTU sends packets of 1500 bytes, which a bridge with less drops without a word.
+ * Only the sole DHCP server of a network may be authoritative (dnsmasq(8)). An authoritative server rejects requests
+ * meant for another server ("wrong server-ID"), and the client loses its address. The MTU is announced because clients
+ * otherwise send 1500-byte packets, which a bridge with a lower MTU drops silently.
  */
-function offered({ amongOthers, mtu }: DnsmasqSettings) {
+function dhcpTemplateValues({ amongOthers, mtu }: DnsmasqSettings) {
   return { isAuthoritative: amongOthers !== true, mtu: mtu ?? null }
 }
 
-function bound(mine: DnsmasqSettings) {
-  const { lateInterface, ranges, options = [] } = mine
-  const binding = bindingOf(mine)
+function bindingTemplateValues(settings: DnsmasqSettings) {
+  const { lateInterface, ranges, options = [] } = settings
+  const binding = interfaceBindMode(settings)
   const followsInterface = binding === 'bind-dynamic' && lateInterface === 'vpn' && ranges.length > 0
   return { binding, followsInterface, options: options.filter((line) => line !== binding) }
 }
 
-function groups(all: PerHost<DnsmasqSettings>): readonly Group[] {
-  const members = Object.entries(all).map(([host, mine]) => ({
+function groups(byHost: PerHost<DnsmasqSettings>): readonly Group[] {
+  const members = Object.entries(byHost).map(([host, settings]) => ({
     id: memberId(host),
     host,
     votes: 1,
-    needs: [[netId(mine.network, host)]],
+    needs: [[networkAttachmentId(settings.network, host)]],
     provides: [],
-    up: [unitActive(unit, 10), ...answers(host, mine)],
+    up: [unitActiveProbe(unit, 10), ...dnsProbes(host, settings)],
   }))
   if (members.length === 0) return []
-  const networks = [...new Set(Object.values(all).map(({ network }) => network))]
-  const offers = networks.flatMap((network) => namesIn(network, all))
-  const first = Object.values(all).find(({ ranges }) => ranges.length > 0)
-  const leases: readonly Offer[] =
+  const networks = [...new Set(Object.values(byHost).map(({ network }) => network))]
+  const offers = networks.flatMap((network) => dnsOffers(network, byHost))
+  const first = Object.values(byHost).find(({ ranges }) => ranges.length > 0)
+  const leases: readonly ClientFacingService[] =
     first === undefined ? [] : [{ kind: 'leases', title: `leases in "${first.network}"`, network: first.network }]
   return [
     {
@@ -154,45 +168,70 @@ function groups(all: PerHost<DnsmasqSettings>): readonly Group[] {
   ]
 }
 
-/** What a guest asks, as resolv.conf(5) does: all servers of its network, the next one where one does not answer. */
-function namesIn(network: string, all: PerHost<DnsmasqSettings>): readonly Offer[] {
-  const servers = Object.entries(all).filter(([, mine]) => mine.network === network && mine.addresses.length > 0)
+/**
+ * Describes DNS as a guest uses it. Like resolv.conf(5), the guest tries each server of its network until one responds.
+ */
+function dnsOffers(network: string, byHost: PerHost<DnsmasqSettings>): readonly ClientFacingService[] {
+  const servers = Object.entries(byHost).filter(
+    ([, settings]) => settings.network === network && settings.addresses.length > 0,
+  )
   const [first] = servers
   if (first === undefined) return []
   const [host, { domain }] = first
   const name = domain === null ? host : `${host}.${domain}`
-  const addresses = servers.flatMap(([, mine]) => mine.addresses.slice(0, 1))
+  const addresses = servers.flatMap(([, settings]) => settings.addresses.slice(0, 1))
   const from = servers.map(([server], index) => `${server} (${addresses[index]})`).join(' or ')
   return [{ kind: 'names', title: `names from ${from}`, network, addresses, name }]
 }
 
-/** It knows its own name, asked at its own address. Who wrote its configuration by hand may have named it otherwise: then any answer will do. */
-function answers(host: string, mine: DnsmasqSettings): readonly Probe[] {
-  const name = mine.domain === null ? host : `${host}.${mine.domain}`
-  return mine.addresses.slice(0, 1).map((ip) => ({
+/**
+ * Queries the server at its own address for its own name. Any response is accepted if the configuration is
+ * hand-written, because the host may have a different name there.
+ */
+function dnsProbes(host: string, settings: DnsmasqSettings): readonly Probe[] {
+  const name = settings.domain === null ? host : `${host}.${settings.domain}`
+  return settings.addresses.slice(0, 1).map((ip) => ({
     title: `dnsmasq@${host} answers for ${name}`,
     run: ['dig', '+short', '+time=2', '+tries=1', `@${ip}`, name, ip.includes(':') ? 'AAAA' : 'A'],
     exit: [0],
-    ...(mine.byHand === true ? {} : { stdout: `^${ip.replaceAll('.', String.raw`\.`)}$` }),
+    ...(settings.byHand === true ? {} : { stdout: `^${ip.replaceAll('.', String.raw`\.`)}$` }),
     withinSeconds: 10,
   }))
 }
 
-/** option.c, read_file. What is set by the lines of one key is tried in their order. */
-const lines: Syntax = { comments: '#', inline: true, indents: true, between: ' ', order: 'lines' }
+/** The syntax follows read_file in dnsmasq's option.c. Lines with the same key are tried in order. */
+const lineSyntax: FileSyntax = { comments: '#', inline: true, indents: true, between: ' ', order: 'lines' }
 
-function file(at: string, source: Template, values: object, from: readonly Place[], onChange: Effect): File {
-  return { path: at, mode: '0644', owner: 'root:root', store: 'disk', text: template(source, values), from, onChange }
+function configFile(
+  filePath: string,
+  source: Template,
+  values: object,
+  from: readonly LabPath[],
+  onChange: HostEffect,
+): ManagedFile {
+  return {
+    path: filePath,
+    mode: '0644',
+    owner: 'root:root',
+    store: 'disk',
+    text: template(source, values),
+    from,
+    onChange,
+  }
 }
 
-/** The configuration is read when dnsmasq starts, and only then (dnsmasq(8), NOTES). */
-function restart(host: string): Effect {
-  return { acts: [enable, { unit, do: 'restart' }], interrupts: [memberId(host)], maxSeconds: 2 }
+/** A restart is needed because dnsmasq reads its configuration only at startup (dnsmasq(8), NOTES). */
+function restartEffect(host: string): HostEffect {
+  return { acts: [enableUnit, { unit, do: 'restart' }], interrupts: [memberId(host)], maxSeconds: 2 }
 }
 
-const enable: Act = { unit, do: 'enable' }
-/** SIGHUP reads names and reservations again, and empties the cache. */
-const reload: Effect = { acts: [enable, { unit, do: 'start' }, { unit, do: 'reload' }], interrupts: [], maxSeconds: 0 }
+const enableUnit: HostAction = { unit, do: 'enable' }
+/** SIGHUP rereads the names and reservations files and clears the cache. */
+const reloadEffect: HostEffect = {
+  acts: [enableUnit, { unit, do: 'start' }, { unit, do: 'reload' }],
+  interrupts: [],
+  maxSeconds: 0,
+}
 
 function memberId(host: string): string {
   return `dnsmasq@${host}`

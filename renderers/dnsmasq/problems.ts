@@ -1,70 +1,82 @@
-import { nodeInterface } from '../shared/network/node-interface.ts'
+import { nodeInterfaceName } from '../shared/network/node-interface.ts'
 import {
-  doubt,
-  hostPlace,
+  warningFinding,
+  hostLabPath,
   labFile,
-  mistake,
-  mistakenKey,
-  serviceOf,
-  servicePlace,
+  errorFinding,
+  keyErrorFinding,
+  serviceDefinition,
+  serviceLabPath,
   type Finding,
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { addressNumber, edgesOf, isAddress, subnetOf } from '../shared/network/subnet.ts'
-import { unknownHost, unknownNetwork } from '../shared/unknown-name.ts'
-import { saidByLab } from './said-by-lab.ts'
-import { inRange, ipsOf, rangeOf } from './settings.ts'
+import {
+  ipToBigInt,
+  networkAndBroadcastAddresses,
+  isIpAddress,
+  findContainingSubnet,
+} from '../shared/network/subnet.ts'
+import { unknownHostError, unknownNetworkError } from '../shared/unknown-name.ts'
+import { isReservedDnsmasqOption } from './reserved-options.ts'
+import { isInAddressRange, hostIpsInNetwork, splitAddressRange } from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
 
-/** What dnsmasq --test does not find: ranges and reservations outside the network or in each other's way, all in the side files. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<DnsmasqService>(lab, 'dnsmasq')
+/**
+ * Finds errors that "dnsmasq --test" misses, such as ranges and reservations that are outside the network or conflict
+ * with each other. That test does not read the names and reservations files.
+ */
+export function dnsmasqProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
   if (service === null) return []
   const network = lab.networks[service.network]
-  if (network === undefined) return [unknownNetwork(lab, service.network, servicePlace('dnsmasq', 'network'))]
+  if (network === undefined) return [unknownNetworkError(lab, service.network, serviceLabPath('dnsmasq', 'network'))]
   return [
-    ...publicDomain(lab),
-    ...options(service),
-    ...servers(lab, service),
-    ...upstream(service),
-    ...ranges(lab, service),
-    ...reservations(lab, service),
+    ...checkPublicDomain(lab),
+    ...checkOptions(service),
+    ...checkServers(lab, service),
+    ...checkUpstream(service),
+    ...checkRanges(lab, service),
+    ...checkReservations(lab, service),
   ]
 }
 
-/** A domain that somebody may have registered, and not a subdomain of it. */
-const registered = /^[^.]+\.(?:(?:ac|co|com|net|org)\.[a-z]{2}|[^.]+)$/
-const privateEnding = /\.(?:arpa|corp|example|home|internal|intranet|invalid|lab|lan|local|localdomain|private|test)$/
+/** Matches a domain that can be registered publicly, but not its subdomains. */
+const registrableDomain = /^[^.]+\.(?:(?:ac|co|com|net|org)\.[a-z]{2}|[^.]+)$/
+const privateDomainSuffix =
+  /\.(?:arpa|corp|example|home|internal|intranet|invalid|lab|lan|local|localdomain|private|test)$/
 
-function publicDomain({ domain }: Lab): readonly Finding[] {
-  if (domain === null || !registered.test(domain) || privateEnding.test(domain)) return []
+function checkPublicDomain({ domain }: Lab): readonly Finding[] {
+  if (domain === null || !registrableDomain.test(domain) || privateDomainSuffix.test(domain)) return []
   const message = `dnsmasq answers for all of ${domain}, so public names such as www.${domain} do not resolve in the lab`
-  return [doubt('public-domain', { file: labFile, path: ['domain'] }, message, `write  domain: lab.${domain}`)]
+  return [warningFinding('public-domain', { file: labFile, path: ['domain'] }, message, `write  domain: lab.${domain}`)]
 }
 
-/** What the lab says itself; and quorate asks every server at port 53. */
-function options({ additions = true, options: lines = [] }: DnsmasqService): readonly Finding[] {
+/**
+ * Rejects options that quorate generates from the lab, and any port other than 53, because quorate probes every server
+ * on that port.
+ */
+function checkOptions({ additions = true, options: lines = [] }: DnsmasqService): readonly Finding[] {
   return lines.flatMap((line, index) => {
-    if (!saidByLab(line, additions)) return []
-    const at = servicePlace('dnsmasq', 'options', index)
-    if (!additions) return [mistake('port-of-dnsmasq', at, `"${line}": clients ask at port 53`, 'remove the line')]
+    if (!isReservedDnsmasqOption(line, additions)) return []
+    const at = serviceLabPath('dnsmasq', 'options', index)
+    if (!additions) return [errorFinding('port-of-dnsmasq', at, `"${line}": clients ask at port 53`, 'remove the line')]
     const help = 'remove the line, or write all of dnsmasq.conf yourself, with "additions: false"'
-    return [mistake('option-of-the-lab', at, `"${line}" is written by quorate, from the lab`, help)]
+    return [errorFinding('option-of-the-lab', at, `"${line}" is written by quorate, from the lab`, help)]
   })
 }
 
-function servers(lab: Lab, service: DnsmasqService): readonly Finding[] {
+function checkServers(lab: Lab, service: DnsmasqService): readonly Finding[] {
   return Object.keys(service.servers).flatMap((name) => {
     const host = lab.hosts[name]
-    const at = servicePlace('dnsmasq', 'servers', name)
-    if (host === undefined) return [unknownHost(Object.keys(lab.hosts), name, at)]
-    if (ipsOf(host, service.network).length > 0) return elsewhere(lab, service, host)
+    const at = serviceLabPath('dnsmasq', 'servers', name)
+    if (host === undefined) return [unknownHostError(Object.keys(lab.hosts), name, at)]
+    if (hostIpsInNetwork(host, service.network).length > 0) return checkServerInterface(lab, service, host)
     const message = `${name} serves "${service.network}" and has no address in it`
     return [
-      mistakenKey(
+      keyErrorFinding(
         'server-without-address',
-        hostPlace(host, 'addresses'),
+        hostLabPath(host, 'addresses'),
         message,
         `give ${name} an address in "${service.network}"`,
       ),
@@ -72,23 +84,26 @@ function servers(lab: Lab, service: DnsmasqService): readonly Finding[] {
   })
 }
 
-/** The deployment looks for the address there. */
-function elsewhere(lab: Lab, { network, servers: all }: DnsmasqService, host: Host): readonly Finding[] {
-  const [asked, known] = [all[host.name]?.interface, nodeInterface(lab, host, network)]
-  if (asked === undefined || known === null || asked === known) return []
-  const at = servicePlace('dnsmasq', 'servers', host.name, 'interface')
-  const message = `${host.name} has its address in "${network}" on ${known}, not on ${asked}`
-  return [doubt('server-on-another-interface', at, message, `write ${known}, or leave "interface" out`)]
+/**
+ * Warns if the configured interface does not carry the host's address, because the deployment looks for the address on
+ * that interface.
+ */
+function checkServerInterface(lab: Lab, { network, servers }: DnsmasqService, host: Host): readonly Finding[] {
+  const [configured, actual] = [servers[host.name]?.interface, nodeInterfaceName(lab, host, network)]
+  if (configured === undefined || actual === null || configured === actual) return []
+  const at = serviceLabPath('dnsmasq', 'servers', host.name, 'interface')
+  const message = `${host.name} has its address in "${network}" on ${actual}, not on ${configured}`
+  return [warningFinding('server-on-another-interface', at, message, `write ${actual}, or leave "interface" out`)]
 }
 
-function upstream(service: DnsmasqService): readonly Finding[] {
+function checkUpstream(service: DnsmasqService): readonly Finding[] {
   return (service.upstream ?? []).flatMap((ip, index) =>
-    isAddress(ip.replace(/#.*/, '')) && Number(ip.split('#')[1] ?? 53) <= 65_535
+    isIpAddress(ip.replace(/#.*/, '')) && Number(ip.split('#')[1] ?? 53) <= 65_535
       ? []
       : [
-          mistake(
+          errorFinding(
             'not-an-address',
-            servicePlace('dnsmasq', 'upstream', index),
+            serviceLabPath('dnsmasq', 'upstream', index),
             `"${ip}" is not an IP address`,
             'give the address of the DNS server, for example 192.0.2.53',
           ),
@@ -96,29 +111,32 @@ function upstream(service: DnsmasqService): readonly Finding[] {
   )
 }
 
-interface Range {
+interface RangeEntry {
   readonly text: string
   readonly at: Finding['at']
 }
 
-function ranges(lab: Lab, service: DnsmasqService): readonly Finding[] {
-  const all = Object.entries(service.servers).flatMap(([server, { ranges: mine = [] }]) =>
-    mine.map((text, index): Range => ({ text, at: servicePlace('dnsmasq', 'servers', server, 'ranges', index) })),
+function checkRanges(lab: Lab, service: DnsmasqService): readonly Finding[] {
+  const all = Object.entries(service.servers).flatMap(([server, { ranges: serverRanges = [] }]) =>
+    serverRanges.map((text, index): RangeEntry => ({
+      text,
+      at: serviceLabPath('dnsmasq', 'servers', server, 'ranges', index),
+    })),
   )
-  const whole = all.filter(({ text }) => isRange(lab, service, text))
+  const valid = all.filter(({ text }) => isValidRange(lab, service, text))
   return [
     ...all
-      .filter((range) => !whole.includes(range))
+      .filter((range) => !valid.includes(range))
       .map(({ text, at }) => {
         const subnets = lab.networks[service.network]?.subnets.filter((subnet) => !subnet.includes(':')) ?? []
         const message = `"${text}" is not a range of IPv4 addresses in network "${service.network}" (${subnets.join(', ')})`
-        return mistake('range-outside-network', at, message, 'write FIRST-LAST, both in the network')
+        return errorFinding('range-outside-network', at, message, 'write FIRST-LAST, both in the network')
       }),
-    ...whole.flatMap(({ text, at }, index) => {
-      const other = whole.slice(0, index).find((one) => overlap(one.text, text))
+    ...valid.flatMap(({ text, at }, index) => {
+      const other = valid.slice(0, index).find((earlier) => rangesOverlap(earlier.text, text))
       if (other === undefined) return []
       return [
-        mistake(
+        errorFinding(
           'ranges-overlap',
           at,
           `${text} overlaps ${other.text}, and servers do not know which addresses the others gave out`,
@@ -126,62 +144,65 @@ function ranges(lab: Lab, service: DnsmasqService): readonly Finding[] {
         ),
       ]
     }),
-    ...whole.flatMap(({ text, at }) => {
-      const [first, ...more] = taken(lab, service).filter(({ ip }) => inRange(ip, text))
+    ...valid.flatMap(({ text, at }) => {
+      const [first, ...more] = usedAddresses(lab, service).filter(({ ip }) => isInAddressRange(ip, text))
       if (first === undefined) return []
       const others = more.length === 0 ? '' : `, and ${more.map(({ ip }) => ip).join(', ')}, which are also taken`
       const message = `${text} contains ${first.ip}, which is ${first.by}${others}`
-      return [mistake('range-holds-static-address', at, message, 'choose a range in which no address is taken')]
+      return [errorFinding('range-holds-static-address', at, message, 'choose a range in which no address is taken')]
     }),
   ]
 }
 
-function isRange(lab: Lab, service: DnsmasqService, text: string): boolean {
-  const [first, last] = rangeOf(text)
-  if (!isAddress(first) || !isAddress(last) || text.includes(':')) return false
+function isValidRange(lab: Lab, service: DnsmasqService, text: string): boolean {
+  const [first, last] = splitAddressRange(text)
+  if (!isIpAddress(first) || !isIpAddress(last) || text.includes(':')) return false
   const subnets = lab.networks[service.network]?.subnets ?? []
-  const subnet = subnetOf(first, subnets)
-  return subnet !== null && subnetOf(last, subnets) === subnet && addressNumber(first) <= addressNumber(last)
+  const subnet = findContainingSubnet(first, subnets)
+  return subnet !== null && findContainingSubnet(last, subnets) === subnet && ipToBigInt(first) <= ipToBigInt(last)
 }
 
-function overlap(a: string, b: string): boolean {
-  return inRange(rangeOf(a)[0], b) || inRange(rangeOf(b)[0], a)
+function rangesOverlap(a: string, b: string): boolean {
+  return isInAddressRange(splitAddressRange(a)[0], b) || isInAddressRange(splitAddressRange(b)[0], a)
 }
 
-/** Addresses of the network that are somebody's already, in their order. */
-function taken(lab: Lab, service: DnsmasqService): readonly { readonly ip: string; readonly by: string }[] {
+/** Returns the addresses of the network that are already in use, in ascending order. */
+function usedAddresses(lab: Lab, service: DnsmasqService): readonly { readonly ip: string; readonly by: string }[] {
   const all = [
     ...Object.values(lab.hosts).flatMap((host) =>
-      ipsOf(host, service.network).map((ip) => ({ ip, by: `the address of ${host.name}` })),
+      hostIpsInNetwork(host, service.network).map((ip) => ({ ip, by: `the address of ${host.name}` })),
     ),
     ...(lab.networks[service.network]?.router ?? []).map((ip) => ({ ip, by: 'the address of the virtual router' })),
     ...Object.entries(lab.networks[service.network]?.virtual ?? {}).flatMap(([name, ips]) =>
       ips.map((ip) => ({ ip, by: `the virtual address "${name}"` })),
     ),
     ...(lab.networks[service.network]?.subnets ?? []).flatMap((subnet) =>
-      edgesOf(subnet).map((ip) => ({ ip, by: `the first or last address of ${subnet}, which no host can have` })),
+      networkAndBroadcastAddresses(subnet).map((ip) => ({
+        ip,
+        by: `the first or last address of ${subnet}, which no host can have`,
+      })),
     ),
   ]
-  return all.toSorted((a, b) => Number(addressNumber(a.ip) - addressNumber(b.ip)))
+  return all.toSorted((a, b) => Number(ipToBigInt(a.ip) - ipToBigInt(b.ip)))
 }
 
-function reservations(lab: Lab, service: DnsmasqService): readonly Finding[] {
+function checkReservations(lab: Lab, service: DnsmasqService): readonly Finding[] {
   const all = Object.entries(service.reservations ?? {})
-  // The first of several owners counts.
-  const ownerOf = new Map(
-    taken(lab, service)
+  // If an address has several owners, the first one wins.
+  const ownerByAddress = new Map(
+    usedAddresses(lab, service)
       .toReversed()
       .map(({ ip, by }) => [ip, by]),
   )
   const byAddress = new Map<string, string>()
   const byMac = new Map<string, string>()
   return all.flatMap(([name, { mac, address }]) => {
-    const at = (...path: readonly string[]) => servicePlace('dnsmasq', 'reservations', name, ...path)
-    const found: Finding[] = []
+    const at = (...path: readonly string[]) => serviceLabPath('dnsmasq', 'reservations', name, ...path)
+    const findings: Finding[] = []
     const subnets = lab.networks[service.network]?.subnets ?? []
-    if (!isAddress(address) || address.includes(':') || subnetOf(address, subnets) === null) {
-      found.push(
-        mistake(
+    if (!isIpAddress(address) || address.includes(':') || findContainingSubnet(address, subnets) === null) {
+      findings.push(
+        errorFinding(
           'address-outside-network',
           at('address'),
           `${address} is not in network "${service.network}" (${subnets.join(', ')})`,
@@ -189,28 +210,33 @@ function reservations(lab: Lab, service: DnsmasqService): readonly Finding[] {
         ),
       )
     }
-    const same = byAddress.get(address)
-    const owner = lab.hosts[name] === undefined ? ownerOf.get(address) : undefined
-    const holder = same === undefined ? owner : `reserved for ${same}`
-    if (same === undefined) byAddress.set(address, name)
+    const reservedBy = byAddress.get(address)
+    const owner = lab.hosts[name] === undefined ? ownerByAddress.get(address) : undefined
+    const holder = reservedBy === undefined ? owner : `reserved for ${reservedBy}`
+    if (reservedBy === undefined) byAddress.set(address, name)
     if (holder !== undefined)
-      found.push(
-        mistake(
+      findings.push(
+        errorFinding(
           'address-taken',
           at('address'),
           `${address} is already ${holder}`,
           'take a free address of the network',
         ),
       )
-    const twin = byMac.get(mac.toLowerCase())
-    if (twin === undefined) byMac.set(mac.toLowerCase(), name)
+    const macOwner = byMac.get(mac.toLowerCase())
+    if (macOwner === undefined) byMac.set(mac.toLowerCase(), name)
     else
-      found.push(
-        mistake('mac-taken', at('mac'), `${twin} already has the MAC address ${mac}`, 'look it up in the guest'),
+      findings.push(
+        errorFinding(
+          'mac-taken',
+          at('mac'),
+          `${macOwner} already has the MAC address ${mac}`,
+          'look it up in the guest',
+        ),
       )
     if ((Number.parseInt(mac.slice(0, 2), 16) & 1) === 1) {
-      found.push(
-        mistake(
+      findings.push(
+        errorFinding(
           'mac-is-multicast',
           at('mac'),
           `${mac} is a multicast address, which no interface can have`,
@@ -219,9 +245,9 @@ function reservations(lab: Lab, service: DnsmasqService): readonly Finding[] {
       )
     }
     const host = lab.hosts[name]
-    if (host !== undefined && !ipsOf(host, service.network).includes(address)) {
-      found.push(
-        mistakenKey(
+    if (host !== undefined && !hostIpsInNetwork(host, service.network).includes(address)) {
+      findings.push(
+        keyErrorFinding(
           'name-taken',
           at(),
           `${name} is a host of this lab, with another address in "${service.network}"`,
@@ -229,6 +255,6 @@ function reservations(lab: Lab, service: DnsmasqService): readonly Finding[] {
         ),
       )
     }
-    return found
+    return findings
   })
 }

@@ -1,20 +1,20 @@
-import { nodeInterface } from '../shared/network/node-interface.ts'
-import { isAsFound, serviceOf, type Host, type Lab, type Network, type PerHost } from '../renderer.ts'
-import { addressNumber, netmaskOf, subnetOf } from '../shared/network/subnet.ts'
+import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { isAsFound, serviceDefinition, type Host, type Lab, type Network, type PerHost } from '../renderer.ts'
+import { ipToBigInt, subnetToNetmask, findContainingSubnet } from '../shared/network/subnet.ts'
 import type { DnsmasqService } from './schema.ts'
 
 export type DnsmasqSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
   readonly interface: string
-  /** What the interface is, if it may appear after dnsmasq has started. Absent for a NIC, and on guests. */
+  /** The type of the interface, if it may appear after dnsmasq has started. Absent for a NIC, and on guests. */
   readonly lateInterface?: 'bridge' | 'vpn'
-  /** The host's own addresses in the network. */
+  /** The host's addresses in the network. */
   readonly addresses: readonly string[]
   readonly domain: string | null
-  /** Empty: those that the host itself asks. */
+  /** If empty, dnsmasq uses the host's own resolvers. */
   readonly upstream: readonly string[]
-  /** Lines of one's own. Absent where there are none. */
+  /** Extra configuration lines from the user. Absent if there are none. */
   readonly options?: readonly string[]
   readonly ranges: readonly {
     readonly first: string
@@ -22,100 +22,107 @@ export type DnsmasqSettings = {
     readonly netmask: string
     readonly lease: string
   }[]
-  /** Another server lends addresses in the network, too. Absent: none does. */
+  /** Set if the network has more than one DHCP server. */
   readonly amongOthers?: true
-  /** What clients are told: how large a packet may be (bytes; absent where the network does not say), the virtual router, and all servers. */
+  /**
+   * Announced to DHCP clients: the MTU (in bytes, absent if the network sets none), the virtual router, and all DNS
+   * servers.
+   */
   readonly mtu?: number
   readonly routers: readonly string[]
   readonly servers: readonly string[]
-  /** Every name in the network, sorted by name. */
+  /** All DNS names in the network, sorted by name. */
   readonly hosts: readonly { readonly name: string; readonly ips: readonly string[] }[]
-  /** The same on every server, sorted by name. */
+  /** Identical on every server, sorted by name. */
   readonly reservations: readonly { readonly name: string; readonly mac: string; readonly ip: string }[]
-  /** Its configuration is somebody else's, and may know other names. */
+  /** Set if the configuration is hand-written and may therefore define different host names. */
   readonly byHand?: true
-  /** Its configuration has only what the lab says of it. */
+  /** Set by "additions: false". The configuration then contains only what the lab specifies. */
   readonly own?: true
 }
 
-export const path = '/etc/dnsmasq.conf'
+export const dnsmasqConfPath = '/etc/dnsmasq.conf'
 
-/** Per server. */
-export function settings(lab: Lab): PerHost<DnsmasqSettings> {
-  const service = serviceOf<DnsmasqService>(lab, 'dnsmasq')
+/** Returns the settings of each dnsmasq server. */
+export function dnsmasqSettings(lab: Lab): PerHost<DnsmasqSettings> {
+  const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
   if (service === null) return {}
   const hosts = Object.values(lab.hosts).filter((host) => service.servers[host.name] !== undefined)
-  return Object.fromEntries(hosts.map((host) => [host.name, serverOf(lab, service, host)]))
+  return Object.fromEntries(hosts.map((host) => [host.name, serverSettings(lab, service, host)]))
 }
 
-function serverOf(lab: Lab, service: DnsmasqService, host: Host): DnsmasqSettings {
+function serverSettings(lab: Lab, service: DnsmasqService, host: Host): DnsmasqSettings {
   const network = lab.networks[service.network]
-  const asked = service.servers[host.name] ?? {}
+  const server = service.servers[host.name] ?? {}
   const subnets = network?.subnets ?? []
-  const reservations = reservationsOf(service)
-  const lenders = Object.values(service.servers).filter(({ ranges = [] }) => ranges.length > 0)
+  const reservations = sortedReservations(service)
+  const dhcpServers = Object.values(service.servers).filter(({ ranges = [] }) => ranges.length > 0)
   return {
     kind: host.kind,
     network: service.network,
-    interface: asked.interface ?? nodeInterface(lab, host, service.network) ?? 'eth0',
-    ...lateInterfaceOf(host, network),
-    addresses: ipsOf(host, service.network),
+    interface: server.interface ?? nodeInterfaceName(lab, host, service.network) ?? 'eth0',
+    ...lateInterfaceSetting(host, network),
+    addresses: hostIpsInNetwork(host, service.network),
     domain: lab.domain,
     upstream: service.upstream ?? [],
     ...(service.options === undefined ? {} : { options: service.options }),
-    ranges: (asked.ranges ?? []).map((range) => {
-      const [first, last] = rangeOf(range)
-      return { first, last, netmask: netmaskOf(subnetOf(first, subnets) ?? '0.0.0.0/0'), lease: service.lease ?? '12h' }
+    ranges: (server.ranges ?? []).map((range) => {
+      const [first, last] = splitAddressRange(range)
+      return {
+        first,
+        last,
+        netmask: subnetToNetmask(findContainingSubnet(first, subnets) ?? '0.0.0.0/0'),
+        lease: service.lease ?? '12h',
+      }
     }),
-    ...(lenders.length > 1 ? { amongOthers: true } : {}),
+    ...(dhcpServers.length > 1 ? { amongOthers: true } : {}),
     ...(typeof network?.mtu === 'number' ? { mtu: network.mtu } : {}),
-    routers: (network?.router ?? []).filter(isFour),
+    routers: (network?.router ?? []).filter(isIpv4),
     servers: Object.keys(service.servers)
       .toSorted()
-      .flatMap((name) => ipsOf(lab.hosts[name], service.network))
-      .filter(isFour),
+      .flatMap((name) => hostIpsInNetwork(lab.hosts[name], service.network))
+      .filter(isIpv4),
     hosts: [
       ...Object.values(lab.hosts)
-        .map(({ name }) => ({ name, ips: ipsOf(lab.hosts[name], service.network) }))
+        .map(({ name }) => ({ name, ips: hostIpsInNetwork(lab.hosts[name], service.network) }))
         .filter(({ ips }) => ips.length > 0),
       ...reservations.filter(({ name }) => lab.hosts[name] === undefined).map(({ name, ip }) => ({ name, ips: [ip] })),
     ].toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     reservations,
-    ...(isAsFound(lab, host.name, path) || service.additions === false ? { byHand: true } : {}),
+    ...(isAsFound(lab, host.name, dnsmasqConfPath) || service.additions === false ? { byHand: true } : {}),
     ...(service.additions === false ? { own: true } : {}),
   }
 }
 
-function lateInterfaceOf(host: Host, network: Network | undefined): Pick<DnsmasqSettings, 'lateInterface'> {
+function lateInterfaceSetting(host: Host, network: Network | undefined): Pick<DnsmasqSettings, 'lateInterface'> {
   if (host.kind !== 'node' || network === undefined) return {}
   if (network.bridge !== null) return { lateInterface: 'bridge' }
   return network.carrier === 'physical' ? {} : { lateInterface: 'vpn' }
 }
 
-/** "10.0.1.100-10.0.1.199" in two. */
-export function rangeOf(range: string): readonly [string, string] {
+/** Splits a range such as "10.0.1.100-10.0.1.199" into its first and last address. */
+export function splitAddressRange(range: string): readonly [string, string] {
   const [first = '', last = ''] = range.split('-')
   return [first, last]
 }
 
-/** Whether an address is between the ends of a range, the ends included. */
-export function inRange(ip: string, range: string): boolean {
-  const [first, last] = rangeOf(range)
-  if (!isFour(ip)) return false
-  return addressNumber(first) <= addressNumber(ip) && addressNumber(ip) <= addressNumber(last)
+/** The range includes both ends. */
+export function isInAddressRange(ip: string, range: string): boolean {
+  const [first, last] = splitAddressRange(range)
+  if (!isIpv4(ip)) return false
+  return ipToBigInt(first) <= ipToBigInt(ip) && ipToBigInt(ip) <= ipToBigInt(last)
 }
 
-/** A host's addresses in a network. */
-export function ipsOf(host: Host | undefined, network: string): readonly string[] {
+export function hostIpsInNetwork(host: Host | undefined, network: string): readonly string[] {
   return host?.addresses[network]?.addresses.map((address) => address.ip) ?? []
 }
 
-function reservationsOf(service: DnsmasqService): DnsmasqSettings['reservations'] {
+function sortedReservations(service: DnsmasqService): DnsmasqSettings['reservations'] {
   return Object.entries(service.reservations ?? {})
     .map(([name, { mac, address }]) => ({ name, mac: mac.toLowerCase(), ip: address }))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-function isFour(ip: string): boolean {
+function isIpv4(ip: string): boolean {
   return !ip.includes(':')
 }

@@ -1,21 +1,24 @@
-import { anybodyIn, between, hostsOf, serviceOf, type Flow, type Lab } from '../renderer.ts'
-import { ports } from './member.ts'
+import { allNetworkSources, fullMeshFlow, selectHosts, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
+import { etcdPorts } from './member.ts'
 import type { EtcdService } from './schema.ts'
 
-/** The members speak to each other, and are asked by each other too; others ask them where the lab says that anybody may. */
-export function flows(lab: Lab): readonly Flow[] {
-  const service = serviceOf<EtcdService>(lab, 'etcd')
+/**
+ * Members reach each other on the peer and client ports. With "clients: anybody", the whole network may also reach the
+ * client port.
+ */
+export function etcdFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<EtcdService>(lab, 'etcd')
   if (service === null) return []
   const { network, clients } = service
-  const members = hostsOf(lab, service.hosts)
-  const traffic = [{ protocol: 'tcp', ports: [ports.client] }] as const
+  const members = selectHosts(lab, service.hosts)
+  const traffic = [{ protocol: 'tcp', ports: [etcdPorts.client] }] as const
   return [
-    between(lab, 'etcd', members, network, [{ protocol: 'tcp', ports: [ports.client, ports.peer] }]),
+    fullMeshFlow(lab, 'etcd', members, network, [{ protocol: 'tcp', ports: [etcdPorts.client, etcdPorts.peer] }]),
     ...(clients === 'anybody'
       ? [
           {
             title: 'etcd clients',
-            from: anybodyIn(lab, network),
+            from: allNetworkSources(lab, network),
             network,
             to: members.map(({ name }) => name),
             traffic,

@@ -1,10 +1,13 @@
-import { netId, portId, type Group, type PerHost, type Probe } from '../renderer.ts'
-import { ask, knows, memberId } from './member.ts'
-import type { ClusterMember, EtcdSettings } from './settings.ts'
+import { networkAttachmentId, tcpPortId, type Group, type PerHost, type Probe } from '../renderer.ts'
+import { etcdctlCommand, etcdMemberListProbe, etcdMemberId } from './member.ts'
+import type { EtcdMember, EtcdSettings } from './settings.ts'
 
-/** The quorum. Every member is asked at its own address, for another one would answer in its place. */
-export function groups(all: PerHost<EtcdSettings>): readonly Group[] {
-  const hosts = Object.entries(all)
+/**
+ * Returns the etcd quorum group. Each member is probed at its own address only, because another member could otherwise
+ * respond in its place.
+ */
+export function etcdGroups(byHost: PerHost<EtcdSettings>): readonly Group[] {
+  const hosts = Object.entries(byHost)
   const cluster = hosts[0]?.[1].cluster
   if (cluster === undefined) return []
   return [
@@ -12,20 +15,25 @@ export function groups(all: PerHost<EtcdSettings>): readonly Group[] {
       id: 'etcd',
       kind: 'quorum',
       minimum: Math.floor(hosts.length / 2) + 1,
-      // Whoever misses its leader says so within the election timeout, and has another one after a second.
+      // A member notices the loss of its leader within the election timeout, and has a new leader after a second
+      // timeout.
       soakSeconds: Math.max(5, Math.ceil((3 * cluster.election) / 1000)),
-      members: hosts.map(([host, mine]) => ({
-        id: memberId(host),
+      members: hosts.map(([host, settings]) => ({
+        id: etcdMemberId(host),
         host,
         votes: 1,
-        needs: [[netId(mine.network, host)]],
-        provides: [portId(2379, host)],
-        up: mine.cluster.members
+        needs: [[networkAttachmentId(settings.network, host)]],
+        provides: [tcpPortId(2379, host)],
+        up: settings.cluster.members
           .filter(({ name }) => name === host)
           .flatMap((self) => [
-            reads(self),
+            quorumReadProbe(self),
             {
-              ...knows(`etcd@${host} has all members, and each has started`, [self], mine.cluster.members),
+              ...etcdMemberListProbe(
+                `etcd@${host} has all members, and each has started`,
+                [self],
+                settings.cluster.members,
+              ),
               peers: hosts.map(([peer]) => peer).filter((peer) => peer !== host),
             },
           ]),
@@ -35,11 +43,14 @@ export function groups(all: PerHost<EtcdSettings>): readonly Group[] {
   ]
 }
 
-/** A read through the quorum: "endpoint health" asks for a key as a client does (etcdctl 3.4, ep_command.go), and waits 5 s at most. */
-function reads(self: ClusterMember): Probe {
+/**
+ * Tests a read through the quorum. "endpoint health" requests a key as a client would (etcdctl 3.4, ep_command.go) and
+ * waits at most 5 s.
+ */
+function quorumReadProbe(self: EtcdMember): Probe {
   return {
     title: `etcd@${self.name} reads what a majority has written`,
-    run: [...ask([self]), 'endpoint', 'health'],
+    run: [...etcdctlCommand([self]), 'endpoint', 'health'],
     exit: [0],
     withinSeconds: 30,
   }

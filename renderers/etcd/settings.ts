@@ -1,64 +1,67 @@
-import { nodeInterface } from '../shared/network/node-interface.ts'
-import { hostsOf, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { EtcdService } from './schema.ts'
-import { addressIn } from '../shared/network/address-in.ts'
+import { firstHostAddress } from '../shared/network/host-address.ts'
 
 export type EtcdSettings = {
-  /** The host's own name, and the member's. */
+  /** The host name, which is also the member name. */
   readonly name: string
   readonly kind: 'node' | 'guest'
   readonly network: string
-  /** The own interface in it; null on a guest. */
+  /** The host's interface in that network. Null on a guest. */
   readonly interface: string | null
-  /** The same on every host. */
-  readonly cluster: Cluster
+  /** Identical on every host. */
+  readonly cluster: EtcdCluster
 }
 
-export type Cluster = {
+export type EtcdCluster = {
   readonly name: string
-  /** Milliseconds. */
+  /** Heartbeat interval in milliseconds. */
   readonly heartbeat: number
-  /** Milliseconds. */
+  /** Election timeout in milliseconds. */
   readonly election: number
   /** Sorted by name. */
-  readonly members: readonly ClusterMember[]
+  readonly members: readonly EtcdMember[]
 }
 
-export type ClusterMember = {
+export type EtcdMember = {
   readonly name: string
-  /** As a URL has it: an IPv6 address in brackets. */
+  /** In URL form, so an IPv6 address is in brackets. */
   readonly address: string
 }
 
-/** Per member. */
-export function settings(lab: Lab): PerHost<EtcdSettings> {
-  const service = serviceOf<EtcdService>(lab, 'etcd')
+/** Returns the settings of each etcd member. */
+export function etcdSettings(lab: Lab): PerHost<EtcdSettings> {
+  const service = serviceDefinition<EtcdService>(lab, 'etcd')
   if (service === null) return {}
   const { network } = service
-  const hosts = hostsOf(lab, service.hosts)
-  const family = familyOf(hosts, network)
+  const hosts = selectHosts(lab, service.hosts)
+  const family = etcdAddressFamily(hosts, network)
   const members = hosts.flatMap((host) => {
-    const ip = addressIn(host, network, family)
+    const ip = firstHostAddress(host, network, family)
     return ip === null ? [] : [{ name: host.name, address: family === 6 ? `[${ip}]` : ip }]
   })
-  const cluster = { name: service.cluster, ...timersOf(service), members }
+  const cluster = { name: service.cluster, ...etcdTimers(service), members }
   return Object.fromEntries(
     hosts
       .filter(({ name }) => members.some((member) => member.name === name))
       .map((host) => [
         host.name,
-        { name: host.name, kind: host.kind, network, interface: nodeInterface(lab, host, network), cluster },
+        { name: host.name, kind: host.kind, network, interface: nodeInterfaceName(lab, host, network), cluster },
       ]),
   )
 }
 
-/** Milliseconds; etcd's own defaults where nothing is said (etcd 3.4, --heartbeat-interval and --election-timeout). */
-export function timersOf({ heartbeat = 100, election = 1000 }: EtcdService): Pick<Cluster, 'heartbeat' | 'election'> {
+/** In milliseconds. Unset values get etcd's defaults (etcd 3.4, --heartbeat-interval and --election-timeout). */
+export function etcdTimers({
+  heartbeat = 100,
+  election = 1000,
+}: EtcdService): Pick<EtcdCluster, 'heartbeat' | 'election'> {
   return { heartbeat, election }
 }
 
-/** IPv4, unless a member has IPv6 only: all have to reach each other. */
-export function familyOf(hosts: readonly Host[], network: string): 4 | 6 {
-  const isThere = (host: Host) => host.addresses[network] !== undefined
-  return hosts.some((host) => isThere(host) && addressIn(host, network, 4) === null) ? 6 : 4
+/** Returns 4 unless a member has only IPv6, because all members must be able to reach each other. */
+export function etcdAddressFamily(hosts: readonly Host[], network: string): 4 | 6 {
+  const isAttached = (host: Host) => host.addresses[network] !== undefined
+  return hosts.some((host) => isAttached(host) && firstHostAddress(host, network, 4) === null) ? 6 : 4
 }

@@ -1,13 +1,13 @@
-import type { Ports } from '../renderer.ts'
+import type { PortOrRange } from '../renderer.ts'
 import type { FirewallService } from './schema.ts'
 
-export type AskedFlow = NonNullable<FirewallService['flows']>[string]
+export type FirewallFlowDefinition = NonNullable<FirewallService['flows']>[string]
 
-/** 443, or "8000-8010". */
-export type AskedPorts = NonNullable<AskedFlow['tcp']>[number]
+/** A port or a port range as written in the lab, for example 443 or "8000-8010". */
+export type PortsDefinition = NonNullable<FirewallFlowDefinition['tcp']>[number]
 
-export function portsOf(asked: AskedPorts): Ports {
-  if (typeof asked === 'number') return asked
-  const [first = 0, last = first] = asked.split('-').map(Number)
+export function parsePorts(definition: PortsDefinition): PortOrRange {
+  if (typeof definition === 'number') return definition
+  const [first = 0, last = first] = definition.split('-').map(Number)
   return [first, last]
 }

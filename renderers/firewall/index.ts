@@ -1,28 +1,28 @@
-/** firewall: who may reach what, as nftables on every host that takes part. */
+/** Renderer for the firewall, which writes nftables rules on every host that it covers. */
 import { createHash } from 'node:crypto'
 import {
-  hostPlace,
-  quiet,
-  servicePlace,
-  type Effect,
-  type File,
+  hostLabPath,
+  noEffect,
+  serviceLabPath,
+  type HostEffect,
+  type ManagedFile,
   type PacketFilter,
   type Part,
-  type Place,
+  type LabPath,
   type Probe,
   type Renderer,
-  type Text,
+  type FileContent,
 } from '../renderer.ts'
 import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { acceptRules } from './accept-rules.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { parseAcceptRules } from './accept-rules.ts'
 import open from './firewall.njk'
-import { flowSnippet } from './flow-snippet.ts'
-import { problems } from './problems.ts'
+import { formatFlowSnippet } from './flow-snippet.ts'
+import { firewallProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { filtering, listedFlows, settings, type FirewallSettings } from './settings.ts'
+import { firewallFiltering, listedFirewallFlows, firewallSettings, type FirewallSettings } from './settings.ts'
 import shut from './shut.njk'
 import unitFile from './unit.njk'
 
@@ -30,12 +30,12 @@ export const firewall: Renderer<FirewallSettings> = {
   service: 'firewall',
   version: 1,
   schema,
-  problems,
-  filtering,
-  listedFlows,
+  problems: firewallProblems,
+  filtering: firewallFiltering,
+  listedFlows: listedFirewallFlows,
   packetFilter,
-  flowSnippet,
-  settings,
+  flowSnippet: formatFlowSnippet,
+  settings: firewallSettings,
   parts,
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
@@ -46,16 +46,19 @@ const unit = 'quorate-firewall.service'
 const closingPart = 'firewall.shut'
 const openPath = '/etc/quorate/firewall.nft'
 const shutPath = '/etc/quorate/firewall.shut.nft'
-/** nft takes a pattern that matches nothing, and refuses a file that is not there (measured with 1.0.6). */
+/**
+ * A glob, because nft accepts an include pattern that matches nothing but rejects a missing file (tested with 1.0.6).
+ */
 const shutPattern = '/etc/quorate/firewall.shut.nf[t]'
 
 /**
- * The same statements in two files, and the chain holds both: the one that is changed before everything else lets in what will be needed, the one
- * that is changed after everything else stops letting in what was needed before, and turns away the rest. So while a rollout is between the two,
- * however many hosts are done, every host lets in what the old definition and what the new one wants.
+ * Two files contain the same statements, and the chain includes both. The first file is deployed before everything else
+ * and allows the new traffic. The second is deployed after everything else, drops the old rules and blocks all other
+ * traffic. In between, every host accepts the traffic of both the old and the new definition, however far the rollout
+ * has progressed.
  */
 function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part[] {
-  const from = [servicePlace('firewall'), hostPlace({ name: host, kind }, 'addresses')]
+  const from = [serviceLabPath('firewall'), hostLabPath({ name: host, kind }, 'addresses')]
   const fingerprint = createHash('sha256').update(accepts.join('\n')).digest('hex').slice(0, 16)
   const common = { reach: 'host', needs: { packages: { nftables: '/usr/sbin/nft' }, directories: [] } } as const
   return [
@@ -64,38 +67,40 @@ function parts(host: string, { kind, accepts }: FirewallSettings): readonly Part
       id: 'firewall.open',
       layer: 0,
       files: [
-        file(openPath, template(open, { accepts, fingerprint, shutPattern }), from),
-        file(`/etc/systemd/system/${unit}`, template(unitFile, { openPath }), from),
-        file(
+        configFile(openPath, template(open, { accepts, fingerprint, shutPattern }), from),
+        configFile(`/etc/systemd/system/${unit}`, template(unitFile, { openPath }), from),
+        configFile(
           '/etc/systemd/system/nftables.service.d/quorate-firewall.conf',
           template(flushed, { rules: openPath }),
           from,
         ),
       ],
-      onRemove: { acts: unitGone(unit), interrupts: [], maxSeconds: 0 },
+      onRemove: { acts: stopAndDisableUnit(unit), interrupts: [], maxSeconds: 0 },
       afterwards: 'this host accepts every connection again',
-      check: [accepted],
-      probe: [unitActive(unit, 10), loaded(`lets in ${fingerprint}`)],
+      check: [syntaxCheck],
+      probe: [unitActiveProbe(unit, 10), loadedTableProbe(`lets in ${fingerprint}`)],
     },
     {
       ...common,
       id: closingPart,
       layer: 9,
-      files: [file(shutPath, template(shut, { accepts, fingerprint, openPath }), from)],
-      // The other part takes the table away, and goes first.
-      onRemove: quiet,
-      check: [accepted],
-      probe: [loaded(`shuts out ${fingerprint}`)],
+      files: [configFile(shutPath, template(shut, { accepts, fingerprint, openPath }), from)],
+      // Nothing to do, because firewall.open is removed first and deletes the table.
+      onRemove: noEffect,
+      check: [syntaxCheck],
+      probe: [loadedTableProbe(`shuts out ${fingerprint}`)],
     },
   ]
 }
 
 function packetFilter({ accepts }: FirewallSettings): PacketFilter {
-  return { closingPart, isEnforced: loaded('shuts out [0-9a-f]+'), rules: acceptRules(accepts) }
+  return { closingPart, isEnforced: loadedTableProbe('shuts out [0-9a-f]+'), rules: parseAcceptRules(accepts) }
 }
 
-/** Whoever speaks with the host goes on: what is established is let in first, before and after. */
-const load: Effect = {
+/**
+ * Existing connections survive a reload, because both the old and the new rules accept established connections first.
+ */
+const reloadRules: HostEffect = {
   acts: [
     { run: ['systemctl', 'daemon-reload'] },
     { unit, do: 'enable' },
@@ -106,14 +111,14 @@ const load: Effect = {
   maxSeconds: 0,
 }
 
-const accepted: Probe = {
+const syntaxCheck: Probe = {
   title: `nftables accepts ${openPath}`,
   run: ['nft', '-c', '-f', openPath],
   exit: [0],
   withinSeconds: 0,
 }
 
-function loaded(comment: string): Probe {
+function loadedTableProbe(comment: string): Probe {
   return {
     title: `the table that is loaded ${comment}`,
     run: ['nft', 'list', 'table', 'inet', 'quorate_filter'],
@@ -124,6 +129,6 @@ function loaded(comment: string): Probe {
   }
 }
 
-function file(path: string, text: Text, from: readonly Place[]): File {
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange: load }
+function configFile(path: string, text: FileContent, from: readonly LabPath[]): ManagedFile {
+  return { path, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange: reloadRules }
 }

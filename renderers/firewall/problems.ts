@@ -1,98 +1,116 @@
 import {
-  anywhere,
-  builtinGroups,
-  doubt,
-  hostsOf,
-  isMeant,
-  mistake,
-  mistakenKey,
-  serviceOf,
-  servicePlace,
+  anySourceLabel,
+  builtinHostGroups,
+  warningFinding,
+  selectHosts,
+  isHostSelected,
+  errorFinding,
+  keyErrorFinding,
+  serviceDefinition,
+  serviceLabPath,
   type Finding,
   type Lab,
-  type Place,
+  type LabPath,
 } from '../renderer.ts'
-import { remedyForName } from '../shared/nearest.ts'
-import { subnetOf } from '../shared/network/subnet.ts'
-import { unknownMembers } from '../shared/unknown-name.ts'
-import { portsOf, type AskedFlow } from './definition.ts'
-import { sourceOf } from './sources.ts'
+import { suggestValidName } from '../shared/did-you-mean.ts'
+import { findContainingSubnet } from '../shared/network/subnet.ts'
+import { unknownHostListErrors } from '../shared/unknown-name.ts'
+import { parsePorts, type FirewallFlowDefinition } from './definition.ts'
+import { resolveFlowSource } from './sources.ts'
 import type { FirewallService } from './schema.ts'
 
-/** Words that stand for nothing or for two things, flows that let nothing in, and a way in that would hang on what it is needed to fix. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<FirewallService>(lab, 'firewall')
+/**
+ * Finds unknown or ambiguous names, flows that allow nothing, and SSH access that depends on the services it would be
+ * needed to repair.
+ */
+export function firewallProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return []
   return [
-    ...unknownMembers(lab, service.hosts, servicePlace('firewall', 'hosts')),
-    ...sources(lab, service.management ?? [], servicePlace('firewall', 'management')),
-    ...lockedOut(lab, service),
-    ...Object.entries(service.flows ?? {}).flatMap(([name, flow]) => ofFlow(lab, service, name, flow)),
+    ...unknownHostListErrors(lab, service.hosts, serviceLabPath('firewall', 'hosts')),
+    ...checkSources(lab, service.management ?? [], serviceLabPath('firewall', 'management')),
+    ...checkSshLockout(lab, service),
+    ...Object.entries(service.flows ?? {}).flatMap(([name, flow]) => checkFlow(lab, service, name, flow)),
   ]
 }
 
-function ofFlow(lab: Lab, service: FirewallService, name: string, flow: AskedFlow): readonly Finding[] {
-  const at = (...path: readonly (string | number)[]) => servicePlace('firewall', 'flows', name, ...path)
+function checkFlow(lab: Lab, service: FirewallService, name: string, flow: FirewallFlowDefinition): readonly Finding[] {
+  const at = (...path: readonly (string | number)[]) => serviceLabPath('firewall', 'flows', name, ...path)
   const { tcp, udp, protocols } = flow
   return [
-    ...sources(lab, flow.from, at('from')),
-    ...unknownMembers(lab, flow.to, at('to')),
-    ...unguarded(lab, service, flow, at('to')),
+    ...checkSources(lab, flow.from, at('from')),
+    ...unknownHostListErrors(lab, flow.to, at('to')),
+    ...checkTargetsHaveFirewall(lab, service, flow, at('to')),
     ...((tcp ?? udp ?? protocols)
       ? []
-      : [mistakenKey('flow-of-nothing', at(), `"${name}" allows nothing`, 'add "tcp:" or "udp:" with ports')]),
-    ...(['tcp', 'udp'] as const).flatMap((protocol) => ranges(flow[protocol] ?? [], at(protocol))),
+      : [keyErrorFinding('flow-of-nothing', at(), `"${name}" allows nothing`, 'add "tcp:" or "udp:" with ports')]),
+    ...(['tcp', 'udp'] as const).flatMap((protocol) => checkPortRanges(flow[protocol] ?? [], at(protocol))),
   ]
 }
 
-function sources(lab: Lab, words: readonly string[], at: Place): readonly Finding[] {
-  return words.flatMap((word, index) => {
-    const place = { ...at, path: [...at.path, index] }
-    if (Object.hasOwn(lab.networks, word) && hostsOf(lab, [word]).length > 0) {
-      const message = `"${word}" is the name of a network and of hosts`
-      return [mistake('source-is-two', place, message, 'name the hosts one by one, or the subnet of the network')]
+function checkSources(lab: Lab, entries: readonly string[], at: LabPath): readonly Finding[] {
+  return entries.flatMap((entry, index) => {
+    const location = { ...at, path: [...at.path, index] }
+    if (Object.hasOwn(lab.networks, entry) && selectHosts(lab, [entry]).length > 0) {
+      const message = `"${entry}" is the name of a network and of hosts`
+      return [
+        errorFinding('source-is-two', location, message, 'name the hosts one by one, or the subnet of the network'),
+      ]
     }
-    if (sourceOf(lab, word) !== null) return []
+    if (resolveFlowSource(lab, entry) !== null) return []
     const hosts = Object.values(lab.hosts)
     const names = [...hosts.map(({ name }) => name), ...hosts.flatMap(({ tags }) => tags)]
-    const known = [anywhere, ...Object.keys(lab.networks), ...builtinGroups, ...names]
-    const message = `"${word}" is not a network, host, group, address or subnet`
-    return [mistake('unknown-source', place, message, remedyForName(word, known, 'source'))]
+    const knownNames = [anySourceLabel, ...Object.keys(lab.networks), ...builtinHostGroups, ...names]
+    const message = `"${entry}" is not a network, host, group, address or subnet`
+    return [errorFinding('unknown-source', location, message, suggestValidName(entry, knownNames, 'source'))]
   })
 }
 
-/** What lets somebody in on a host without a firewall lets nobody in: everybody is in already. */
-function unguarded(lab: Lab, { hosts }: FirewallService, { to }: AskedFlow, at: Place): readonly Finding[] {
-  return to.flatMap((word, index) => {
-    const meant = hostsOf(lab, [word])
-    if (meant.length === 0 || meant.some((host) => isMeant(host, hosts))) return []
-    const message = `"${word}" has no firewall, so it accepts every connection anyway`
-    return [doubt('flow-to-unguarded', { ...at, path: [...at.path, index] }, message, `add "${word}" to "hosts:"`)]
+/** A flow to a host without a firewall has no effect, because that host accepts everything anyway. */
+function checkTargetsHaveFirewall(
+  lab: Lab,
+  { hosts }: FirewallService,
+  { to }: FirewallFlowDefinition,
+  at: LabPath,
+): readonly Finding[] {
+  return to.flatMap((entry, index) => {
+    const targets = selectHosts(lab, [entry])
+    if (targets.length === 0 || targets.some((host) => isHostSelected(host, hosts))) return []
+    const message = `"${entry}" has no firewall, so it accepts every connection anyway`
+    return [
+      warningFinding('flow-to-unguarded', { ...at, path: [...at.path, index] }, message, `add "${entry}" to "hosts:"`),
+    ]
   })
 }
 
-function ranges(asked: readonly (number | string)[], at: Place): readonly Finding[] {
-  return asked.flatMap((one, index) => {
-    const ports = portsOf(one)
+function checkPortRanges(entries: readonly (number | string)[], at: LabPath): readonly Finding[] {
+  return entries.flatMap((entry, index) => {
+    const ports = parsePorts(entry)
     if (typeof ports === 'number' || (ports[0] < ports[1] && ports[1] <= 65_535)) return []
     const help = 'write FIRST-LAST, both from 1 to 65535'
-    return [mistake('not-a-range', { ...at, path: [...at.path, index] }, `${one} is not a range of ports`, help)]
+    return [errorFinding('not-a-range', { ...at, path: [...at.path, index] }, `${entry} is not a range of ports`, help)]
   })
 }
 
-/** Whoever comes by a VPN only cannot fix it; and the nodes of rented servers have no other door (a wrong file on one host is enough). */
-function lockedOut(lab: Lab, { management }: FirewallService): readonly Finding[] {
-  if (management === undefined || management.some((word) => comesByItself(lab, word))) return []
+/**
+ * If SSH is only allowed through a VPN, a broken VPN cannot be repaired, and rented servers have no other access. One
+ * bad file on one host is enough to cause this.
+ */
+function checkSshLockout(lab: Lab, { management }: FirewallService): readonly Finding[] {
+  if (management === undefined || management.some((entry) => isReachableWithoutVpn(lab, entry))) return []
   const message = `SSH would be allowed only from ${management.join(', ')}, which can be reached only while the nodes' own services work`
   const help = 'add an address or a network from which quorate connects when no VPN works'
-  return [mistake('management-carried', servicePlace('firewall', 'management'), message, help)]
+  return [errorFinding('management-carried', serviceLabPath('firewall', 'management'), message, help)]
 }
 
-/** Whether something of the source is outside of all networks that the hosts carry. What is unknown is a mistake already. */
-function comesByItself(lab: Lab, word: string): boolean {
-  const from = sourceOf(lab, word)?.from
+/**
+ * Whether any address of the source is outside all VPNs that the hosts run. Returns true for an unknown source, because
+ * that is already reported as an error.
+ */
+function isReachableWithoutVpn(lab: Lab, entry: string): boolean {
+  const from = resolveFlowSource(lab, entry)?.from
   if (from === undefined || from === null) return true
-  const carried = Object.values(lab.networks).filter(({ carrier }) => carrier !== 'physical')
-  const subnets = carried.flatMap((network) => network.subnets)
-  return from.some((source) => subnetOf(source, subnets) === null)
+  const vpnNetworks = Object.values(lab.networks).filter(({ carrier }) => carrier !== 'physical')
+  const subnets = vpnNetworks.flatMap((network) => network.subnets)
+  return from.some((source) => findContainingSubnet(source, subnets) === null)
 }

@@ -1,101 +1,123 @@
 import {
-  anywhere,
-  hostsOf,
-  nodesIn,
-  serviceOf,
+  anySourceLabel,
+  selectHosts,
+  listNodes,
+  serviceDefinition,
   type Flow,
   type Host,
   type Lab,
   type PerHost,
   type Traffic,
 } from '../renderer.ts'
-import { nodeInterface } from '../shared/network/node-interface.ts'
-import { portsOf, type AskedFlow } from './definition.ts'
-import { allAddresses, sourceOf } from './sources.ts'
-import { statementsOf } from './statement.ts'
+import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { parsePorts, type FirewallFlowDefinition } from './definition.ts'
+import { addressesInAllNetworks, resolveFlowSource } from './sources.ts'
+import { nftAddressMatches, nftTrafficMatch } from '../shared/formats/nft-match.ts'
 import type { FirewallService } from './schema.ts'
 
 export type FirewallSettings = {
   readonly kind: 'node' | 'guest'
-  /** Statements of nftables that let something in; SSH first. */
+  /** The nftables accept statements, with SSH first. */
   readonly accepts: readonly string[]
 }
 
-/** Per host that takes part. */
-export function settings(lab: Lab): PerHost<FirewallSettings> {
-  const service = serviceOf<FirewallService>(lab, 'firewall')
+/** Returns the settings of each host that has a firewall. */
+export function firewallSettings(lab: Lab): PerHost<FirewallSettings> {
+  const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return {}
   if (lab.flows === undefined) throw new Error('nothing says what the other services need: they would be shut out')
-  const flows = [...management(lab, service), ...proxmox(lab), ...sorted([...lab.flows, ...own(lab, service)])]
-  const byHost = new Map(hostsOf(lab, service.hosts).map((host) => [host.name, [] as Flow[]]))
+  const flows = [
+    ...sshFlows(lab, service),
+    ...proxmoxFlows(lab),
+    ...sortByTitle([...lab.flows, ...userFlows(lab, service)]),
+  ]
+  const byHost = new Map(selectHosts(lab, service.hosts).map((host) => [host.name, [] as Flow[]]))
   for (const flow of flows) for (const host of new Set(flow.to)) byHost.get(host)?.push(flow)
-  return Object.fromEntries([...byHost].map(([name, mine]) => [name, settingsOf(lab, lab.hosts[name] as Host, mine)]))
+  return Object.fromEntries(
+    [...byHost].map(([name, hostFlows]) => [name, hostSettings(lab, lab.hosts[name] as Host, hostFlows)]),
+  )
 }
 
-/** What is let in for the sake of no other service. */
-export function filtering(lab: Lab) {
-  const service = serviceOf<FirewallService>(lab, 'firewall')
+/**
+ * Returns the hosts with a firewall, and the flows that the firewall allows by itself rather than for another service.
+ */
+export function firewallFiltering(lab: Lab) {
+  const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return null
-  const flows = [...management(lab, service), ...proxmox(lab), ...own(lab, service)]
-  return { hosts: hostsOf(lab, service.hosts).map(({ name }) => name), flows }
+  const flows = [...sshFlows(lab, service), ...proxmoxFlows(lab), ...userFlows(lab, service)]
+  return { hosts: selectHosts(lab, service.hosts).map(({ name }) => name), flows }
 }
 
-/** The flows under "flows:". */
-export function listedFlows(lab: Lab): readonly Flow[] {
-  const service = serviceOf<FirewallService>(lab, 'firewall')
-  return service === null ? [] : own(lab, service)
+/** Returns the flows defined under "flows:". */
+export function listedFirewallFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<FirewallService>(lab, 'firewall')
+  return service === null ? [] : userFlows(lab, service)
 }
 
-function settingsOf(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSettings {
-  const more = new Map(
+function hostSettings(lab: Lab, host: Host, flows: readonly Flow[]): FirewallSettings {
+  const extraInterfaces = new Map(
     flows.flatMap(({ network, alsoBy }) => (alsoBy === undefined ? [] : [[network, [alsoBy].flat()]])),
   )
   const statements = flows.flatMap((flow) => {
-    const first = flow.network === null ? null : nodeInterface(lab, host, flow.network)
-    return [first, ...(more.get(flow.network) ?? [])].flatMap((name) => statementsOf(flow, name))
+    const first = flow.network === null ? null : nodeInterfaceName(lab, host, flow.network)
+    return [first, ...(extraInterfaces.get(flow.network) ?? [])].flatMap((name) => nftAcceptStatements(flow, name))
   })
   return { kind: host.kind, accepts: [...new Set(statements)] }
 }
 
-/** The deployer comes to nodes from where the lab says, and to guests through their nodes. */
-function management(lab: Lab, service: FirewallService): readonly Flow[] {
+/**
+ * Allows SSH from the lab's management sources, and from the nodes because quorate reaches guests through their nodes.
+ */
+function sshFlows(lab: Lab, service: FirewallService): readonly Flow[] {
   const { port, otherPorts = [] } = lab.management
   const traffic: readonly Traffic[] = [{ protocol: 'tcp', ports: [port, ...otherPorts] }]
-  const asked = { from: service.management ?? [anywhere], to: ['all'] }
-  const nodes = {
+  const definition = { from: service.management ?? [anySourceLabel], to: ['all'] }
+  const fromNodes = {
     title: 'SSH',
-    from: allAddresses(lab, nodesIn(lab)),
+    from: addressesInAllNetworks(lab, listNodes(lab)),
     network: null,
     to: Object.keys(lab.hosts),
     traffic,
   }
-  const all = fromEach(lab, 'SSH', asked, traffic)
-  return all.some(({ from }) => from === null) ? all : [...all, nodes]
+  const flows = flowsPerSourceNetwork(lab, 'SSH', definition, traffic)
+  return flows.some(({ from }) => from === null) ? flows : [...flows, fromNodes]
 }
 
-/** Nodes of Proxmox VE reach each other: SSH, SPICE, consoles, the web interface, migrations (its manual, "Ports used by Proxmox VE"). */
-function proxmox(lab: Lab): readonly Flow[] {
-  const nodes = nodesIn(lab).filter(({ platform }) => platform === 'proxmox')
+/**
+ * Allows SSH, SPICE, consoles, the web interface and migrations between Proxmox VE nodes (see "Ports used by Proxmox
+ * VE" in its manual).
+ */
+function proxmoxFlows(lab: Lab): readonly Flow[] {
+  const nodes = listNodes(lab).filter(({ platform }) => platform === 'proxmox')
   const ports = [22, 3128, [5900, 5999], 8006, [60000, 60050]] as const
   const to = nodes.map(({ name }) => name)
   return [
-    { title: 'Proxmox VE', from: allAddresses(lab, nodes), network: null, to, traffic: [{ protocol: 'tcp', ports }] },
+    {
+      title: 'Proxmox VE',
+      from: addressesInAllNetworks(lab, nodes),
+      network: null,
+      to,
+      traffic: [{ protocol: 'tcp', ports }],
+    },
   ]
 }
 
-function own(lab: Lab, { flows = {} }: FirewallService): readonly Flow[] {
-  return Object.entries(flows).flatMap(([name, flow]) => fromEach(lab, name, flow, trafficOf(flow)))
+function userFlows(lab: Lab, { flows = {} }: FirewallService): readonly Flow[] {
+  return Object.entries(flows).flatMap(([name, flow]) => flowsPerSourceNetwork(lab, name, flow, flowTraffic(flow)))
 }
 
-/** One flow for all that come by the same network; anywhere holds for everybody. */
-function fromEach(
+/**
+ * Returns one flow per network that the sources arrive on. If one source is "anywhere", a single unrestricted flow
+ * covers them all.
+ */
+function flowsPerSourceNetwork(
   lab: Lab,
   title: string,
-  { from, to }: Pick<AskedFlow, 'from' | 'to'>,
+  { from, to }: Pick<FirewallFlowDefinition, 'from' | 'to'>,
   traffic: readonly Traffic[],
 ): readonly Flow[] {
-  const sources = from.flatMap((word) => sourceOf(lab, word) ?? [])
-  const names = hostsOf(lab, to).map(({ name }) => name)
+  const sources = from.flatMap((entry) => resolveFlowSource(lab, entry) ?? [])
+  const names = selectHosts(lab, to).map(({ name }) => name)
   if (sources.some((source) => source.from === null)) return [{ title, from: null, network: null, to: names, traffic }]
   const networks = [...new Set(sources.map(({ network }) => network))]
   return networks.map((network) => {
@@ -104,14 +126,30 @@ function fromEach(
   })
 }
 
-function trafficOf({ tcp = [], udp = [], protocols = [] }: AskedFlow): readonly Traffic[] {
+function flowTraffic({ tcp = [], udp = [], protocols = [] }: FirewallFlowDefinition): readonly Traffic[] {
   return [
-    ...(tcp.length > 0 ? [{ protocol: 'tcp', ports: tcp.map(portsOf) } as const] : []),
-    ...(udp.length > 0 ? [{ protocol: 'udp', ports: udp.map(portsOf) } as const] : []),
+    ...(tcp.length > 0 ? [{ protocol: 'tcp', ports: tcp.map(parsePorts) } as const] : []),
+    ...(udp.length > 0 ? [{ protocol: 'udp', ports: udp.map(parsePorts) } as const] : []),
     ...protocols.map((protocol) => ({ protocol })),
   ]
 }
 
-function sorted(flows: readonly Flow[]): readonly Flow[] {
+function sortByTitle(flows: readonly Flow[]): readonly Flow[] {
   return flows.toSorted((a, b) => Number(a.title > b.title) - Number(a.title < b.title))
+}
+
+/**
+ * Returns the nftables statements (nft(8)) that accept a flow, one per address family and protocol. `interfaceName` is
+ * the required input interface, or null for any.
+ */
+function nftAcceptStatements({ title, from, traffic }: Flow, interfaceName: string | null): readonly string[] {
+  // Matches by name, because the interface may not exist yet and a VPN interface comes and goes.
+  const interfaceMatch = interfaceName === null ? [] : [`iifname "${interfaceName}"`]
+  // A flow with an empty source list has no address family and produces no statements.
+  const sources = from === null ? [[]] : nftAddressMatches('saddr', from).map(({ text }) => [text])
+  return sources.flatMap((source) =>
+    traffic.map((entry) =>
+      [...interfaceMatch, ...source, nftTrafficMatch(entry), `accept comment "${title}"`].join(' '),
+    ),
+  )
 }

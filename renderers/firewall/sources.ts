@@ -1,19 +1,26 @@
-/** Who comes, in the lab's words → addresses. */
-import { addressesIn, anybodyIn, anywhere, hostsOf, type Flow, type Host, type Lab } from '../renderer.ts'
-import { isSubnet } from '../shared/network/subnet.ts'
+/** Resolves the sources of a flow, as written in the lab, to addresses. */
+import {
+  hostSourceAddresses,
+  allNetworkSources,
+  anySourceLabel,
+  selectHosts,
+  type Flow,
+  type Host,
+  type Lab,
+} from '../renderer.ts'
+import { isAddressOrSubnet } from '../shared/network/subnet.ts'
 
-/** What one word stands for: the addresses, and the network by which they come; null where there is nothing of that name. */
-export type Source = Pick<Flow, 'from' | 'network'>
+/** The addresses of one source and the network that they arrive on. An unknown source resolves to null instead. */
+export type FlowSource = Pick<Flow, 'from' | 'network'>
 
-export function sourceOf(lab: Lab, word: string): Source | null {
-  if (word === anywhere) return { from: null, network: null }
-  if (Object.hasOwn(lab.networks, word)) return { from: anybodyIn(lab, word), network: word }
-  const hosts = hostsOf(lab, [word])
-  if (hosts.length > 0) return { from: allAddresses(lab, hosts), network: null }
-  return isSubnet(word) ? { from: [word], network: null } : null
+export function resolveFlowSource(lab: Lab, entry: string): FlowSource | null {
+  if (entry === anySourceLabel) return { from: null, network: null }
+  if (Object.hasOwn(lab.networks, entry)) return { from: allNetworkSources(lab, entry), network: entry }
+  const hosts = selectHosts(lab, [entry])
+  if (hosts.length > 0) return { from: addressesInAllNetworks(lab, hosts), network: null }
+  return isAddressOrSubnet(entry) ? { from: [entry], network: null } : null
 }
 
-/** In whichever network. */
-export function allAddresses(lab: Lab, hosts: readonly Host[]): readonly string[] {
-  return Object.keys(lab.networks).flatMap((network) => addressesIn(lab, hosts, network))
+export function addressesInAllNetworks(lab: Lab, hosts: readonly Host[]): readonly string[] {
+  return Object.keys(lab.networks).flatMap((network) => hostSourceAddresses(lab, hosts, network))
 }

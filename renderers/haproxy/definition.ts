@@ -1,16 +1,18 @@
 import type { HaproxyService } from './schema.ts'
 
-export type Mode = NonNullable<Frontend['mode']>
+export type HaproxyMode = NonNullable<FrontendDefinition['mode']>
 
-export type Frontend = HaproxyService['frontends'][string]
+export type FrontendDefinition = HaproxyService['frontends'][string]
 
-export type Listen = Frontend['listen'][number]
+export type ListenDefinition = FrontendDefinition['listen'][number]
 
-export type Backend = HaproxyService['backends'][string]
+export type BackendDefinition = HaproxyService['backends'][string]
 
-export type Server = Backend['servers'][string]
+export type BackendServerDefinition = BackendDefinition['servers'][string]
 
-/** With their units. */
-export type Timeouts = Readonly<Record<'connect' | 'client' | 'server' | 'request' | 'tunnel' | 'reload', string>>
+/** Each value includes its unit. */
+export type HaproxyTimeouts = Readonly<
+  Record<'connect' | 'client' | 'server' | 'request' | 'tunnel' | 'reload', string>
+>
 
-export const metricsPort = 8404
+export const haproxyMetricsPort = 8404

@@ -1,15 +1,15 @@
-import { netId, type Group, type Offer, type PerHost, type Probe } from '../renderer.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitId } from '../shared/units/unit-id.ts'
+import { networkAttachmentId, type Group, type ClientFacingService, type PerHost, type Probe } from '../renderer.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { unitDependencyId } from '../shared/units/unit-id.ts'
 import type { HaproxySettings } from './settings.ts'
 
-export const unit = 'haproxy.service'
-/** Only root may open it. */
-export const ownSocket = '/run/haproxy/quorate.sock'
+export const haproxyUnit = 'haproxy.service'
+/** Only root can open this socket. */
+export const haproxyStatusSocket = '/run/haproxy/quorate.sock'
 
-/** One pool: one instance has to be there at any time, in the order of the definition. */
-export function groups(all: PerHost<HaproxySettings>): readonly Group[] {
-  const instances = Object.entries(all).toSorted(([, a], [, b]) => a.rank - b.rank)
+/** Returns one pool in which one instance must be up at all times. The members are in definition order. */
+export function haproxyGroups(byHost: PerHost<HaproxySettings>): readonly Group[] {
+  const instances = Object.entries(byHost).toSorted(([, a], [, b]) => a.rank - b.rank)
   if (instances.length === 0) return []
   return [
     {
@@ -17,54 +17,57 @@ export function groups(all: PerHost<HaproxySettings>): readonly Group[] {
       kind: 'pool',
       minimum: Math.min(1, instances.length - 1),
       soakSeconds: 3,
-      members: instances.map(([host, mine]) => ({
-        id: memberId(host),
+      members: instances.map(([host, settings]) => ({
+        id: haproxyMemberId(host),
         host,
         votes: 1,
-        needs: mine.networks.map((network) => [netId(network, host)]),
-        provides: [unitId(unit, host)],
-        up: [unitActive(unit, 10), answers(host), ...serversAnswer(mine)],
+        needs: settings.networks.map((network) => [networkAttachmentId(network, host)]),
+        provides: [unitDependencyId(haproxyUnit, host)],
+        up: [unitActiveProbe(haproxyUnit, 10), statusProbe(host), ...backendProbes(settings)],
       })),
       agree: [],
-      offers: offers(Object.values(all)),
+      offers: frontendOffers(Object.values(byHost)),
     },
   ]
 }
 
-/** An instance of the pool. */
-export function memberId(host: string): string {
+/** The instance's ID in the pool. */
+export function haproxyMemberId(host: string): string {
   return `haproxy@${host}`
 }
 
-/** What root is told by a path of the daemon's own frontend. curl says on standard error why it got nothing. */
-export function toldTo(path: string): readonly string[] {
-  return ['curl', '-sS', '--fail', '--max-time', '2', '--unix-socket', ownSocket, `http://localhost${path}`]
+/**
+ * Returns the curl command, run as root, that requests a path from HAProxy's status frontend. If the request fails,
+ * curl prints the reason to standard error.
+ */
+export function haproxyStatusCommand(path: string): readonly string[] {
+  return ['curl', '-sS', '--fail', '--max-time', '2', '--unix-socket', haproxyStatusSocket, `http://localhost${path}`]
 }
 
-function answers(host: string): Probe {
-  return { title: `haproxy@${host} answers`, run: toldTo('/'), exit: [0], withinSeconds: 10 }
+function statusProbe(host: string): Probe {
+  return { title: `haproxy@${host} answers`, run: haproxyStatusCommand('/'), exit: [0], withinSeconds: 10 }
 }
 
-function serversAnswer({ backends }: HaproxySettings): readonly Probe[] {
+function backendProbes({ backends }: HaproxySettings): readonly Probe[] {
   return backends
     .filter(({ needed }) => needed)
     .map(({ name, servers }) => ({
       title: `a server of "${name}" answers haproxy`,
-      run: toldTo('/metrics?scope=backend'),
+      run: haproxyStatusCommand('/metrics?scope=backend'),
       exit: [0],
       stdout: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} [1-9]`,
       quote: String.raw`^haproxy_backend_active_servers\{proxy="${name}"\} .*`,
-      // Two checks, two seconds apart, and what they may take.
+      // Allows for two health checks, two seconds apart, plus the time that they take.
       withinSeconds: 15,
       peers: servers.map((server) => server.name),
     }))
 }
 
-/** Every frontend at each of its addresses, asked for by guests of the network. */
-function offers(all: readonly HaproxySettings[]): readonly Offer[] {
-  const found = all.flatMap(({ frontends }) =>
+/** Returns one offer per frontend and listen address, to be tested from guests in that network. */
+function frontendOffers(instances: readonly HaproxySettings[]): readonly ClientFacingService[] {
+  const found = instances.flatMap(({ frontends }) =>
     frontends.flatMap(({ name, sockets }) =>
-      sockets.map(({ network, ip: address, port }): Offer => {
+      sockets.map(({ network, ip: address, port }): ClientFacingService => {
         const title = `"${name}" at ${address} port ${port}`
         return { kind: 'port', title, network, address, port }
       }),

@@ -1,53 +1,53 @@
-/** HAProxy: what comes in by an address and a port goes to one of several servers that are well. */
-import { leftAsItIs } from '../shared/left-as-it-is.ts'
+/** Renderer for HAProxy, which balances connections to an address and port across the healthy backend servers. */
+import { reportOnlyReader } from '../shared/report-only-reader.ts'
 import { createHash } from 'node:crypto'
 import {
-  filesAndUnits,
-  hostPlace,
-  networkPlace,
-  serviceOf,
-  servicePlace,
-  type Act,
-  type Effect,
-  type File,
+  filesAndUnitsRollback,
+  hostLabPath,
+  networkLabPath,
+  serviceDefinition,
+  serviceLabPath,
+  type HostAction,
+  type HostEffect,
+  type ManagedFile,
   type Lab,
   type Part,
-  type Place,
+  type LabPath,
   type Renderer,
-  type Text,
+  type FileContent,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { flows } from './flows.ts'
-import { groups, memberId, ownSocket, toldTo, unit } from './groups.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { haproxyFlows } from './flows.ts'
+import { haproxyGroups, haproxyMemberId, haproxyStatusSocket, haproxyStatusCommand, haproxyUnit } from './groups.ts'
 import conf from './haproxy.cfg.njk'
 import hosts from './hosts.njk'
-import { portsAreFree } from './port-check.ts'
-import { problems } from './problems.ts'
+import { haproxyPortsFreeProbe } from './port-check.ts'
+import { haproxyProblems } from './problems.ts'
 import proxies from './proxies.njk'
 import schema from './schema.json' with { type: 'json' }
-import { settings, socketText, type HaproxySettings } from './settings.ts'
+import { haproxySettings, formatSocketAddress, type HaproxySettings } from './settings.ts'
 import type { HaproxyService } from './schema.ts'
 
 export const haproxy: Renderer<HaproxySettings> = {
   service: 'haproxy',
   version: 1,
   schema,
-  problems,
-  flows,
-  settings,
+  problems: haproxyProblems,
+  flows: haproxyFlows,
+  settings: haproxySettings,
   parts,
-  groups,
-  // Instances know nothing of each other.
+  groups: haproxyGroups,
+  // Instances are independent of each other.
   transition: () => ({ kind: 'rolling' }),
-  rollback: filesAndUnits,
+  rollback: filesAndUnitsRollback,
   pools,
-  reader: leftAsItIs('/etc/haproxy/haproxy.cfg'),
+  reader: reportOnlyReader('/etc/haproxy/haproxy.cfg'),
 }
 
-const path = '/etc/haproxy/haproxy.cfg'
-/** Mozilla's guideline 5.7 has two more, with DHE. TLS 1.3's own are left as they are. */
+const configPath = '/etc/haproxy/haproxy.cfg'
+/** Mozilla's guideline 5.7 without its two DHE ciphers. The TLS 1.3 cipher suites keep their defaults. */
 const ciphers = [
   'ECDHE-ECDSA-AES128-GCM-SHA256',
   'ECDHE-RSA-AES128-GCM-SHA256',
@@ -56,60 +56,70 @@ const ciphers = [
   'ECDHE-ECDSA-CHACHA20-POLY1305',
   'ECDHE-RSA-CHACHA20-POLY1305',
 ]
-const enable: Act = { unit, do: 'enable' }
+const enableUnit: HostAction = { unit: haproxyUnit, do: 'enable' }
 /**
- * All of haproxy.cfg and what it names is read by a reload: the master starts over as a new process, which hands its listening sockets on to a new
- * worker. "start" does nothing where it runs already. A restart would cut off every connection. Measured with 2.6.12, six clients asking all the
- * time: no request fails in 24 runs of three reloads; without idle-close-on-response some did in 15 of them, on connections kept alive.
+ * A reload rereads haproxy.cfg and all files that it references. The master re-executes itself and passes its listening
+ * sockets to a new worker, whereas a restart would drop every connection. "start" does nothing if HAProxy is already
+ * running. Measured with 2.6.12 and six clients sending requests continuously: no request failed in 24 runs of three
+ * reloads. Without idle-close-on-response, some requests on keep-alive connections failed in 15 of those runs.
  */
-const reload: Effect = { acts: [enable, { unit, do: 'start' }, { unit, do: 'reload' }], interrupts: [], maxSeconds: 0 }
+const reloadEffect: HostEffect = {
+  acts: [enableUnit, { unit: haproxyUnit, do: 'start' }, { unit: haproxyUnit, do: 'reload' }],
+  interrupts: [],
+  maxSeconds: 0,
+}
 
-/** The servers of each backend stand in for each other. */
+/** The servers of each backend form a pool and can replace each other. */
 function pools(lab: Lab): Readonly<Record<string, readonly string[]>> {
-  const backends = Object.entries(serviceOf<HaproxyService>(lab, 'haproxy')?.backends ?? {})
+  const backends = Object.entries(serviceDefinition<HaproxyService>(lab, 'haproxy')?.backends ?? {})
   return Object.fromEntries(backends.map(([name, { servers }]) => [`haproxy.${name}`, Object.keys(servers)]))
 }
 
-function parts(host: string, mine: HaproxySettings): readonly Part[] {
-  const node = { name: host, kind: mine.kind }
+function parts(host: string, settings: HaproxySettings): readonly Part[] {
+  const node = { name: host, kind: settings.kind }
   const from = [
-    servicePlace('haproxy'),
-    ...mine.networks.flatMap((network) => [hostPlace(node, 'addresses', network), networkPlace(network)]),
+    serviceLabPath('haproxy'),
+    ...settings.networks.flatMap((network) => [hostLabPath(node, 'addresses', network), networkLabPath(network)]),
   ]
-  const routes = mine.frontends.filter((one) => one.routes.length > 0)
-  const maps = routes.map((one) => file(mapPath(one.name), template(hosts, { routes: one.routes }), from))
-  const names = new Set(mine.frontends.flatMap((one) => one.sockets.flatMap(({ certificate }) => certificate ?? [])))
-  const certificates = [...names].toSorted().map((name) => {
-    const hole = { secret: `haproxy.certificates.${name}`, kind: 'certificate-and-key', half: 'whole' } as const
-    return { ...file(certificatePath(name), [hole, '\n'], from), mode: '0600' }
+  const routes = settings.frontends.filter((frontend) => frontend.routes.length > 0)
+  const maps = routes.map((frontend) =>
+    configFile(mapPath(frontend.name), template(hosts, { routes: frontend.routes }), from),
+  )
+  const certificateNames = new Set(
+    settings.frontends.flatMap((frontend) => frontend.sockets.flatMap(({ certificate }) => certificate ?? [])),
+  )
+  const certificates = [...certificateNames].toSorted().map((name) => {
+    const placeholder = { secret: `haproxy.certificates.${name}`, kind: 'certificate-and-key', half: 'whole' } as const
+    return { ...configFile(certificatePath(name), [placeholder, '\n'], from), mode: '0600' }
   })
-  const fingerprint = fingerprintOf([...configuration(mine, ''), ...maps.flatMap(({ text }) => text)])
+  const fingerprint = hashText([...renderConfig(settings, ''), ...maps.flatMap(({ text }) => text)])
   return [
     {
       id: 'haproxy',
       layer: 1,
       reach: 'host',
-      files: [file(path, configuration(mine, fingerprint), from), ...maps, ...certificates],
-      onRemove: { acts: unitGone(unit), interrupts: [memberId(host)], maxSeconds: 5 },
+      files: [configFile(configPath, renderConfig(settings, fingerprint), from), ...maps, ...certificates],
+      onRemove: { acts: stopAndDisableUnit(haproxyUnit), interrupts: [haproxyMemberId(host)], maxSeconds: 5 },
       needs: { packages: { haproxy: '/usr/sbin/haproxy', curl: '/usr/bin/curl' }, directories: ['/etc/haproxy'] },
       check: [
-        { title: `${path} is there and not empty`, run: ['test', '-s', path], exit: [0], withinSeconds: 0 },
+        { title: `${configPath} is there and not empty`, run: ['test', '-s', configPath], exit: [0], withinSeconds: 0 },
         {
-          title: `haproxy accepts ${path}`,
-          // With the options of Debian's unit before a reload, but for -q, which keeps warnings back.
-          run: ['haproxy', '-Ws', '-f', path, '-c', '-S', '/run/haproxy-master.sock'],
+          title: `haproxy accepts ${configPath}`,
+          // Uses the same options as Debian's unit does before a reload, except for -q, which suppresses warnings.
+          run: ['haproxy', '-Ws', '-f', configPath, '-c', '-S', '/run/haproxy-master.sock'],
           exit: [0],
           stderrNot: 'error|warn|alert|unknown|ignor|deprecat',
           withinSeconds: 0,
         },
-        portsAreFree(mine),
+        haproxyPortsFreeProbe(settings),
       ],
       probe: [
-        unitActive(unit, 10),
+        unitActiveProbe(haproxyUnit, 10),
         {
-          // Where a reload fails, the old worker goes on, and the unit is active (measured with 2.6.12).
-          title: `haproxy@${host} runs what ${path} says`,
-          run: toldTo('/'),
+          // The unit's state is not enough, because after a failed reload the old worker keeps running and the unit
+          // stays active (tested with 2.6.12).
+          title: `haproxy@${host} runs what ${configPath} says`,
+          run: haproxyStatusCommand('/'),
           exit: [0],
           stdout: `^${fingerprint}$`,
           withinSeconds: 10,
@@ -119,19 +129,26 @@ function parts(host: string, mine: HaproxySettings): readonly Part[] {
   ]
 }
 
-function configuration(mine: HaproxySettings, fingerprint: string): Text {
-  const { timeouts, backends } = mine
-  const metrics = mine.metrics.map(socketText)
-  const frontends = mine.frontends.map((one) => ({
-    ...one,
-    binds: one.sockets.map((socket) => ({
-      at: socketText(socket),
+function renderConfig(settings: HaproxySettings, fingerprint: string): FileContent {
+  const { timeouts, backends } = settings
+  const metrics = settings.metrics.map(formatSocketAddress)
+  const frontends = settings.frontends.map((frontend) => ({
+    ...frontend,
+    binds: frontend.sockets.map((socket) => ({
+      at: formatSocketAddress(socket),
       certificate: socket.certificate === null ? null : certificatePath(socket.certificate),
     })),
-    map: one.routes.length > 0 ? mapPath(one.name) : null,
+    map: frontend.routes.length > 0 ? mapPath(frontend.name) : null,
   }))
   return [
-    ...template(conf, { timeouts, metrics, fingerprint, ciphers, ownSocket, adminSocket: '/run/haproxy/admin.sock' }),
+    ...template(conf, {
+      timeouts,
+      metrics,
+      fingerprint,
+      ciphers,
+      ownSocket: haproxyStatusSocket,
+      adminSocket: '/run/haproxy/admin.sock',
+    }),
     ...template(proxies, { frontends, backends }),
   ]
 }
@@ -140,15 +157,15 @@ function certificatePath(name: string): string {
   return `/etc/haproxy/${name}.pem`
 }
 
-/** The backends of a frontend's routes. */
+/** The map file that assigns a frontend's routes to backends. */
 function mapPath(frontend: string): string {
   return `/etc/haproxy/${frontend}.map`
 }
 
-function file(at: string, text: Text, from: readonly Place[]): File {
-  return { path: at, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange: reload }
+function configFile(filePath: string, text: FileContent, from: readonly LabPath[]): ManagedFile {
+  return { path: filePath, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange: reloadEffect }
 }
 
-function fingerprintOf(text: Text): string {
+function hashText(text: FileContent): string {
   return createHash('sha256').update(JSON.stringify(text)).digest('hex').slice(0, 32)
 }

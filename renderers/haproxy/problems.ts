@@ -1,83 +1,92 @@
-import { doubt, mistake, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { remedyForName } from '../shared/nearest.ts'
-import { unknownMembers } from '../shared/unknown-name.ts'
-import type { Frontend } from './definition.ts'
-import { listening } from './listening.ts'
-import { servers } from './server-problems.ts'
+import { warningFinding, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import { suggestValidName } from '../shared/did-you-mean.ts'
+import { unknownHostListErrors } from '../shared/unknown-name.ts'
+import type { FrontendDefinition } from './definition.ts'
+import { haproxyListenProblems } from './listen-problems.ts'
+import { haproxyServerProblems } from './server-problems.ts'
 import type { HaproxyService } from './schema.ts'
 
 /**
- * What `haproxy -c` finds only on the host, and what it does not find at all: a route to a backend that is not there, two frontends at one port,
- * which share what comes in between them, a port that is somebody else's already.
+ * Finds errors that `haproxy -c` reports only on the host or not at all, such as a route to a missing backend, two
+ * frontends that split the traffic of one port, or a port used by another daemon.
  */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<HaproxyService>(lab, 'haproxy')
+export function haproxyProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<HaproxyService>(lab, 'haproxy')
   if (service === null) return []
   const frontends = Object.entries(service.frontends)
   return [
-    ...unknownMembers(lab, service.hosts, servicePlace('haproxy', 'hosts')),
-    ...listening(lab, service),
-    ...frontends.flatMap(([name, one]) => [
-      ...leads(name, one),
-      ...httpOnly(name, one),
-      ...targetsOf(name, one).flatMap((target) => reached(service, one, target)),
+    ...unknownHostListErrors(lab, service.hosts, serviceLabPath('haproxy', 'hosts')),
+    ...haproxyListenProblems(lab, service),
+    ...frontends.flatMap(([name, frontend]) => [
+      ...checkHasBackend(name, frontend),
+      ...checkHttpOnlyKeys(name, frontend),
+      ...backendReferences(name, frontend).flatMap((target) => checkBackendReference(service, frontend, target)),
     ]),
-    ...unused(service),
-    ...servers(lab, service),
+    ...checkUnusedBackends(service),
+    ...haproxyServerProblems(lab, service),
   ]
 }
 
-interface Target {
+interface BackendReference {
   readonly backend: string
   readonly path: readonly string[]
 }
 
-function targetsOf(name: string, { backend, routes = {} }: Frontend): readonly Target[] {
-  const own = backend === undefined ? [] : [{ backend, path: ['frontends', name, 'backend'] }]
+function backendReferences(name: string, { backend, routes = {} }: FrontendDefinition): readonly BackendReference[] {
+  const defaultBackend = backend === undefined ? [] : [{ backend, path: ['frontends', name, 'backend'] }]
   return [
-    ...own,
+    ...defaultBackend,
     ...Object.entries(routes).map(([host, to]) => ({ backend: to, path: ['frontends', name, 'routes', host] })),
   ]
 }
 
-function reached(service: HaproxyService, { mode = 'http' }: Frontend, target: Target): readonly Finding[] {
-  const at = servicePlace('haproxy', ...target.path)
+function checkBackendReference(
+  service: HaproxyService,
+  { mode = 'http' }: FrontendDefinition,
+  target: BackendReference,
+): readonly Finding[] {
+  const at = serviceLabPath('haproxy', ...target.path)
   const backend = service.backends[target.backend]
   if (backend === undefined) {
-    const help = remedyForName(target.backend, Object.keys(service.backends), 'backend')
-    return [mistake('unknown-backend', at, `there is no backend "${target.backend}"`, help)]
+    const help = suggestValidName(target.backend, Object.keys(service.backends), 'backend')
+    return [errorFinding('unknown-backend', at, `there is no backend "${target.backend}"`, help)]
   }
-  const other = backend.mode ?? 'http'
-  if (other === mode) return []
-  const message = `the frontend is of mode ${mode}, and "${target.backend}" is of mode ${other}`
-  return [mistake('modes-differ', at, message, `give both the same "mode:"; where it is left out, it is http`)]
+  const backendMode = backend.mode ?? 'http'
+  if (backendMode === mode) return []
+  const message = `the frontend is of mode ${mode}, and "${target.backend}" is of mode ${backendMode}`
+  return [errorFinding('modes-differ', at, message, `give both the same "mode:"; where it is left out, it is http`)]
 }
 
-function leads(name: string, one: Frontend): readonly Finding[] {
-  const redirectsAll = one.redirect !== undefined && one.listen.every(({ certificate }) => certificate === undefined)
-  if (redirectsAll || targetsOf(name, one).length > 0) return []
+function checkHasBackend(name: string, frontend: FrontendDefinition): readonly Finding[] {
+  const redirectsAll =
+    frontend.redirect !== undefined && frontend.listen.every(({ certificate }) => certificate === undefined)
+  if (redirectsAll || backendReferences(name, frontend).length > 0) return []
   const message = `"${name}" leads to no backend: every client gets an error`
-  return [mistake('leads-nowhere', servicePlace('haproxy', 'frontends', name), message, 'add "backend:" or "routes:"')]
+  return [
+    errorFinding('leads-nowhere', serviceLabPath('haproxy', 'frontends', name), message, 'add "backend:" or "routes:"'),
+  ]
 }
 
-/** In mode tcp HAProxy sees bytes; it would take no notice of either. */
-function httpOnly(name: string, one: Frontend): readonly Finding[] {
-  if (one.mode !== 'tcp') return []
-  const keys = (['redirect', 'routes'] as const).filter((key) => one[key] !== undefined)
+/** In tcp mode HAProxy does not parse requests, so it would ignore "redirect" and "routes". */
+function checkHttpOnlyKeys(name: string, frontend: FrontendDefinition): readonly Finding[] {
+  if (frontend.mode !== 'tcp') return []
+  const keys = (['redirect', 'routes'] as const).filter((key) => frontend[key] !== undefined)
   return keys.map((key) => {
-    const at = servicePlace('haproxy', 'frontends', name, key)
+    const at = serviceLabPath('haproxy', 'frontends', name, key)
     const message = `"${name}" is of mode tcp, in which nobody reads requests: "${key}" would do nothing`
-    return { ...mistake('needs-http', at, message, `leave out "mode: tcp" or "${key}:"`), onKey: true }
+    return { ...errorFinding('needs-http', at, message, `leave out "mode: tcp" or "${key}:"`), onKey: true }
   })
 }
 
-function unused(service: HaproxyService): readonly Finding[] {
-  const targets = Object.entries(service.frontends).flatMap(([frontend, one]) => targetsOf(frontend, one))
+function checkUnusedBackends(service: HaproxyService): readonly Finding[] {
+  const targets = Object.entries(service.frontends).flatMap(([frontend, definition]) =>
+    backendReferences(frontend, definition),
+  )
   const used = new Set(targets.map(({ backend }) => backend))
   const names = Object.keys(service.backends).filter((name) => !used.has(name))
   return names.map((name) => {
-    const at = servicePlace('haproxy', 'backends', name)
+    const at = serviceLabPath('haproxy', 'backends', name)
     const help = 'name it in a frontend, or take it out'
-    return { ...doubt('backend-unused', at, `no frontend leads to "${name}"`, help), onKey: true }
+    return { ...warningFinding('backend-unused', at, `no frontend leads to "${name}"`, help), onKey: true }
   })
 }

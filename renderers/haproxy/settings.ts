@@ -1,43 +1,43 @@
-import { hostsOf, movingAddresses, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { selectHosts, virtualIps, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import {
-  metricsPort,
-  type Backend,
-  type Frontend,
-  type Listen,
-  type Mode,
-  type Server,
-  type Timeouts,
+  haproxyMetricsPort,
+  type BackendDefinition,
+  type FrontendDefinition,
+  type ListenDefinition,
+  type HaproxyMode,
+  type BackendServerDefinition,
+  type HaproxyTimeouts,
 } from './definition.ts'
 import type { HaproxyService } from './schema.ts'
 
 export type HaproxySettings = {
   readonly kind: 'node' | 'guest'
-  /** Its place in the order of changes, from 0. */
+  /** The instance's position in the update order, starting at 0. */
   readonly rank: number
-  /** Networks that it is attached to, and listens or speaks to servers in, sorted. */
+  /** The attached networks in which the instance listens or connects to backend servers, sorted. */
   readonly networks: readonly string[]
-  readonly timeouts: Timeouts
+  readonly timeouts: HaproxyTimeouts
   /** Sorted by name. */
   readonly frontends: readonly FrontendSettings[]
   /** Sorted by name. */
   readonly backends: readonly BackendSettings[]
-  /** Where metrics are told, besides to root. */
-  readonly metrics: readonly Socket[]
+  /** The sockets that serve metrics, in addition to the root-only status socket. */
+  readonly metrics: readonly ListenSocket[]
 }
 
-/** An address and a port to listen at. */
-export type Socket = {
+/** An address and port to listen on. */
+export type ListenSocket = {
   readonly network: string
   readonly ip: string
   readonly port: number
-  /** The name of what it speaks TLS with; null for none. */
+  /** The name of the TLS certificate, or null for no TLS. */
   readonly certificate: string | null
 }
 
 export type FrontendSettings = {
   readonly name: string
-  readonly mode: Mode
-  readonly sockets: readonly Socket[]
+  readonly mode: HaproxyMode
+  readonly sockets: readonly ListenSocket[]
   readonly redirect: boolean
   readonly backend: string | null
   /** Sorted by host. */
@@ -46,98 +46,119 @@ export type FrontendSettings = {
 
 export type BackendSettings = {
   readonly name: string
-  readonly mode: Mode
+  readonly mode: HaproxyMode
   readonly balance: string
   readonly check: { readonly path: string; readonly status: number; readonly host: string } | null
   readonly needed: boolean
   /** Sorted by name. */
   readonly servers: readonly {
     readonly name: string
-    /** "10.0.1.21:8080" */
+    /** Address and port, for example "10.0.1.21:8080". */
     readonly target: string
     readonly weight: number | null
     readonly backup: boolean
   }[]
 }
 
-const timeouts: Timeouts = { connect: '5s', client: '30s', server: '30s', request: '10s', tunnel: '1h', reload: '12h' }
+const defaultTimeouts: HaproxyTimeouts = {
+  connect: '5s',
+  client: '30s',
+  server: '30s',
+  request: '10s',
+  tunnel: '1h',
+  reload: '12h',
+}
 
-/** The same on all of its hosts, but for their own addresses. */
-export function settings(lab: Lab): PerHost<HaproxySettings> {
-  const service = serviceOf<HaproxyService>(lab, 'haproxy')
+/** The settings are identical on all HAProxy hosts, except for each host's own addresses. */
+export function haproxySettings(lab: Lab): PerHost<HaproxySettings> {
+  const service = serviceDefinition<HaproxyService>(lab, 'haproxy')
   if (service === null) return {}
   return Object.fromEntries(
-    instancesOf(lab, service).map((host, rank) => [host.name, instance(lab, service, host, rank)]),
+    haproxyHosts(lab, service).map((host, rank) => [host.name, instanceSettings(lab, service, host, rank)]),
   )
 }
 
-/** The hosts that run it, in the order in which they are changed. */
-export function instancesOf(lab: Lab, service: HaproxyService): readonly Host[] {
-  const inOrder = service.hosts.flatMap((name) => hostsOf(lab, [name]))
+/** Returns the hosts that run HAProxy, in update order. */
+export function haproxyHosts(lab: Lab, service: HaproxyService): readonly Host[] {
+  const inOrder = service.hosts.flatMap((name) => selectHosts(lab, [name]))
   return inOrder.filter((host, index) => inOrder.findIndex(({ name }) => name === host.name) === index)
 }
 
-function instance(lab: Lab, service: HaproxyService, host: Host, rank: number): HaproxySettings {
-  const frontends = named(service.frontends).map(([name, one]) => frontend(lab, host, name, one))
+function instanceSettings(lab: Lab, service: HaproxyService, host: Host, rank: number): HaproxySettings {
+  const frontends = sortedEntries(service.frontends).map(([name, definition]) =>
+    frontendSettings(lab, host, name, definition),
+  )
   const metrics = service.metrics
-  const listened = [...Object.values(service.frontends).flatMap(({ listen }) => listen), ...(metrics ? [metrics] : [])]
-  const networks = [...listened, ...Object.values(service.backends)].map(({ network }) => network)
+  const listeners = [...Object.values(service.frontends).flatMap(({ listen }) => listen), ...(metrics ? [metrics] : [])]
+  const networks = [...listeners, ...Object.values(service.backends)].map(({ network }) => network)
   return {
     kind: host.kind,
     rank,
     networks: [...new Set(networks)].filter((network) => host.addresses[network] !== undefined).toSorted(),
-    timeouts: { ...timeouts, ...service.timeouts },
+    timeouts: { ...defaultTimeouts, ...service.timeouts },
     frontends,
-    backends: named(service.backends).map(([name, one]) => backend(lab, name, one)),
-    metrics: metrics ? socketsOf(lab, host, { port: metricsPort, ...metrics }) : [],
+    backends: sortedEntries(service.backends).map(([name, definition]) => backendSettings(lab, name, definition)),
+    metrics: metrics ? listenSockets(lab, host, { port: haproxyMetricsPort, ...metrics }) : [],
   }
 }
 
-function frontend(lab: Lab, host: Host, name: string, one: Frontend): FrontendSettings {
+function frontendSettings(lab: Lab, host: Host, name: string, definition: FrontendDefinition): FrontendSettings {
   return {
     name,
-    mode: one.mode ?? 'http',
-    sockets: one.listen.flatMap((listen) => socketsOf(lab, host, listen)),
-    redirect: one.redirect === 'https',
-    backend: one.backend ?? null,
-    routes: named(one.routes ?? {}).map(([route, to]) => ({ host: route, backend: to })),
+    mode: definition.mode ?? 'http',
+    sockets: definition.listen.flatMap((listen) => listenSockets(lab, host, listen)),
+    redirect: definition.redirect === 'https',
+    backend: definition.backend ?? null,
+    routes: sortedEntries(definition.routes ?? {}).map(([route, to]) => ({ host: route, backend: to })),
   }
 }
 
-function backend(lab: Lab, name: string, one: Backend): BackendSettings {
-  const { check } = one
+function backendSettings(lab: Lab, name: string, definition: BackendDefinition): BackendSettings {
+  const { check } = definition
   return {
     name,
-    mode: one.mode ?? 'http',
-    balance: one.balance ?? 'roundrobin',
+    mode: definition.mode ?? 'http',
+    balance: definition.balance ?? 'roundrobin',
     check: check === undefined ? null : { path: check.path, status: check.status ?? 200, host: check.host ?? name },
-    needed: one.needed ?? false,
-    servers: named(one.servers).flatMap(([server, each]) => {
-      const ip = serverIp(lab, one, server, each)
+    needed: definition.needed ?? false,
+    servers: sortedEntries(definition.servers).flatMap(([server, entry]) => {
+      const ip = backendServerIp(lab, definition, server, entry)
       if (ip === null) return []
-      const target = socketText({ ip, port: each.port ?? one.port })
-      return [{ name: server, target, weight: each.weight ?? null, backup: each.backup ?? false }]
+      const target = formatSocketAddress({ ip, port: entry.port ?? definition.port })
+      return [{ name: server, target, weight: entry.weight ?? null, backup: entry.backup ?? false }]
     }),
   }
 }
 
-/** Every address that a host listens at, for one line of the definition. */
-export function socketsOf(lab: Lab, host: Host, { network, address, port, certificate }: Listen): readonly Socket[] {
-  const own = host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
-  const ips = address === undefined || address === 'own' ? own : movingAddresses(lab.networks[network], address)
+/** Returns all sockets that a host binds for one "listen" entry. */
+export function listenSockets(
+  lab: Lab,
+  host: Host,
+  { network, address, port, certificate }: ListenDefinition,
+): readonly ListenSocket[] {
+  const hostIps = host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
+  const ips = address === undefined || address === 'own' ? hostIps : virtualIps(lab.networks[network], address)
   return ips.map((ip) => ({ network, ip, port, certificate: certificate ?? null }))
 }
 
-/** A server's address: its own, or the first of the host of that name; null where there is none. */
-export function serverIp(lab: Lab, { network }: Backend, name: string, { address }: Server): string | null {
+/**
+ * Returns the server's explicit address, otherwise the first address of the host with that name, or null if there is
+ * neither.
+ */
+export function backendServerIp(
+  lab: Lab,
+  { network }: BackendDefinition,
+  name: string,
+  { address }: BackendServerDefinition,
+): string | null {
   return address ?? lab.hosts[name]?.addresses[network]?.addresses[0]?.ip ?? null
 }
 
-/** "10.0.1.21:8080", "[fd00:1::21]:8080". */
-export function socketText({ ip, port }: Pick<Socket, 'ip' | 'port'>): string {
+/** For example "10.0.1.21:8080" or "[fd00:1::21]:8080". */
+export function formatSocketAddress({ ip, port }: Pick<ListenSocket, 'ip' | 'port'>): string {
   return ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`
 }
 
-function named<T>(all: Readonly<Record<string, T>>): readonly (readonly [string, T])[] {
-  return Object.entries(all).toSorted(([a], [b]) => (a < b ? -1 : 1))
+function sortedEntries<T>(record: Readonly<Record<string, T>>): readonly (readonly [string, T])[] {
+  return Object.entries(record).toSorted(([a], [b]) => (a < b ? -1 : 1))
 }

@@ -1,55 +1,60 @@
-/** /etc/hosts: names that need no resolver. */
-import { leftAsItIs } from '../shared/left-as-it-is.ts'
-import { keptFromProxmox } from '../shared/lxc-on-proxmox.ts'
+/** Renders /etc/hosts, so that lab hosts resolve without DNS. */
+import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { pveIgnoreFile } from '../shared/lxc-on-proxmox.ts'
 import {
-  filesAndUnits,
-  hostPlace,
-  networkPlace,
-  quiet,
-  servicePlace,
-  type File,
+  filesAndUnitsRollback,
+  hostLabPath,
+  networkLabPath,
+  noEffect,
+  serviceLabPath,
+  type ManagedFile,
   type Part,
   type Renderer,
 } from '../renderer.ts'
-import { namesIn } from './names.ts'
-import { problems } from './problems.ts'
+import { renderHostsFile } from './render-hosts-file.ts'
+import { hostsFileProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type HostsSettings } from './settings.ts'
+import { hostsFileSettings, type HostsSettings } from './settings.ts'
 
 export const hosts: Renderer<HostsSettings> = {
   service: 'hosts',
   version: 1,
   schema,
-  problems,
-  settings,
-  parts: (host, mine) => [part(host, mine)],
+  problems: hostsFileProblems,
+  settings: hostsFileSettings,
+  parts: (host, hostSettings) => [hostsPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
-  rollback: filesAndUnits,
-  reader: leftAsItIs('/etc/hosts'),
+  rollback: filesAndUnitsRollback,
+  reader: reportOnlyReader('/etc/hosts'),
 }
 
 /** cloud-init writes /etc/hosts from this file at every boot, because Proxmox VE always sets manage_etc_hosts (qemu-server 9.2.6, Cloudinit.pm). */
 const cloudInitTemplate = '/etc/cloud/templates/hosts.debian.tmpl'
 
-function part(host: string, { kind, network, isContainerOfProxmox, hasCloudInit, lines }: HostsSettings): Part {
-  const from = [servicePlace('hosts'), hostPlace({ name: host, kind }, 'addresses', network), networkPlace(network)]
-  const { text, ips } = namesIn(lines)
-  const own = ips.get(host) ?? []
-  // Asked for any address, getent looks for one of IPv6 as well: where the file has none it asks the name servers, and they may be away.
-  const family = own.some((ip) => !ip.includes(':')) ? 'ahostsv4' : 'ahostsv6'
-  const file: File = {
+function hostsPart(host: string, { kind, network, isContainerOfProxmox, hasCloudInit, lines }: HostsSettings): Part {
+  const from = [
+    serviceLabPath('hosts'),
+    hostLabPath({ name: host, kind }, 'addresses', network),
+    networkLabPath(network),
+  ]
+  const { text, ips } = renderHostsFile(lines)
+  const ownAddresses = ips.get(host) ?? []
+  // Queries one address family only. Otherwise getent also looks for an IPv6 address and, if the file has none, queries
+  // name servers that may be unreachable.
+  const family = ownAddresses.some((ip) => !ip.includes(':')) ? 'ahostsv4' : 'ahostsv6'
+  const file: ManagedFile = {
     path: '/etc/hosts',
     mode: '0644',
     owner: 'root:root',
     store: 'disk',
     text,
     from,
-    // nss_files: a comment may begin anywhere.
+    // nss_files allows a comment to start anywhere in a line.
     syntax: { comments: '#', inline: true, indents: true, between: ' ', order: 'lines' },
-    // Read anew at every look-up.
-    onChange: quiet,
-    // pmxcfs does not start without it.
+    // The file is read again at every lookup.
+    onChange: noEffect,
+    // pmxcfs does not start without this file.
     stays: true,
   }
   return {
@@ -59,18 +64,18 @@ function part(host: string, { kind, network, isContainerOfProxmox, hasCloudInit,
     files: [
       file,
       ...(hasCloudInit === true ? [{ ...file, path: cloudInitTemplate }] : []),
-      ...(isContainerOfProxmox ? [keptFromProxmox('hosts', from)] : []),
+      ...(isContainerOfProxmox ? [pveIgnoreFile('hosts', from)] : []),
     ],
-    onRemove: quiet,
+    onRemove: noEffect,
     needs: { packages: {}, directories: [] },
     check: [],
     probe: [
       {
-        // Debian's installer writes 127.0.1.1, with which pmxcfs does not start.
+        // The Debian installer writes 127.0.1.1, which prevents pmxcfs from starting.
         title: `${host} is known by its real address`,
         run: ['getent', family, host],
         exit: [0],
-        stdout: String.raw`^(?:${own.map((ip) => ip.replaceAll('.', String.raw`\.`)).join('|')})\s`,
+        stdout: String.raw`^(?:${ownAddresses.map((ip) => ip.replaceAll('.', String.raw`\.`)).join('|')})\s`,
         withinSeconds: 0,
       },
     ],

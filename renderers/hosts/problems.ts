@@ -1,20 +1,29 @@
-import { hostPlace, hostsOf, mistakenKey, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
+import {
+  hostLabPath,
+  selectHosts,
+  keyErrorFinding,
+  serviceDefinition,
+  serviceLabPath,
+  type Finding,
+  type Lab,
+} from '../renderer.ts'
+import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
 import type { HostsService } from './schema.ts'
 
-/** Hosts that would get a file without their own name. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<HostsService>(lab, 'hosts')
+/** Reports hosts whose /etc/hosts would not contain their own name. */
+export function hostsFileProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<HostsService>(lab, 'hosts')
   if (service === null) return []
   const { network, hosts } = service
-  if (lab.networks[network] === undefined) return [unknownNetwork(lab, network, servicePlace('hosts', 'network'))]
-  const nameless = hostsOf(lab, hosts ?? ['nodes']).filter((host) => host.addresses[network] === undefined)
+  if (lab.networks[network] === undefined)
+    return [unknownNetworkError(lab, network, serviceLabPath('hosts', 'network'))]
+  const withoutAddress = selectHosts(lab, hosts ?? ['nodes']).filter((host) => host.addresses[network] === undefined)
   return [
-    ...unknownMembers(lab, hosts ?? [], servicePlace('hosts', 'hosts')),
-    ...nameless.map((host) => {
+    ...unknownHostListErrors(lab, hosts ?? [], serviceLabPath('hosts', 'hosts')),
+    ...withoutAddress.map((host) => {
       const message = `${host.name} has no address in "${network}" that /etc/hosts could give its name`
       const help = `give ${host.name} an address in "${network}", or choose another network for /etc/hosts`
-      return mistakenKey('name-without-address', hostPlace(host, 'addresses'), message, help)
+      return keyErrorFinding('name-without-address', hostLabPath(host, 'addresses'), message, help)
     }),
   ]
 }

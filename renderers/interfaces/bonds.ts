@@ -1,14 +1,14 @@
 import type { Host } from '../renderer.ts'
 
-/** A bond that ifupdown2 makes. */
+/** A bond that ifupdown2 creates. */
 export type BondSettings = {
   readonly name: string
   readonly ports: readonly string[]
   readonly mode: string
 }
 
-/** The bonds of a node, each once: a VLAN on one may say again what it is made of. */
-export function bondsOf({ addresses }: Host): readonly BondSettings[] {
+/** Returns the bonds of a node without duplicates, because a VLAN on a bond may repeat the bond's definition. */
+export function nodeBonds({ addresses }: Host): readonly BondSettings[] {
   const bonds = Object.values(addresses).flatMap(({ port, bond }) =>
     port === null || bond === undefined
       ? []
@@ -18,16 +18,16 @@ export function bondsOf({ addresses }: Host): readonly BondSettings[] {
 }
 
 /**
- * As the Proxmox web interface writes them. The kernel looks at no link unless it is told how often (bonding.rst, "miimon"), and a bond would go on sending by a port
- * that is dead.
+ * Returns the bond options as the Proxmox web interface writes them. Without "miimon" the kernel does not monitor links
+ * (bonding.rst), and the bond would keep sending on a failed port.
  */
-export function bondLines({ ports, mode }: BondSettings): readonly string[] {
+export function bondOptionLines({ ports, mode }: BondSettings): readonly string[] {
   return [
     `bond-slaves ${ports.join(' ')}`,
     'bond-miimon 100',
     `bond-mode ${mode}`,
     ...(mode === 'active-backup' ? [`bond-primary ${ports[0] ?? ''}`] : []),
-    // By address too: by hardware address alone all that goes to one neighbour would go by one port.
+    // Hashes IP addresses too. With MAC addresses alone, all traffic to one neighbour would use the same port.
     ...(['802.3ad', 'balance-xor'].includes(mode) ? ['bond-xmit-hash-policy layer2+3'] : []),
   ]
 }

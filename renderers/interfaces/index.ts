@@ -1,62 +1,67 @@
-/** /etc/network/interfaces of the nodes, for ifupdown2. */
-import { addressThere } from '../shared/network/address-there.ts'
+/** Renders /etc/network/interfaces of the nodes, for ifupdown2. */
+import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import {
-  hostPlace,
-  hostsOf,
-  netId,
-  networkPlace,
-  quiet,
-  serviceOf,
-  type Activation,
+  hostLabPath,
+  selectHosts,
+  networkAttachmentId,
+  networkLabPath,
+  noEffect,
+  serviceDefinition,
+  type PartActivation,
   type Group,
   type Lab,
   type Part,
   type PerHost,
-  type Place,
+  type LabPath,
   type Renderer,
-  type Rollback,
-  type Transition,
+  type RollbackScope,
+  type RolloutTransition,
 } from '../renderer.ts'
-import { leasedMark } from '../shared/formats/interfaces-form.ts'
-import { leavesBridge } from '../shared/network/leaves-bridge.ts'
+import { dhcpLeaseCommentPrefix } from '../shared/formats/normalize-interfaces.ts'
+import { refuseVpnBridgeChange } from '../shared/network/refuse-vpn-bridge-change.ts'
 import { template } from '../shared/templates/template.ts'
-import { bondLines, bondsOf, type BondSettings } from './bonds.ts'
+import { bondOptionLines, nodeBonds, type BondSettings } from './bonds.ts'
 import file from './interfaces.njk'
-import { missed } from './missed.ts'
-import { problems } from './problems.ts'
+import { unconfiguredPortWarnings } from './unconfigured-port-warnings.ts'
+import { interfacesProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { linkOf, type Link } from './link.ts'
-import { otherStanzas, ownLines, withOwn, type OwnLines } from './own-lines.ts'
+import { attachmentLinks, type NodeLink } from './node-link.ts'
+import {
+  extraInterfaceStanzas,
+  extraInterfaceOptions,
+  mergeInterfaceOptions,
+  type ExtraInterfaceOptions,
+} from './extra-options.ts'
 import type { InterfacesService } from './schema.ts'
 
 export type InterfacesSettings = {
-  readonly links: readonly Link[]
-  /** Absent where there are none. */
+  readonly links: readonly NodeLink[]
+  /** Absent if there are no bonds. */
   readonly bonds?: readonly BondSettings[]
-  /** Networks whose attachment on this host is one of the links. */
+  /** The physical networks that this host is attached to through one of the links. */
   readonly networks: readonly string[]
-  /** By interface. Absent where there are none. */
-  readonly own?: OwnLines
+  /** User-supplied option lines, keyed by interface. Absent if there are none. */
+  readonly own?: ExtraInterfaceOptions
 }
 
 export const interfaces: Renderer<InterfacesSettings> = {
   service: 'interfaces',
   version: 1,
   schema,
-  problems,
-  missed,
+  problems: interfacesProblems,
+  missed: unconfiguredPortWarnings,
   settings,
   parts,
   groups,
   transition,
   rollback,
   routing: () => ({ service: { hosts: ['nodes'] } }),
-  reader: async () => (await import('./read.ts')).reader,
+  reader: async () => (await import('./read.ts')).interfacesReader,
 }
 
 /** ifupdown2 sets kernel variables for options such as ip-forward, and runs the commands of pre-up, up and post-up. */
-function rollback({ files }: Activation): Rollback {
-  const hasHooks = files.some((each) => /^\s*(?:pre-|post-)?up\s/m.test(each.text()))
+function rollback({ files }: PartActivation): RollbackScope {
+  const hasHooks = files.some((changed) => /^\s*(?:pre-|post-)?up\s/m.test(changed.text()))
   if (!hasHooks) return { state: ['network', 'sysctl'] }
   const hooks =
     'what the "up" commands in /etc/network/interfaces change besides kernel variables, nftables and the network'
@@ -64,15 +69,15 @@ function rollback({ files }: Activation): Rollback {
 }
 
 function settings(lab: Lab): PerHost<InterfacesSettings> {
-  const service = serviceOf<InterfacesService>(lab, 'interfaces')
+  const service = serviceDefinition<InterfacesService>(lab, 'interfaces')
   if (service === null) return {}
-  const nodes = hostsOf(lab, service.hosts).filter((host) => host.kind === 'node')
+  const nodes = selectHosts(lab, service.hosts).filter((host) => host.kind === 'node')
   return Object.fromEntries(
     nodes.map((host) => {
-      const links = Object.values(host.addresses).flatMap((attachment) => linkOf(lab, host.name, attachment))
+      const links = Object.values(host.addresses).flatMap((attachment) => attachmentLinks(lab, host.name, attachment))
       const networks = links.filter((link) => link.physical).map((link) => link.network)
-      const bonds = bondsOf(host)
-      const own = ownLines(lab, host.name)
+      const bonds = nodeBonds(host)
+      const own = extraInterfaceOptions(lab, host.name)
       return [
         host.name,
         { links, networks, ...(bonds.length === 0 ? {} : { bonds }), ...(own === null ? {} : { own }) },
@@ -81,14 +86,14 @@ function settings(lab: Lab): PerHost<InterfacesSettings> {
   )
 }
 
-function transition(before: PerHost<InterfacesSettings>, after: PerHost<InterfacesSettings>): Transition {
-  const stale = Object.entries(after).flatMap(([host, { links }]) =>
+function transition(before: PerHost<InterfacesSettings>, after: PerHost<InterfacesSettings>): RolloutTransition {
+  const staleClients = Object.entries(after).flatMap(([host, { links }]) =>
     links.flatMap((link) => {
       const old = before[host]?.links.find(({ name }) => name === link.name)
-      return old !== undefined && outlivesChange(old, link) ? [`${host} (${link.name})`] : []
+      return old !== undefined && leavesDhcpClientRunning(old, link) ? [`${host} (${link.name})`] : []
     }),
   )
-  if (stale.length > 0) return staleClient(stale)
+  if (staleClients.length > 0) return refuseDhcpSwitch(staleClients)
   const moved = Object.entries(after).flatMap(([host, { links }]) =>
     links.flatMap((link) => {
       const old = before[host]?.links.find(({ network }) => network === link.network)
@@ -96,18 +101,19 @@ function transition(before: PerHost<InterfacesSettings>, after: PerHost<Interfac
     }),
   )
   const [first] = moved
-  return first === undefined ? { kind: 'rolling' } : leavesBridge(first.network, first.name)
+  return first === undefined ? { kind: 'rolling' } : refuseVpnBridgeChange(first.network, first.name)
 }
 
 /**
- * ifupdown2 ends a DHCP client that is not wanted any more only where the interface has one stanza (3.0.0, addons/address.py, HAS_SIBLINGS). One that goes on
- * takes the address away when its lease is over, hours after everything was well.
+ * ifupdown2 stops an obsolete DHCP client only if the interface has a single stanza (3.0.0, addons/address.py,
+ * HAS_SIBLINGS). A client that keeps running removes the address when its lease expires, hours after the deployment
+ * succeeded.
  */
-function outlivesChange(old: Link, now: Link): boolean {
-  return old.byDhcp !== now.byDhcp && (old.addresses.length > 1 || now.addresses.length > 1)
+function leavesDhcpClientRunning(old: NodeLink, next: NodeLink): boolean {
+  return old.byDhcp !== next.byDhcp && (old.addresses.length > 1 || next.addresses.length > 1)
 }
 
-function staleClient(hosts: readonly string[]): Transition {
+function refuseDhcpSwitch(hosts: readonly string[]): RolloutTransition {
   return {
     kind: 'refuse',
     why: `${hosts.join(', ')}: an address by DHCP and a fixed one take each other's place while there are further addresses; the DHCP client would go on, and take the address away hours later`,
@@ -129,32 +135,35 @@ function parts(host: string, { links, bonds = [], own = {} }: InterfacesSettings
           owner: 'root:root',
           store: 'disk',
           text: template(file, {
-            bonds: bonds.map((bond) => ({ ...bond, lines: withOwn(bondLines(bond), own[bond.name]) })),
-            links: links.map((link) => stanzas(link, bonds, own[link.name])),
-            others: otherStanzas(
+            bonds: bonds.map((bond) => ({
+              ...bond,
+              lines: mergeInterfaceOptions(bondOptionLines(bond), own[bond.name]),
+            })),
+            links: links.map((link) => linkStanzas(link, bonds, own[link.name])),
+            others: extraInterfaceStanzas(
               own,
               [...bonds, ...links].map(({ name }) => name),
             ),
           }),
-          from: places(host, links),
+          from: labPaths(host, links),
           syntax: { comments: '#', indents: true, between: ' ', order: 'lines', stanzas: true },
-          // Without it the next boot would have no network.
+          // Without this file, the host would have no network after the next boot.
           stays: true,
           onChange: { acts: [{ run: ['ifreload', '-a'] }], interrupts: [memberId(host)], maxSeconds: 5 },
         },
       ],
-      onRemove: quiet,
+      onRemove: noEffect,
       needs: {
         packages: {
           ifupdown2: '/usr/share/ifupdown2/ifupdown2',
-          ...(links.some(({ byDhcp }) => byDhcp === true) ? dhcpClient : {}),
+          ...(links.some(({ byDhcp }) => byDhcp === true) ? dhcpClientPackage : {}),
         },
         directories: ['/etc/network/interfaces.d'],
-        made: [routingTables],
+        made: [routingTablesFolder],
       },
       check: [
         {
-          // pvenetcommit.service renames it over our file at the next boot.
+          // pvenetcommit.service would rename that file over the deployed one at the next boot.
           title: 'no network change is staged in the Proxmox web interface (/etc/network/interfaces.new)',
           run: ['test', '!', '-e', '/etc/network/interfaces.new'],
           exit: [0],
@@ -164,11 +173,11 @@ function parts(host: string, { links, bonds = [], own = {} }: InterfacesSettings
           title: 'ifupdown2 accepts /etc/network/interfaces',
           run: ['ifup', '-a', '-s', '-i', '/etc/network/interfaces'],
           exit: [0, 1],
-          stderrNot: complaints,
+          stderrNot: ifupErrorPattern,
           withinSeconds: 0,
         },
       ],
-      probe: probes(links),
+      probe: addressProbes(links),
     },
   ]
 }
@@ -180,59 +189,71 @@ function groups(all: PerHost<InterfacesSettings>): readonly Group[] {
     votes: 1,
     needs: [],
     provides: [
-      ...networks.map((network) => netId(network, host)),
+      ...networks.map((network) => networkAttachmentId(network, host)),
       ...links.filter((link) => link.bridge !== null).map((link) => `bridge:${link.name}@${host}`),
     ],
-    up: probes(links),
+    up: addressProbes(links),
   }))
   if (members.length === 0) return []
   return [{ id: 'interfaces', kind: 'pool', minimum: members.length - 1, soakSeconds: 5, members, agree: [] }]
 }
 
-/** ifupdown2 asks DHCP servers by it, and does without an address where it is not there (3.0.0, ifupdownaddons/dhclient.py). */
-const dhcpClient = { 'isc-dhcp-client': '/sbin/dhclient' }
-
-/** ifupdown2 writes there, and iproute2 of Debian 13 has it no more: every `ifreload -a` would exit with 1 (measured; ifupdown2's pull request 348). */
-const routingTables = '/etc/iproute2/rt_tables.d'
+/**
+ * ifupdown2 uses dhclient for DHCP, and leaves the interface without an address if it is missing (3.0.0,
+ * ifupdownaddons/dhclient.py).
+ */
+const dhcpClientPackage = { 'isc-dhcp-client': '/sbin/dhclient' }
 
 /**
- * Simulating, ifupdown2 3.0.0 warns of `bridge-ports none` and of a bridge's mtu, and then exits 1 for these alone; for real it takes both and
- * exits 0 (measured). So every other complaint counts, and its exit code does not; 89 is another ifupdown2 at work. "recv() error" is of the
- * thread that hears of other programs' changes, which goes on after it (nlmanager/nllistener.py): it says nothing of the file.
+ * ifupdown2 writes to this folder, which iproute2 no longer ships in Debian 13. Without it, every `ifreload -a` exits
+ * with 1 (measured; ifupdown2 pull request 348).
  */
-const complaints = String.raw`^(?!.*(?:bridge-ports: invalid value "none"|bridge inherits mtu from its ports|brctl: missing|recv\(\) error)).*(?:error|warning|invalid)`
+const routingTablesFolder = '/etc/iproute2/rt_tables.d'
 
-/** Lines of /etc/network/interfaces as the Proxmox web interface writes them: bridge attributes stand in the first stanza only. */
-function stanzas(link: Link, bonds: readonly BondSettings[], own: readonly string[] | undefined) {
+/**
+ * Matches the messages of the syntax check that count as errors. The exit code is not reliable: in a simulated run,
+ * ifupdown2 3.0.0 warns about `bridge-ports none` and a bridge's mtu and exits with 1, although a real run accepts both
+ * and exits with 0 (measured). Exit code 89 means that another ifupdown2 is running. "recv() error" is unrelated to the
+ * file: it comes from the netlink listener thread, which continues afterwards (nlmanager/nllistener.py).
+ */
+const ifupErrorPattern = String.raw`^(?!.*(?:bridge-ports: invalid value "none"|bridge inherits mtu from its ports|brctl: missing|recv\(\) error)).*(?:error|warning|invalid)`
+
+/**
+ * Builds the stanzas of one interface as the Proxmox web interface writes them, with bridge options only in the first
+ * stanza.
+ */
+function linkStanzas(link: NodeLink, bonds: readonly BondSettings[], extraLines: readonly string[] | undefined) {
   const options = [
     ...(link.bridge === null ? [] : bridgeLines(link.bridge)),
     ...(link.mtu === null ? [] : [`mtu ${link.mtu}`]),
   ]
   const addressLines = (family: 4 | 6) =>
-    link.addresses.filter((one) => one.family === family).map((one) => `address ${one.ip}/${one.prefix}`)
+    link.addresses
+      .filter((address) => address.family === family)
+      .map((address) => `address ${address.ip}/${address.prefix}`)
   const gatewayLines = (family: 4 | 6) =>
     link.gateways.filter((gateway) => gateway.includes(':') === (family === 6)).map((ip) => `gateway ${ip}`)
   const inet = [...addressLines(4), ...gatewayLines(4)]
   const families = [
     link.byDhcp === undefined
       ? { name: 'inet', method: 'static', lines: inet }
-      : { name: 'inet', method: 'dhcp', lines: inet.map((line) => `${leasedMark}${line}`) },
+      : { name: 'inet', method: 'dhcp', lines: inet.map((line) => `${dhcpLeaseCommentPrefix}${line}`) },
     { name: 'inet6', method: 'static', lines: [...addressLines(6), ...gatewayLines(6)] },
   ].filter(({ lines }) => lines.length > 0)
-  const shown = families.length > 0 ? families : [{ name: 'inet', method: 'manual', lines: [] }]
+  const rendered = families.length > 0 ? families : [{ name: 'inet', method: 'manual', lines: [] }]
   return {
     name: link.name,
     mtu: link.mtu,
-    // What is said of a bond stands with its ports; and ifupdown2 puts together what all stanzas say.
+    // A bond already has a stanza that lists its ports, and ifupdown2 merges all stanzas of an interface.
     ports: (link.bridge?.ports ?? []).filter((port) => link.mtu !== null || !bonds.some(({ name }) => name === port)),
-    families: shown.map((family, index) => ({
+    families: rendered.map((family, index) => ({
       ...family,
-      lines: index === 0 ? withOwn([...family.lines, ...options], own) : family.lines,
+      lines: index === 0 ? mergeInterfaceOptions([...family.lines, ...options], extraLines) : family.lines,
     })),
   }
 }
 
-function bridgeLines(bridge: NonNullable<Link['bridge']>): readonly string[] {
+function bridgeLines(bridge: NonNullable<NodeLink['bridge']>): readonly string[] {
   return [
     `bridge-ports ${bridge.ports.join(' ') || 'none'}`,
     'bridge-stp off',
@@ -242,15 +263,15 @@ function bridgeLines(bridge: NonNullable<Link['bridge']>): readonly string[] {
   ]
 }
 
-function probes(links: readonly Link[]) {
-  return links.flatMap((link) => link.addresses.map((address) => addressThere(address.ip, link.name, 10)))
+function addressProbes(links: readonly NodeLink[]) {
+  return links.flatMap((link) => link.addresses.map((address) => interfaceAddressProbe(address.ip, link.name, 10)))
 }
 
-function places(host: string, links: readonly Link[]): readonly Place[] {
+function labPaths(host: string, links: readonly NodeLink[]): readonly LabPath[] {
   const node = { name: host, kind: 'node' as const }
   return [
-    ...links.map((link) => hostPlace(node, 'addresses', link.network)),
-    ...links.map((link) => networkPlace(link.network)),
+    ...links.map((link) => hostLabPath(node, 'addresses', link.network)),
+    ...links.map((link) => networkLabPath(link.network)),
   ]
 }
 

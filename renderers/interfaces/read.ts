@@ -1,110 +1,131 @@
-/** /etc/network/interfaces of running hosts → where they stand. */
-import { byDhcp, interfacesForm, notAtBoot } from '../shared/formats/interfaces-form.ts'
-import type { Fact, Json, Lab, LinkFact, Reader, ReadService, Remark, RunningHost } from '../renderer.ts'
-import { prefixOfNetmask } from '../shared/network/subnet.ts'
+/** Imports the network attachments of running hosts from /etc/network/interfaces. */
+import { dhcpAddressMarker, normalizeInterfaces, notAtBootMarker } from '../shared/formats/normalize-interfaces.ts'
+import type {
+  ImportFact,
+  Json,
+  Lab,
+  InterfaceImportFact,
+  ImportReader,
+  ImportedService,
+  ImportRemark,
+  RunningHost,
+} from '../renderer.ts'
+import { netmaskToPrefixLength } from '../shared/network/subnet.ts'
 import { interfaces, type InterfacesSettings } from './index.ts'
-import { stanzasOn, type PlacedStanza } from './sourced.ts'
-import { stanzasIn, type Option } from '../shared/formats/stanza.ts'
+import { readHostStanzas, type StanzaWithPath } from './sourced-stanzas.ts'
+import { parseInterfacesFile, type StanzaOption } from '../shared/formats/parse-interfaces.ts'
 
 const path = '/etc/network/interfaces'
 
-export const reader: Reader = {
+export const interfacesReader: ImportReader = {
   paths: [path, '/etc/network/interfaces.d/*'],
-  // A plain Debian has ifupdown, which that would replace.
+  // Plain Debian has ifupdown, which installing ifupdown2 would replace.
   needs: ['/usr/share/ifupdown2/ifupdown2', '/etc/network/interfaces.d', '/sbin/dhclient'],
-  facts,
-  service,
+  facts: readFacts,
+  service: readService,
 }
 
-function facts(hosts: readonly RunningHost[]): readonly Fact[] {
+function readFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
   return hosts.flatMap((host) => {
-    const stanzas = stanzasOn(host).filter(({ kind }) => kind === 'iface')
-    const names = [...new Set(stanzas.map(nameOf))].filter((name) => name !== 'lo' && name !== '')
+    const stanzas = readHostStanzas(host).filter(({ kind }) => kind === 'iface')
+    const names = [...new Set(stanzas.map(interfaceName))].filter((name) => name !== 'lo' && name !== '')
     return names.map((name) => {
-      const own = stanzas.filter((stanza) => nameOf(stanza) === name)
-      const first = own.find(({ options }) => options.some(({ key }) => key === 'address')) ?? own[0]
-      return { at: { host: host.name, path: first?.path ?? path, line: first?.line ?? 0 }, ...linkOf(name, own) }
+      const interfaceStanzas = stanzas.filter((stanza) => interfaceName(stanza) === name)
+      const first =
+        interfaceStanzas.find(({ options }) => options.some(({ key }) => key === 'address')) ?? interfaceStanzas[0]
+      return {
+        at: { host: host.name, path: first?.path ?? path, line: first?.line ?? 0 },
+        ...interfaceFact(name, interfaceStanzas),
+      }
     })
   })
 }
 
-/** "eth0:1" is another address of eth0 (interfaces(5)). */
-function nameOf({ words: [name = ''] }: PlacedStanza): string {
+/** An alias such as "eth0:1" is an additional address of eth0 (interfaces(5)). */
+function interfaceName({ words: [name = ''] }: StanzaWithPath): string {
   return name.replace(/:.*$/, '')
 }
 
-function linkOf(name: string, stanzas: readonly PlacedStanza[]): LinkFact {
+function interfaceFact(name: string, stanzas: readonly StanzaWithPath[]): InterfaceImportFact {
   const options = stanzas.flatMap((stanza) => stanza.options)
   const values = (key: string) => options.filter((option) => option.key === key).map(firstWord)
   const mtu = Number(values('mtu')[0] ?? Number.NaN)
   return {
     kind: 'link',
     interface: name,
-    ports: portsOf(options),
-    addresses: stanzas.flatMap(addressesOf),
+    ports: bridgePorts(options),
+    addresses: stanzas.flatMap(stanzaAddresses),
     gateways: values('gateway'),
     mtu: Number.isInteger(mtu) ? mtu : null,
     ...(stanzas.some(({ words }) => words[1] === 'inet' && words[2] === 'dhcp') ? { byDhcp: true } : {}),
   }
 }
 
-/** Of a bridge of the kernel, or of Open vSwitch; null for any other interface. */
-function portsOf(options: readonly Option[]): readonly string[] | null {
+/** Returns the ports of a Linux or Open vSwitch bridge, or null for any other interface. */
+function bridgePorts(options: readonly StanzaOption[]): readonly string[] | null {
   const isSwitch = options.some(({ key, value }) => key === 'ovs-type' && value === 'OVSBridge')
   const ports = options.find(({ key }) => key === 'bridge-ports' || (isSwitch && key === 'ovs-ports'))?.value
   if (ports === undefined) return isSwitch ? [] : null
   return ports.split(' ').filter((port) => port !== 'none' && port !== '')
 }
 
-/** An address without a prefix is one by itself: `ip addr add` takes it so. */
-function addressesOf({ options }: PlacedStanza): readonly string[] {
+/** An address without a prefix or netmask is a host address (/32 or /128), as in `ip addr add`. */
+function stanzaAddresses({ options }: StanzaWithPath): readonly string[] {
   const netmask = options.find(({ key }) => key === 'netmask')
-  const prefix = netmask === undefined ? null : prefixOfNetmask(firstWord(netmask))
+  const prefix = netmask === undefined ? null : netmaskToPrefixLength(firstWord(netmask))
   return options
     .filter(({ key }) => key === 'address')
     .map(firstWord)
     .map((value) => (value.includes('/') ? value : `${value}/${prefix ?? (value.includes(':') ? 128 : 32)}`))
 }
 
-/** People write remarks behind a value, and the shell that gets it leaves them out. */
-function firstWord({ value }: Option): string {
+/** Drops a trailing comment after the value, as the shell that receives the value does. */
+function firstWord({ value }: StanzaOption): string {
   return value.split(' ')[0] ?? ''
 }
 
-/** What the lab does not write by itself comes as lines of one's own; what it cannot write at all is told, and the file stays as it was found. */
-function service(
+/**
+ * Lines that the renderer would not generate are imported as extra options. Anything that the lab cannot express is
+ * reported, and the file is kept as found.
+ */
+function readService(
   hosts: readonly RunningHost[],
   lab: Lab,
-  _isLegal: (service: Json) => boolean,
-  maySecret: (text: string) => boolean,
-): ReadService {
-  const own = hosts.filter(({ name, files }) => files[path] !== undefined && lab.hosts[name]?.kind === 'node')
-  const remarks = own.flatMap((host) =>
-    stanzasOn(host).flatMap((stanza): readonly Remark[] =>
-      unknownIn(stanza).map(({ line, message }) => ({ at: { host: host.name, path: stanza.path, line }, message })),
+  _isValid: (service: Json) => boolean,
+  mayContainSecret: (text: string) => boolean,
+): ImportedService {
+  const managedNodes = hosts.filter(({ name, files }) => files[path] !== undefined && lab.hosts[name]?.kind === 'node')
+  const remarks = managedNodes.flatMap((host) =>
+    readHostStanzas(host).flatMap((stanza): readonly ImportRemark[] =>
+      unsupportedLines(stanza).map(({ line, message }) => ({
+        at: { host: host.name, path: stanza.path, line },
+        message,
+      })),
     ),
   )
   const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
-  const names = own.length === nodes.length ? ['nodes'] : own.map(({ name }) => name)
-  const usual = own.length === 0 ? {} : interfaces.settings({ ...lab, services: { interfaces: { hosts: names } } })
-  const options = own.flatMap(({ name, files }): readonly (readonly [string, Json])[] => {
+  const names = managedNodes.length === nodes.length ? ['nodes'] : managedNodes.map(({ name }) => name)
+  const generatedSettings =
+    managedNodes.length === 0 ? {} : interfaces.settings({ ...lab, services: { interfaces: { hosts: names } } })
+  const options = managedNodes.flatMap(({ name, files }): readonly (readonly [string, Json])[] => {
     const text = files[path]?.text ?? ''
-    const settings = usual[name]
-    const lines = settings === undefined || maySecret(text) ? {} : besides(text, writtenText(name, settings))
+    const settings = generatedSettings[name]
+    const lines = settings === undefined || mayContainSecret(text) ? {} : extraLines(text, renderedText(name, settings))
     return Object.keys(lines).length === 0 ? [] : [[name, lines]]
   })
-  const more = options.length === 0 ? {} : { options: Object.fromEntries(options) }
+  const extraOptions = options.length === 0 ? {} : { options: Object.fromEntries(options) }
   return {
-    service: own.length === 0 ? null : { hosts: names, ...more },
-    remarks: [...remarks, ...own.flatMap(notSourced)],
+    service: managedNodes.length === 0 ? null : { hosts: names, ...extraOptions },
+    remarks: [...remarks, ...managedNodes.flatMap(unsourcedFileRemarks)],
   }
 }
 
-/** The lab's file has all of interfaces.d read. */
-function notSourced(host: RunningHost): readonly Remark[] {
-  const read = new Set(stanzasOn(host).map((stanza) => stanza.path))
+/** Reports files in interfaces.d that are not sourced now, because the rendered file sources the whole folder. */
+function unsourcedFileRemarks(host: RunningHost): readonly ImportRemark[] {
+  const sourcedPaths = new Set(readHostStanzas(host).map((stanza) => stanza.path))
   const others = Object.entries(host.files).filter(
-    ([file, { text }]) => file.startsWith(`${path}.d/`) && !read.has(file) && stanzasIn(text).length > 0,
+    ([file, { text }]) =>
+      file.startsWith(`${path}.d/`) && !sourcedPaths.has(file) && parseInterfacesFile(text).length > 0,
   )
   return others.map(([file]) => {
     const message =
@@ -113,39 +134,42 @@ function notSourced(host: RunningHost): readonly Remark[] {
   })
 }
 
-function writtenText(host: string, settings: InterfacesSettings): string {
+function renderedText(host: string, settings: InterfacesSettings): string {
   const files = interfaces.parts(host, settings).flatMap((part) => part.files)
   return files.flatMap(({ text }) => text.filter((piece) => typeof piece === 'string')).join('')
 }
 
-/** By interface, the lines that only the host's own text has. */
-function besides(text: string, written: string): Readonly<Record<string, readonly string[]>> {
-  const [own, usual] = [interfacesForm(text), interfacesForm(written)]
-  if (own === null || usual === null) return {}
-  const found = [...own].flatMap(([name, lines]): readonly (readonly [string, readonly string[]])[] => {
-    const more = lines.filter((line) => usual.get(name)?.includes(line) !== true)
-    return more.includes(notAtBoot) || more.includes(byDhcp) || (more.length === 0 && usual.has(name))
+/** Returns the lines that are in the host's file but not in the rendered one, keyed by interface. */
+function extraLines(text: string, rendered: string): Readonly<Record<string, readonly string[]>> {
+  const [actual, generated] = [normalizeInterfaces(text), normalizeInterfaces(rendered)]
+  if (actual === null || generated === null) return {}
+  const entries = [...actual].flatMap(([name, lines]): readonly (readonly [string, readonly string[]])[] => {
+    const extra = lines.filter((line) => generated.get(name)?.includes(line) !== true)
+    return extra.includes(notAtBootMarker) ||
+      extra.includes(dhcpAddressMarker) ||
+      (extra.length === 0 && generated.has(name))
       ? []
-      : [[name, more.map(spelledForProxmox)]]
+      : [[name, extra.map(toProxmoxSpelling)]]
   })
-  return Object.fromEntries(found)
+  return Object.fromEntries(entries)
 }
 
 /** ifupdown2 accepts "ovs-type", but Proxmox VE's own parser only knows "ovs_type" (pve-common, Network/Interfaces.pm). */
-function spelledForProxmox(line: string): string {
+function toProxmoxSpelling(line: string): string {
   return line.replace(/^ovs-\S+/, (key) => key.replaceAll('-', '_'))
 }
 
-interface Unknown {
+interface UnsupportedLine {
   readonly line: number
   readonly message: string
 }
 
-function unknownIn({ kind, words, line }: PlacedStanza): readonly Unknown[] {
+function unsupportedLines({ kind, words, line }: StanzaWithPath): readonly UnsupportedLine[] {
   if (['auto', 'allow-hotplug', 'allow-auto', 'source', 'source-directory'].includes(kind)) return []
   const [name, family = '', method = ''] = words
   if (kind !== 'iface') return [{ line, message: `a lab has no setting for "${kind}"` }]
-  const isKnown = ['static', 'manual', 'loopback'].includes(method) || (family === 'inet' && method === 'dhcp')
-  if (!isKnown) return [{ line, message: `a lab has no word for how ${name} gets its address ("${family} ${method}")` }]
+  const isSupported = ['static', 'manual', 'loopback'].includes(method) || (family === 'inet' && method === 'dhcp')
+  if (!isSupported)
+    return [{ line, message: `a lab has no word for how ${name} gets its address ("${family} ${method}")` }]
   return []
 }

@@ -1,32 +1,37 @@
 import type { K3sSettings } from './settings.ts'
 
-export const tokenFile = '/etc/rancher/k3s/token'
-export const tokenSecret = 'k3s.token'
+export const k3sTokenPath = '/etc/rancher/k3s/token'
+export const k3sTokenSecretId = 'k3s.token'
 
 /**
- * config.yaml: flags of "k3s server" or "k3s agent" without their dashes (docs.k3s.io/installation/configuration). It is JSON, which YAML reads as it is, so
- * that no value can end another one. An empty list gives no flag (pkg/configfilearg/parser.go).
- * Names and defaults: pkg/cli/cmds/server.go and agent.go of k3s. What has to be equal, what a restart changes, and in which version each was read: docs/kubernetes.md.
+ * Renders config.yaml, which contains the flags of "k3s server" or "k3s agent" without their dashes
+ * (docs.k3s.io/installation/configuration). The file is written as JSON, which is valid YAML, so that no value can
+ * break out of its field. An empty list produces no flag (pkg/configfilearg/parser.go). Names and defaults are from
+ * k3s's pkg/cli/cmds/server.go and agent.go. docs/kubernetes.md lists which flags must match, which ones a restart
+ * applies, and the version in which each was checked.
  */
-export function configOf(mine: K3sSettings): string {
-  const flags = mine.role === 'server' ? serverFlags(mine) : { server: url(mine.cluster.api[0] ?? firstOf(mine)) }
-  const own = {
-    'node-name': mine.name,
-    'node-ip': mine.address,
-    'token-file': tokenFile,
-    'flannel-iface': mine.cluster.podInterface,
+export function renderK3sConfig(settings: K3sSettings): string {
+  const flags =
+    settings.role === 'server'
+      ? serverFlags(settings)
+      : { server: apiUrl(settings.cluster.api[0] ?? firstServerAddress(settings)) }
+  const commonFlags = {
+    'node-name': settings.name,
+    'node-ip': settings.address,
+    'token-file': k3sTokenPath,
+    'flannel-iface': settings.cluster.podInterface,
   }
-  return `# Written by quorate: edit the lab, not this file.\n${JSON.stringify({ ...own, ...flags }, null, 2)}\n`
+  return `# Written by quorate: edit the lab, not this file.\n${JSON.stringify({ ...commonFlags, ...flags }, null, 2)}\n`
 }
 
-function serverFlags(mine: K3sSettings) {
-  const { api, pods, services, datastore, disable } = mine.cluster
-  const begins = mine.cluster.servers[0]?.name === mine.name
-  // By its own address: whoever has the virtual one may not be there yet.
-  const joined = begins ? { 'cluster-init': true } : { server: url(firstOf(mine)) }
+function serverFlags(settings: K3sSettings) {
+  const { api, pods, services, datastore, disable } = settings.cluster
+  const isFirstServer = settings.cluster.servers[0]?.name === settings.name
+  // Joins through the first server's own address, because the host with the virtual IP may not be up yet.
+  const clusterFlags = isFirstServer ? { 'cluster-init': true } : { server: apiUrl(firstServerAddress(settings)) }
   return {
-    ...(datastore.length > 0 ? { 'datastore-endpoint': datastore.join(',') } : joined),
-    'advertise-address': mine.address,
+    ...(datastore.length > 0 ? { 'datastore-endpoint': datastore.join(',') } : clusterFlags),
+    'advertise-address': settings.address,
     'tls-san': api,
     'cluster-cidr': pods,
     'service-cidr': services,
@@ -34,10 +39,10 @@ function serverFlags(mine: K3sSettings) {
   }
 }
 
-function firstOf({ cluster }: K3sSettings): string {
+function firstServerAddress({ cluster }: K3sSettings): string {
   return cluster.servers[0]?.address ?? ''
 }
 
-function url(address: string): string {
+function apiUrl(address: string): string {
   return `https://${address.includes(':') ? `[${address}]` : address}:6443`
 }

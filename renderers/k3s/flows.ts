@@ -1,23 +1,26 @@
-import { between, hostsOf, serviceOf, type Flow, type Lab } from '../renderer.ts'
+import { fullMeshFlow, selectHosts, serviceDefinition, type Flow, type Lab } from '../renderer.ts'
 import type { K3sService } from './schema.ts'
-import { rangesOf, serversOf } from './settings.ts'
+import { k3sAddressRanges, k3sServerHosts } from './settings.ts'
 
 const ports = { api: 6443, etcd: [2379, 2380], kubelet: 10_250, vxlan: 8472 } as const
 
-/** The ports are those of docs.k3s.io/installation/requirements. Pods reach the API and the kubelet on a host's own address, through the pod network's interfaces. */
-export function flows(lab: Lab): readonly Flow[] {
-  const service = serviceOf<K3sService>(lab, 'k3s')
+/**
+ * The ports are from docs.k3s.io/installation/requirements. Pods reach the API and the kubelet on a host's own address,
+ * through the pod network's interfaces.
+ */
+export function k3sFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<K3sService>(lab, 'k3s')
   if (service === null) return []
   const { network, agents = [], datastore = [] } = service
-  const servers = serversOf(lab, service)
-  const members = [...new Set([...servers, ...hostsOf(lab, agents)])]
+  const servers = k3sServerHosts(lab, service)
+  const members = [...new Set([...servers, ...selectHosts(lab, agents)])]
   const tcp = { protocol: 'tcp', ports: [ports.api, ports.kubelet] } as const
   const to = members.map(({ name }) => name)
   return [
-    between(lab, 'k3s', members, network, [tcp, { protocol: 'udp', ports: [ports.vxlan] }]),
-    { title: 'k3s pods', from: [rangesOf(service).pods], network: null, to, traffic: [tcp] },
+    fullMeshFlow(lab, 'k3s', members, network, [tcp, { protocol: 'udp', ports: [ports.vxlan] }]),
+    { title: 'k3s pods', from: [k3sAddressRanges(service).pods], network: null, to, traffic: [tcp] },
     ...(datastore.length > 0
       ? []
-      : [between(lab, 'k3s etcd', servers, network, [{ protocol: 'tcp', ports: ports.etcd }])]),
+      : [fullMeshFlow(lab, 'k3s etcd', servers, network, [{ protocol: 'tcp', ports: ports.etcd }])]),
   ]
 }

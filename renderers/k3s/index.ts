@@ -1,52 +1,55 @@
-/** k3s: Kubernetes on servers with a quorum, and agents. Its program is not Debian's: a person installs it. */
+/**
+ * Renderer for k3s, a Kubernetes cluster with a quorum of servers, and agents. Debian does not package k3s, so an
+ * administrator installs it.
+ */
 import {
-  hostPlace,
-  servicePlace,
-  type Activation,
-  type Effect,
-  type File,
+  hostLabPath,
+  serviceLabPath,
+  type PartActivation,
+  type HostEffect,
+  type ManagedFile,
   type Part,
   type Renderer,
-  type Rollback,
+  type RollbackScope,
 } from '../renderer.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { configOf, tokenFile, tokenSecret } from './config.ts'
-import { flows } from './flows.ts'
-import { groups, memberId } from './groups.ts'
-import { problems } from './problems.ts'
-import { program } from './program.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { renderK3sConfig, k3sTokenPath, k3sTokenSecretId } from './config.ts'
+import { k3sFlows } from './flows.ts'
+import { k3sGroups, k3sMemberId } from './groups.ts'
+import { k3sProblems } from './problems.ts'
+import { k3sProgram } from './upgrade.ts'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type K3sSettings } from './settings.ts'
-import { transition } from './transition.ts'
+import { k3sSettings, type K3sSettings } from './settings.ts'
+import { k3sTransition } from './transition.ts'
 
 export const k3s: Renderer<K3sSettings> = {
   service: 'k3s',
   hasNamedMembers: true,
   version: 1,
   schema,
-  problems,
-  flows,
-  settings,
+  problems: k3sProblems,
+  flows: k3sFlows,
+  settings: k3sSettings,
   parts,
-  groups,
-  transition,
+  groups: k3sGroups,
+  transition: k3sTransition,
   rollback,
-  program,
-  reader: async () => (await import('./read.ts')).reader,
+  program: k3sProgram,
+  reader: async () => (await import('./read.ts')).k3sReader,
 }
 
 /** Stopping k3s leaves its pods running, and they need the kernel variables that it has set. */
-function rollback({ before }: Activation<K3sSettings>): Rollback {
-  const left = 'the containers, interfaces, iptables rules and kernel variables of a new k3s node'
-  return { irreversible: before === null ? [left] : [] }
+function rollback({ before }: PartActivation<K3sSettings>): RollbackScope {
+  const leftovers = 'the containers, interfaces, iptables rules and kernel variables of a new k3s node'
+  return { irreversible: before === null ? [leftovers] : [] }
 }
 
-function parts(host: string, mine: K3sSettings): readonly Part[] {
-  const { role } = mine
+function parts(host: string, settings: K3sSettings): readonly Part[] {
+  const { role } = settings
   const unit = role === 'server' ? 'k3s.service' : 'k3s-agent.service'
-  const interrupts = [memberId(role, host)]
-  const onChange: Effect = {
+  const interrupts = [k3sMemberId(role, host)]
+  const onChange: HostEffect = {
     acts: [
       { unit, do: 'enable' },
       { unit, do: 'restart' },
@@ -54,32 +57,33 @@ function parts(host: string, mine: K3sSettings): readonly Part[] {
     interrupts,
     maxSeconds: 90,
   }
-  const from = [servicePlace('k3s'), hostPlace({ name: host, kind: mine.kind }, 'addresses', mine.network)]
-  const file = { mode: '0600', owner: 'root:root', store: 'disk', from, onChange } as const
-  const files: readonly File[] = [
-    { ...file, path: '/etc/rancher/k3s/config.yaml', text: [configOf(mine)] },
-    { ...file, path: tokenFile, text: [{ secret: tokenSecret, kind: 'text', half: 'whole' }, '\n'] },
+  const from = [serviceLabPath('k3s'), hostLabPath({ name: host, kind: settings.kind }, 'addresses', settings.network)]
+  const fileDefaults = { mode: '0600', owner: 'root:root', store: 'disk', from, onChange } as const
+  const files: readonly ManagedFile[] = [
+    { ...fileDefaults, path: '/etc/rancher/k3s/config.yaml', text: [renderK3sConfig(settings)] },
+    { ...fileDefaults, path: k3sTokenPath, text: [{ secret: k3sTokenSecretId, kind: 'text', half: 'whole' }, '\n'] },
   ]
   return [
     {
       id: `k3s.${role}`,
-      // Like all that guests do for guests, it is lost with the VPN that carries it (layer 4), and names and routers are there for it.
+      // Like other services between guests, k3s fails if its VPN (layer 4) fails, and it expects DNS and the routers to
+      // be up.
       layer: 3,
       reach: 'host',
       files,
-      onRemove: { acts: unitGone(unit), interrupts, maxSeconds: 90 },
+      onRemove: { acts: stopAndDisableUnit(unit), interrupts, maxSeconds: 90 },
       needs: {
         packages: role === 'agent' ? { curl: '/usr/bin/curl' } : {},
         directories: [],
-        byHand: { '/usr/local/bin/k3s': install(role) },
+        byHand: { '/usr/local/bin/k3s': installInstructions(role) },
       },
       check: [],
-      probe: [unitActive(unit, 90)],
+      probe: [unitActiveProbe(unit, 90)],
     },
   ]
 }
 
-/** docs.k3s.io/installation/configuration: the program and its unit, not started. */
-function install(role: K3sSettings['role']): string {
+/** Installs the binary and its unit without starting it (docs.k3s.io/installation/configuration). */
+function installInstructions(role: K3sSettings['role']): string {
   return `on the host: curl -sfL https://get.k3s.io | INSTALL_K3S_SKIP_ENABLE=true INSTALL_K3S_SKIP_START=true sh -s - ${role}`
 }

@@ -1,81 +1,90 @@
-import { hostsOf, movingAddresses, portId, serviceOf, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
+import {
+  selectHosts,
+  virtualIps,
+  tcpPortId,
+  serviceDefinition,
+  type Host,
+  type Id,
+  type Lab,
+  type PerHost,
+} from '../renderer.ts'
 import type { K3sService } from './schema.ts'
-import { addressIn } from '../shared/network/address-in.ts'
+import { firstHostAddress } from '../shared/network/host-address.ts'
 
 export type K3sSettings = {
   readonly name: string
   readonly kind: 'node' | 'guest'
   readonly role: 'server' | 'agent'
   readonly network: string
-  /** The own address in it. */
+  /** The host's address in that network. */
   readonly address: string
-  /** The same on every host. */
-  readonly cluster: Cluster
+  /** Identical on every host. */
+  readonly cluster: K3sCluster
 }
 
-/** What all servers have to say alike: they have it from here. */
-export type Cluster = {
-  /** In the order of the definition: the first begins the cluster. */
+/** The single source of the settings that must match on all servers. */
+export type K3sCluster = {
+  /** In definition order. The first server creates the cluster. */
   readonly servers: readonly { readonly name: string; readonly address: string }[]
-  /** The API's virtual addresses; empty where there are none. */
+  /** The API's virtual IPs. Empty if there are none. */
   readonly api: readonly string[]
   readonly pods: string
   readonly services: string
-  /** URLs of another etcd; empty where the servers have their own. */
+  /** The URLs of an external etcd. Empty if the servers use embedded etcd. */
   readonly datastore: readonly string[]
-  /** The hosts of the lab behind these, with their ports. Absent where any is somebody else's. */
+  /** The lab hosts and ports behind those URLs. Absent if any URL points outside the lab. */
   readonly stores?: readonly Id[]
   readonly disable: readonly string[]
   readonly podInterface?: string
 }
 
-/** Per server and agent. */
-export function settings(lab: Lab): PerHost<K3sSettings> {
-  const service = serviceOf<K3sService>(lab, 'k3s')
+/** Returns the settings of each server and agent. */
+export function k3sSettings(lab: Lab): PerHost<K3sSettings> {
+  const service = serviceDefinition<K3sService>(lab, 'k3s')
   if (service === null) return {}
   const { network, api, datastore = [], disable = [] } = service
-  const standing = (hosts: readonly Host[]) =>
+  const withAddresses = (hosts: readonly Host[]) =>
     hosts.flatMap((host) => {
-      const address = addressIn(host, network)
+      const address = firstHostAddress(host, network)
       return address === null ? [] : [{ name: host.name, kind: host.kind, address }]
     })
-  const servers = standing(serversOf(lab, service))
-  const cluster: Cluster = {
+  const servers = withAddresses(k3sServerHosts(lab, service))
+  const cluster: K3sCluster = {
     servers: servers.map(({ name, address }) => ({ name, address })),
-    api: api === undefined ? [] : movingAddresses(lab.networks[network], api),
-    ...rangesOf(service),
+    api: api === undefined ? [] : virtualIps(lab.networks[network], api),
+    ...k3sAddressRanges(service),
     datastore,
-    ...storesOf(lab, datastore),
+    ...datastoreDependencies(lab, datastore),
     ...(service.podInterface === undefined ? {} : { podInterface: service.podInterface }),
     disable: disable.toSorted(),
   }
-  const all = [
-    ...standing(hostsOf(lab, service.agents ?? [])).map((host) => ({ ...host, role: 'agent' as const })),
+  const members = [
+    ...withAddresses(selectHosts(lab, service.agents ?? [])).map((host) => ({ ...host, role: 'agent' as const })),
     ...servers.map((host) => ({ ...host, role: 'server' as const })),
   ]
-  return Object.fromEntries(all.map((host) => [host.name, { ...host, network, cluster }]))
+  return Object.fromEntries(members.map((host) => [host.name, { ...host, network, cluster }]))
 }
 
-function storesOf(lab: Lab, urls: readonly string[]): Pick<Cluster, 'stores'> {
+function datastoreDependencies(lab: Lab, urls: readonly string[]): Pick<K3sCluster, 'stores'> {
   const stores = urls.flatMap((url) => {
     const [, ip = '', port] = /\/\/(.*):(\d+)/.exec(url) ?? []
-    const host = Object.values(lab.hosts).find((each) =>
-      Object.keys(each.addresses).some((name) => addressIn(each, name) === ip),
+    const host = Object.values(lab.hosts).find((candidate) =>
+      Object.keys(candidate.addresses).some((name) => firstHostAddress(candidate, name) === ip),
     )
-    return host === undefined ? [] : [portId(Number(port), host.name)]
+    return host === undefined ? [] : [tcpPortId(Number(port), host.name)]
   })
   return stores.length > 0 && stores.length === urls.length ? { stores } : {}
 }
 
-/** In the order of the definition, each once; those of a group by name. */
-export function serversOf(lab: Lab, { servers }: K3sService): readonly Host[] {
-  return [...new Set(servers.flatMap((name) => hostsOf(lab, [name])))]
+/** In definition order, without duplicates. The hosts of a group are sorted by name. */
+export function k3sServerHosts(lab: Lab, { servers }: K3sService): readonly Host[] {
+  return [...new Set(servers.flatMap((name) => selectHosts(lab, [name])))]
 }
 
-/** k3s's own defaults where nothing is said (docs.k3s.io/cli/server). */
-export function rangesOf({
+/** Unset ranges get k3s's defaults (docs.k3s.io/cli/server). */
+export function k3sAddressRanges({
   pods = '10.42.0.0/16',
   services = '10.43.0.0/16',
-}: K3sService): Pick<Cluster, 'pods' | 'services'> {
+}: K3sService): Pick<K3sCluster, 'pods' | 'services'> {
   return { pods, services }
 }

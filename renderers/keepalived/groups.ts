@@ -1,75 +1,86 @@
-import { addressThere } from '../shared/network/address-there.ts'
-import { netId, type Agreement, type Group, type Offer, type PerHost } from '../renderer.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitId } from '../shared/units/unit-id.ts'
-import type { Instance, KeepalivedSettings } from './settings.ts'
+import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+import {
+  networkAttachmentId,
+  type AgreementCheck,
+  type Group,
+  type ClientFacingService,
+  type PerHost,
+} from '../renderer.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { unitDependencyId } from '../shared/units/unit-id.ts'
+import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
 
-/** A pool per router, backups before the master: the address moves once, at the end. */
-export function groups(all: PerHost<KeepalivedSettings>): readonly Group[] {
-  const everywhere = Object.entries(all).flatMap(([host, { instances }]) =>
+/**
+ * Returns one pool per router. Backups are ordered before the master, so the virtual IP moves only once, at the end.
+ */
+export function keepalivedGroups(byHost: PerHost<KeepalivedSettings>): readonly Group[] {
+  const allInstances = Object.entries(byHost).flatMap(([host, { instances }]) =>
     instances.map((instance) => ({ host, instance })),
   )
-  const routers = [...new Set(everywhere.map(({ instance }) => instance.router))].toSorted()
+  const routers = [...new Set(allInstances.map(({ instance }) => instance.router))].toSorted()
   return routers.map((router) => {
-    const ours = everywhere.filter(({ instance }) => instance.router === router)
-    const priorities = ours[0]?.instance.priorities ?? {}
-    const hosts = [...new Set(ours.map(({ host }) => host))].toSorted(
+    const routerInstances = allInstances.filter(({ instance }) => instance.router === router)
+    const priorities = routerInstances[0]?.instance.priorities ?? {}
+    const hosts = [...new Set(routerInstances.map(({ host }) => host))].toSorted(
       (a, b) => (priorities[a] ?? 0) - (priorities[b] ?? 0) || (a < b ? -1 : 1),
     )
     const members = hosts.map((host) => {
-      const mine = ours.filter((one) => one.host === host).map(({ instance }) => instance)
-      return member(host, mine)
+      const hostInstances = routerInstances.filter((entry) => entry.host === host).map(({ instance }) => instance)
+      return groupMember(host, hostInstances)
     })
-    const virtual = [...new Set(ours.flatMap(({ instance }) => instance.addresses))].toSorted()
+    const vips = [...new Set(routerInstances.flatMap(({ instance }) => instance.addresses))].toSorted()
     return {
       id: `keepalived.${router}`,
       kind: 'pool',
       minimum: 1,
       soakSeconds: 3,
       members,
-      agree: virtual.map(owner),
-      offers: offers(virtual, ours[0]?.instance),
+      agree: vips.map(singleOwnerCheck),
+      offers: routerOffers(vips, routerInstances[0]?.instance),
     }
   })
 }
 
-function member(host: string, instances: readonly Instance[]) {
+function groupMember(host: string, instances: readonly VrrpInstance[]) {
   return {
     id: `keepalived.${instances[0]?.router ?? ''}@${host}`,
     host,
     votes: 1,
-    // Where what answers at its addresses is dead, it gives them up.
+    // The host releases its virtual IPs if a unit that serves them fails.
     needs: [
       ...new Set(
         instances.flatMap(({ network, answering = [] }) => [
-          netId(network, host),
-          ...answering.map((unit) => unitId(unit, host)),
+          networkAttachmentId(network, host),
+          ...answering.map((unit) => unitDependencyId(unit, host)),
         ]),
       ),
     ].map((id) => [id]),
     provides: [],
-    up: [unitActive('keepalived.service', 10), ...instances.map((one) => addressThere(one.source, one.interface, 10))],
+    up: [
+      unitActiveProbe('keepalived.service', 10),
+      ...instances.map((entry) => interfaceAddressProbe(entry.source, entry.interface, 10)),
+    ],
   }
 }
 
-function offers(virtual: readonly string[], instance: Instance | undefined): readonly Offer[] {
+function routerOffers(vips: readonly string[], instance: VrrpInstance | undefined): readonly ClientFacingService[] {
   if (instance === undefined) return []
   const { network, held } = instance
-  const what = held === 'router' ? 'the router' : `"${held}"`
-  const addresses = virtual
+  const label = held === 'router' ? 'the router' : `"${held}"`
+  const addresses = vips
     .map((address) => address.replace(/\/.*/, ''))
-    .map((address): Offer => ({ kind: 'address', title: `${what} ${address}`, network, address }))
+    .map((address): ClientFacingService => ({ kind: 'address', title: `${label} ${address}`, network, address }))
   return held === 'router'
     ? [...addresses, { kind: 'way-out', title: `the way out of "${network}"`, network }]
     : addresses
 }
 
-function owner(address: string): Agreement {
+function singleOwnerCheck(address: string): AgreementCheck {
   const ip = address.replace(/\/.*/, '')
-  const six = ip.includes(':')
+  const isIpv6 = ip.includes(':')
   return {
     title: `the owner of ${ip}`,
-    run: ['ip', '-o', six ? '-6' : '-4', 'addr', 'show', 'to', `${ip}/${six ? 128 : 32}`],
+    run: ['ip', '-o', isIpv6 ? '-6' : '-4', 'addr', 'show', 'to', `${ip}/${isIpv6 ? 128 : 32}`],
     pick: String.raw`\sinet6? (\S+)`,
     across: 'one',
   }

@@ -1,66 +1,70 @@
-/** keepalived: virtual routers, and other addresses that move, by VRRP over unicast. */
-import { addressThere } from '../shared/network/address-there.ts'
+/** Renderer for keepalived, which runs virtual routers and other virtual IPs with unicast VRRP. */
+import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import {
-  filesAndUnits,
-  hostPlace,
-  movingPlace,
-  servicePlace,
+  filesAndUnitsRollback,
+  hostLabPath,
+  virtualIpLabPath,
+  serviceLabPath,
   type Part,
   type PerHost,
   type Renderer,
-  type Text,
+  type FileContent,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { flows } from './flows.ts'
-import { told } from './given-up.ts'
-import { groups } from './groups.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { keepalivedFlows } from './flows.ts'
+import { keepalivedReloadActions } from './removed-routers.ts'
+import { keepalivedGroups } from './groups.ts'
 import instanceOf from './instance.njk'
 import conf from './keepalived.conf.njk'
-import { indented } from './own-lines.ts'
-import { problems } from './problems.ts'
+import { indentKeepalivedLines } from './custom-lines.ts'
+import { keepalivedProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { path, settings, type Instance, type KeepalivedSettings } from './settings.ts'
-import { transition } from './transition.ts'
-import { unitFiles } from './unit-files.ts'
+import { keepalivedConfPath, keepalivedSettings, type VrrpInstance, type KeepalivedSettings } from './settings.ts'
+import { keepalivedTransition } from './transition.ts'
+import { keepalivedUnitFiles } from './unit-files.ts'
 
 export const keepalived: Renderer<KeepalivedSettings> = {
   service: 'keepalived',
   version: 1,
   schema,
-  problems,
-  flows,
-  settings,
+  problems: keepalivedProblems,
+  flows: keepalivedFlows,
+  settings: keepalivedSettings,
   parts,
-  groups,
-  transition,
-  rollback: filesAndUnits,
+  groups: keepalivedGroups,
+  transition: keepalivedTransition,
+  rollback: filesAndUnitsRollback,
   routing: (network, _outside, nodes, detours = false) => ({
     service: {
-      routers: { [network]: { network, id: 10, ...(detours ? { missed: 7 } : {}), priorities: prioritiesOf(nodes) } },
+      routers: {
+        [network]: { network, id: 10, ...(detours ? { missed: 7 } : {}), priorities: descendingPriorities(nodes) },
+      },
     },
   }),
-  reader: async () => (await import('./read.ts')).reader,
+  reader: async () => (await import('./read.ts')).keepalivedReader,
 }
 
-/** 1 is the lowest. */
-function prioritiesOf(hosts: readonly string[]): PerHost<number> {
+/** The lowest valid priority is 1. */
+function descendingPriorities(hosts: readonly string[]): PerHost<number> {
   return Object.fromEntries(hosts.map((host, index) => [host, Math.max(1, 250 - index * 10)]))
 }
 
 const unit = 'keepalived.service'
 
-function parts(host: string, mine: KeepalivedSettings): readonly Part[] {
-  const { kind, instances } = mine
+function parts(host: string, settings: KeepalivedSettings): readonly Part[] {
+  const { kind, instances } = settings
   const node = { name: host, kind }
   const from = [
-    ...[...new Set(instances.map((one) => one.router))].map((router) => servicePlace('keepalived', 'routers', router)),
-    ...[...new Set(instances.map((one) => one.network))].flatMap((network) => [
-      ...[...new Set(instances.filter((one) => one.network === network).map(({ held }) => held))].map((held) =>
-        movingPlace(network, held),
+    ...[...new Set(instances.map((instance) => instance.router))].map((router) =>
+      serviceLabPath('keepalived', 'routers', router),
+    ),
+    ...[...new Set(instances.map((instance) => instance.network))].flatMap((network) => [
+      ...[...new Set(instances.filter((instance) => instance.network === network).map(({ held }) => held))].map(
+        (held) => virtualIpLabPath(network, held),
       ),
-      hostPlace(node, 'addresses', network),
+      hostLabPath(node, 'addresses', network),
     ]),
   ]
   return [
@@ -70,11 +74,11 @@ function parts(host: string, mine: KeepalivedSettings): readonly Part[] {
       reach: 'host',
       files: [
         {
-          path,
+          path: keepalivedConfPath,
           mode: '0640',
           owner: 'root:root',
           store: 'disk',
-          text: textOf(host, mine),
+          text: renderConfig(host, settings),
           from,
           syntax: {
             comments: '#!',
@@ -84,60 +88,71 @@ function parts(host: string, mine: KeepalivedSettings): readonly Part[] {
             order: 'lines',
             form: 'keepalived.conf',
           },
-          onChange: { acts: told, interrupts: [], maxSeconds: 1 },
+          onChange: { acts: keepalivedReloadActions, interrupts: [], maxSeconds: 1 },
         },
-        ...unitFiles(mine, from),
+        ...keepalivedUnitFiles(settings, from),
       ],
       onRemove: {
-        acts: unitGone(unit),
-        interrupts: [...new Set(instances.map((one) => `keepalived.${one.router}@${host}`))],
+        acts: stopAndDisableUnit(unit),
+        interrupts: [...new Set(instances.map((instance) => `keepalived.${instance.router}@${host}`))],
         maxSeconds: 5,
       },
       needs: { packages: { keepalived: '/usr/sbin/keepalived' }, directories: ['/etc/keepalived'] },
       check: [
         {
-          // keepalived -t answers 0 for a file that is not there.
-          title: `${path} is there and not empty`,
-          run: ['test', '-s', path],
+          // "keepalived -t" exits with 0 if the file is missing.
+          title: `${keepalivedConfPath} is there and not empty`,
+          run: ['test', '-s', keepalivedConfPath],
           exit: [0],
           withinSeconds: 0,
         },
         {
-          title: `keepalived accepts ${path}`,
-          run: ['keepalived', '-t', '-f', path],
-          ...(mine.own === true ? own : { exit: [0], stderrNot: 'error|warn|unknown|invalid|ignor|truncat|deprecat' }),
+          title: `keepalived accepts ${keepalivedConfPath}`,
+          run: ['keepalived', '-t', '-f', keepalivedConfPath],
+          ...(settings.own === true
+            ? customConfCheck
+            : { exit: [0], stderrNot: 'error|warn|unknown|invalid|ignor|truncat|deprecat' }),
           withinSeconds: 0,
         },
       ],
-      probe: [unitActive(unit, 10), ...instances.map((one) => addressThere(one.source, one.interface, 10))],
+      probe: [
+        unitActiveProbe(unit, 10),
+        ...instances.map((instance) => interfaceAddressProbe(instance.source, instance.interface, 10)),
+      ],
     },
   ]
 }
 
-/** It runs all the same with scripts of anybody, which it names a violation (6). */
-const own = { exit: [0, 6], stderrNot: 'error|unknown|invalid|ignor|truncat|not found' }
+/** Exit code 6 reports a script security violation. It is accepted because keepalived runs anyway. */
+const customConfCheck = { exit: [0, 6], stderrNot: 'error|unknown|invalid|ignor|truncat|not found' }
 
-function textOf(host: string, { own: isOwn, lines = [], instances }: KeepalivedSettings): Text {
-  const additions = isOwn !== true
+function renderConfig(host: string, { own: isCustom, lines = [], instances }: KeepalivedSettings): FileContent {
+  const additions = isCustom !== true
   return [
-    ...template(conf, { additions, host, lines: indented(lines), units: unitsOf(instances) }),
-    ...instances.flatMap((one) => template(instanceOf, { additions, ...withHole(one) })),
+    ...template(conf, { additions, host, lines: indentKeepalivedLines(lines), units: trackedUnits(instances) }),
+    ...instances.flatMap((instance) => template(instanceOf, { additions, ...instanceTemplateValues(instance) })),
   ]
 }
 
-/** All that is asked for, by the name of its script. */
-function unitsOf(instances: readonly Instance[]) {
+/** Returns all units that the instances track, each with the name of its tracking script. */
+function trackedUnits(instances: readonly VrrpInstance[]) {
   const units = new Set(instances.flatMap(({ answering = [] }) => answering))
-  return [...units].toSorted().map((name) => ({ name, script: scriptOf(name) }))
+  return [...units].toSorted().map((name) => ({ name, script: trackScriptName(name) }))
 }
 
-function scriptOf(name: string): string {
+function trackScriptName(name: string): string {
   return name.replace(/\.service$/, '')
 }
 
-function withHole({ answering = [], ...instance }: Instance) {
+function instanceTemplateValues({ answering = [], ...instance }: VrrpInstance) {
   const { name, called = name, lines = [] } = instance
-  const known = { missed: null, ...instance, called, lines: indented(lines), scripts: answering.map(scriptOf) }
-  if (instance.password === null) return { ...known, password: null }
-  return { ...known, password: { secret: instance.password, kind: 'vrrp-password', half: 'whole' } }
+  const values = {
+    missed: null,
+    ...instance,
+    called,
+    lines: indentKeepalivedLines(lines),
+    scripts: answering.map(trackScriptName),
+  }
+  if (instance.password === null) return { ...values, password: null }
+  return { ...values, password: { secret: instance.password, kind: 'vrrp-password', half: 'whole' } }
 }

@@ -1,33 +1,33 @@
-/** Which of the instances that running hosts play are one router. */
+/** Determines which VRRP instances on running hosts belong to the same router. */
 import type { RunningHost } from '../renderer.ts'
-import { instancesOn, type RunningInstance } from './running.ts'
+import { readVrrpInstances, type RunningVrrpInstance } from './parse-conf.ts'
 
 /**
- * Instances that hold an address together are one, whatever they are called: every tutorial's first is "VI_1", and two pairs of hosts may each have such a
- * one. Each has a name of its own here.
+ * Instances that share a virtual IP form one router, whatever their names. Names are unreliable because every tutorial
+ * uses "VI_1", so two pairs of hosts may each have one. Each router gets a unique name.
  */
-export function routersOn(hosts: readonly RunningHost[]): readonly RunningInstance[] {
-  const groups: RunningInstance[][] = []
-  for (const instance of instancesOn(hosts)) {
-    const group = groups.find((own) => own.some((other) => isSame(other, instance)))
+export function matchInstancesToRouters(hosts: readonly RunningHost[]): readonly RunningVrrpInstance[] {
+  const groups: RunningVrrpInstance[][] = []
+  for (const instance of readVrrpInstances(hosts)) {
+    const group = groups.find((members) => members.some((other) => isSameRouter(other, instance)))
     if (group === undefined) groups.push([instance])
     else group.push(instance)
   }
   const names = new Set<string>()
-  return groups.flatMap((own) => {
-    const name = free(own[0]?.router ?? '', names)
+  return groups.flatMap((members) => {
+    const name = unusedName(members[0]?.router ?? '', names)
     names.add(name)
-    return own.map((instance) => ({ ...instance, router: name }))
+    return members.map((instance) => ({ ...instance, router: name }))
   })
 }
 
-/** Of one host: the instance for IPv6 has the name of that for IPv4. */
-function isSame(one: RunningInstance, other: RunningInstance): boolean {
-  if (one.host === other.host) return one.router === other.router
-  return one.addresses.some((address) => other.addresses.includes(address))
+/** On a single host, the IPv4 and IPv6 instances of a router are matched by name. */
+function isSameRouter(instance: RunningVrrpInstance, other: RunningVrrpInstance): boolean {
+  if (instance.host === other.host) return instance.router === other.router
+  return instance.addresses.some((address) => other.addresses.includes(address))
 }
 
-function free(wanted: string, taken: ReadonlySet<string>): string {
+function unusedName(wanted: string, taken: ReadonlySet<string>): string {
   let name = wanted
   for (let number = 2; taken.has(name); number++) name = `${wanted.slice(0, 28)}-${number}`
   return name

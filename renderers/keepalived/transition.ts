@@ -1,42 +1,48 @@
-import type { Id, Move, PerHost, Transition } from '../renderer.ts'
-import { differences, type Difference } from './difference.ts'
-import { givenUp } from './given-up.ts'
-import { move } from './move.ts'
-import { obstacle } from './obstacle.ts'
+import type { Id, LockstepMove, PerHost, RolloutTransition } from '../renderer.ts'
+import { findRouterChanges, type RouterChange } from './router-changes.ts'
+import { routerRemovalEffects } from './removed-routers.ts'
+import { keepalivedLockstep } from './lockstep.ts'
+import { findLockstepObstacle } from './lockstep-obstacle.ts'
 import type { KeepalivedSettings } from './settings.ts'
 
 /**
- * Rolling for the first deployment, for priorities and for a host that leaves. What all have to say alike, or they do not hear each other and
- * there are two masters, changes in lockstep: id, interval, password, network and addresses of a router, and a host that joins it. What has not
- * been shown to work that way is for a person. A file that somebody wrote by hand may speak of the router in any way: by multicast, say, and ours
- * does not.
+ * The first deployment, priority changes and a host leaving are rolling. A router's ID, interval, password, network and
+ * addresses change in lockstep, as does a host joining, because hosts that disagree on these ignore each other and two
+ * become master. Changes that have not been shown to work in lockstep must be done manually. A hand-written file may
+ * configure the router in any way, for example with multicast, which quorate's file does not use.
  */
-export function transition(
+export function keepalivedTransition(
   before: PerHost<KeepalivedSettings>,
   after: PerHost<KeepalivedSettings>,
   secrets: ReadonlySet<Id> = new Set(),
   byHand: ReadonlySet<string> = new Set(),
-): Transition {
-  const found = differences(before, after, secrets, byHand)
-  for (const each of found) {
-    const against = obstacle(each, before, after)
-    if (against !== null) return { kind: 'refuse', why: `${each.what}; ${against.why}`, manual: against.manual }
+): RolloutTransition {
+  const changes = findRouterChanges(before, after, secrets, byHand)
+  for (const change of changes) {
+    const blocker = findLockstepObstacle(change, before, after)
+    if (blocker !== null)
+      return { kind: 'refuse', why: `${change.description}; ${blocker.why}`, manual: blocker.manual }
   }
-  if (found.length === 0) {
-    const effects = givenUp(before, after)
+  if (changes.length === 0) {
+    const effects = routerRemovalEffects(before, after)
     return Object.keys(effects).length === 0 ? { kind: 'rolling' } : { kind: 'rolling', effects }
   }
-  return { kind: 'lockstep', moves: together(found).map((each): Move => move(each, before, after)) }
+  return {
+    kind: 'lockstep',
+    moves: groupBySharedHosts(changes).map((change): LockstepMove => keepalivedLockstep(change, before, after)),
+  }
 }
 
-/** Differences by the routers that have a host in common: one daemon plays all routers of its host. */
-function together(found: readonly Difference[]): readonly (readonly Difference[])[] {
-  const sets: Difference[][] = []
-  for (const each of found) {
-    const hosts = Object.keys(each.now.priorities)
-    const near = sets.filter((set) => set.some(({ now }) => hosts.some((host) => now.priorities[host] !== undefined)))
-    for (const set of near) sets.splice(sets.indexOf(set), 1)
-    sets.push([...near.flat(), each])
+/** Groups the changes of routers that share a host, because one daemon runs all routers on that host. */
+function groupBySharedHosts(changes: readonly RouterChange[]): readonly (readonly RouterChange[])[] {
+  const sets: RouterChange[][] = []
+  for (const change of changes) {
+    const hosts = Object.keys(change.next.priorities)
+    const overlapping = sets.filter((set) =>
+      set.some(({ next }) => hosts.some((host) => next.priorities[host] !== undefined)),
+    )
+    for (const set of overlapping) sets.splice(sets.indexOf(set), 1)
+    sets.push([...overlapping.flat(), change])
   }
   return sets
 }

@@ -1,21 +1,27 @@
-/** The alerts that follow from the lab, each with a case in which it fires and one in which it does not: promtool is asked both. */
-import { factsFile } from './paths.ts'
-import type { Server } from './settings.ts'
-import type { Watched } from './watched.ts'
+/**
+ * The alerts derived from the lab. Each has a test case in which it fires and one in which it does not, and promtool
+ * runs both.
+ */
+import { factMetricsPath } from './paths.ts'
+import type { PrometheusServerSettings } from './settings.ts'
+import type { AlertScope } from './alert-scope.ts'
 
-export interface Alert {
+export interface AlertRule {
   readonly name: string
   readonly expr: string
-  /** "2m"; null: at once. */
+  /** How long the condition must last, for example "2m". Null fires immediately. */
   readonly for: string | null
   readonly severity: 'warning' | 'critical'
   readonly summary: string
 }
 
-export interface TestedAlert extends Alert {
-  /** Minutes or hours. */
+export interface TestedAlertRule extends AlertRule {
+  /** In minutes or hours. */
   readonly for: string
-  /** Series by name and labels, and what they hold all the time. */
+  /**
+   * The test input, as series (name and labels) and their values. The alert must fire for `fires` and must not for
+   * `holds`.
+   */
   readonly fires: {
     readonly series: Series
     readonly labels: Readonly<Record<string, string>>
@@ -24,21 +30,24 @@ export interface TestedAlert extends Alert {
   readonly holds: Series
 }
 
-/** A number, or one that grows: as promtool writes it. */
+/** Each value is a constant or an increasing sequence, in promtool's notation. */
 type Series = Readonly<Record<string, string>>
 
-/** In the order of the file. */
-export function alertsOf({ watched, jobs }: Pick<Server, 'watched' | 'jobs'>): readonly TestedAlert[] {
+/** Returns the alerts in the order of the rules file. */
+export function builtinAlerts({
+  watched,
+  jobs,
+}: Pick<PrometheusServerSettings, 'watched' | 'jobs'>): readonly TestedAlertRule[] {
   return [
     hostDown,
     ...(jobs.some(({ name }) => name !== 'node') ? [targetDown] : []),
     diskFull(watched.diskFree),
     factsStale,
     reloadFailed,
-    ...quorum(watched.quorum),
-    ...(watched.owners.length > 0 ? [addressTwice] : []),
-    ...addressGone(watched),
-    ...(watched.pairs.length > 0 ? [pairDown] : []),
+    ...quorumAlerts(watched.quorum),
+    ...(watched.owners.length > 0 ? [duplicateVip] : []),
+    ...missingVipAlerts(watched),
+    ...(watched.pairs.length > 0 ? [vpnPairDown] : []),
     deployedHalfway,
     managedFilesChanged,
     guestsAtRisk,
@@ -47,8 +56,8 @@ export function alertsOf({ watched, jobs }: Pick<Server, 'watched' | 'jobs'>): r
   ]
 }
 
-/** Names that an alert of one's own cannot have, whatever the lab has. */
-export const alertNames: readonly string[] = [
+/** User-defined alerts cannot use these names, even if the lab does not generate the alert. */
+export const reservedAlertNames: readonly string[] = [
   'HostDown',
   'TargetDown',
   'DiskFull',
@@ -66,25 +75,27 @@ export const alertNames: readonly string[] = [
   'QuorateUpkeepDue',
 ]
 
-const on = (host: string) => `{host="${host}",instance="${host}:9100",job="node"`
-const labelsOf = (host: string) => ({ host, instance: `${host}:9100`, job: 'node' })
+const hostSelectorStart = (host: string) => `{host="${host}",instance="${host}:9100",job="node"`
+const hostLabels = (host: string) => ({ host, instance: `${host}:9100`, job: 'node' })
 
-/** What Debian's own configuration had it watch before the lab's came has no host. */
-const hostDown: TestedAlert = {
+/**
+ * Requires a host label, to exclude targets scraped under Debian's default configuration before the lab's was deployed.
+ */
+const hostDown: TestedAlertRule = {
   name: 'HostDown',
   expr: 'up{job="node",host!=""} == 0',
   for: '2m',
   severity: 'critical',
   summary: '{{ $labels.host }} does not answer',
   fires: {
-    series: { [`up${on('a')}}`]: '0', [`up${on('b')}}`]: '1' },
-    labels: labelsOf('a'),
+    series: { [`up${hostSelectorStart('a')}}`]: '0', [`up${hostSelectorStart('b')}}`]: '1' },
+    labels: hostLabels('a'),
     summary: 'a does not answer',
   },
-  holds: { [`up${on('a')}}`]: '1', 'up{instance="localhost:9100",job="node"}': '0' },
+  holds: { [`up${hostSelectorStart('a')}}`]: '1', 'up{instance="localhost:9100",job="node"}': '0' },
 }
 
-const targetDown: TestedAlert = {
+const targetDown: TestedAlertRule = {
   name: 'TargetDown',
   expr: 'up{job!="node"} == 0',
   for: '2m',
@@ -95,24 +106,26 @@ const targetDown: TestedAlert = {
     labels: { instance: 'a:80', job: 'web' },
     summary: 'web at a:80 does not answer',
   },
-  holds: { 'up{instance="a:80",job="web"}': '1', [`up${on('a')}}`]: '0' },
+  holds: { 'up{instance="a:80",job="web"}': '1', [`up${hostSelectorStart('a')}}`]: '0' },
 }
 
-/** Full by nature: read-only images, and what is kept in memory. */
-const noDisk = 'tmpfs|ramfs|squashfs|iso9660|fuse.*'
+/** Read-only images, which are always full, and in-memory file systems. */
+const ignoredFilesystems = 'tmpfs|ramfs|squashfs|iso9660|fuse.*'
 
-function diskFull(percent: number): TestedAlert {
-  const disk = (name: string) => `node_filesystem_${name}_bytes${on('a')},fstype="ext4",mountpoint="/srv"}`
-  const image = (name: string) => `node_filesystem_${name}_bytes${on('a')},fstype="squashfs",mountpoint="/snap"}`
+function diskFull(percent: number): TestedAlertRule {
+  const disk = (name: string) =>
+    `node_filesystem_${name}_bytes${hostSelectorStart('a')},fstype="ext4",mountpoint="/srv"}`
+  const image = (name: string) =>
+    `node_filesystem_${name}_bytes${hostSelectorStart('a')},fstype="squashfs",mountpoint="/snap"}`
   return {
     name: 'DiskFull',
-    expr: `100 * node_filesystem_avail_bytes{fstype!~"${noDisk}"} / node_filesystem_size_bytes < ${percent}`,
+    expr: `100 * node_filesystem_avail_bytes{fstype!~"${ignoredFilesystems}"} / node_filesystem_size_bytes < ${percent}`,
     for: '15m',
     severity: 'warning',
     summary: '{{ $labels.mountpoint }} on {{ $labels.host }} has {{ $value | printf "%.1f" }} % left',
     fires: {
       series: { [disk('avail')]: String(percent * 10 - 5), [disk('size')]: '1000' },
-      labels: { ...labelsOf('a'), fstype: 'ext4', mountpoint: '/srv' },
+      labels: { ...hostLabels('a'), fstype: 'ext4', mountpoint: '/srv' },
       summary: `/srv on a has ${(percent - 0.5).toFixed(1)} % left`,
     },
     holds: {
@@ -124,25 +137,28 @@ function diskFull(percent: number): TestedAlert {
   }
 }
 
-const written = `node_textfile_mtime_seconds{file="${factsFile}"}`
+const factsModifiedTime = `node_textfile_mtime_seconds{file="${factMetricsPath}"}`
 
-/** Without it, the last that a dead script wrote would be believed for ever. */
-const factsStale: TestedAlert = {
+/** Without this alert, the last values written by a failed script would be trusted forever. */
+const factsStale: TestedAlertRule = {
   name: 'FactsStale',
-  expr: `(time() - max by (host) (${written}) > 300) or (max by (host) (up{job="node"} == 1) unless on (host) ${written})`,
+  expr: `(time() - max by (host) (${factsModifiedTime}) > 300) or (max by (host) (up{job="node"} == 1) unless on (host) ${factsModifiedTime})`,
   for: '5m',
   severity: 'warning',
   summary: '{{ $labels.host }} has sent no state for minutes: systemctl status quorate-facts.service',
   fires: {
-    series: { [`up${on('a')}}`]: '1' },
+    series: { [`up${hostSelectorStart('a')}}`]: '1' },
     labels: { host: 'a' },
     summary: 'a has sent no state for minutes: systemctl status quorate-facts.service',
   },
-  holds: { [`up${on('a')}}`]: '1', [`node_textfile_mtime_seconds${on('a')},file="${factsFile}"}`]: '0+60' },
+  holds: {
+    [`up${hostSelectorStart('a')}}`]: '1',
+    [`node_textfile_mtime_seconds${hostSelectorStart('a')},file="${factMetricsPath}"}`]: '0+60',
+  },
 }
 
-/** A file that it cannot read is logged and the old one stays in force: nothing else shows it. */
-const reloadFailed: TestedAlert = {
+/** If a daemon cannot load its new configuration, it only logs the error and keeps the old one. */
+const reloadFailed: TestedAlertRule = {
   name: 'ReloadFailed',
   expr: '{__name__=~"(prometheus|alertmanager)_config_last_reload_successful"} == 0',
   for: '5m',
@@ -156,12 +172,13 @@ const reloadFailed: TestedAlert = {
   holds: { 'prometheus_config_last_reload_successful{host="a",job="prometheus"}': '1' },
 }
 
-function quorum(hosts: readonly string[]): readonly TestedAlert[] {
+function quorumAlerts(hosts: readonly string[]): readonly TestedAlertRule[] {
   if (hosts.length === 0) return []
   const quorate = '(count(quorate_quorum == 1) or vector(0))'
   const [first = '', ...others] = hosts
-  const all = (value: string) => Object.fromEntries(hosts.map((host) => [`quorate_quorum${on(host)}}`, value]))
-  const one = (host: string) => ({ [`quorate_quorum${on(host)}}`]: '0' })
+  const allHostsSeries = (value: string) =>
+    Object.fromEntries(hosts.map((host) => [`quorate_quorum${hostSelectorStart(host)}}`, value]))
+  const notQuorateSeries = (host: string) => ({ [`quorate_quorum${hostSelectorStart(host)}}`]: '0' })
   return [
     {
       name: 'QuorumMemberMissing',
@@ -170,11 +187,11 @@ function quorum(hosts: readonly string[]): readonly TestedAlert[] {
       severity: 'critical',
       summary: `{{ $value }} of ${hosts.length} hosts say that they are in a quorate cluster`,
       fires: {
-        series: { ...all('1'), ...one(first) },
+        series: { ...allHostsSeries('1'), ...notQuorateSeries(first) },
         labels: {},
         summary: `${others.length} of ${hosts.length} hosts say that they are in a quorate cluster`,
       },
-      holds: all('1'),
+      holds: allHostsSeries('1'),
     },
     {
       name: 'QuorumLost',
@@ -183,29 +200,29 @@ function quorum(hosts: readonly string[]): readonly TestedAlert[] {
       severity: 'critical',
       summary: `none of ${hosts.join(', ')} says that it is in a quorate cluster`,
       fires: { series: {}, labels: {}, summary: `none of ${hosts.join(', ')} says that it is in a quorate cluster` },
-      holds: { ...all('0'), [`quorate_quorum${on(first)}}`]: '1' },
+      holds: { ...allHostsSeries('0'), [`quorate_quorum${hostSelectorStart(first)}}`]: '1' },
     },
   ]
 }
 
-const owner = (host: string, network = 'net') =>
-  `quorate_virtual_address${on(host)},network="${network}",address="10.0.0.1"}`
+const vipSeries = (host: string, network = 'net') =>
+  `quorate_virtual_address${hostSelectorStart(host)},network="${network}",address="10.0.0.1"}`
 
-const addressTwice: TestedAlert = {
+const duplicateVip: TestedAlertRule = {
   name: 'VirtualAddressTwice',
   expr: 'sum by (network, address) (quorate_virtual_address) > 1',
   for: '1m',
   severity: 'critical',
   summary: '{{ $value }} hosts have the address {{ $labels.address }} in "{{ $labels.network }}"',
   fires: {
-    series: { [owner('a')]: '1', [owner('b')]: '1', [owner('c')]: '0' },
+    series: { [vipSeries('a')]: '1', [vipSeries('b')]: '1', [vipSeries('c')]: '0' },
     labels: { network: 'net', address: '10.0.0.1' },
     summary: '2 hosts have the address 10.0.0.1 in "net"',
   },
-  holds: { [owner('a')]: '1', [owner('b')]: '0' },
+  holds: { [vipSeries('a')]: '1', [vipSeries('b')]: '0' },
 }
 
-function addressGone({ owners }: Watched): readonly TestedAlert[] {
+function missingVipAlerts({ owners }: AlertScope): readonly TestedAlertRule[] {
   const networks = owners.filter(({ all }) => all).map(({ network }) => network)
   const [network] = networks
   if (network === undefined) return []
@@ -217,99 +234,104 @@ function addressGone({ owners }: Watched): readonly TestedAlert[] {
       severity: 'critical',
       summary: 'no host that answers has the address {{ $labels.address }} in "{{ $labels.network }}"',
       fires: {
-        series: { [owner('a', network)]: '0', [owner('b', network)]: '0' },
+        series: { [vipSeries('a', network)]: '0', [vipSeries('b', network)]: '0' },
         labels: { network, address: '10.0.0.1' },
         summary: `no host that answers has the address 10.0.0.1 in "${network}"`,
       },
-      holds: { [owner('a', network)]: '1', [owner('b', network)]: '0' },
+      holds: { [vipSeries('a', network)]: '1', [vipSeries('b', network)]: '0' },
     },
   ]
 }
 
-const pair = `quorate_peer_reachable${on('a')},network="net",peer="b"}`
+const peerSeries = `quorate_peer_reachable${hostSelectorStart('a')},network="net",peer="b"}`
 
-/** A host that is down is told of once, not by each of its peers. */
-const pairDown: TestedAlert = {
+/** Excludes peers that are down, so that a failed host is reported once and not by each of its peers. */
+const vpnPairDown: TestedAlertRule = {
   name: 'VpnPairDown',
   expr: 'quorate_peer_reachable == 0 unless on (peer) label_replace(up{job="node"} == 0, "peer", "$1", "host", "(.+)")',
   for: '2m',
   severity: 'warning',
   summary: '{{ $labels.host }} does not reach {{ $labels.peer }} through "{{ $labels.network }}"',
   fires: {
-    series: { [pair]: '0', [`up${on('b')}}`]: '1' },
-    labels: { ...labelsOf('a'), network: 'net', peer: 'b' },
+    series: { [peerSeries]: '0', [`up${hostSelectorStart('b')}}`]: '1' },
+    labels: { ...hostLabels('a'), network: 'net', peer: 'b' },
     summary: 'a does not reach b through "net"',
   },
-  holds: { [pair]: '0', [`up${on('b')}}`]: '0' },
+  holds: { [peerSeries]: '0', [`up${hostSelectorStart('b')}}`]: '0' },
 }
 
-const deployedHalfway: TestedAlert = {
+const deployedHalfway: TestedAlertRule = {
   name: 'DeployedHalfway',
   expr: 'quorate_deployed_whole == 0',
   for: '1h',
   severity: 'warning',
   summary: '{{ $labels.host }} is between two commits: a deployment was not finished',
   fires: {
-    series: { [`quorate_deployed_whole${on('a')}}`]: '0' },
-    labels: labelsOf('a'),
+    series: { [`quorate_deployed_whole${hostSelectorStart('a')}}`]: '0' },
+    labels: hostLabels('a'),
     summary: 'a is between two commits: a deployment was not finished',
   },
-  holds: { [`quorate_deployed_whole${on('a')}}`]: '1' },
+  holds: { [`quorate_deployed_whole${hostSelectorStart('a')}}`]: '1' },
 }
 
-const managedFilesChanged: TestedAlert = {
+const managedFilesChanged: TestedAlertRule = {
   name: 'ManagedFilesChanged',
   expr: 'quorate_managed_files_changed > 0',
   for: '15m',
   severity: 'warning',
   summary: '{{ $value }} deployed files on {{ $labels.host }} were changed: quorate drift',
   fires: {
-    series: { [`quorate_managed_files_changed${on('a')}}`]: '2' },
-    labels: labelsOf('a'),
+    series: { [`quorate_managed_files_changed${hostSelectorStart('a')}}`]: '2' },
+    labels: hostLabels('a'),
     summary: '2 deployed files on a were changed: quorate drift',
   },
-  holds: { [`quorate_managed_files_changed${on('a')}}`]: '0' },
+  holds: { [`quorate_managed_files_changed${hostSelectorStart('a')}}`]: '0' },
 }
 
-/** Old copies, missing backups, failing disks: whatever a node has found out by itself. */
-const guestsAtRisk: TestedAlert = {
+/**
+ * Covers everything that a node's own health check reports, such as stale replicas, missing backups and failing disks.
+ */
+const guestsAtRisk: TestedAlertRule = {
   name: 'QuorateGuestsAtRisk',
   expr: 'quorate_trouble > 0',
   for: '10m',
   severity: 'warning',
   summary: '{{ $labels.host }} reports {{ $labels.kind }} for {{ $labels.subject }}: quorate status',
   fires: {
-    series: { [`quorate_trouble${on('a')},kind="degraded",subject="rpool"}`]: '1' },
-    labels: { ...labelsOf('a'), kind: 'degraded', subject: 'rpool' },
+    series: { [`quorate_trouble${hostSelectorStart('a')},kind="degraded",subject="rpool"}`]: '1' },
+    labels: { ...hostLabels('a'), kind: 'degraded', subject: 'rpool' },
     summary: 'a reports degraded for rpool: quorate status',
   },
-  holds: { [`up${on('a')}}`]: '1' },
+  holds: { [`up${hostSelectorStart('a')}}`]: '1' },
 }
 
-const healthStale: TestedAlert = {
+const healthStale: TestedAlertRule = {
   name: 'QuorateHealthStale',
   expr: 'changes(quorate_health_time_seconds[20m]) == 0',
   for: '15m',
   severity: 'warning',
   summary: '{{ $labels.host }} has stopped looking after its disks: systemctl status quorate-health.service',
   fires: {
-    series: { [`quorate_health_time_seconds${on('a')}}`]: '1' },
-    labels: labelsOf('a'),
+    series: { [`quorate_health_time_seconds${hostSelectorStart('a')}}`]: '1' },
+    labels: hostLabels('a'),
     summary: 'a has stopped looking after its disks: systemctl status quorate-health.service',
   },
-  holds: { [`quorate_health_time_seconds${on('a')}}`]: '0+60' },
+  holds: { [`quorate_health_time_seconds${hostSelectorStart('a')}}`]: '0+60' },
 }
 
-const upkeepDue: TestedAlert = {
+const upkeepDue: TestedAlertRule = {
   name: 'QuorateUpkeepDue',
   expr: 'quorate_days_since_updates > 45 or quorate_restart_pending == 1 or quorate_update_unfinished == 1',
   for: '1h',
   severity: 'warning',
   summary: '{{ $labels.host }} waits for updates or a restart: quorate upkeep',
   fires: {
-    series: { [`quorate_days_since_updates${on('a')}}`]: '46' },
-    labels: labelsOf('a'),
+    series: { [`quorate_days_since_updates${hostSelectorStart('a')}}`]: '46' },
+    labels: hostLabels('a'),
     summary: 'a waits for updates or a restart: quorate upkeep',
   },
-  holds: { [`quorate_days_since_updates${on('a')}}`]: '45', [`quorate_restart_pending${on('a')}}`]: '0' },
+  holds: {
+    [`quorate_days_since_updates${hostSelectorStart('a')}}`]: '45',
+    [`quorate_restart_pending${hostSelectorStart('a')}}`]: '0',
+  },
 }

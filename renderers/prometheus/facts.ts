@@ -1,30 +1,33 @@
-/** What a host finds out about itself and node exporter does not know: one line each in the file that facts.sh reads. */
+/**
+ * Something that a host checks about itself because node exporter does not cover it. Each fact is one line in the file
+ * that facts.sh reads.
+ */
 import type { Host, Lab } from '../renderer.ts'
-import { isMeant, nodesIn as allNodes } from '../renderer.ts'
+import { isHostSelected, listNodes as allNodes } from '../renderer.ts'
 import type { PrometheusService } from './schema.ts'
-import { addressIn } from '../shared/network/address-in.ts'
+import { firstHostAddress } from '../shared/network/host-address.ts'
 
-export type Fact =
-  /** Whether it is in a quorum. */
+export type MonitoredFact =
+  /** Whether the host is in a quorate cluster. */
   | { readonly kind: 'quorum' }
-  /** Whether it has a virtual address. */
+  /** Whether the host currently has a virtual IP. */
   | { readonly kind: 'address'; readonly network: string; readonly address: string }
-  /** Whether another host answers through a network that is carried over others. */
+  /** Whether another host is reachable through a VPN. */
   | { readonly kind: 'peer'; readonly network: string; readonly host: string; readonly address: string }
 
-/** The facts of one host, in the order of their lines. */
-export function factsOf(lab: Lab, service: PrometheusService, host: Host): readonly Fact[] {
-  const quorum: readonly Fact[] = isMeant(host, service.quorum ?? []) ? [{ kind: 'quorum' }] : []
+/** Returns one host's facts in file order. */
+export function monitoredFacts(lab: Lab, service: PrometheusService, host: Host): readonly MonitoredFact[] {
+  const quorum: readonly MonitoredFact[] = isHostSelected(host, service.quorum ?? []) ? [{ kind: 'quorum' }] : []
   if (host.kind !== 'node') return quorum
   const networks = Object.values(lab.networks).filter(({ name }) => host.addresses[name] !== undefined)
   const addresses = networks.flatMap(({ name, router }) =>
-    router.map((address): Fact => ({ kind: 'address', network: name, address })),
+    router.map((address): MonitoredFact => ({ kind: 'address', network: name, address })),
   )
   const peers = networks
     .filter(({ carrier }) => carrier !== 'physical')
     .flatMap(({ name }) =>
-      nodesIn(lab, name).flatMap((other): readonly Fact[] => {
-        const address = reachedAt(host, other, name)
+      nodesAttachedToNetwork(lab, name).flatMap((other): readonly MonitoredFact[] => {
+        const address = peerAddress(host, other, name)
         if (other.name === host.name || address === null) return []
         return [{ kind: 'peer', network: name, host: other.name, address }]
       }),
@@ -32,23 +35,23 @@ export function factsOf(lab: Lab, service: PrometheusService, host: Host): reado
   return [...quorum, ...addresses, ...peers]
 }
 
-/** An address in a family that both have. */
-function reachedAt(host: Host, other: Host, network: string): string | null {
+/** Returns the other host's address in a family that both hosts have. */
+function peerAddress(host: Host, other: Host, network: string): string | null {
   for (const family of [4, 6] as const) {
-    if (addressIn(host, network, family) !== null && addressIn(other, network, family) !== null) {
-      return addressIn(other, network, family)
+    if (firstHostAddress(host, network, family) !== null && firstHostAddress(other, network, family) !== null) {
+      return firstHostAddress(other, network, family)
     }
   }
   return null
 }
 
-/** The nodes with an attachment to a network; guests hang on its bridge instead. */
-export function nodesIn(lab: Lab, network: string): readonly Host[] {
+/** Guests are excluded, because they connect through the network's bridge. */
+export function nodesAttachedToNetwork(lab: Lab, network: string): readonly Host[] {
   return allNodes(lab).filter(({ addresses }) => addresses[network] !== undefined)
 }
 
-/** The words of a line. */
-export function factLine(fact: Fact): readonly string[] {
+/** Returns the fields of the fact's line in the file that facts.sh reads. */
+export function monitoredFactFields(fact: MonitoredFact): readonly string[] {
   switch (fact.kind) {
     case 'quorum':
       return ['quorum']

@@ -1,17 +1,20 @@
-import { addressesIn, between, serviceOf, type Flow, type Host, type Lab } from '../renderer.ts'
-import { standing } from './service.ts'
-import { ports } from './settings.ts'
+import { hostSourceAddresses, fullMeshFlow, serviceDefinition, type Flow, type Host, type Lab } from '../renderer.ts'
+import { hostsWithMonitoringAddress } from './service.ts'
+import { prometheusPorts } from './settings.ts'
 import type { PrometheusService } from './schema.ts'
 
-/** The servers scrape what is watched, and agree with each other on who tells. People who look at them are for the lab to name. */
-export function flows(lab: Lab): readonly Flow[] {
-  const service = serviceOf<PrometheusService>(lab, 'prometheus')
+/**
+ * The servers scrape their targets and coordinate with each other which one sends notifications. Access for users must
+ * be added as a flow in the lab.
+ */
+export function prometheusFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return []
   const { network } = service
-  const servers = standing(lab, service, service.servers)
-  const from = addressesIn(lab, servers, network)
-  const scraped = (what: string, hosts: readonly Host[], port: number): Flow => ({
-    title: `prometheus ${what}`,
+  const servers = hostsWithMonitoringAddress(lab, service, service.servers)
+  const from = hostSourceAddresses(lab, servers, network)
+  const scrapeFlow = (job: string, hosts: readonly Host[], port: number): Flow => ({
+    title: `prometheus ${job}`,
     from,
     network,
     to: hosts.map(({ name }) => name),
@@ -19,13 +22,13 @@ export function flows(lab: Lab): readonly Flow[] {
   })
   const jobs = Object.entries(service.targets ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return [
-    scraped('node', standing(lab, service, service.exporters), ports.exporter),
-    between(lab, 'prometheus', servers, network, [
-      { protocol: 'tcp', ports: [ports.server, ports.alertmanager, ports.mesh] },
-      { protocol: 'udp', ports: [ports.mesh] },
+    scrapeFlow('node', hostsWithMonitoringAddress(lab, service, service.exporters), prometheusPorts.exporter),
+    fullMeshFlow(lab, 'prometheus', servers, network, [
+      { protocol: 'tcp', ports: [prometheusPorts.server, prometheusPorts.alertmanager, prometheusPorts.mesh] },
+      { protocol: 'udp', ports: [prometheusPorts.mesh] },
     ]),
     ...jobs.flatMap(([name, { hosts = [], port }]) =>
-      port === undefined ? [] : [scraped(name, standing(lab, service, hosts), port)],
+      port === undefined ? [] : [scrapeFlow(name, hostsWithMonitoringAddress(lab, service, hosts), port)],
     ),
   ]
 }

@@ -1,16 +1,19 @@
-import { netId, type Group, type Offer, type PerHost, type Probe } from '../renderer.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { endpoint, ports, type PrometheusSettings } from './settings.ts'
+import { networkAttachmentId, type Group, type ClientFacingService, type PerHost, type Probe } from '../renderer.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { formatHostAndPort, prometheusPorts, type PrometheusSettings } from './settings.ts'
 
-export type Daemon = 'server' | 'alertmanager'
-type Role = Daemon | 'node-exporter'
+export type PrometheusDaemon = 'server' | 'alertmanager'
+type Role = PrometheusDaemon | 'node-exporter'
 
 const units = { server: 'prometheus.service', alertmanager: 'prometheus-alertmanager.service' } as const
 
-/** A pool each of those that watch and of those that tell. Where there is one it may be away while it is changed: nobody lives by it. */
-export function groups(all: PerHost<PrometheusSettings>): readonly Group[] {
+/**
+ * Returns one pool of Prometheus servers and one of Alertmanagers. A single instance may be down during a change,
+ * because no service depends on it.
+ */
+export function prometheusGroups(byHost: PerHost<PrometheusSettings>): readonly Group[] {
   const daemons = (['alertmanager', 'server'] as const).flatMap((daemon): readonly Group[] => {
-    const hosts = Object.entries(all).filter(([, mine]) => mine[daemon] !== null)
+    const hosts = Object.entries(byHost).filter(([, settings]) => settings[daemon] !== null)
     if (hosts.length === 0) return []
     return [
       {
@@ -18,34 +21,34 @@ export function groups(all: PerHost<PrometheusSettings>): readonly Group[] {
         kind: 'pool',
         minimum: Math.min(1, hosts.length - 1),
         soakSeconds: 2,
-        members: hosts.map(([host, mine]) => ({
-          id: memberId(daemon, host),
+        members: hosts.map(([host, settings]) => ({
+          id: prometheusMemberId(daemon, host),
           host,
           votes: 1,
-          needs: [[netId(mine.network, host)]],
+          needs: [[networkAttachmentId(settings.network, host)]],
           provides: [],
-          up: [unitActive(units[daemon], 10), answers(daemon, host, mine)],
+          up: [unitActiveProbe(units[daemon], 10), prometheusReadyProbe(daemon, host, settings)],
         })),
         agree: [],
-        offers: hosts.map(([host, mine]) => offer(daemon, host, mine)),
+        offers: hosts.map(([host, settings]) => portOffer(daemon, host, settings)),
       },
     ]
   })
-  return [...daemons, ...exporters(all)]
+  return [...daemons, ...exporterGroups(byHost)]
 }
 
 /**
- * Each needs the network that it listens in, so that it comes after what carries that. Any number may be away, and none is asked for: a host that
- * nobody watches for a while is no reason to stop.
+ * Each exporter depends on the network that it listens in, so it is deployed after that network's carrier. Any number
+ * may be down and none is probed, because a gap in monitoring is no reason to stop a rollout.
  */
-function exporters(all: PerHost<PrometheusSettings>): readonly Group[] {
-  const members = Object.entries(all)
+function exporterGroups(byHost: PerHost<PrometheusSettings>): readonly Group[] {
+  const members = Object.entries(byHost)
     .filter(([, { facts }]) => facts !== null)
     .map(([host, { network }]) => ({
-      id: memberId('node-exporter', host),
+      id: prometheusMemberId('node-exporter', host),
       host,
       votes: 1,
-      needs: [[netId(network, host)]],
+      needs: [[networkAttachmentId(network, host)]],
       provides: [],
       up: [],
     }))
@@ -53,14 +56,17 @@ function exporters(all: PerHost<PrometheusSettings>): readonly Group[] {
   return [{ id: 'prometheus.node-exporter', kind: 'pool', minimum: 0, soakSeconds: 0, members, agree: [] }]
 }
 
-/** The id by which a daemon on a host is known to the groups. */
-export function memberId(daemon: Role, host: string): string {
+/** The group member ID of a daemon on a host. */
+export function prometheusMemberId(daemon: Role, host: string): string {
   return `prometheus.${daemon}@${host}`
 }
 
-/** It answers: Prometheus does not before it has read what it knew, nor with a configuration that it cannot read. */
-export function answers(daemon: Daemon, host: string, { address }: PrometheusSettings): Probe {
-  const url = `http://${endpoint(address, ports[daemon])}`
+/**
+ * Checks that the daemon responds. Prometheus does not respond until it has loaded its stored data, or if its
+ * configuration is invalid.
+ */
+export function prometheusReadyProbe(daemon: PrometheusDaemon, host: string, { address }: PrometheusSettings): Probe {
+  const url = `http://${formatHostAndPort(address, prometheusPorts[daemon])}`
   return {
     title: `${daemon === 'server' ? 'Prometheus' : 'Alertmanager'}@${host} answers at ${url}`,
     run:
@@ -68,12 +74,16 @@ export function answers(daemon: Daemon, host: string, { address }: PrometheusSet
         ? ['promtool', 'query', 'instant', url, 'vector(1)']
         : ['amtool', `--alertmanager.url=${url}`, 'cluster', 'show'],
     exit: [0],
-    // Prometheus may have days of samples to read.
+    // Prometheus may need to load days of samples.
     withinSeconds: 60,
   }
 }
 
-function offer(daemon: Daemon, host: string, { network, address }: PrometheusSettings): Offer {
+function portOffer(
+  daemon: PrometheusDaemon,
+  host: string,
+  { network, address }: PrometheusSettings,
+): ClientFacingService {
   const name = daemon === 'server' ? 'Prometheus' : 'Alertmanager'
-  return { kind: 'port', title: `${name} on ${host} (${address})`, network, address, port: ports[daemon] }
+  return { kind: 'port', title: `${name} on ${host} (${address})`, network, address, port: prometheusPorts[daemon] }
 }

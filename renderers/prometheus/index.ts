@@ -1,61 +1,68 @@
-/** Prometheus: exporters on the hosts, servers with alerts that follow from the lab, and Alertmanager, which tells people. */
-import { leftAsItIs } from '../shared/left-as-it-is.ts'
+/**
+ * Renderer for Prometheus: node exporters on the hosts, servers with alerts derived from the lab, and Alertmanager for
+ * notifications.
+ */
+import { reportOnlyReader } from '../shared/report-only-reader.ts'
 import {
-  hostPlace,
-  quiet,
-  servicePlace,
-  type Act,
-  type Effect,
-  type File,
+  hostLabPath,
+  noEffect,
+  serviceLabPath,
+  type HostAction,
+  type HostEffect,
+  type ManagedFile,
   type Part,
-  type Place,
+  type LabPath,
   type Probe,
   type Renderer,
 } from '../renderer.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { alertmanagerConfig, argumentsOf, factFiles, serverFiles } from './files.ts'
-import { flows } from './flows.ts'
-import { answers, groups, memberId } from './groups.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { daemonReload, renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { alertmanagerConfigFile, daemonArgumentsFile, factCollectorFiles, prometheusServerFiles } from './files.ts'
+import { prometheusFlows } from './flows.ts'
+import { prometheusReadyProbe, prometheusGroups, prometheusMemberId } from './groups.ts'
 import * as paths from './paths.ts'
-import { problems } from './problems.ts'
-import { rollback } from './rollback.ts'
+import { prometheusProblems } from './problems.ts'
+import { prometheusRollback } from './rollback.ts'
 import schema from './schema.json' with { type: 'json' }
-import { endpoint, ports, settings, type PrometheusSettings } from './settings.ts'
-import { listens } from '../shared/network/listens.ts'
+import { formatHostAndPort, prometheusPorts, prometheusSettings, type PrometheusSettings } from './settings.ts'
+import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 
 export const prometheus: Renderer<PrometheusSettings> = {
   service: 'prometheus',
   version: 1,
   schema,
-  problems,
-  flows,
-  settings,
+  problems: prometheusProblems,
+  flows: prometheusFlows,
+  settings: prometheusSettings,
   parts,
-  groups,
-  // Those that watch and those that are watched find each other at the next scrape, whoever changed first.
+  groups: prometheusGroups,
+  // Order does not matter, because servers and exporters reconnect at the next scrape.
   transition: () => ({ kind: 'rolling' }),
-  rollback,
-  reader: leftAsItIs('/etc/prometheus/*.yml'),
+  rollback: prometheusRollback,
+  reader: reportOnlyReader('/etc/prometheus/*.yml'),
 }
 
-const told: Effect = { acts: [daemonReload], interrupts: [], maxSeconds: 0 }
+const daemonReloadEffect: HostEffect = { acts: [daemonReload], interrupts: [], maxSeconds: 0 }
 
-function parts(host: string, mine: PrometheusSettings): readonly Part[] {
+function parts(host: string, settings: PrometheusSettings): readonly Part[] {
   const from = [
-    servicePlace('prometheus'),
-    hostPlace({ name: host, kind: mine.kind }, 'addresses', mine.network),
+    serviceLabPath('prometheus'),
+    hostLabPath({ name: host, kind: settings.kind }, 'addresses', settings.network),
   ] as const
-  return [...serverPart(host, mine, from), ...alertmanagerPart(host, mine, from), ...exporterPart(host, mine, from)]
+  return [
+    ...serverPart(host, settings, from),
+    ...alertmanagerPart(host, settings, from),
+    ...exporterPart(host, settings, from),
+  ]
 }
 
-function serverPart(host: string, mine: PrometheusSettings, from: readonly Place[]): readonly Part[] {
-  const { server, address } = mine
+function serverPart(host: string, settings: PrometheusSettings, from: readonly LabPath[]): readonly Part[] {
+  const { server, address } = settings
   if (server === null) return []
   const unit = 'prometheus.service'
-  const words = [
-    `--web.listen-address=${endpoint(address, ports.server)}`,
+  const args = [
+    `--web.listen-address=${formatHostAndPort(address, prometheusPorts.server)}`,
     `--storage.tsdb.retention.time=${server.retention}`,
   ]
   return [
@@ -64,30 +71,46 @@ function serverPart(host: string, mine: PrometheusSettings, from: readonly Place
       layer: 1,
       reach: 'host',
       files: [
-        argumentsOf('prometheus', words, from, restarted(unit, [memberId('server', host)], 60)),
-        ...serverFiles(server, from, reloaded(unit), quiet),
-        waiting(unit, mine, from),
+        daemonArgumentsFile('prometheus', args, from, restartEffect(unit, [prometheusMemberId('server', host)], 60)),
+        ...prometheusServerFiles(server, from, reloadEffect(unit), noEffect),
+        waitForInterfaceDropIn(unit, settings, from),
       ],
-      onRemove: { acts: unitGone(unit), interrupts: [memberId('server', host)], maxSeconds: 20 },
+      onRemove: { acts: stopAndDisableUnit(unit), interrupts: [prometheusMemberId('server', host)], maxSeconds: 20 },
       needs: { packages: { prometheus: '/usr/bin/prometheus' }, directories: ['/etc/prometheus'] },
       check: [
-        checked(`promtool accepts ${paths.configFile}`, ['promtool', 'check', 'config', paths.configFile]),
-        // Without --lint-fatal a rule that is there twice is said to fail, and the exit code is 0.
-        checked(`promtool accepts ${paths.rulesFile}`, ['promtool', 'check', 'rules', '--lint-fatal', paths.rulesFile]),
-        checked('every alert fires when it has to, and only then', ['promtool', 'test', 'rules', paths.ruleTestsFile]),
+        configCheck(`promtool accepts ${paths.prometheusConfigPath}`, [
+          'promtool',
+          'check',
+          'config',
+          paths.prometheusConfigPath,
+        ]),
+        // Without --lint-fatal, promtool reports a duplicate rule as a failure but exits with 0.
+        configCheck(`promtool accepts ${paths.alertRulesPath}`, [
+          'promtool',
+          'check',
+          'rules',
+          '--lint-fatal',
+          paths.alertRulesPath,
+        ]),
+        configCheck('every alert fires when it has to, and only then', [
+          'promtool',
+          'test',
+          'rules',
+          paths.alertRuleTestsPath,
+        ]),
       ],
-      probe: [unitActive(unit, 10), answers('server', host, mine)],
+      probe: [unitActiveProbe(unit, 10), prometheusReadyProbe('server', host, settings)],
     },
   ]
 }
 
-function alertmanagerPart(host: string, mine: PrometheusSettings, from: readonly Place[]): readonly Part[] {
-  const { alertmanager, address } = mine
+function alertmanagerPart(host: string, settings: PrometheusSettings, from: readonly LabPath[]): readonly Part[] {
+  const { alertmanager, address } = settings
   if (alertmanager === null) return []
   const unit = 'prometheus-alertmanager.service'
-  const mesh = alertmanager.peers.length === 0 ? '' : endpoint(address, ports.mesh)
-  const words = [
-    `--web.listen-address=${endpoint(address, ports.alertmanager)}`,
+  const mesh = alertmanager.peers.length === 0 ? '' : formatHostAndPort(address, prometheusPorts.mesh)
+  const args = [
+    `--web.listen-address=${formatHostAndPort(address, prometheusPorts.alertmanager)}`,
     `--cluster.listen-address=${mesh}`,
     ...alertmanager.peers.map((peer) => `--cluster.peer=${peer}`),
   ]
@@ -97,30 +120,45 @@ function alertmanagerPart(host: string, mine: PrometheusSettings, from: readonly
       layer: 1,
       reach: 'host',
       files: [
-        argumentsOf('prometheus-alertmanager', words, from, restarted(unit, [memberId('alertmanager', host)], 20)),
-        alertmanagerConfig(alertmanager, from, reloaded(unit)),
-        waiting(unit, mine, from),
+        daemonArgumentsFile(
+          'prometheus-alertmanager',
+          args,
+          from,
+          restartEffect(unit, [prometheusMemberId('alertmanager', host)], 20),
+        ),
+        alertmanagerConfigFile(alertmanager, from, reloadEffect(unit)),
+        waitForInterfaceDropIn(unit, settings, from),
       ],
-      onRemove: { acts: unitGone(unit), interrupts: [memberId('alertmanager', host)], maxSeconds: 20 },
+      onRemove: {
+        acts: stopAndDisableUnit(unit),
+        interrupts: [prometheusMemberId('alertmanager', host)],
+        maxSeconds: 20,
+      },
       needs: {
         packages: { 'prometheus-alertmanager': '/usr/bin/prometheus-alertmanager' },
         directories: ['/etc/prometheus'],
       },
-      check: [checked(`amtool accepts ${paths.alertmanagerFile}`, ['amtool', 'check-config', paths.alertmanagerFile])],
-      probe: [unitActive(unit, 10), answers('alertmanager', host, mine)],
+      check: [
+        configCheck(`amtool accepts ${paths.alertmanagerConfigPath}`, [
+          'amtool',
+          'check-config',
+          paths.alertmanagerConfigPath,
+        ]),
+      ],
+      probe: [unitActiveProbe(unit, 10), prometheusReadyProbe('alertmanager', host, settings)],
     },
   ]
 }
 
-function exporterPart(host: string, mine: PrometheusSettings, from: readonly Place[]): readonly Part[] {
-  const { facts, address } = mine
+function exporterPart(host: string, settings: PrometheusSettings, from: readonly LabPath[]): readonly Part[] {
+  const { facts, address } = settings
   if (facts === null) return []
   const unit = 'prometheus-node-exporter.service'
   const timer = 'quorate-facts.timer'
-  const id = memberId('node-exporter', host)
-  const words = [
-    `--web.listen-address=${endpoint(address, ports.exporter)}`,
-    `--collector.textfile.directory=${paths.textfileFolder}`,
+  const id = prometheusMemberId('node-exporter', host)
+  const args = [
+    `--web.listen-address=${formatHostAndPort(address, prometheusPorts.exporter)}`,
+    `--collector.textfile.directory=${paths.textfileCollectorDirectory}`,
   ]
   return [
     {
@@ -128,39 +166,43 @@ function exporterPart(host: string, mine: PrometheusSettings, from: readonly Pla
       layer: 1,
       reach: 'host',
       files: [
-        argumentsOf('prometheus-node-exporter', words, from, restarted(unit, [id], 5)),
-        waiting(unit, mine, from),
-        ...factFiles(facts, from, restarted(timer, [], 0), quiet),
+        daemonArgumentsFile('prometheus-node-exporter', args, from, restartEffect(unit, [id], 5)),
+        waitForInterfaceDropIn(unit, settings, from),
+        ...factCollectorFiles(facts, from, restartEffect(timer, [], 0), noEffect),
       ],
-      onRemove: { acts: [...unitGone(unit), ...unitGone(timer)], interrupts: [id], maxSeconds: 5 },
+      onRemove: { acts: [...stopAndDisableUnit(unit), ...stopAndDisableUnit(timer)], interrupts: [id], maxSeconds: 5 },
       needs: {
         packages: {
           'prometheus-node-exporter': '/usr/bin/prometheus-node-exporter',
           ...(facts.some(({ kind }) => kind === 'peer') ? { 'iputils-ping': '/usr/bin/ping' } : {}),
         },
-        directories: [paths.textfileFolder],
+        directories: [paths.textfileCollectorDirectory],
       },
-      // node exporter has no checker of its arguments; a wrong one ends it, which the probe finds.
+      // node exporter cannot check its arguments in advance. It exits on an invalid one, which the probe detects.
       check: [],
-      probe: [unitActive(unit, 10), exporterListens(address), unitActive(timer, 10), fresh],
+      probe: [unitActiveProbe(unit, 10), exporterListenProbe(address), unitActiveProbe(timer, 10), factsFreshProbe],
     },
   ]
 }
 
-/** What the unit waits for at boot: it would fail for want of its address. */
-function waiting(unit: string, mine: PrometheusSettings, from: readonly Place[]): File {
-  const interfaces = mine.interface === null ? [] : [mine.interface]
-  return unitDropIn({ unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null }, from, told)
+/** Makes the unit wait for its interface at boot, because it would fail without its address. */
+function waitForInterfaceDropIn(unit: string, settings: PrometheusSettings, from: readonly LabPath[]): ManagedFile {
+  const interfaces = settings.interface === null ? [] : [settings.interface]
+  return renderUnitDropIn(
+    { unit, after: ['networking.service'], interfaces, startPost: null, stopPost: null },
+    from,
+    daemonReloadEffect,
+  )
 }
 
-/** Arguments are read at the start only. */
-function restarted(unit: string, interrupts: readonly string[], maxSeconds: number): Effect {
+/** A restart is needed because arguments are read only at startup. */
+function restartEffect(unit: string, interrupts: readonly string[], maxSeconds: number): HostEffect {
   return { acts: [daemonReload, { unit, do: 'enable' }, { unit, do: 'restart' }], interrupts, maxSeconds }
 }
 
-/** SIGHUP: a file that it cannot read leaves the old configuration in force; the checker has seen it before. */
-function reloaded(unit: string): Effect {
-  const acts: readonly Act[] = [
+/** Sends SIGHUP. An invalid file would leave the old configuration active, but the check has already validated it. */
+function reloadEffect(unit: string): HostEffect {
+  const acts: readonly HostAction[] = [
     { unit, do: 'enable' },
     { unit, do: 'start' },
     { unit, do: 'reload' },
@@ -168,18 +210,18 @@ function reloaded(unit: string): Effect {
   return { acts: [daemonReload, ...acts], interrupts: [], maxSeconds: 1 }
 }
 
-function checked(title: string, run: readonly string[]): Probe {
+function configCheck(title: string, run: readonly string[]): Probe {
   return { title, run, exit: [0], stderrNot: 'FAILED|error|warn|unknown', withinSeconds: 0 }
 }
 
-function exporterListens(address: string): Probe {
-  const at = endpoint(address, ports.exporter)
-  return listens(`node exporter listens at ${at}`, at)
+function exporterListenProbe(address: string): Probe {
+  const socket = formatHostAndPort(address, prometheusPorts.exporter)
+  return tcpListenProbe(`node exporter listens at ${socket}`, socket)
 }
 
-const fresh: Probe = {
-  title: `${paths.factsFile} is written every half minute`,
-  run: ['find', paths.textfileFolder, '-name', 'quorate.prom', '-newermt', '2 minutes ago'],
+const factsFreshProbe: Probe = {
+  title: `${paths.factMetricsPath} is written every half minute`,
+  run: ['find', paths.textfileCollectorDirectory, '-name', 'quorate.prom', '-newermt', '2 minutes ago'],
   exit: [0],
   stdout: String.raw`quorate\.prom$`,
   withinSeconds: 90,

@@ -1,13 +1,16 @@
-/** Where things are on a host: most of it is where Debian's packages look for it. */
+/** File paths on the hosts. Most are the locations that Debian's packages expect. */
 
-export const configFile = '/etc/prometheus/prometheus.yml'
-export const rulesFile = '/etc/prometheus/quorate.rules.yml'
-/** Beside the rules, and not read by Prometheus. */
-export const ruleTestsFile = '/etc/prometheus/quorate.rules.test.yml'
-export const alertmanagerFile = '/etc/prometheus/alertmanager.yml'
-/** What facts.sh is to find out, and the script: below /etc, where checkers see staged files. */
-export const askedFile = '/etc/quorate/facts'
-export const scriptFile = '/etc/quorate/facts.sh'
-/** What it found out: node exporter of Debian reads every *.prom there. */
-export const textfileFolder = '/var/lib/prometheus/node-exporter'
-export const factsFile = `${textfileFolder}/quorate.prom`
+export const prometheusConfigPath = '/etc/prometheus/prometheus.yml'
+export const alertRulesPath = '/etc/prometheus/quorate.rules.yml'
+/** Stored next to the rules, but not read by Prometheus. */
+export const alertRuleTestsPath = '/etc/prometheus/quorate.rules.test.yml'
+export const alertmanagerConfigPath = '/etc/prometheus/alertmanager.yml'
+/**
+ * The list of facts to collect, and the script that collects them. Both are under /etc, where checks can see staged
+ * files.
+ */
+export const factListPath = '/etc/quorate/facts'
+export const factsScriptPath = '/etc/quorate/facts.sh'
+/** The script writes its results here. Debian's node exporter reads every *.prom file in this directory. */
+export const textfileCollectorDirectory = '/var/lib/prometheus/node-exporter'
+export const factMetricsPath = `${textfileCollectorDirectory}/quorate.prom`

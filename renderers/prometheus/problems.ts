@@ -1,80 +1,80 @@
 import {
-  hostPlace,
-  hostsOf,
-  mistake,
-  mistakenKey,
-  doubt,
-  serviceOf,
-  servicePlace,
+  hostLabPath,
+  selectHosts,
+  errorFinding,
+  keyErrorFinding,
+  warningFinding,
+  serviceDefinition,
+  serviceLabPath,
   type Finding,
   type Host,
   type Lab,
 } from '../renderer.ts'
-import { isAddress } from '../shared/network/subnet.ts'
-import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
-import { alertNames } from './alerts.ts'
-import { expressionFault } from './expression.ts'
-import { addressOf, standing, type AskedJob } from './service.ts'
-import { settings } from './settings.ts'
+import { isIpAddress } from '../shared/network/subnet.ts'
+import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { reservedAlertNames } from './alerts.ts'
+import { findPromqlError } from './promql-check.ts'
+import { monitoringAddress, hostsWithMonitoringAddress, type ScrapeJobDefinition } from './service.ts'
+import { prometheusSettings } from './settings.ts'
 import type { PrometheusService } from './schema.ts'
-import { addressIn } from '../shared/network/address-in.ts'
+import { firstHostAddress } from '../shared/network/host-address.ts'
 
-/** What promtool does not find, and what it would find only on a server: all of it stands on a line of the lab. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<PrometheusService>(lab, 'prometheus')
+/** Finds errors that promtool misses or would find only on a server, and reports each at its line in the lab. */
+export function prometheusProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return []
-  const unknown = names(service).flatMap(({ list, at }) => unknownMembers(lab, list, place(...at)))
+  const unknown = hostLists(service).flatMap(({ list, at }) => unknownHostListErrors(lab, list, labPath(...at)))
   if (lab.networks[service.network] === undefined) {
-    return [unknownNetwork(lab, service.network, place('network')), ...unknown]
+    return [unknownNetworkError(lab, service.network, labPath('network')), ...unknown]
   }
   return [
     ...unknown,
-    ...withoutAddress(lab, service),
-    ...unwatched(lab, service),
+    ...checkAddresses(lab, service),
+    ...checkQuorumMonitored(lab, service),
     ...Object.entries(service.targets ?? {}).flatMap(([name, job]) => jobProblems(name, job)),
-    ...twice(lab, service),
-    ...rules(service),
-    ...receiver(service),
+    ...checkDuplicateTargets(lab, service),
+    ...checkRules(service),
+    ...checkReceiver(service),
   ]
 }
 
-function place(...path: readonly (string | number)[]) {
-  return servicePlace('prometheus', ...path)
+function labPath(...path: readonly (string | number)[]) {
+  return serviceLabPath('prometheus', ...path)
 }
 
-interface Names {
+interface HostList {
   readonly list: readonly string[]
   readonly at: readonly (string | number)[]
-  readonly does: string
+  readonly role: string
 }
 
-/** Every list of hosts and groups whose members are reached in the network, and what they do there. */
-function names({ servers, exporters, quorum = [], targets = {} }: PrometheusService): readonly Names[] {
+/** Returns every list of hosts and groups that must be reachable in the network, with their role for error messages. */
+function hostLists({ servers, exporters, quorum = [], targets = {} }: PrometheusService): readonly HostList[] {
   return [
-    { list: servers, at: ['servers'], does: 'runs Prometheus' },
-    { list: exporters, at: ['exporters'], does: 'is monitored' },
-    { list: quorum, at: ['quorum'], does: 'is monitored' },
+    { list: servers, at: ['servers'], role: 'runs Prometheus' },
+    { list: exporters, at: ['exporters'], role: 'is monitored' },
+    { list: quorum, at: ['quorum'], role: 'is monitored' },
     ...Object.entries(targets).map(([job, { hosts = [] }]) => ({
       list: hosts,
       at: ['targets', job, 'hosts'],
-      does: `is monitored as "${job}"`,
+      role: `is monitored as "${job}"`,
     })),
   ]
 }
 
-/** Each host once. */
-function withoutAddress(lab: Lab, service: PrometheusService): readonly Finding[] {
+/** Reports each host only once. */
+function checkAddresses(lab: Lab, service: PrometheusService): readonly Finding[] {
   const seen = new Set<string>()
-  return names(service).flatMap(({ list, does }) =>
-    hostsOf(lab, list).flatMap((host) => {
-      if (addressOf(lab, service, host) !== null || seen.has(host.name)) return []
+  return hostLists(service).flatMap(({ list, role }) =>
+    selectHosts(lab, list).flatMap((host) => {
+      if (monitoringAddress(lab, service, host) !== null || seen.has(host.name)) return []
       seen.add(host.name)
-      if (host.addresses[service.network] !== undefined) return [wrongFamily(lab, service, host)]
+      if (host.addresses[service.network] !== undefined) return [addressFamilyError(lab, service, host)]
       return [
-        mistakenKey(
+        keyErrorFinding(
           'monitor-without-address',
-          hostPlace(host, 'addresses'),
-          `${host.name} ${does} in "${service.network}" and has no address in it`,
+          hostLabPath(host, 'addresses'),
+          `${host.name} ${role} in "${service.network}" and has no address in it`,
           `give ${host.name} an address in "${service.network}", or remove it from services/prometheus.yaml`,
         ),
       ]
@@ -82,50 +82,52 @@ function withoutAddress(lab: Lab, service: PrometheusService): readonly Finding[
   )
 }
 
-/** With IPv4 for all there would be nobody without an IPv4 address. */
-function wrongFamily(lab: Lab, { network }: PrometheusService, host: Host): Finding {
+/** A host in the network lacks a usable address only if another host without IPv4 has forced IPv6 on all of them. */
+function addressFamilyError(lab: Lab, { network }: PrometheusService, host: Host): Finding {
   const other = Object.values(lab.hosts).find(
-    (one) => one.addresses[network] !== undefined && addressIn(one, network, 4) === null,
+    (candidate) => candidate.addresses[network] !== undefined && firstHostAddress(candidate, network, 4) === null,
   )
-  return mistake(
+  return errorFinding(
     'no-common-family',
-    hostPlace(host, 'addresses', network),
+    hostLabPath(host, 'addresses', network),
     `${host.name} has no IPv6 address in "${network}", and ${other?.name ?? 'another'} has no IPv4 address: they cannot reach each other`,
     'give both an address of the same kind',
   )
 }
 
-/** Whether a host is in a quorum it says by itself. */
-function unwatched(lab: Lab, service: PrometheusService): readonly Finding[] {
-  const exporters = new Set(standing(lab, service, service.exporters))
-  return standing(lab, service, service.quorum ?? [])
+/** Quorum hosts must run the exporter, because each host reports its own quorum state. */
+function checkQuorumMonitored(lab: Lab, service: PrometheusService): readonly Finding[] {
+  const exporters = new Set(hostsWithMonitoringAddress(lab, service, service.exporters))
+  return hostsWithMonitoringAddress(lab, service, service.quorum ?? [])
     .filter((host) => !exporters.has(host))
     .map(({ name }) =>
-      mistake(
+      errorFinding(
         'quorum-not-watched',
-        place('quorum'),
+        labPath('quorum'),
         `${name} is in the quorum and is not monitored, so it would always seem to be missing`,
         `add ${name} to "exporters"`,
       ),
     )
 }
 
-const ownJobs = ['alertmanager', 'node', 'prometheus']
+const builtinJobs = ['alertmanager', 'node', 'prometheus']
 
-function jobProblems(name: string, { hosts, port, addresses = [] }: AskedJob): readonly Finding[] {
-  const at = (...path: readonly (string | number)[]) => place('targets', name, ...path)
-  const found: Finding[] = []
-  if (ownJobs.includes(name)) {
+function jobProblems(name: string, { hosts, port, addresses = [] }: ScrapeJobDefinition): readonly Finding[] {
+  const at = (...path: readonly (string | number)[]) => labPath('targets', name, ...path)
+  const findings: Finding[] = []
+  if (builtinJobs.includes(name)) {
     const help = 'choose another name; exporters and servers of the lab are monitored anyway'
-    found.push(mistakenKey('job-taken', at(), `the lab already has a job "${name}"`, help))
+    findings.push(keyErrorFinding('job-taken', at(), `the lab already has a job "${name}"`, help))
   }
   if ((hosts === undefined) !== (port === undefined)) {
-    const [there, missing] = hosts === undefined ? ['a port', 'hosts'] : ['hosts', 'port']
-    found.push(mistakenKey('target-incomplete', at(), `"${name}" has ${there} and no ${missing}`, `add "${missing}"`))
+    const [present, missing] = hosts === undefined ? ['a port', 'hosts'] : ['hosts', 'port']
+    findings.push(
+      keyErrorFinding('target-incomplete', at(), `"${name}" has ${present} and no ${missing}`, `add "${missing}"`),
+    )
   }
   if (hosts === undefined && port === undefined && addresses.length === 0) {
-    found.push(
-      mistakenKey(
+    findings.push(
+      keyErrorFinding(
         'target-incomplete',
         at(),
         `"${name}" names nothing to monitor`,
@@ -138,23 +140,25 @@ function jobProblems(name: string, { hosts, port, addresses = [] }: AskedJob): r
     const help = /\/|^https?:/.test(address)
       ? 'write only ADDRESS:PORT; "scheme" and "path" are separate keys'
       : 'write ADDRESS:PORT, 192.0.2.10:9100 or [2001:db8::10]:9100'
-    found.push(mistake('not-a-target', at('addresses', index), `"${address}" is not an address with a port`, help))
+    findings.push(
+      errorFinding('not-a-target', at('addresses', index), `"${address}" is not an address with a port`, help),
+    )
   }
-  return found
+  return findings
 }
 
-/** NAME:PORT, ADDRESS:PORT or [IPv6]:PORT. */
+/** Accepts NAME:PORT, ADDRESS:PORT or [IPv6]:PORT. */
 function isEndpoint(text: string): boolean {
-  const [, six, name, port] = /^(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9.-]+)):([0-9]{1,5})$/.exec(text) ?? []
+  const [, ipv6, name, port] = /^(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9.-]+)):([0-9]{1,5})$/.exec(text) ?? []
   if (port === undefined || Number(port) < 1 || Number(port) > 65_535) return false
-  if (six !== undefined) return six.includes(':') && isAddress(six)
-  // Four numbers that are no address are no name either.
-  return name !== undefined && (isAddress(name) || !/^[0-9.]+$/.test(name))
+  if (ipv6 !== undefined) return ipv6.includes(':') && isIpAddress(ipv6)
+  // Digits and dots that do not form a valid address are not a host name either.
+  return name !== undefined && (isIpAddress(name) || !/^[0-9.]+$/.test(name))
 }
 
-/** The same samples twice, under two names: every sum over them is wrong. */
-function twice(lab: Lab, service: PrometheusService): readonly Finding[] {
-  const server = Object.values(settings(lab)).find((one) => one.server !== null)?.server
+/** Scraping one target under two job names duplicates its samples and makes every sum over them wrong. */
+function checkDuplicateTargets(lab: Lab, service: PrometheusService): readonly Finding[] {
+  const server = Object.values(prometheusSettings(lab)).find((candidate) => candidate.server !== null)?.server
   const seen = new Map<string, string>()
   return (server?.jobs ?? []).flatMap(({ name, path, targets }) =>
     targets.flatMap(({ address }) => {
@@ -162,36 +166,39 @@ function twice(lab: Lab, service: PrometheusService): readonly Finding[] {
       seen.set(`${address}${path}`, other ?? name)
       if (other === undefined || service.targets?.[name] === undefined) return []
       const message = `${address} is already monitored as "${other}"`
-      return [mistakenKey('target-twice', place('targets', name), message, 'remove it from one of the two')]
+      return [keyErrorFinding('target-twice', labPath('targets', name), message, 'remove it from one of the two')]
     }),
   )
 }
 
-function rules(service: PrometheusService): readonly Finding[] {
+function checkRules(service: PrometheusService): readonly Finding[] {
   return Object.entries(service.rules ?? {}).flatMap(([name, { expr }]) => {
-    const found: Finding[] = []
-    if (alertNames.includes(name)) {
+    const findings: Finding[] = []
+    if (reservedAlertNames.includes(name)) {
       const help = 'choose another name; this alert is made from the lab'
-      found.push(mistakenKey('alert-taken', place('rules', name), `the lab already has an alert "${name}"`, help))
+      findings.push(
+        keyErrorFinding('alert-taken', labPath('rules', name), `the lab already has an alert "${name}"`, help),
+      )
     }
-    const fault = expressionFault(expr)
-    if (fault !== null) found.push(mistake('bad-expression', place('rules', name, 'expr'), fault.what, fault.help))
-    return found
+    const error = findPromqlError(expr)
+    if (error !== null)
+      findings.push(errorFinding('bad-expression', labPath('rules', name, 'expr'), error.message, error.help))
+    return findings
   })
 }
 
-function receiver({ alertmanager }: PrometheusService): readonly Finding[] {
+function checkReceiver({ alertmanager }: PrometheusService): readonly Finding[] {
   if (alertmanager === undefined) {
     const help = 'add  alertmanager:  with a webhook or e-mail'
-    return [doubt('nobody-is-told', place(), 'there is no Alertmanager, so nobody is told of alerts', help)]
+    return [warningFinding('nobody-is-told', labPath(), 'there is no Alertmanager, so nobody is told of alerts', help)]
   }
   const url = alertmanager.webhook?.url ?? ''
   if (!/^https?:\/\/[^/?#]*@/.test(url)) return []
-  // At the key: what is at the value is shown, in logs and on GitHub too.
+  // Reported at the key, because the value would be printed in logs and on GitHub.
   return [
-    mistakenKey(
+    keyErrorFinding(
       'secret-in-url',
-      place('alertmanager', 'webhook'),
+      labPath('alertmanager', 'webhook'),
       'the address contains a user or a password, which everybody who reads the lab would see',
       'remove them, and set  token: true  to use a secret',
     ),

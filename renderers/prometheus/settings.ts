@@ -1,57 +1,64 @@
-import { nodeInterface } from '../shared/network/node-interface.ts'
-import { serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { factsOf, type Fact } from './facts.ts'
-import { addressOf, standing, type AskedJob, type Email, type Rule, type Webhook } from './service.ts'
-import { watchedOf, type Watched } from './watched.ts'
+import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { monitoredFacts, type MonitoredFact } from './facts.ts'
+import {
+  monitoringAddress,
+  hostsWithMonitoringAddress,
+  type ScrapeJobDefinition,
+  type EmailReceiverDefinition,
+  type AlertRuleDefinition,
+  type WebhookReceiverDefinition,
+} from './service.ts'
+import { buildAlertScope, type AlertScope } from './alert-scope.ts'
 import type { PrometheusService } from './schema.ts'
 
 export type PrometheusSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
-  /** The host's own address in the network: nothing listens on any other. */
+  /** The host's address in the monitoring network. The daemons listen only on this address. */
   readonly address: string
-  /** The interface that has it; null in a guest. */
+  /** The interface with that address. Null on a guest. */
   readonly interface: string | null
-  readonly server: Server | null
-  readonly alertmanager: Alertmanager | null
-  /** What the host finds out about itself, besides what node exporter knows; null where it runs none. */
-  readonly facts: readonly Fact[] | null
+  readonly server: PrometheusServerSettings | null
+  readonly alertmanager: AlertmanagerSettings | null
+  /** The facts that the host collects in addition to node exporter's metrics. Null if it runs no exporter. */
+  readonly facts: readonly MonitoredFact[] | null
 }
 
-export type Server = {
+export type PrometheusServerSettings = {
   readonly lab: string
-  /** Seconds. */
+  /** Scrape interval in seconds. */
   readonly interval: number
   readonly retention: string
-  /** Sorted by name, those of the lab's own programs first. */
-  readonly jobs: readonly Job[]
+  /** Built-in jobs first, then user-defined jobs, each sorted by name. */
+  readonly jobs: readonly ScrapeJob[]
   /** ADDRESS:PORT, sorted. */
   readonly alertmanagers: readonly string[]
-  readonly watched: Watched
-  readonly rules: Readonly<Record<string, Rule>>
+  readonly watched: AlertScope
+  readonly rules: Readonly<Record<string, AlertRuleDefinition>>
 }
 
-export type Job = {
+export type ScrapeJob = {
   readonly name: string
   readonly scheme: 'http' | 'https'
   readonly path: string
-  readonly targets: readonly Target[]
+  readonly targets: readonly ScrapeTarget[]
 }
 
-export type Target = {
+export type ScrapeTarget = {
   /** ADDRESS:PORT. */
   readonly address: string
-  /** A host of the lab; null for one that is none. */
+  /** The lab host's name, or null for an external target. */
   readonly host: string | null
 }
 
-export type Alertmanager = {
-  /** The others, ADDRESS:PORT, with which it agrees on who tells. */
+export type AlertmanagerSettings = {
+  /** The other Alertmanagers (ADDRESS:PORT), with which this one coordinates notifications. */
   readonly peers: readonly string[]
-  readonly receiver: Receiver
+  readonly receiver: AlertReceiver
 }
 
-export type Receiver =
+export type AlertReceiver =
   | { readonly kind: 'webhook'; readonly url: string; readonly token: string | null }
   | {
       readonly kind: 'email'
@@ -61,97 +68,104 @@ export type Receiver =
       readonly login: { readonly user: string; readonly password: string } | null
     }
 
-export const ports = { server: 9090, alertmanager: 9093, mesh: 9094, exporter: 9100 } as const
+export const prometheusPorts = { server: 9090, alertmanager: 9093, mesh: 9094, exporter: 9100 } as const
 
-/** Per host that is watched or watches. */
-export function settings(lab: Lab): PerHost<PrometheusSettings> {
-  const service = serviceOf<PrometheusService>(lab, 'prometheus')
+/** Returns the settings of each host that runs a server or an exporter. */
+export function prometheusSettings(lab: Lab): PerHost<PrometheusSettings> {
+  const service = serviceDefinition<PrometheusService>(lab, 'prometheus')
   if (service === null) return {}
-  const servers = standing(lab, service, service.servers)
-  const exporters = standing(lab, service, service.exporters)
-  const server = serverOf(lab, service)
-  const [watching, watched] = [new Set(servers), new Set(exporters)]
-  const all = Object.values(lab.hosts).filter((host) => watching.has(host) || watched.has(host))
+  const servers = hostsWithMonitoringAddress(lab, service, service.servers)
+  const exporters = hostsWithMonitoringAddress(lab, service, service.exporters)
+  const server = serverSettings(lab, service)
+  const [serverHosts, exporterHosts] = [new Set(servers), new Set(exporters)]
+  const hosts = Object.values(lab.hosts).filter((host) => serverHosts.has(host) || exporterHosts.has(host))
   return Object.fromEntries(
-    all.map((host): [string, PrometheusSettings] => {
-      const isServer = watching.has(host)
-      const mine: PrometheusSettings = {
+    hosts.map((host): [string, PrometheusSettings] => {
+      const isServer = serverHosts.has(host)
+      const hostSettings: PrometheusSettings = {
         kind: host.kind,
         network: service.network,
-        address: addressOf(lab, service, host) ?? '',
-        interface: nodeInterface(lab, host, service.network),
+        address: monitoringAddress(lab, service, host) ?? '',
+        interface: nodeInterfaceName(lab, host, service.network),
         server: isServer ? server : null,
-        alertmanager: isServer ? alertmanagerOf(lab, service, servers, host) : null,
-        facts: watched.has(host) ? factsOf(lab, service, host) : null,
+        alertmanager: isServer ? alertmanagerSettings(lab, service, servers, host) : null,
+        facts: exporterHosts.has(host) ? monitoredFacts(lab, service, host) : null,
       }
-      return [host.name, mine]
+      return [host.name, hostSettings]
     }),
   )
 }
 
-/** ADDRESS:PORT. */
-export function endpoint(address: string, port: number): string {
+/** Returns ADDRESS:PORT, with an IPv6 address in brackets. */
+export function formatHostAndPort(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
 
-function serverOf(lab: Lab, service: PrometheusService): Server {
-  const alertmanagers = service.alertmanager === undefined ? [] : targets(lab, service, service.servers, 'alertmanager')
-  const own: readonly (readonly [string, readonly Target[]])[] = [
+function serverSettings(lab: Lab, service: PrometheusService): PrometheusServerSettings {
+  const alertmanagers =
+    service.alertmanager === undefined ? [] : hostTargets(lab, service, service.servers, 'alertmanager')
+  const builtinJobs: readonly (readonly [string, readonly ScrapeTarget[]])[] = [
     ['alertmanager', alertmanagers],
-    ['node', targets(lab, service, service.exporters, 'exporter')],
-    ['prometheus', targets(lab, service, service.servers, 'server')],
+    ['node', hostTargets(lab, service, service.exporters, 'exporter')],
+    ['prometheus', hostTargets(lab, service, service.servers, 'server')],
   ]
-  const asked = Object.entries(service.targets ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const userJobs = Object.entries(service.targets ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return {
     lab: lab.name,
     interval: service.interval ?? 15,
     retention: service.retention ?? '15d',
     jobs: [
-      ...own
-        .filter(([, some]) => some.length > 0)
-        .map(([name, some]): Job => ({ name, scheme: 'http', path: '/metrics', targets: some })),
-      ...asked.map(([name, job]): Job => jobOf(lab, service, name, job)),
+      ...builtinJobs
+        .filter(([, jobTargets]) => jobTargets.length > 0)
+        .map(([name, jobTargets]): ScrapeJob => ({ name, scheme: 'http', path: '/metrics', targets: jobTargets })),
+      ...userJobs.map(([name, job]): ScrapeJob => buildJob(lab, service, name, job)),
     ],
     alertmanagers: alertmanagers.map(({ address }) => address),
-    watched: watchedOf(lab, service),
+    watched: buildAlertScope(lab, service),
     rules: service.rules ?? {},
   }
 }
 
-function targets(
+function hostTargets(
   lab: Lab,
   service: PrometheusService,
   names: readonly string[],
-  port: keyof typeof ports | number,
-): readonly Target[] {
-  const number = typeof port === 'number' ? port : ports[port]
-  return standing(lab, service, names).map((host) => ({
-    address: endpoint(addressOf(lab, service, host) ?? '', number),
+  port: keyof typeof prometheusPorts | number,
+): readonly ScrapeTarget[] {
+  const portNumber = typeof port === 'number' ? port : prometheusPorts[port]
+  return hostsWithMonitoringAddress(lab, service, names).map((host) => ({
+    address: formatHostAndPort(monitoringAddress(lab, service, host) ?? '', portNumber),
     host: host.name,
   }))
 }
 
-function jobOf(lab: Lab, service: PrometheusService, name: string, job: AskedJob): Job {
+function buildJob(lab: Lab, service: PrometheusService, name: string, job: ScrapeJobDefinition): ScrapeJob {
   const { hosts = [], port = 0, addresses = [], path = '/metrics', scheme = 'http' } = job
-  const elsewhere = addresses.toSorted().map((address) => ({ address, host: null }))
-  return { name, scheme, path, targets: [...targets(lab, service, hosts, port), ...elsewhere] }
+  const external = addresses.toSorted().map((address) => ({ address, host: null }))
+  return { name, scheme, path, targets: [...hostTargets(lab, service, hosts, port), ...external] }
 }
 
-function alertmanagerOf(
+function alertmanagerSettings(
   lab: Lab,
   service: PrometheusService,
   servers: readonly Host[],
   host: Host,
-): Alertmanager | null {
+): AlertmanagerSettings | null {
   if (service.alertmanager === undefined) return null
   const others = servers.filter(({ name }) => name !== host.name)
   return {
-    peers: others.map((other) => endpoint(addressOf(lab, service, other) ?? '', ports.mesh)),
-    receiver: receiverOf(service.alertmanager),
+    peers: others.map((other) => formatHostAndPort(monitoringAddress(lab, service, other) ?? '', prometheusPorts.mesh)),
+    receiver: buildReceiver(service.alertmanager),
   }
 }
 
-function receiverOf({ webhook, email }: { readonly webhook?: Webhook; readonly email?: Email }): Receiver {
+function buildReceiver({
+  webhook,
+  email,
+}: {
+  readonly webhook?: WebhookReceiverDefinition
+  readonly email?: EmailReceiverDefinition
+}): AlertReceiver {
   if (webhook !== undefined) {
     return { kind: 'webhook', url: webhook.url, token: webhook.token === true ? 'prometheus.webhook.token' : null }
   }

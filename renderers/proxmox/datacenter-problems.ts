@@ -1,13 +1,13 @@
-import { mistake, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { subnetOf } from '../shared/network/subnet.ts'
-import { unknownNetwork } from '../shared/unknown-name.ts'
+import { errorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import { findContainingSubnet } from '../shared/network/subnet.ts'
+import { unknownNetworkError } from '../shared/unknown-name.ts'
 import { proxmoxNodes } from './nodes.ts'
 import type { ProxmoxService } from './schema.ts'
 
-/** Read in pve-common 9.2.1, Tools.pm kvmkeymaplist. */
+/** From pve-common 9.2.1, Tools.pm kvmkeymaplist. */
 const keyboards =
   'da de de-ch en-gb en-us es fi fr fr-be fr-ca fr-ch hu is it ja lt mk nl no pl pt pt-br sl sv tr'.split(' ')
-/** Read in pve-cluster 9.1.6, DataCenterConfig.pm. */
+/** From pve-cluster 9.1.6, DataCenterConfig.pm. */
 const languages = 'ar ca da de en es eu fa fr he hr it ja ka kr nb nl nn pl pt_BR ru sl sv tr ukr zh_CN zh_TW'.split(
   ' ',
 )
@@ -15,42 +15,45 @@ const languages = 'ar ca da de en es eu fa fr he hr it ja ka kr nb nl nn pl pt_B
 export function datacenterProblems(lab: Lab, service: ProxmoxService): readonly Finding[] {
   const { keyboard, language } = service.datacenter ?? {}
   return [
-    ...unknownCode('keyboard', keyboard, keyboards),
-    ...unknownCode('language', language, languages),
+    ...unknownCodeProblems('keyboard', keyboard, keyboards),
+    ...unknownCodeProblems('language', language, languages),
     ...migrationProblems(lab, service),
   ]
 }
 
-/** Proxmox VE leaves out a line whose value it does not know, and the next change in its web interface takes it out of the file. */
-function unknownCode(
+/** Proxmox VE ignores a line with an unknown value, and the next change in the web interface removes the line. */
+function unknownCodeProblems(
   key: 'keyboard' | 'language',
   code: string | undefined,
-  known: readonly string[],
+  validCodes: readonly string[],
 ): readonly Finding[] {
-  if (code === undefined || known.includes(code)) return []
-  const words = (text: string) => text.toLowerCase().split(/[-_]/)
-  // "us" is en-us, "pt" is pt_BR: nothing else can be told from two letters.
-  const related = known.filter((one) => words(one).some((word) => words(code).includes(word)))
-  const help = related.length > 0 ? `write ${related.join(' or ')}` : `choose one of ${known.join(', ')}`
+  if (code === undefined || validCodes.includes(code)) return []
+  const splitCode = (text: string) => text.toLowerCase().split(/[-_]/)
+  // Suggests codes that share a segment ("us" gives en-us, "pt" gives pt_BR), because two letters are too short for
+  // fuzzy matching.
+  const related = validCodes.filter((candidate) =>
+    splitCode(candidate).some((segment) => splitCode(code).includes(segment)),
+  )
+  const help = related.length > 0 ? `write ${related.join(' or ')}` : `choose one of ${validCodes.join(', ')}`
   const message = `Proxmox VE has no ${key} "${code}", and would leave it out`
-  return [mistake(`unknown-${key}`, servicePlace('proxmox', 'datacenter', key), message, help)]
+  return [errorFinding(`unknown-${key}`, serviceLabPath('proxmox', 'datacenter', key), message, help)]
 }
 
-/** A node takes its address for migrations from the subnet; where it has none, no guest comes to it. */
+/** A node picks its migration address from the subnet. Guests cannot migrate to a node that has no address there. */
 function migrationProblems(lab: Lab, { datacenter }: ProxmoxService): readonly Finding[] {
   const name = datacenter?.migration?.network
   if (name === undefined) return []
-  const at = servicePlace('proxmox', 'datacenter', 'migration', 'network')
+  const at = serviceLabPath('proxmox', 'datacenter', 'migration', 'network')
   const network = lab.networks[name]
-  if (network === undefined) return [unknownNetwork(lab, name, at)]
+  if (network === undefined) return [unknownNetworkError(lab, name, at)]
   const [subnet] = network.subnets
-  const isIn = (host: string) =>
+  const hasSubnetAddress = (host: string) =>
     subnet !== undefined &&
-    lab.hosts[host]?.addresses[name]?.addresses.some(({ ip }) => subnetOf(ip, [subnet]) !== null) === true
-  const without = proxmoxNodes(lab)
-    .filter((node) => !isIn(node.name))
+    lab.hosts[host]?.addresses[name]?.addresses.some(({ ip }) => findContainingSubnet(ip, [subnet]) !== null) === true
+  const nodesWithoutAddress = proxmoxNodes(lab)
+    .filter((node) => !hasSubnetAddress(node.name))
     .map((node) => node.name)
-  if (without.length === 0) return []
-  const message = `guests are to migrate through "${name}", and ${without.join(', ')} ${without.length === 1 ? 'has' : 'have'} no address in ${subnet ?? 'a subnet of it'}`
-  return [mistake('migration-without-address', at, message, 'choose a network in which every node has an address')]
+  if (nodesWithoutAddress.length === 0) return []
+  const message = `guests are to migrate through "${name}", and ${nodesWithoutAddress.join(', ')} ${nodesWithoutAddress.length === 1 ? 'has' : 'have'} no address in ${subnet ?? 'a subnet of it'}`
+  return [errorFinding('migration-without-address', at, message, 'choose a network in which every node has an address')]
 }

@@ -1,9 +1,9 @@
-/** Proxmox VE: storage, users, realms, HA and the options of the datacenter, which all nodes share. */
+/** Renders the cluster-wide Proxmox VE configuration: storage, users, realms, HA and datacenter options. */
 import {
-  clusterFilesId,
-  quiet,
-  serviceOf,
-  type File,
+  clusterFilesystemId,
+  noEffect,
+  serviceDefinition,
+  type ManagedFile,
   type Finding,
   type Group,
   type Lab,
@@ -11,83 +11,92 @@ import {
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
-import { effects } from './effects/effects.ts'
+import { proxmoxEffects } from './effects/effects.ts'
 import { backupAdvice, backupKeyProblems, backupProblems } from './ha/backup-problems.ts'
-import { failover } from './ha/failover.ts'
-import { guestFile, haFiles, sharedFiles } from './files.ts'
-import { homeOf, partOf } from './guests/guest-part.ts'
+import { haFailoverPolicy } from './ha/failover.ts'
+import { renderGuestFile, renderHaFiles, renderClusterFiles } from './etc-pve-files.ts'
+import { guestHomeNode, guestPartId } from './guests/guest-part.ts'
 import { guestRollback } from './guests/guest-rollback.ts'
 import { guestTransition } from './guests/guest-transition.ts'
-import { making } from './guests/making.ts'
-import { makingProblems } from './guests/making-problems.ts'
+import { planGuestCreation } from './guests/create-commands.ts'
+import { guestCreationProblems } from './guests/creation-problems.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { problems } from './problems.ts'
+import { proxmoxProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
 import type { ProxmoxService } from './schema.ts'
-import { settings, type ProxmoxSettings } from './settings.ts'
-import { survivorProblems } from './ha/survivor-problems.ts'
+import { proxmoxSettings, type ProxmoxSettings } from './settings.ts'
+import { haGuestProblems } from './ha/ha-guest-problems.ts'
 import { storageTransition } from './storage-transition.ts'
-import { users } from './users.ts'
-import { watchParts } from './watch.ts'
-import { watchdog } from './ha/watchdog.ts'
+import { externalUsersCheck } from './external-users-check.ts'
+import { healthAndRescueParts } from './health-and-rescue.ts'
+import { haWatchdogRisk } from './ha/watchdog-risk.ts'
 
 export const proxmox: Renderer<ProxmoxSettings> = {
   service: 'proxmox',
   version: 1,
   schema,
-  problems: (lab) => [...problems(lab), ...problemsOfGuests(lab)],
+  problems: (lab) => [...proxmoxProblems(lab), ...guestFileProblems(lab)],
   advice: backupAdvice,
-  missed: problemsOfGuests,
-  // New labs begin with Debian 13.
+  missed: guestFileProblems,
+  // New labs use Debian 13, and therefore Proxmox VE 9.
   hosting: (platform, repository) =>
     platform === 'proxmox' ? { version: 9, ...(repository === undefined ? {} : { repository }) } : null,
-  making,
+  making: planGuestCreation,
   repositories,
-  settings,
-  parts: (host, mine) => [
-    ...part('proxmox', 'cluster', sharedFiles(mine)),
-    ...mine.guests.flatMap((guest) =>
-      guest.made !== undefined && homeOf(guest) === host ? part(partOf(guest), 'host', [guestFile(guest)]) : [],
+  settings: proxmoxSettings,
+  parts: (host, hostSettings) => [
+    ...optionalPart('proxmox', 'cluster', renderClusterFiles(hostSettings)),
+    ...hostSettings.guests.flatMap((guest) =>
+      guest.made !== undefined && guestHomeNode(guest) === host
+        ? optionalPart(guestPartId(guest), 'host', [renderGuestFile(guest)])
+        : [],
     ),
-    ...part('proxmox.guests', 'cluster', mine.guests.filter(({ made }) => made === undefined).map(guestFile)),
-    ...part('proxmox.ha', 'cluster', haFiles(mine)).map((ha) =>
-      mine.survivors === true ? { ...ha, risk: watchdog } : ha,
+    ...optionalPart(
+      'proxmox.guests',
+      'cluster',
+      hostSettings.guests.filter(({ made }) => made === undefined).map(renderGuestFile),
     ),
-    ...(mine.promises === undefined ? [] : watchParts(host, mine.promises)),
+    ...optionalPart('proxmox.ha', 'cluster', renderHaFiles(hostSettings)).map((ha) =>
+      hostSettings.survivors === true ? { ...ha, risk: haWatchdogRisk } : ha,
+    ),
+    ...(hostSettings.promises === undefined ? [] : healthAndRescueParts(host, hostSettings.promises)),
   ],
   groups,
   transition: (before, after) => storageTransition(before, after) ?? guestTransition(before, after),
   rollback: guestRollback,
-  effects,
+  effects: proxmoxEffects,
   secretProblems: backupKeyProblems,
-  failover,
-  checks: { users },
-  reader: async () => (await import('./read/read.ts')).reader,
+  failover: haFailoverPolicy,
+  checks: { users: externalUsersCheck },
+  reader: async () => (await import('./read/read.ts')).proxmoxReader,
 }
 
 function repositories(lab: Lab): PerHost<string> {
-  const repository = serviceOf<ProxmoxService>(lab, 'proxmox')?.repository
+  const repository = serviceDefinition<ProxmoxService>(lab, 'proxmox')?.repository
   return repository === undefined ? {} : Object.fromEntries(proxmoxNodes(lab).map(({ name }) => [name, repository]))
 }
 
-/** What their own files ask of Proxmox VE. */
-function problemsOfGuests(lab: Lab): readonly Finding[] {
-  return [...makingProblems(lab), ...survivorProblems(lab), ...backupProblems(lab)]
+/** Validates the keys in the guests' own files that depend on Proxmox VE. */
+function guestFileProblems(lab: Lab): readonly Finding[] {
+  return [...guestCreationProblems(lab), ...haGuestProblems(lab), ...backupProblems(lab)]
 }
 
-function part(id: string, reach: Part['reach'], files: readonly File[]): readonly Part[] {
+function optionalPart(id: string, reach: Part['reach'], files: readonly ManagedFile[]): readonly Part[] {
   if (files.length === 0) return []
   const needs = { packages: {}, directories: [] }
-  return [{ id, layer: 1, reach, files, onRemove: quiet, needs, check: [], probe: [] }]
+  return [{ id, layer: 1, reach, files, onRemove: noEffect, needs, check: [], probe: [] }]
 }
 
-/** Nothing runs that could be away. But what the nodes share can be written only where their file system is, which needs a quorum. */
+/**
+ * This service runs no daemon that could be down. The group exists because writing to /etc/pve needs the cluster file
+ * system, and so a quorum.
+ */
 function groups(all: PerHost<ProxmoxSettings>): readonly Group[] {
   const members = Object.keys(all).map((host) => ({
     id: `proxmox@${host}`,
     host,
     votes: 1,
-    needs: [[clusterFilesId(host)]],
+    needs: [[clusterFilesystemId(host)]],
     provides: [],
     up: [],
   }))

@@ -1,5 +1,5 @@
-import { nodesIn, type Lab } from '../renderer.ts'
+import { listNodes, type Lab } from '../renderer.ts'
 
 export function proxmoxNodes(lab: Lab) {
-  return nodesIn(lab).filter(({ platform }) => platform === 'proxmox')
+  return listNodes(lab).filter(({ platform }) => platform === 'proxmox')
 }

@@ -1,59 +1,60 @@
-import { serviceOf, type Lab, type PerHost } from '../renderer.ts'
-import { backupJobs } from './ha/backups.ts'
-import type { Access, Datacenter, Realm, Storage } from './definition.ts'
-import { guestSettings, type GuestSettings } from './guests/guests.ts'
-import { guestsOf } from './guests/guests-of.ts'
-import { haSettings, type HaSettings } from './ha/ha.ts'
+import { serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
+import { backupJobs } from './ha/backup-jobs.ts'
+import type { AclEntry, DatacenterOptions, RealmDefinition, StorageDefinition } from './definition-types.ts'
+import { guestSettings, type GuestSettings } from './guests/guest-settings.ts'
+import { selectGuests } from './guests/select-guests.ts'
+import { haSettings, type HaSettings } from './ha/ha-settings.ts'
 import { proxmoxNodes } from './nodes.ts'
-import { flag, section, type Section } from './section.ts'
+import { toPveFlag, createPveSection, type PveConfigSection } from './config-section.ts'
 import { storageSection } from './storage.ts'
 import type { ProxmoxService } from './schema.ts'
-import { survivors, withSurvivors } from './ha/survivors.ts'
-import { promisesOf, type Promises } from './watch.ts'
+import { haGuests, withHaGuests } from './ha/replication-jobs-and-ha-guests.ts'
+import { guestProtectionTargets, type GuestProtectionTargets } from './health-and-rescue.ts'
 
-/** What the nodes share, as it stands in the files; the same on each of them. */
+/** The cluster-wide configuration, in the format of its files. Identical on every node. */
 export type ProxmoxSettings = {
-  /** "key: value". */
+  /** The "key: value" lines of datacenter.cfg. */
   readonly datacenter: readonly string[]
-  readonly storage: readonly Section[]
-  readonly realms: readonly Section[]
-  /** Realms whose server is asked with a password. */
+  readonly storage: readonly PveConfigSection[]
+  readonly realms: readonly PveConfigSection[]
+  /** The realms that bind to their server with a password. */
   readonly passwords: readonly string[]
-  /** Storages that are opened with one. */
+  /** The Proxmox Backup Server storages, which need a password. */
   readonly locked: readonly string[]
-  readonly backups: readonly Section[]
-  /** Groups, pools, roles and who has them, between colons. */
+  readonly backups: readonly PveConfigSection[]
+  /** The colon-separated lines of user.cfg: groups, pools, roles and ACLs. */
   readonly users: readonly string[]
   readonly ha: HaSettings | null
   readonly guests: readonly GuestSettings[]
-  /** Storages whose backups are encrypted. Absent where there is none. */
+  /** Storages with encrypted backups. Absent if there are none. */
   readonly encrypted?: readonly string[]
-  /** CIFS shares that are mounted with a password. Absent if there is none. */
+  /** CIFS shares that are mounted with a password. Absent if there are none. */
   readonly credentials?: readonly string[]
-  /** Storages that the lab refers to and does not write. Absent if there is none. */
+  /** Storages that the lab refers to but does not write. Absent if there are none. */
   readonly existing?: readonly string[]
-  /** A guest's own file asks for HA. */
+  /** Set if at least one guest enables HA with `survives` in its own file. */
   readonly survivors?: true
-  readonly promises?: Promises
+  readonly promises?: GuestProtectionTargets
 }
 
-export function settings(lab: Lab): PerHost<ProxmoxSettings> {
-  const service = serviceOf<ProxmoxService>(lab, 'proxmox')
+export function proxmoxSettings(lab: Lab): PerHost<ProxmoxSettings> {
+  const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
   if (service === null) return {}
-  const { ha } = withSurvivors(lab, service)
+  const { ha } = withHaGuests(lab, service)
   const realms = Object.entries(service.realms ?? {})
-  const promises = promisesOf(lab, service)
+  const promises = guestProtectionTargets(lab, service)
   const storages = Object.entries(service.storage ?? {})
-  const ids = (has: (storage: Storage) => boolean) => storages.flatMap(([id, storage]) => (has(storage) ? [id] : []))
-  const encrypted = ids(({ pbs }) => pbs?.encrypted === true)
-  const credentials = ids(({ cifs }) => cifs?.username !== undefined)
-  const existing = ids((storage) => storage.existing !== undefined)
-  const mine: ProxmoxSettings = {
+  const storageIds = (matches: (storage: StorageDefinition) => boolean) =>
+    storages.flatMap(([id, storage]) => (matches(storage) ? [id] : []))
+  const encrypted = storageIds(({ pbs }) => pbs?.encrypted === true)
+  const credentials = storageIds(({ cifs }) => cifs?.username !== undefined)
+  const existing = storageIds((storage) => storage.existing !== undefined)
+  const shared: ProxmoxSettings = {
     datacenter: service.datacenter === undefined ? [] : datacenterLines(lab, service.datacenter),
     storage: storages.flatMap(([id, storage]) => storageSection(lab, id, storage) ?? []),
     realms: realms.map(([name, realm]) => realmSection(name, realm)),
     passwords: realms.filter(([, { bindDn }]) => bindDn !== undefined).map(([name]) => name),
-    locked: ids(({ pbs }) => pbs !== undefined),
+    locked: storageIds(({ pbs }) => pbs !== undefined),
     backups: backupJobs(lab, service),
     users: userLines(lab, service),
     ha: ha === undefined ? null : haSettings(lab, ha, service.version),
@@ -61,14 +62,14 @@ export function settings(lab: Lab): PerHost<ProxmoxSettings> {
     ...(encrypted.length === 0 ? {} : { encrypted }),
     ...(credentials.length === 0 ? {} : { credentials }),
     ...(existing.length === 0 ? {} : { existing }),
-    ...(survivors(lab).length === 0 ? {} : { survivors: true }),
+    ...(haGuests(lab).length === 0 ? {} : { survivors: true }),
     ...(promises === null ? {} : { promises }),
   }
-  return Object.fromEntries(proxmoxNodes(lab).map(({ name }) => [name, mine]))
+  return Object.fromEntries(proxmoxNodes(lab).map(({ name }) => [name, shared]))
 }
 
-/** In the form in which pve-cluster writes them (DataCenterConfig.pm). */
-function datacenterLines(lab: Lab, { migration, ...all }: Datacenter): readonly string[] {
+/** Formats the options as pve-cluster writes them (DataCenterConfig.pm). */
+function datacenterLines(lab: Lab, { migration, ...all }: DatacenterOptions): readonly string[] {
   const subnet = migration === undefined ? undefined : lab.networks[migration.network]?.subnets[0]
   const values = {
     bwlimit: all.bandwidth === undefined ? undefined : `default=${all.bandwidth * 1024}`,
@@ -84,40 +85,43 @@ function datacenterLines(lab: Lab, { migration, ...all }: Datacenter): readonly 
   return Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [`${key}: ${value}`]))
 }
 
-function realmSection(name: string, realm: Realm): Section {
+function realmSection(name: string, realm: RealmDefinition): PveConfigSection {
   const { servers, mode = 'ldaps', verify = true } = realm
-  return section('ldap', name, {
+  return createPveSection('ldap', name, {
     comment: realm.comment ?? null,
     base_dn: realm.baseDn,
     server1: servers[0] ?? '',
     user_attr: realm.userAttribute,
     bind_dn: realm.bindDn ?? null,
-    default: flag(realm.default),
+    default: toPveFlag(realm.default),
     filter: realm.filter ?? null,
     group_dn: realm.groupDn ?? null,
     mode,
     port: realm.port ?? null,
     server2: servers[1] ?? null,
-    verify: flag(verify),
+    verify: toPveFlag(verify),
   })
 }
 
-/** As pve-access-control reads them (AccessControl.pm): what is named comes before what names it. */
+/**
+ * Returns the lines in the order that pve-access-control needs (AccessControl.pm), with each record before those that
+ * refer to it.
+ */
 function userLines(lab: Lab, { groups = {}, pools = {}, roles = {}, access = [] }: ProxmoxService): readonly string[] {
   return [
     ...Object.entries(groups).map(
       ([name, { members = [], comment = '' }]) => `group:${name}:${members.join(',')}:${comment}:`,
     ),
     ...Object.entries(pools).map(([name, { comment = '', guests = [], storage = [] }]) => {
-      const ids = guestsOf(lab, guests).map(({ guest }) => guest.vmid)
-      return `pool:${name}:${comment}:${ids.join(',')}:${storage.join(',')}:`
+      const storageIds = selectGuests(lab, guests).map(({ guest }) => guest.vmid)
+      return `pool:${name}:${comment}:${storageIds.join(',')}:${storage.join(',')}:`
     }),
     ...Object.entries(roles).map(([name, privileges]) => `role:${name}:${privileges.toSorted().join(',')}:`),
     ...access.map(accessLine),
   ]
 }
 
-function accessLine({ path, groups = [], users = [], roles, propagate = true }: Access): string {
-  const who = [...groups.map((name) => `@${name}`), ...users]
-  return `acl:${propagate ? 1 : 0}:${path}:${who.join(',')}:${roles.join(',')}:`
+function accessLine({ path, groups = [], users = [], roles, propagate = true }: AclEntry): string {
+  const principals = [...groups.map((name) => `@${name}`), ...users]
+  return `acl:${propagate ? 1 : 0}:${path}:${principals.join(',')}:${roles.join(',')}:`
 }

@@ -1,11 +1,14 @@
-import type { PerHost, Transition } from '../renderer.ts'
+import type { PerHost, RolloutTransition } from '../renderer.ts'
 import type { ProxmoxSettings } from './settings.ts'
 
-/** Refuses to turn a storage that the lab writes into an `existing` one, because its entry would be removed. Null if none does. */
+/**
+ * Refuses to turn a storage that the lab writes into an `existing` one, because its entry would be removed. Returns
+ * null if there is no such change.
+ */
 export function storageTransition(
   before: PerHost<ProxmoxSettings>,
   after: PerHost<ProxmoxSettings>,
-): Transition | null {
+): RolloutTransition | null {
   const existing = Object.values(after)[0]?.existing ?? []
   const written = Object.values(before)
     .flatMap(({ storage }) => storage)

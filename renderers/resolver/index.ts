@@ -1,37 +1,37 @@
-/** /etc/resolv.conf. */
-import { leftAsItIs } from '../shared/left-as-it-is.ts'
-import { keptFromProxmox } from '../shared/lxc-on-proxmox.ts'
+/** Renders /etc/resolv.conf. */
+import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { pveIgnoreFile } from '../shared/lxc-on-proxmox.ts'
 import {
-  filesAndUnits,
-  hostPlace,
-  quiet,
-  servicePlace,
-  type File,
+  filesAndUnitsRollback,
+  hostLabPath,
+  noEffect,
+  serviceLabPath,
+  type ManagedFile,
   type Part,
-  type Place,
+  type LabPath,
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { problems } from './problems.ts'
+import { resolverProblems } from './problems.ts'
 import file from './resolv.conf.njk'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type ResolverSettings } from './settings.ts'
+import { resolverSettings, type ResolverSettings } from './settings.ts'
 
 export const resolver: Renderer<ResolverSettings> = {
   service: 'resolver',
   version: 1,
   schema,
-  problems,
-  settings,
-  parts: (host, mine) => [part(host, mine)],
+  problems: resolverProblems,
+  settings: resolverSettings,
+  parts: (host, hostSettings) => [resolverPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
-  rollback: filesAndUnits,
-  reader: leftAsItIs('/etc/resolv.conf'),
+  rollback: filesAndUnitsRollback,
+  reader: reportOnlyReader('/etc/resolv.conf'),
 }
 
-function part(host: string, { kind, isContainerOfProxmox, domain, servers, byDhcp }: ResolverSettings): Part {
-  const from = [servicePlace('resolver'), hostPlace({ name: host, kind })]
+function resolverPart(host: string, { kind, isContainerOfProxmox, domain, servers, byDhcp }: ResolverSettings): Part {
+  const from = [serviceLabPath('resolver'), hostLabPath({ name: host, kind })]
   return {
     id: 'resolver',
     layer: 2,
@@ -44,25 +44,25 @@ function part(host: string, { kind, isContainerOfProxmox, domain, servers, byDhc
         store: 'disk',
         text: template(file, { domain, servers }),
         from,
-        // resolv.conf(5): the keyword must start the line.
+        // A keyword must start the line (resolv.conf(5)).
         syntax: { comments: '#;', between: ' ', order: 'lines' },
-        // glibc looks at it anew before a look-up.
-        onChange: quiet,
+        // glibc checks the file for changes before a lookup.
+        onChange: noEffect,
         stays: true,
       },
-      ...(isContainerOfProxmox ? [keptFromProxmox('resolv.conf', from)] : []),
-      ...(byDhcp === true ? [keptFromDhcp(from)] : []),
+      ...(isContainerOfProxmox ? [pveIgnoreFile('resolv.conf', from)] : []),
+      ...(byDhcp === true ? [dhclientHookFile(from)] : []),
     ],
-    onRemove: quiet,
+    onRemove: noEffect,
     needs: { packages: {}, directories: [] },
     check: [],
-    // No name is asked for: on the first day the lab's own resolvers are not there yet, and there may be no way to any other.
+    // No DNS probe, because in a new lab its own resolvers do not exist yet and others may be unreachable.
     probe: [],
   }
 }
 
-/** With each lease dhclient writes /etc/resolv.conf anew, unless its own function for that is replaced (dhclient-script(8)). */
-function keptFromDhcp(from: readonly Place[]): File {
+/** dhclient rewrites /etc/resolv.conf at every lease unless make_resolv_conf is overridden (dhclient-script(8)). */
+function dhclientHookFile(from: readonly LabPath[]): ManagedFile {
   return {
     path: '/etc/dhcp/dhclient-enter-hooks.d/quorate',
     mode: '0644',
@@ -72,6 +72,6 @@ function keptFromDhcp(from: readonly Place[]): File {
       `# Written by quorate: /etc/resolv.conf is quorate's, and DHCP leaves it alone.\nmake_resolv_conf() { :; }\n`,
     ],
     from,
-    onChange: quiet,
+    onChange: noEffect,
   }
 }

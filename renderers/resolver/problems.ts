@@ -1,44 +1,49 @@
-import { hostsOf, mistake, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { isAddress, subnetOf } from '../shared/network/subnet.ts'
-import { unknownMembers } from '../shared/unknown-name.ts'
+import { selectHosts, errorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import { isIpAddress, findContainingSubnet } from '../shared/network/subnet.ts'
+import { unknownHostListErrors } from '../shared/unknown-name.ts'
 import type { ResolverService } from './schema.ts'
 
-/** Servers that are none, and nodes that know no name while the lab's own resolvers are away. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<ResolverService>(lab, 'resolver')
+/** Reports invalid server addresses, and nodes that cannot resolve names while the lab's own resolvers are down. */
+export function resolverProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<ResolverService>(lab, 'resolver')
   if (service === null) return []
   const { hosts, servers } = service
-  const wrong = servers.flatMap((ip, index) => {
-    if (isAddress(ip)) return []
-    const at = servicePlace('resolver', 'servers', index)
-    return [mistake('not-an-address', at, `"${ip}" is not an IP address`, 'give the address of the DNS server')]
+  const invalidServers = servers.flatMap((ip, index) => {
+    if (isIpAddress(ip)) return []
+    const at = serviceLabPath('resolver', 'servers', index)
+    return [errorFinding('not-an-address', at, `"${ip}" is not an IP address`, 'give the address of the DNS server')]
   })
   return [
-    ...unknownMembers(lab, hosts, servicePlace('resolver', 'hosts')),
-    ...wrong,
-    ...(wrong.length > 0 ? [] : dependent(lab, service)),
+    ...unknownHostListErrors(lab, hosts, serviceLabPath('resolver', 'hosts')),
+    ...invalidServers,
+    ...(invalidServers.length > 0 ? [] : circularDependencyProblems(lab, service)),
   ]
 }
 
-/** A node fixes the lab: it needs names for its packages, certificates and VPNs before any guest runs (DOMAIN §5). */
-function dependent(lab: Lab, { hosts, servers }: ResolverService): readonly Finding[] {
-  const node = hostsOf(lab, hosts).find(({ kind }) => kind === 'node')
-  if (node === undefined || servers.some((ip) => !isOfLab(lab, ip))) return []
+/**
+ * A node needs DNS for packages, certificates and VPNs before any guest runs, because the lab is repaired from the
+ * nodes (DOMAIN §5).
+ */
+function circularDependencyProblems(lab: Lab, { hosts, servers }: ResolverService): readonly Finding[] {
+  const node = selectHosts(lab, hosts).find(({ kind }) => kind === 'node')
+  if (node === undefined || servers.some((ip) => !dependsOnLab(lab, ip))) return []
   const message = `${node.name} could not look up any name while the lab's own DNS servers are down: ${servers.join(', ')} all depend on the lab`
   const help =
     "add one that does not, such as your provider's or a public one; it is asked only if those before it do not answer"
-  return [mistake('resolvers-all-of-lab', servicePlace('resolver', 'servers'), message, help)]
+  return [errorFinding('resolvers-all-of-lab', serviceLabPath('resolver', 'servers'), message, help)]
 }
 
-/** A host's, one that moves between hosts, or behind a VPN. */
-function isOfLab(lab: Lab, ip: string): boolean {
+/** Whether the address belongs to a lab host, is a virtual IP or a loopback address, or lies behind a VPN. */
+function dependsOnLab(lab: Lab, ip: string): boolean {
   const networks = Object.values(lab.networks)
-  const taken = [
+  const labAddresses = [
     ...Object.values(lab.hosts).flatMap(({ addresses }) =>
       Object.values(addresses).flatMap((attachment) => attachment.addresses.map((address) => address.ip)),
     ),
     ...networks.flatMap(({ router, virtual = {} }) => [...router, ...Object.values(virtual).flat()]),
   ]
-  const isBehindVpn = networks.some(({ carrier, subnets }) => carrier !== 'physical' && subnetOf(ip, subnets) !== null)
-  return taken.includes(ip) || isBehindVpn || /^(?:127\.|::1$)/.test(ip)
+  const isBehindVpn = networks.some(
+    ({ carrier, subnets }) => carrier !== 'physical' && findContainingSubnet(ip, subnets) !== null,
+  )
+  return labAddresses.includes(ip) || isBehindVpn || /^(?:127\.|::1$)/.test(ip)
 }

@@ -1,12 +1,15 @@
-import type { File, Host, Lab, Place } from '../renderer.ts'
+import type { ManagedFile, Host, Lab, LabPath } from '../renderer.ts'
 
-/** Whether Proxmox VE writes files into the host at each of its starts. */
-export function isContainerOfProxmox(lab: Lab, { guest }: Host): boolean {
+/** Whether the host is a Proxmox VE container, in which Proxmox VE rewrites some files at every start. */
+export function isProxmoxContainer(lab: Lab, { guest }: Host): boolean {
   return guest?.type === 'lxc' && lab.hosts[guest.node]?.platform === 'proxmox'
 }
 
-/** What keeps Proxmox VE from writing a file of a container's /etc anew at its next start (pct(1), "Guest Operating System Configuration"). */
-export function keptFromProxmox(name: 'hosts' | 'resolv.conf', from: readonly Place[]): File {
+/**
+ * Returns the marker file that stops Proxmox VE from rewriting a file in a container's /etc at the next start (pct(1),
+ * "Guest Operating System Configuration").
+ */
+export function pveIgnoreFile(name: 'hosts' | 'resolv.conf', from: readonly LabPath[]): ManagedFile {
   return {
     path: `/etc/.pve-ignore.${name}`,
     mode: '0644',

@@ -1,33 +1,36 @@
-/** slapd: a directory of people, whom other services ask who there is. The servers are the lab's, the people are not. */
-import { leftAsItIs } from '../shared/left-as-it-is.ts'
-import { filesAndUnits, netId, type Group, type PerHost, type Renderer } from '../renderer.ts'
-import { flows, port } from './flows.ts'
-import { knowsPeople, memberId, partOf, serves } from './part.ts'
-import { problems } from './problems.ts'
+/**
+ * Renderer for slapd, an LDAP directory in which other services look up users. The lab manages the servers but not the
+ * user entries.
+ */
+import { reportOnlyReader } from '../shared/report-only-reader.ts'
+import { filesAndUnitsRollback, networkAttachmentId, type Group, type PerHost, type Renderer } from '../renderer.ts'
+import { slapdFlows, ldapsPort } from './flows.ts'
+import { slapdBaseEntryProbe, slapdMemberId, slapdPart, slapdNamingContextProbe } from './part.ts'
+import { slapdProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type SlapdSettings } from './settings.ts'
-import { transition } from './transition.ts'
+import { slapdSettings, type SlapdSettings } from './settings.ts'
+import { slapdTransition } from './transition.ts'
 
 export const slapd: Renderer<SlapdSettings> = {
   service: 'slapd',
   version: 2,
   schema,
-  problems,
-  flows,
-  settings,
-  parts: (host, mine) => [partOf(host, mine)],
+  problems: slapdProblems,
+  flows: slapdFlows,
+  settings: slapdSettings,
+  parts: (host, settings) => [slapdPart(host, settings)],
   groups,
-  transition,
-  rollback: filesAndUnits,
-  reader: leftAsItIs('/etc/ldap/slapd.conf'),
+  transition: slapdTransition,
+  rollback: filesAndUnitsRollback,
+  reader: reportOnlyReader('/etc/ldap/slapd.conf'),
 }
 
 /**
- * Whoever asks has another server to ask. The one where people are looked after comes last: where it was another one before, that one has become a
- * copy by then, and nobody is added to a server that is about to forget it.
+ * The servers form a pool, because clients can fall back to another server. The primary is changed last. If the primary
+ * role moves, the old primary is a replica by then, so no user is added to a server that is about to lose the entry.
  */
-function groups(all: PerHost<SlapdSettings>): readonly Group[] {
-  const servers = Object.entries(all).toSorted(([a, { main }], [b]) => Number(a === main) - Number(b === main))
+function groups(byHost: PerHost<SlapdSettings>): readonly Group[] {
+  const servers = Object.entries(byHost).toSorted(([a, { main }], [b]) => Number(a === main) - Number(b === main))
   if (servers.length === 0) return []
   return [
     {
@@ -35,14 +38,14 @@ function groups(all: PerHost<SlapdSettings>): readonly Group[] {
       kind: 'pool',
       minimum: Math.min(1, servers.length - 1),
       soakSeconds: 0,
-      members: servers.map(([host, mine]) => ({
-        id: memberId(host),
+      members: servers.map(([host, settings]) => ({
+        id: slapdMemberId(host),
         host,
         votes: 1,
-        needs: [[netId(mine.network, host)]],
+        needs: [[networkAttachmentId(settings.network, host)]],
         provides: [],
-        // Whether it serves can be told of each by itself, whatever becomes of the others.
-        up: [serves(mine), knowsPeople(host, mine)],
+        // Each server's health can be checked independently of the others.
+        up: [slapdNamingContextProbe(settings), slapdBaseEntryProbe(host, settings)],
       })),
       agree: [],
       offers: servers.flatMap(([, { network, addresses }]) =>
@@ -51,7 +54,7 @@ function groups(all: PerHost<SlapdSettings>): readonly Group[] {
           title: `the directory at ${address}`,
           network,
           address,
-          port,
+          port: ldapsPort,
         })),
       ),
     },

@@ -1,104 +1,124 @@
-/** The files of a server, and how it is asked whether it is well. */
-import { hostPlace, servicePlace, type Effect, type File, type Part, type Probe, type Text } from '../renderer.ts'
+/** The files and health probes of a slapd server. */
+import {
+  hostLabPath,
+  serviceLabPath,
+  type HostEffect,
+  type ManagedFile,
+  type Part,
+  type Probe,
+  type FileContent,
+} from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitDropIn } from '../shared/units/unit-drop-in.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { certificate, configuration, pidFile } from './conf.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { slapdCertificatePath, renderSlapdConf, slapdPidFile } from './conf.ts'
 import defaults from './default.njk'
-import { port } from './flows.ts'
+import { ldapsPort } from './flows.ts'
 import frame from './frame.njk'
 import type { SlapdSettings } from './settings.ts'
-import { listens } from '../shared/network/listens.ts'
+import { tcpListenProbe } from '../shared/network/listen-probe.ts'
 
-const path = '/etc/ldap/slapd.conf'
-const framePath = '/etc/ldap/frame.ldif'
+const configPath = '/etc/ldap/slapd.conf'
+const baseEntriesPath = '/etc/ldap/frame.ldif'
 const unit = 'slapd.service'
-/** As root, whom the server knows by the socket. */
-const asRoot = ['-Q', '-Y', 'EXTERNAL', '-H', 'ldapi:///']
+/** Authenticates as root through the local socket. */
+const rootAuthArgs = ['-Q', '-Y', 'EXTERNAL', '-H', 'ldapi:///']
 
-export function memberId(host: string): string {
+export function slapdMemberId(host: string): string {
   return `slapd@${host}`
 }
 
-export function partOf(host: string, mine: SlapdSettings): Part {
-  const restart: Effect = {
+export function slapdPart(host: string, settings: SlapdSettings): Part {
+  const restart: HostEffect = {
     acts: [{ run: ['systemctl', 'daemon-reload'] }, { unit, do: 'enable' }, { unit, do: 'restart' }],
-    interrupts: [memberId(host)],
+    interrupts: [slapdMemberId(host)],
     maxSeconds: 20,
   }
   return {
     id: 'slapd',
-    // Lost with the VPN that carries it (layer 4), like all that guests do for others.
+    // Like other services that guests provide, slapd fails if its VPN (layer 4) fails.
     layer: 3,
     reach: 'host',
-    files: filesOf(host, mine, restart),
-    // What the database holds stays.
-    onRemove: { acts: unitGone(unit), interrupts: [memberId(host)], maxSeconds: 10 },
+    files: renderFiles(host, settings, restart),
+    // The database is kept.
+    onRemove: { acts: stopAndDisableUnit(unit), interrupts: [slapdMemberId(host)], maxSeconds: 10 },
     afterwards: 'nobody can log in through it any more; the people that it knows stay in /var/lib/ldap',
     needs: {
       packages: { slapd: '/usr/sbin/slapd', 'ldap-utils': '/usr/bin/ldapsearch' },
       directories: ['/etc/ldap', '/var/lib/ldap'],
     },
     check: [
-      { title: `${path} is there and not empty`, run: ['test', '-s', path], exit: [0], withinSeconds: 0 },
-      // The same reader of the same file as slaptest, which fails before the first start: it tries the PID file, whose folder is made by then only.
-      { title: `slapd accepts ${path}`, run: ['slapdn', '-f', path, mine.base], exit: [0], withinSeconds: 0 },
+      { title: `${configPath} is there and not empty`, run: ['test', '-s', configPath], exit: [0], withinSeconds: 0 },
+      // slapdn parses the file in the same way as slaptest. slaptest fails before the first start, because it tests the
+      // PID file, whose directory does not exist yet.
+      {
+        title: `slapd accepts ${configPath}`,
+        run: ['slapdn', '-f', configPath, settings.base],
+        exit: [0],
+        withinSeconds: 0,
+      },
     ],
-    probe: [unitActive(unit, 10), serves(mine), ...mine.addresses.map(listensAt)],
+    probe: [unitActiveProbe(unit, 10), slapdNamingContextProbe(settings), ...settings.addresses.map(listenProbe)],
   }
 }
 
-function filesOf(host: string, mine: SlapdSettings, onChange: Effect): readonly File[] {
-  const { base, network, addresses, main } = mine
-  const from = [servicePlace('slapd'), hostPlace({ name: host, kind: mine.kind }, 'addresses', network)]
-  const file = (at: string, text: Text): File => {
-    return { path: at, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange }
+function renderFiles(host: string, settings: SlapdSettings, onChange: HostEffect): readonly ManagedFile[] {
+  const { base, network, addresses, main } = settings
+  const from = [serviceLabPath('slapd'), hostLabPath({ name: host, kind: settings.kind }, 'addresses', network)]
+  const file = (filePath: string, text: FileContent): ManagedFile => {
+    return { path: filePath, mode: '0644', owner: 'root:root', store: 'disk', text, from, onChange }
   }
-  const secret = { mode: '0640', owner: 'root:openldap' } as const
-  const hole = { secret: 'slapd.certificate', kind: 'certificate-and-key', half: 'whole' } as const
-  const urls = [...addresses.map((ip) => `ldaps://${socket(ip)}/`), 'ldapi:///']
+  const restricted = { mode: '0640', owner: 'root:openldap' } as const
+  const placeholder = { secret: 'slapd.certificate', kind: 'certificate-and-key', half: 'whole' } as const
+  const urls = [...addresses.map((ip) => `ldaps://${socketAddress(ip)}/`), 'ldapi:///']
   const names = base.split(',').map((part) => part.slice('dc='.length))
-  // slapd 2.5 says that it has started before it listens (measured on a busy machine: 2 of 150 times).
-  const listening = `until /usr/bin/ldapwhoami ${asRoot.join(' ')}; do sleep 0.2; done`
-  const framed = `${listening}; exec /usr/bin/ldapadd -c ${asRoot.join(' ')} -f ${framePath}`
-  const waiting = {
+  // slapd 2.5 reports that it has started before it listens (seen in 2 of 150 starts on a busy machine).
+  const waitUntilListening = `until /usr/bin/ldapwhoami ${rootAuthArgs.join(' ')}; do sleep 0.2; done`
+  const addBaseEntries = `${waitUntilListening}; exec /usr/bin/ldapadd -c ${rootAuthArgs.join(' ')} -f ${baseEntriesPath}`
+  const dropIn = {
     unit,
     after: ['networking.service'],
-    interfaces: mine.interface === null ? [] : [mine.interface],
-    startPost: host === main ? `-/usr/bin/timeout 10 /bin/sh -c '${framed}'` : null,
+    interfaces: settings.interface === null ? [] : [settings.interface],
+    startPost: host === main ? `-/usr/bin/timeout 10 /bin/sh -c '${addBaseEntries}'` : null,
     stopPost: null,
-    // Debian starts it by a script of System V: systemd does not know by itself which process to look after.
-    service: [`PIDFile=${pidFile}`],
+    // Debian starts slapd with a System V script, so systemd needs the PID file to find the main process.
+    service: [`PIDFile=${slapdPidFile}`],
   }
   return [
-    { ...file(path, configuration(host, mine)), ...secret },
-    { ...file(certificate, [hole, '\n']), ...secret },
+    { ...file(configPath, renderSlapdConf(host, settings)), ...restricted },
+    { ...file(slapdCertificatePath, [placeholder, '\n']), ...restricted },
     ...(host === main
-      ? [file(framePath, template(frame, { base, name: names[0] ?? '', domain: names.join('.') }))]
+      ? [file(baseEntriesPath, template(frame, { base, name: names[0] ?? '', domain: names.join('.') }))]
       : []),
-    file('/etc/default/slapd', template(defaults, { path, pidFile, urls })),
-    unitDropIn(waiting, from, onChange),
+    file('/etc/default/slapd', template(defaults, { path: configPath, pidFile: slapdPidFile, urls })),
+    renderUnitDropIn(dropIn, from, onChange),
   ]
 }
 
-/** It has opened the database, whatever is in it. Where it cannot speak TLS it does not start. */
-export function serves({ base }: SlapdSettings): Probe {
+/**
+ * Checks that slapd has opened the database, regardless of its contents. This also covers TLS, because slapd does not
+ * start if TLS setup fails.
+ */
+export function slapdNamingContextProbe({ base }: SlapdSettings): Probe {
   return {
     title: `slapd serves ${base}`,
-    // Without a base of anybody's settings: what the server says of itself.
-    run: ['env', 'LDAPNOINIT=1', 'ldapsearch', '-LLL', ...asRoot, '-s', 'base', 'namingContexts'],
+    // LDAPNOINIT ignores any default base in the client configuration, so the query returns the server's root DSE.
+    run: ['env', 'LDAPNOINIT=1', 'ldapsearch', '-LLL', ...rootAuthArgs, '-s', 'base', 'namingContexts'],
     exit: [0],
     stdout: `^namingContexts: ${base}$`,
     withinSeconds: 10,
   }
 }
 
-/** A copy knows nobody before it has found the first server once, and goes on without it from then on. */
-export function knowsPeople(host: string, { base, main }: SlapdSettings): Probe {
+/**
+ * Checks that the base entry exists. A replica is empty until it has reached the primary once, and keeps working
+ * without it afterwards.
+ */
+export function slapdBaseEntryProbe(host: string, { base, main }: SlapdSettings): Probe {
   return {
     title: `slapd@${host} knows ${base}`,
-    run: ['ldapsearch', '-LLL', ...asRoot, '-b', base, '-s', 'base', '1.1'],
+    run: ['ldapsearch', '-LLL', ...rootAuthArgs, '-b', base, '-s', 'base', '1.1'],
     exit: [0],
     stdout: `^dn: ${base}$`,
     withinSeconds: 20,
@@ -106,11 +126,11 @@ export function knowsPeople(host: string, { base, main }: SlapdSettings): Probe 
   }
 }
 
-function listensAt(ip: string): Probe {
-  return listens(`slapd listens at ${ip}`, socket(ip))
+function listenProbe(ip: string): Probe {
+  return tcpListenProbe(`slapd listens at ${ip}`, socketAddress(ip))
 }
 
-/** "10.0.1.54:636", "[fd00:1::54]:636" */
-function socket(ip: string): string {
-  return `${ip.includes(':') ? `[${ip}]` : ip}:${port}`
+/** For example "10.0.1.54:636" or "[fd00:1::54]:636". */
+function socketAddress(ip: string): string {
+  return `${ip.includes(':') ? `[${ip}]` : ip}:${ldapsPort}`
 }

@@ -1,27 +1,29 @@
-import { hostPlace, mistakenKey, serviceOf, servicePlace, type Finding, type Lab } from '../renderer.ts'
-import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
-import { serversOf } from './settings.ts'
+import { hostLabPath, keyErrorFinding, serviceDefinition, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { slapdServerHosts } from './settings.ts'
 import type { SlapdService } from './schema.ts'
-import { addressIn } from '../shared/network/address-in.ts'
+import { firstHostAddress } from '../shared/network/host-address.ts'
 
-/** Servers that would be nowhere, or could not copy from each other. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<SlapdService>(lab, 'slapd')
+/** Finds servers that have no address or could not replicate from each other. */
+export function slapdProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<SlapdService>(lab, 'slapd')
   if (service === null) return []
   const { hosts, network } = service
-  if (lab.networks[network] === undefined) return [unknownNetwork(lab, network, servicePlace('slapd', 'network'))]
-  const servers = serversOf(lab, service)
-  // OpenLDAP's own client with GnuTLS gives an IPv6 address to the server as its name, which the server refuses (measured with 2.5.13).
+  if (lab.networks[network] === undefined)
+    return [unknownNetworkError(lab, network, serviceLabPath('slapd', 'network'))]
+  const servers = slapdServerHosts(lab, service)
+  // Replication needs IPv4, because OpenLDAP's client with GnuTLS sends an IPv6 address as the server name, which the
+  // server rejects (tested with 2.5.13).
   const kind = servers.length > 1 ? 'IPv4 address' : 'address'
   const missing = servers.filter((host) =>
-    servers.length > 1 ? addressIn(host, network) === null : host.addresses[network] === undefined,
+    servers.length > 1 ? firstHostAddress(host, network) === null : host.addresses[network] === undefined,
   )
   return [
-    ...unknownMembers(lab, hosts, servicePlace('slapd', 'hosts')),
+    ...unknownHostListErrors(lab, hosts, serviceLabPath('slapd', 'hosts')),
     ...missing.map((host) => {
       const message = `${host.name} runs slapd for "${network}" and has no ${kind} in it`
       const help = `give ${host.name} one, or choose a network in which it has one`
-      return mistakenKey('directory-without-address', hostPlace(host, 'addresses'), message, help)
+      return keyErrorFinding('directory-without-address', hostLabPath(host, 'addresses'), message, help)
     }),
   ]
 }

@@ -1,31 +1,31 @@
-import { nodeInterface } from '../shared/network/node-interface.ts'
-import { hostsOf, serviceOf, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
+import { nodeInterfaceName } from '../shared/network/node-interface.ts'
+import { selectHosts, serviceDefinition, type Host, type Id, type Lab, type PerHost } from '../renderer.ts'
 import type { SlapdService } from './schema.ts'
-import { addressIn } from '../shared/network/address-in.ts'
+import { firstHostAddress } from '../shared/network/host-address.ts'
 
 export type SlapdSettings = {
   readonly kind: 'node' | 'guest'
   readonly network: string
-  /** The own interface in it; null on a guest. */
+  /** The host's interface in that network. Null on a guest. */
   readonly interface: string | null
-  /** The own addresses in it. */
+  /** The host's addresses in that network. */
   readonly addresses: readonly string[]
-  /** "dc=example,dc=lab" */
+  /** The base DN, for example "dc=example,dc=lab". */
   readonly base: string
   /** Sorted by name. */
   readonly readers: readonly { readonly name: string; readonly secret: Id }[]
-  /** Where the people are looked after. */
+  /** The primary server, on which users are managed. */
   readonly main: string
-  /** By which copies reach it; null where there are none. */
+  /** The address at which replicas reach the primary. Null if there are no replicas. */
   readonly source: string | null
 }
 
-/** Per server. */
-export function settings(lab: Lab): PerHost<SlapdSettings> {
-  const service = serviceOf<SlapdService>(lab, 'slapd')
+/** Returns the settings of each slapd server. */
+export function slapdSettings(lab: Lab): PerHost<SlapdSettings> {
+  const service = serviceDefinition<SlapdService>(lab, 'slapd')
   if (service === null) return {}
   const { network, base, readers = {} } = service
-  const servers = serversOf(lab, service)
+  const servers = slapdServerHosts(lab, service)
   const [main] = servers
   if (main === undefined) return {}
   const common = {
@@ -35,17 +35,17 @@ export function settings(lab: Lab): PerHost<SlapdSettings> {
       .toSorted()
       .map((name) => ({ name, secret: readers[name] ?? '' })),
     main: main.name,
-    source: servers.length > 1 ? addressIn(main, network) : null,
+    source: servers.length > 1 ? firstHostAddress(main, network) : null,
   }
   return Object.fromEntries(
     servers.map((host) => {
       const addresses = host.addresses[network]?.addresses.map(({ ip }) => ip) ?? []
-      return [host.name, { ...common, kind: host.kind, interface: nodeInterface(lab, host, network), addresses }]
+      return [host.name, { ...common, kind: host.kind, interface: nodeInterfaceName(lab, host, network), addresses }]
     }),
   )
 }
 
-/** In the order of the definition, each once. */
-export function serversOf(lab: Lab, { hosts }: SlapdService): readonly Host[] {
-  return [...new Set(hosts.flatMap((name) => hostsOf(lab, [name])))]
+/** In definition order, without duplicates. */
+export function slapdServerHosts(lab: Lab, { hosts }: SlapdService): readonly Host[] {
+  return [...new Set(hosts.flatMap((name) => selectHosts(lab, [name])))]
 }

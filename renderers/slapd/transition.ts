@@ -1,25 +1,29 @@
-import type { PerHost, Transition } from '../renderer.ts'
+import type { PerHost, RolloutTransition } from '../renderer.ts'
 import type { SlapdSettings } from './settings.ts'
 
 /**
- * Everything changes server by server, but where the people are: a server that begins anew knows nobody, and whoever asks it who there is (a realm of
- * Proxmox VE that removes what vanished) would take that for the truth. A server that had a copy can take over.
+ * Changes are rolling, but are refused if the primary would start with an empty directory. Clients would trust that
+ * empty result, for example a Proxmox VE realm that removes vanished users. An existing replica can become the primary.
  */
-export function transition(before: PerHost<SlapdSettings>, after: PerHost<SlapdSettings>): Transition {
-  const [old, now] = [Object.values(before)[0], Object.values(after)[0]]
-  if (old === undefined || now === undefined || (old.base === now.base && before[now.main] !== undefined)) {
+export function slapdTransition(before: PerHost<SlapdSettings>, after: PerHost<SlapdSettings>): RolloutTransition {
+  const [previous, next] = [Object.values(before)[0], Object.values(after)[0]]
+  if (
+    previous === undefined ||
+    next === undefined ||
+    (previous.base === next.base && before[next.main] !== undefined)
+  ) {
     return { kind: 'rolling' }
   }
-  const isRenamed = old.base !== now.base
-  const changes = isRenamed
-    ? `its base changes from ${old.base} to ${now.base}`
-    : `it moves from ${old.main} to ${now.main}`
-  const names = isRenamed ? ', with the new base in every line of the file that names the old one' : ''
+  const isRenamed = previous.base !== next.base
+  const description = isRenamed
+    ? `its base changes from ${previous.base} to ${next.base}`
+    : `it moves from ${previous.main} to ${next.main}`
+  const renameNote = isRenamed ? ', with the new base in every line of the file that names the old one' : ''
   const manual = [
-    `On ${old.main}: ldapsearch -LLL -o ldif-wrap=no -Q -Y EXTERNAL -H ldapi:/// -b ${old.base} >people.ldif`,
+    `On ${previous.main}: ldapsearch -LLL -o ldif-wrap=no -Q -Y EXTERNAL -H ldapi:/// -b ${previous.base} >people.ldif`,
     'remove services/slapd.yaml from the lab, and run quorate deploy',
     'restore it as it is now, and run quorate deploy',
-    `on ${now.main}${names}: ldapadd -c -Q -Y EXTERNAL -H ldapi:/// -f people.ldif`,
+    `on ${next.main}${renameNote}: ldapadd -c -Q -Y EXTERNAL -H ldapi:/// -f people.ldif`,
   ].join('; ')
-  return { kind: 'refuse', why: `${changes}, and the server there would know nobody`, manual }
+  return { kind: 'refuse', why: `${description}, and the server there would know nobody`, manual }
 }

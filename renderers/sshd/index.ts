@@ -1,43 +1,46 @@
-/** sshd: who comes in to a host, and where. */
-import { leftAsItIs } from '../shared/left-as-it-is.ts'
+/** Configures which users can log in over SSH, and on which addresses and ports sshd listens. */
+import { reportOnlyReader } from '../shared/report-only-reader.ts'
 import {
-  filesAndUnits,
-  hostPlace,
-  quiet,
-  servicePlace,
-  type Effect,
-  type File,
+  filesAndUnitsRollback,
+  hostLabPath,
+  noEffect,
+  serviceLabPath,
+  type HostEffect,
+  type ManagedFile,
   type Part,
-  type Place,
+  type LabPath,
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitDropIn } from '../shared/units/unit-drop-in.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
 import authorizedKeys from './authorized_keys.njk'
-import { confPath, confText, keysFolder } from './conf.ts'
-import { effects } from './effects.ts'
-import { problems } from './problems.ts'
+import { sshdDropInPath, renderSshdConfig, authorizedKeysFolder } from './render-config.ts'
+import { sshdEffects } from './effects.ts'
+import { sshdProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type SshdSettings } from './settings.ts'
+import { sshdSettings, type SshdSettings } from './settings.ts'
 
 export const sshd: Renderer<SshdSettings> = {
   service: 'sshd',
-  effects,
+  effects: sshdEffects,
   version: 1,
   schema,
-  problems,
-  settings,
-  parts: (host, mine) => [part(host, mine)],
+  problems: sshdProblems,
+  settings: sshdSettings,
+  parts: (host, hostSettings) => [sshdPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
-  rollback: filesAndUnits,
-  reader: leftAsItIs('/etc/ssh/sshd_config'),
+  rollback: filesAndUnitsRollback,
+  reader: reportOnlyReader('/etc/ssh/sshd_config'),
 }
 
 const unit = 'ssh.service'
-/** Sessions stay; the unit checks the files before it sends the signal. "start" does nothing where sshd runs already. */
-const reload: Effect = {
+/**
+ * A reload keeps existing sessions, and the unit validates the files before it sends the signal. "start" is a no-op if
+ * sshd is already running.
+ */
+const reload: HostEffect = {
   acts: [
     { unit, do: 'start' },
     { unit, do: 'reload' },
@@ -45,33 +48,33 @@ const reload: Effect = {
   interrupts: [],
   maxSeconds: 1,
 }
-function part(host: string, mine: SshdSettings): Part {
-  const from = [servicePlace('sshd'), hostPlace({ name: host, kind: mine.kind }, 'addresses')]
-  // Without them the port, the users and the keys by which somebody comes in could be others at once, or at the next boot.
+function sshdPart(host: string, hostSettings: SshdSettings): Part {
+  const from = [serviceLabPath('sshd'), hostLabPath({ name: host, kind: hostSettings.kind }, 'addresses')]
+  // Removing these files could change the SSH port, users and keys, either immediately or at the next boot.
   const file = { mode: '0644', owner: 'root:root', store: 'disk', stays: true } as const
-  const keys = Object.entries(mine.keys).map(([user, own]): File => ({
+  const keys = Object.entries(hostSettings.keys).map(([user, userKeys]): ManagedFile => ({
     ...file,
-    path: `${keysFolder}/${user}`,
-    text: template(authorizedKeys, { keys: own }),
-    from: [servicePlace('sshd', 'keys', user)],
-    // Keys are read at every login.
-    onChange: quiet,
+    path: `${authorizedKeysFolder}/${user}`,
+    text: template(authorizedKeys, { keys: userKeys }),
+    from: [serviceLabPath('sshd', 'keys', user)],
+    // sshd reads the keys at every login.
+    onChange: noEffect,
   }))
   return {
     id: 'sshd',
     layer: 5,
     reach: 'host',
     files: [
-      { ...file, path: confPath, text: confText(mine), from, onChange: reload },
-      ...(mine.listen.length === 0 ? [] : [patience(mine.listen, from)]),
+      { ...file, path: sshdDropInPath, text: renderSshdConfig(hostSettings), from, onChange: reload },
+      ...(hostSettings.listen.length === 0 ? [] : [lateAddressDropIn(hostSettings.listen, from)]),
       ...keys,
     ],
-    onRemove: quiet,
+    onRemove: noEffect,
     needs: { packages: { 'openssh-server': '/usr/sbin/sshd' }, directories: ['/etc/ssh/sshd_config.d'] },
     check: [
       {
         title: 'sshd accepts its files',
-        // As the unit calls it, without -f: the main file decides what is included.
+        // Runs without -f, as the unit does, so that the main file decides what is included.
         run: ['sshd', '-t'],
         exit: [0],
         stderrNot: 'error|bad |unsupported|deprecated|unknown|no argument',
@@ -79,12 +82,12 @@ function part(host: string, mine: SshdSettings): Part {
       },
     ],
     probe: [
-      unitActive(unit, 10),
+      unitActiveProbe(unit, 10),
       {
-        title: `no other file of sshd's comes before ${confPath}`,
+        title: `no other file of sshd's comes before ${sshdDropInPath}`,
         run: ['sshd', '-T'],
         exit: [0],
-        stdout: inForce(mine),
+        stdout: effectiveConfigPattern(hostSettings),
         quote: '^(?:permitrootlogin|passwordauthentication) .*',
         withinSeconds: 0,
       },
@@ -92,25 +95,35 @@ function part(host: string, mine: SshdSettings): Part {
   }
 }
 
-/** As sshd -T prints its options, in its order. */
-function inForce({ rootLogin, passwords }: SshdSettings): string {
+/** Matches the options in the format and order in which `sshd -T` prints them. */
+function effectiveConfigPattern({ rootLogin, passwords }: SshdSettings): string {
   const root = rootLogin ? '(?:without-password|prohibit-password)' : 'no'
   return String.raw`^permitrootlogin ${root}\n[^]*^passwordauthentication ${passwords ? 'yes' : 'no'}$`
 }
 
 /**
- * Debian's unit gives up for good where none of the addresses is there yet, for sshd ends with 255 then; and where only some are, sshd goes on
- * without the others (9.2, measured). So it is started again until it runs, and is reloaded whenever one more address is usable: those of a VPN
- * come when its daemon runs, which is ordered after nothing that sshd could wait for without leaving the public address shut meanwhile.
+ * Makes sshd cope with listen addresses that appear late in the boot. If none exists yet, sshd exits with 255 and
+ * Debian's unit gives up permanently. If only some exist, sshd ignores the rest (9.2, measured). The drop-in therefore
+ * restarts sshd until it runs, and reloads it whenever another address becomes usable. sshd cannot simply wait for a
+ * VPN daemon, because the public address would be unreachable meanwhile.
  */
-function patience(listen: readonly string[], from: readonly Place[]): File {
+function lateAddressDropIn(listen: readonly string[], from: readonly LabPath[]): ManagedFile {
   const count = 'for at; do ip -o addr show to "$at" | grep -v tentative | head -n 1; done | wc -l'
   const reloadIfMore = `now=$(${count}); [ $now -le $had ] || systemctl reload ${unit}; had=$now`
-  const late = [
+  const reloadWatcher = [
     '-/usr/bin/systemd-run --quiet --no-block --collect --unit=ssh-late-addresses --property=After=ssh.service',
     `/bin/sh -c 'had=0; while ${reloadIfMore}; [ $now -lt $# ]; do sleep 2; done' sh ${listen.join(' ')}`,
   ].join(' ')
-  const want = { unit, after: ['networking.service'], interfaces: [], startPost: late, stopPost: null } as const
-  const daemonReload: Effect = { acts: [{ run: ['systemctl', 'daemon-reload'] }], interrupts: [], maxSeconds: 0 }
-  return { ...unitDropIn({ ...want, service: ['RestartPreventExitStatus='] }, from, daemonReload), stays: true }
+  const dropInOptions = {
+    unit,
+    after: ['networking.service'],
+    interfaces: [],
+    startPost: reloadWatcher,
+    stopPost: null,
+  } as const
+  const daemonReload: HostEffect = { acts: [{ run: ['systemctl', 'daemon-reload'] }], interrupts: [], maxSeconds: 0 }
+  return {
+    ...renderUnitDropIn({ ...dropInOptions, service: ['RestartPreventExitStatus='] }, from, daemonReload),
+    stays: true,
+  }
 }

@@ -1,121 +1,131 @@
 import {
-  hostsOf,
-  mistake,
-  serviceOf,
-  servicePlace,
+  selectHosts,
+  errorFinding,
+  serviceDefinition,
+  serviceLabPath,
   type Finding,
   type Host,
   type Lab,
-  type Place,
+  type LabPath,
 } from '../renderer.ts'
-import { sshdLines } from '../shared/formats/sshd-lines.ts'
-import { sshdLockOuts, type LockOut } from '../shared/sshd-lock-outs.ts'
-import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
-import { confPath, confText } from './conf.ts'
-import { isProxmoxNode, settingsOf } from './settings.ts'
+import { parseSshdConfig } from '../shared/formats/parse-sshd-config.ts'
+import { findSshdLockouts, type SshdLockout } from '../shared/sshd-lockouts.ts'
+import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { sshdDropInPath, renderSshdConfig } from './render-config.ts'
+import { isProxmoxNode, sshdHostSettings } from './settings.ts'
 import type { SshdService } from './schema.ts'
 
-/** What sshd -t accepts and nobody gets in by afterwards. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<SshdService>(lab, 'sshd')
+/** Reports settings that `sshd -t` accepts but that would prevent logins. */
+export function sshdProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<SshdService>(lab, 'sshd')
   if (service === null) return []
   const unknown = (service.listen ?? []).flatMap((network, index) =>
-    lab.networks[network] === undefined ? [unknownNetwork(lab, network, servicePlace('sshd', 'listen', index))] : [],
+    lab.networks[network] === undefined
+      ? [unknownNetworkError(lab, network, serviceLabPath('sshd', 'listen', index))]
+      : [],
   )
-  const ofHosts = hostsOf(lab, service.hosts).flatMap((host) => [
-    ...lockOuts(lab, service, host),
-    ...betweenNodes(lab, service, host),
+  const hostFindings = selectHosts(lab, service.hosts).flatMap((host) => [
+    ...lockoutProblems(lab, service, host),
+    ...rootBetweenNodesProblems(lab, service, host),
   ])
   return [
-    ...unknownMembers(lab, service.hosts, servicePlace('sshd', 'hosts')),
+    ...unknownHostListErrors(lab, service.hosts, serviceLabPath('sshd', 'hosts')),
     ...unknown,
-    ...(unknown.length > 0 ? [] : firstOfEach(ofHosts)),
-    ...strangers(service),
-    ...cutKeys(service),
+    ...(unknown.length > 0 ? [] : deduplicate(hostFindings)),
+    ...disallowedKeyUserProblems(service),
+    ...malformedKeyProblems(service),
   ]
 }
 
-/** One mistake for all hosts that it is about. */
-function firstOfEach(findings: readonly Finding[]): readonly Finding[] {
+/** Reports a problem once, even if it affects several hosts. */
+function deduplicate(findings: readonly Finding[]): readonly Finding[] {
   const key = ({ rule, at }: Finding) => `${rule} ${at.path.join('.')}`
-  return findings.filter((one, index) => findings.findIndex((other) => key(other) === key(one)) === index)
+  return findings.filter((finding, index) => findings.findIndex((other) => key(other) === key(finding)) === index)
 }
 
-function lockOuts(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
-  const settings = settingsOf(lab, service, host)
+function lockoutProblems(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
+  const settings = sshdHostSettings(lab, service, host)
   if (service.listen !== undefined && settings.listen.length === 0) {
     const message = `${host.name} has no address in any of these networks: sshd would listen everywhere`
     return [
-      mistake('listens-nowhere', servicePlace('sshd', 'listen'), message, 'add a network in which it has an address'),
+      errorFinding(
+        'listens-nowhere',
+        serviceLabPath('sshd', 'listen'),
+        message,
+        'add a network in which it has an address',
+      ),
     ]
   }
-  const text = confText(settings).map(String).join('')
-  return sshdLockOuts(lab, host, sshdLines([{ path: confPath, text }])).map((found) => {
-    const { at, help } = remedy(lab, found)
+  const text = renderSshdConfig(settings).map(String).join('')
+  return findSshdLockouts(lab, host, parseSshdConfig([{ path: sshdDropInPath, text }])).map((lockout) => {
+    const { at, help } = locateLockout(lab, lockout)
     return {
-      ...mistake(found.rule, at, `sshd on ${host.name} ${found.what}`, help),
-      severity: found.severity ?? 'error',
+      ...errorFinding(lockout.rule, at, `sshd on ${host.name} ${lockout.what}`, help),
+      severity: lockout.severity ?? 'error',
     }
   })
 }
 
-/** Where the lab says what a line of sshd's says. */
-function remedy(lab: Lab, { line, help, network: missing }: LockOut): { readonly at: Place; readonly help: string } {
-  if (missing !== undefined) return { at: servicePlace('sshd', 'listen'), help: `add ${missing}` }
+/** Maps the offending sshd directive to its lab path and a help text. */
+function locateLockout(
+  lab: Lab,
+  { line, help, network: missing }: SshdLockout,
+): { readonly at: LabPath; readonly help: string } {
+  if (missing !== undefined) return { at: serviceLabPath('sshd', 'listen'), help: `add ${missing}` }
   const { user, network } = lab.management
   switch (line.keyword) {
     case 'listenaddress':
       return {
-        at: servicePlace('sshd', 'listen'),
+        at: serviceLabPath('sshd', 'listen'),
         help: `add a network through which quorate connects: ${network} on nodes`,
       }
     case 'allowusers':
-      return { at: servicePlace('sshd', 'users'), help: `add ${user}` }
+      return { at: serviceLabPath('sshd', 'users'), help: `add ${user}` }
     case 'permitrootlogin':
       return {
-        at: servicePlace('sshd', 'rootLogin'),
+        at: serviceLabPath('sshd', 'rootLogin'),
         help: 'leave it out, or name another management.user in lab.yaml',
       }
     default:
-      return { at: servicePlace('sshd'), help }
+      return { at: serviceLabPath('sshd'), help }
   }
 }
 
-/** Where the deployer is root himself, that is said already. */
-function betweenNodes(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
+/** Skipped if the deployer logs in as root, because the lockout is already reported then. */
+function rootBetweenNodesProblems(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
   if (!isProxmoxNode(host) || lab.management.user === 'root') return []
-  const isLeftOut = service.users !== undefined && !service.users.includes('root')
-  const key = service.rootLogin === false ? 'rootLogin' : isLeftOut ? 'users' : null
+  const isRootExcluded = service.users !== undefined && !service.users.includes('root')
+  const key = service.rootLogin === false ? 'rootLogin' : isRootExcluded ? 'users' : null
   if (key === null) return []
   const message = `root cannot log in to ${host.name}, and Proxmox VE nodes log in to each other as root, with keys: migration and replication would fail`
   const help = key === 'users' ? 'add root' : 'leave it out: root can never log in with a password'
-  return [mistake('root-between-nodes', servicePlace('sshd', key), message, help)]
+  return [errorFinding('root-between-nodes', serviceLabPath('sshd', key), message, help)]
 }
 
-function strangers({ users, keys = {} }: SshdService): readonly Finding[] {
+function disallowedKeyUserProblems({ users, keys = {} }: SshdService): readonly Finding[] {
   return Object.keys(keys)
     .filter((user) => users?.includes(user) === false)
     .map((user) => {
       const message = `${user} has keys and is not among the users who may log in`
-      return mistake(
+      return errorFinding(
         'keys-of-nobody',
-        servicePlace('sshd', 'keys', user),
+        serviceLabPath('sshd', 'keys', user),
         message,
         `add ${user} to users, or remove the keys`,
       )
     })
 }
 
-/** sshd passes over a key that it cannot read, without a word to whoever waits outside. */
-function cutKeys({ keys = {} }: SshdService): readonly Finding[] {
-  return Object.entries(keys).flatMap(([user, own]) =>
-    own.flatMap((key, index) => {
-      if (isWhole(key)) return []
+/** sshd skips a key that it cannot parse, and does not tell the client. */
+function malformedKeyProblems({ keys = {} }: SshdService): readonly Finding[] {
+  return Object.entries(keys).flatMap(([user, userKeys]) =>
+    userKeys.flatMap((key, index) => {
+      if (isWellFormedKey(key)) return []
       const message = `"${key.slice(0, 40)}…" is not a complete key: something is missing or was changed`
       return [
-        mistake(
+        errorFinding(
           'broken-key',
-          servicePlace('sshd', 'keys', user, index),
+          serviceLabPath('sshd', 'keys', user, index),
           message,
           'copy the line of the .pub file again',
         ),
@@ -124,16 +134,19 @@ function cutKeys({ keys = {} }: SshdService): readonly Finding[] {
   )
 }
 
-/** Fields, each after its length in four bytes, the first one the type again (RFC 4253, 6.6), and nothing after them. */
-function isWhole(key: string): boolean {
+/**
+ * A key consists of fields with a four-byte length prefix and no trailing data. The first field repeats the key type
+ * (RFC 4253, 6.6).
+ */
+function isWellFormedKey(key: string): boolean {
   const [type = '', encoded = ''] = key.split(' ')
   const bytes = Buffer.from(encoded, 'base64')
   const fields: string[] = []
-  let at = 0
-  while (at + 4 <= bytes.length) {
-    const end = at + 4 + bytes.readUInt32BE(at)
-    fields.push(bytes.toString('latin1', at + 4, end))
-    at = end
+  let offset = 0
+  while (offset + 4 <= bytes.length) {
+    const end = offset + 4 + bytes.readUInt32BE(offset)
+    fields.push(bytes.toString('latin1', offset + 4, end))
+    offset = end
   }
-  return at === bytes.length && fields.length > 1 && fields[0] === type
+  return offset === bytes.length && fields.length > 1 && fields[0] === type
 }

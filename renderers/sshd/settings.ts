@@ -1,27 +1,27 @@
-import { hostsOf, serviceOf, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { selectHosts, serviceDefinition, type Host, type Lab, type PerHost } from '../renderer.ts'
 import type { SshdService } from './schema.ts'
 
 export type SshdSettings = {
   readonly kind: 'node' | 'guest'
   readonly ports: readonly number[]
-  /** Empty: everywhere. */
+  /** The listen addresses. If empty, sshd listens on all addresses. */
   readonly listen: readonly string[]
-  /** Empty: everybody. */
+  /** The allowed users. If empty, all users may log in. */
   readonly users: readonly string[]
   readonly rootLogin: boolean
   readonly passwords: boolean
   readonly keys: Readonly<Record<string, readonly string[]>>
 }
 
-/** Per host. */
-export function settings(lab: Lab): PerHost<SshdSettings> {
-  const service = serviceOf<SshdService>(lab, 'sshd')
+export function sshdSettings(lab: Lab): PerHost<SshdSettings> {
+  const service = serviceDefinition<SshdService>(lab, 'sshd')
   if (service === null) return {}
-  return Object.fromEntries(hostsOf(lab, service.hosts).map((host) => [host.name, settingsOf(lab, service, host)]))
+  return Object.fromEntries(
+    selectHosts(lab, service.hosts).map((host) => [host.name, sshdHostSettings(lab, service, host)]),
+  )
 }
 
-/** Of one host. */
-export function settingsOf(lab: Lab, service: SshdService, host: Host): SshdSettings {
+export function sshdHostSettings(lab: Lab, service: SshdService, host: Host): SshdSettings {
   const { port, otherPorts = [] } = lab.management
   return {
     kind: host.kind,
@@ -34,7 +34,10 @@ export function settingsOf(lab: Lab, service: SshdService, host: Host): SshdSett
   }
 }
 
-/** Migrations, replication and the shells in the web interface go from node to node as root, to port 22 (DOMAIN §12). */
+/**
+ * Proxmox VE nodes connect to each other as root on port 22 for migration, replication and web interface shells (DOMAIN
+ * §12).
+ */
 export function isProxmoxNode({ kind, platform }: Host): boolean {
   return kind === 'node' && platform === 'proxmox'
 }

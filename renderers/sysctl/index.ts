@@ -1,27 +1,27 @@
-/** sysctl: kernel variables, by a file that is read last at boot. */
+/** Sets kernel variables with a sysctl.d file that is read last at boot. */
 import {
-  hostPlace,
-  servicePlace,
-  type Activation,
-  type Effect,
+  hostLabPath,
+  serviceLabPath,
+  type PartActivation,
+  type HostEffect,
   type Part,
   type Renderer,
-  type Rollback,
+  type RollbackScope,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { oneWayVariables } from '../shared/units/one-way-variables.ts'
-import { problems } from './problems.ts'
+import { findIrreversibleSysctls } from '../shared/units/irreversible-sysctls.ts'
+import { sysctlProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type SysctlSettings } from './settings.ts'
+import { sysctlSettings, type SysctlSettings } from './settings.ts'
 import conf from './sysctl.conf.njk'
 
 export const sysctl: Renderer<SysctlSettings> = {
   service: 'sysctl',
   version: 1,
   schema,
-  problems,
-  settings,
-  parts: (host, mine) => [part(host, mine)],
+  problems: sysctlProblems,
+  settings: sysctlSettings,
+  parts: (host, hostSettings) => [sysctlPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
   rollback,
@@ -29,18 +29,18 @@ export const sysctl: Renderer<SysctlSettings> = {
 }
 
 /** disable_ipv6 also removes addresses and routes. */
-function rollback({ files }: Activation): Rollback {
-  return { state: ['network', 'sysctl'], irreversible: oneWayVariables(files) }
+function rollback({ files }: PartActivation): RollbackScope {
+  return { state: ['network', 'sysctl'], irreversible: findIrreversibleSysctls(files) }
 }
 
-/** The last value counts (sysctl.d(5)), and Debian's own last file is 99-sysctl.conf. */
+/** The last value wins (sysctl.d(5)), so this name sorts after Debian's last file, 99-sysctl.conf. */
 const path = '/etc/sysctl.d/zz-quorate.conf'
 
-function part(host: string, { kind, variables }: SysctlSettings): Part {
+function sysctlPart(host: string, { kind, variables }: SysctlSettings): Part {
   const keys = variables.map(({ key }) => key)
   return {
     id: 'sysctl',
-    // A filter or forwarding that is wrong can shut the deployer out.
+    // A wrong filter or forwarding setting can lock the deployer out.
     layer: 5,
     reach: 'host',
     files: [
@@ -50,18 +50,19 @@ function part(host: string, { kind, variables }: SysctlSettings): Part {
         owner: 'root:root',
         store: 'disk',
         text: template(conf, { variables }),
-        from: [servicePlace('sysctl'), hostPlace({ name: host, kind })],
-        onChange: apply(keys),
-        // Others may be reached through a host that forwards, and without the file it would do so until its next boot only.
+        from: [serviceLabPath('sysctl'), hostLabPath({ name: host, kind })],
+        onChange: applyVariables(keys),
+        // Other hosts may be reached through a forwarding host, which would stop forwarding at its next boot without
+        // this file.
         stays: 'unless-taken-out',
       },
     ],
-    // The kernel goes on with the values until it boots, unless another file has some.
-    onRemove: apply(keys),
+    // The kernel keeps the values until the next boot, unless another file sets them.
+    onRemove: applyVariables(keys),
     needs: { packages: { procps: '/usr/sbin/sysctl' }, directories: ['/etc/sysctl.d'] },
     check: [
       {
-        // A variable that is not there is passed over at boot, and by `sysctl --system`, without an error.
+        // Both the boot process and `sysctl --system` skip an unknown variable without an error.
         title: `the kernel knows ${keys.join(', ')}`,
         run: ['sysctl', '-n', ...keys],
         exit: [0],
@@ -79,10 +80,11 @@ function part(host: string, { kind, variables }: SysctlSettings): Part {
 }
 
 /**
- * From all files, as at boot, but these variables only: restarting systemd-sysctl.service would also set back what others set since, such as the
- * Proxmox firewall its own. It works when the file has left, too. The pattern is held against lines of the files (procps 4.0.2, measured).
+ * Reloads only these variables, from all files as at boot, which also works after the file is removed. Restarting
+ * systemd-sysctl.service would also reset variables that others have set since, such as the Proxmox firewall. The
+ * pattern is matched against the lines of the files (procps 4.0.2, measured).
  */
-function apply(keys: readonly string[]): Effect {
+function applyVariables(keys: readonly string[]): HostEffect {
   const run = ['sysctl', `--pattern=^(${keys.join('|')})[ =]`, '--system']
   return { acts: [{ run }], interrupts: [], maxSeconds: 0 }
 }

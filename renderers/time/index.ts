@@ -1,22 +1,22 @@
 /**
- * The hosts' clocks. By chrony, and not by Debian's systemd-timesyncd: Proxmox VE installs it on its nodes, the two cannot be installed side by side,
- * and it has a checker and tells which servers it has.
+ * Synchronizes the hosts' clocks with chrony. It is used instead of Debian's systemd-timesyncd because Proxmox VE
+ * installs it, the two packages conflict, and chrony can validate its configuration and list its servers.
  */
-import { leftAsItIs } from '../shared/left-as-it-is.ts'
+import { reportOnlyReader } from '../shared/report-only-reader.ts'
 import {
-  filesAndUnits,
-  hostPlace,
-  hostsOf,
-  serviceOf,
-  servicePlace,
-  type Act,
+  filesAndUnitsRollback,
+  hostLabPath,
+  selectHosts,
+  serviceDefinition,
+  serviceLabPath,
+  type HostAction,
   type Part,
   type PerHost,
   type Renderer,
 } from '../renderer.ts'
 import { template } from '../shared/templates/template.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { problems } from './problems.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { timeProblems } from './problems.ts'
 import sources from './quorate.sources.njk'
 import schema from './schema.json' with { type: 'json' }
 import type { TimeService } from './schema.ts'
@@ -27,26 +27,29 @@ export const time: Renderer<TimeSettings> = {
   service: 'time',
   version: 1,
   schema,
-  problems,
+  problems: timeProblems,
   settings(lab): PerHost<TimeSettings> {
-    const service = serviceOf<TimeService>(lab, 'time')
+    const service = serviceDefinition<TimeService>(lab, 'time')
     if (service === null) return {}
-    const hosts = hostsOf(lab, service.hosts).filter(({ guest }) => guest?.type !== 'lxc')
+    const hosts = selectHosts(lab, service.hosts).filter(({ guest }) => guest?.type !== 'lxc')
     return Object.fromEntries(hosts.map(({ name, kind }) => [name, { kind, servers: service.servers }]))
   },
-  parts: (host, mine) => [part(host, mine)],
+  parts: (host, hostSettings) => [chronyPart(host, hostSettings)],
   groups: () => [],
   transition: () => ({ kind: 'rolling' }),
-  rollback: filesAndUnits,
-  reader: leftAsItIs('/etc/chrony/chrony.conf', '/etc/chrony/sources.d/*'),
+  rollback: filesAndUnitsRollback,
+  reader: reportOnlyReader('/etc/chrony/chrony.conf', '/etc/chrony/sources.d/*'),
 }
 
 const unit = 'chrony.service'
 const path = '/etc/chrony/sources.d/quorate.sources'
-/** Not chronyc's "reload sources": that fails where the daemon does not run, and a step could not be taken back there. No clock jumps by it. */
-const restart: Act = { unit, do: 'restart' }
+/**
+ * `chronyc reload sources` is not used, because it fails if the daemon is not running, which would break a rollback. A
+ * restart does not make the clock jump.
+ */
+const restart: HostAction = { unit, do: 'restart' }
 
-function part(host: string, { kind, servers }: TimeSettings): Part {
+function chronyPart(host: string, { kind, servers }: TimeSettings): Part {
   return {
     id: 'time',
     layer: 1,
@@ -58,7 +61,7 @@ function part(host: string, { kind, servers }: TimeSettings): Part {
         owner: 'root:root',
         store: 'disk',
         text: template(sources, { servers }),
-        from: [servicePlace('time'), hostPlace({ name: host, kind })],
+        from: [serviceLabPath('time'), hostLabPath({ name: host, kind })],
         onChange: {
           acts: [{ unit, do: 'enable' }, restart],
           interrupts: [],
@@ -66,18 +69,19 @@ function part(host: string, { kind, servers }: TimeSettings): Part {
         },
       },
     ],
-    // The clock goes on being set, by the servers of Debian's own file.
+    // chrony keeps synchronizing the clock with the servers in Debian's default file.
     onRemove: { acts: [restart], interrupts: [], maxSeconds: 0 },
     needs: {
       packages: { chrony: '/usr/sbin/chronyd' },
       directories: ['/etc/chrony/sources.d'],
-      // Debian lets only one of them be there (both provide and conflict with time-daemon).
+      // Debian allows only one of the two, because both provide and conflict with time-daemon.
       replaces: ['systemd-timesyncd'],
     },
     check: [
       {
         title: `chronyd accepts ${path}`,
-        // By itself: asked for chrony.conf, it does not look into sources.d, and later passes over what it does not know there (4.3, measured).
+        // Checks this file directly. A check of chrony.conf does not read sources.d, and the daemon later skips unknown
+        // lines there (4.3, measured).
         run: ['chronyd', '-p', '-f', path],
         exit: [0],
         stderrNot: 'error|invalid|could not|fatal',
@@ -85,9 +89,9 @@ function part(host: string, { kind, servers }: TimeSettings): Part {
       },
     ],
     probe: [
-      unitActive(unit, 10),
+      unitActiveProbe(unit, 10),
       ...servers.map((server) => ({
-        // Whether it answers is not asked: a lab without a way to the internet has its clocks all the same.
+        // Does not check that the server responds, because a lab without internet access must still be deployable.
         title: `chronyd on ${host} asks ${server} for the time`,
         run: ['chronyc', '-N', '-c', 'sources', '-a'],
         exit: [0],

@@ -1,37 +1,40 @@
-import type { Effect } from '../renderer.ts'
-import { outOfVpn } from '../shared/network/vpn.ts'
-import type { Vpn } from './settings.ts'
+import type { HostEffect } from '../renderer.ts'
+import { vpnInterruptionIds } from '../shared/network/vpn.ts'
+import type { TincVpn } from './settings.ts'
 import { daemonReload } from '../shared/units/unit-drop-in.ts'
 
-/** The tap is made anew and every session of the host with it; measured: pings missing for 0.3 s where both sides connect, and for the pause in between. */
-export function restart(host: string, vpn: Vpn): Effect {
-  const unit = unitOf(vpn)
+/**
+ * A restart recreates the tap interface and all of the host's sessions. Measured ping loss is 0.3 s if both sides
+ * connect, plus the pause between stop and start.
+ */
+export function tincRestartEffect(host: string, vpn: TincVpn): HostEffect {
+  const unit = tincUnit(vpn)
   return {
     acts: [daemonReload, { unit, do: 'enable' }, { unit, do: 'restart' }],
-    interrupts: away(host, vpn),
+    interrupts: tincInterruptedIds(host, vpn),
     maxSeconds: 5,
   }
 }
 
 /**
- * Sessions with peers whose file changed are closed and made again (measured: 0.16 s). A reload with a broken tinc.conf ends the daemon, so it
- * counts as an interruption of the host.
+ * A reload closes and reopens the sessions with peers whose file changed (measured: 0.16 s). It counts as an
+ * interruption, because the daemon exits if tinc.conf is invalid.
  */
-export function reload(host: string, vpn: Vpn): Effect {
-  return { acts: [{ unit: unitOf(vpn), do: 'reload' }], interrupts: away(host, vpn), maxSeconds: 1 }
+export function tincReloadEffect(host: string, vpn: TincVpn): HostEffect {
+  return { acts: [{ unit: tincUnit(vpn), do: 'reload' }], interrupts: tincInterruptedIds(host, vpn), maxSeconds: 1 }
 }
 
-/** The daemon learns of a peer; no session is closed. */
-export function meet(host: string, vpn: Vpn): Effect {
-  return { ...reload(host, vpn), interrupts: [], maxSeconds: 0 }
+/** A reload that only adds a peer and closes no session. */
+export function tincAddPeerEffect(host: string, vpn: TincVpn): HostEffect {
+  return { ...tincReloadEffect(host, vpn), interrupts: [], maxSeconds: 0 }
 }
 
-/** Never "tinc.service": the umbrella restarts every VPN of the host at once. */
-export function unitOf(vpn: Vpn): string {
+/** Never "tinc.service", because that umbrella unit restarts all VPNs on the host at once. */
+export function tincUnit(vpn: TincVpn): string {
   return `tinc@${vpn.network}.service`
 }
 
-/** Who is away while the host is not in the VPN: its member, and its place in the network. */
-export function away(host: string, vpn: Vpn): readonly string[] {
-  return outOfVpn('tinc', vpn.network, host)
+/** Returns the IDs that are down while the host is out of the VPN: its group member and its network attachment. */
+export function tincInterruptedIds(host: string, vpn: TincVpn): readonly string[] {
+  return vpnInterruptionIds('tinc', vpn.network, host)
 }

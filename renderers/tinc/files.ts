@@ -1,57 +1,62 @@
 import {
   template,
-  type Effect,
-  type File,
-  type Hole,
-  type Place,
-  type Syntax,
+  type HostEffect,
+  type ManagedFile,
+  type Placeholder,
+  type LabPath,
+  type FileSyntax,
   type Template,
-  type Text,
+  type FileContent,
 } from '../renderer.ts'
-import { daemonReload, unitDropIn } from '../shared/units/unit-drop-in.ts'
-import { reload, restart, unitOf } from './effects.ts'
-import { keyId } from './key-change.ts'
+import { daemonReload, renderUnitDropIn } from '../shared/units/unit-drop-in.ts'
+import { tincReloadEffect, tincRestartEffect, tincUnit } from './effects.ts'
+import { tincKeySecretId } from './key-change.ts'
 import hostFile from './host.njk'
 import keyFile from './rsa_key.priv.njk'
-import type { Peer, Vpn } from './settings.ts'
+import type { TincPeer, TincVpn } from './settings.ts'
 import conf from './tinc.conf.njk'
 import down from './tinc-down.njk'
 import up from './tinc-up.njk'
 
-function untilThere(vpn: Vpn): string {
+function waitForInterfaceCommand(vpn: TincVpn): string {
   return `until test -s /run/tinc.%i.pid && test -e /sys/class/net/${vpn.interface}; do kill -0 $MAINPID || exit 1; sleep 0.1; done`
 }
 
-/** tinc-up runs once, and goes on if the bridge is missing. This joins a bridge that appears later, and does nothing to a tap that is in it. */
-function joinLateBridge({ interface: tap, bridge }: Vpn): string {
+/**
+ * tinc-up runs once and continues if the bridge is missing. This command adds the tap to a bridge that appears later,
+ * and has no effect if the tap is already in it.
+ */
+function joinLateBridgeCommand({ interface: tap, bridge }: TincVpn): string {
   if (bridge === null) return ''
   return `{ until test -e /sys/class/net/${bridge}; do sleep 1; done; ip link set dev ${tap} master ${bridge}; } & `
 }
 
 /**
- * Where a line has just broken, the peer behind it hears no goodbye, and tells all others for up to 5 s that the host is still there: they would keep the keys of
- * its old session. So a daemon whose goodbye is unanswered stays away until that peer has given it up.
+ * If a link has just failed, the peer behind it misses the disconnect and keeps announcing the host for up to 5 s, so
+ * the other peers would keep the old session keys. A daemon whose disconnect is unacknowledged therefore stays down
+ * until that peer has timed it out.
  */
-function untilMissed({ port }: Vpn): string {
+function waitForPeerTimeoutCommand({ port }: TincVpn): string {
   const unanswered = `ss -Hti state fin-wait-1 "( sport = ${port} or dport = ${port} )"`
   return `while ${unanswered} | grep -qE "lastack:[0-4]?[0-9]{1,3} "; do sleep 0.1; done`
 }
 
 /**
- * A host that lost its power and is back before its peers see that their connections to it are dead (65 s) never was unreachable to them: they go
- * on with the keys of its old session, and it hears nothing from them until keys expire (1.0.36, graph.c; with three daemons 4 of 9 cuts of 5 s).
- * So at boot, as soon as it has met somebody, it leaves and comes back: a daemon that reads its files again closes all connections whose hosts file
- * is younger than itself, and makes its own again at once (none deaf in 12 cuts, and in 5 of 27 where it left only those that it had made itself;
- * away for 0.1 to 0.3 s). Nobody waits for it.
+ * If a host loses power and returns before its peers time out their connections (65 s), the peers never see it as
+ * unreachable. They keep its old session keys, and it cannot read their packets until the keys expire (1.0.36, graph.c;
+ * seen in 4 of 9 power cuts of 5 s with three daemons). At boot, the host therefore disconnects and reconnects once
+ * after its first connection. On a reload, tincd closes every connection whose hosts file is newer than the connection,
+ * and reopens its outgoing ones at once. The host is offline for 0.1 to 0.3 s. With this, 0 of 12 power cuts failed,
+ * compared with 5 of 27 if only outgoing connections were closed. The command runs in the background.
  */
-const goodbyeAtBoot =
+const reconnectAtBootCommand =
   'systemctl is-system-running | grep -qxe initializing -e starting && { sleep 1.5; touch hosts/*; kill -HUP $MAINPID; } &'
 
 /**
- * conf.c, read_config_file and config_compare (1.0.36). An indented line sets something without a name. All of ConnectTo are tried at once; addresses one
- * after the other.
+ * The syntax follows read_config_file and config_compare in tinc's conf.c (1.0.36). An indented line sets a variable
+ * with an empty name. All ConnectTo entries are tried at once, but addresses are tried in order.
  */
-const settings: Syntax = {
+const confSyntax: FileSyntax = {
   comments: '#',
   between: '=',
   foldsKeys: true,
@@ -59,15 +64,18 @@ const settings: Syntax = {
   sets: ['connectto'],
   form: 'tinc.conf',
 }
-const script: Syntax = { comments: '#', indents: true, between: ' ', order: 'lines', form: 'tinc-up' }
+const scriptSyntax: FileSyntax = { comments: '#', indents: true, between: ' ', order: 'lines', form: 'tinc-up' }
 
-/** Everything below /etc/tinc/<network>, and the unit's drop-in. `from`: the host's own places; a peer's file has the peer's besides. */
-export function filesOf(host: string, vpn: Vpn, from: readonly Place[]): readonly File[] {
-  const top = `/etc/tinc/${vpn.network}`
-  const anew = restart(host, vpn)
-  const again = reload(host, vpn)
-  const place = (path: string, mode: string, text: Text, onChange: Effect): File => ({
-    path: `${top}/${path}`,
+/**
+ * Renders everything under /etc/tinc/<network>, and the unit's drop-in. `from` lists the lab locations that the files
+ * derive from.
+ */
+export function renderTincFiles(host: string, vpn: TincVpn, from: readonly LabPath[]): readonly ManagedFile[] {
+  const directory = `/etc/tinc/${vpn.network}`
+  const restartEffect = tincRestartEffect(host, vpn)
+  const reloadEffect = tincReloadEffect(host, vpn)
+  const textFile = (path: string, mode: string, text: FileContent, onChange: HostEffect): ManagedFile => ({
+    path: `${directory}/${path}`,
     mode,
     owner: 'root:root',
     store: 'disk',
@@ -75,74 +83,78 @@ export function filesOf(host: string, vpn: Vpn, from: readonly Place[]): readonl
     from,
     onChange,
   })
-  const file = (path: string, mode: string, source: Template, values: object, onChange: Effect) =>
-    place(path, mode, template(source, values), onChange)
-  // tincd calls it as the network by itself.
-  const named = vpn.own === true && vpn.interface !== vpn.network ? { Interface: vpn.interface } : {}
-  const options = Object.entries({ ...named, ...vpn.options })
+  const file = (path: string, mode: string, source: Template, values: object, onChange: HostEffect) =>
+    textFile(path, mode, template(source, values), onChange)
+  // By default, tincd names the interface after the network.
+  const interfaceOption = vpn.own === true && vpn.interface !== vpn.network ? { Interface: vpn.interface } : {}
+  const options = Object.entries({ ...interfaceOption, ...vpn.options })
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, value]) => ({ name, value }))
   const dropIn = {
-    unit: unitOf(vpn),
+    unit: tincUnit(vpn),
     after: ['networking.service'],
     interfaces: [],
-    // The unit is Type=simple: without this it counts as started before the tap is there, and a reload right after it finds no process to tell.
-    // A peer that sees the daemon again before it saw it go keeps the old session's key, and all that it sends is dropped until that expires, an
-    // hour later (1.0.36, graph.c; measured with a peer that stood still for 0.3 s: 3 of 8 restarts, and none of 8 with this pause).
-    stopPost: vpn.detours === true ? `/bin/sh -c '${untilMissed(vpn)}; sleep 0.5'` : '/bin/sleep 0.5',
-    startPost: `/bin/sh -c '${untilThere(vpn)}; ${joinLateBridge(vpn)}${goodbyeAtBoot}'`,
+    // The unit is Type=simple, so without startPost it counts as started before the tap exists, and an immediate reload
+    // finds no process to signal. stopPost adds a pause, because a peer that sees the daemon return before it has
+    // noticed the stop keeps the old session key. Its packets are then dropped until that key expires an hour later
+    // (1.0.36, graph.c). With a peer frozen for 0.3 s, this happened in 3 of 8 restarts without the pause and in 0 of 8
+    // with it.
+    stopPost: vpn.detours === true ? `/bin/sh -c '${waitForPeerTimeoutCommand(vpn)}; sleep 0.5'` : '/bin/sleep 0.5',
+    startPost: `/bin/sh -c '${waitForInterfaceCommand(vpn)}; ${joinLateBridgeCommand(vpn)}${reconnectAtBootCommand}'`,
   }
   return [
-    // "Broadcast = direct" there: otherwise what goes to all (ARP, a router that tells that it has the address now) takes a detour through one of the
-    // hosts, and where that one has died the others do not hear each other's until tinc gives its connections up (1.0.36, net_packet.c, graph.c). That
-    // takes minutes by default. Where it takes seconds "mst" is better: sent directly, they reach nobody behind a line that is broken.
+    // The template sets "Broadcast = direct". Otherwise broadcasts (ARP, or a router announcing that it has taken over
+    // an address) are relayed through one host, and if that host fails they are lost until tinc times out its
+    // connections (1.0.36, net_packet.c, graph.c). By default that takes minutes. If the timeout is only seconds, "mst"
+    // is better, because direct broadcasts do not reach hosts behind a broken link.
     {
       ...file(
         'tinc.conf',
         '0644',
         conf,
         { mode: 'switch', detours: false, ...vpn, isOwn: vpn.own === true, options },
-        anew,
+        restartEffect,
       ),
-      syntax: settings,
+      syntax: confSyntax,
     },
-    { ...file('tinc-up', '0755', up, vpn, anew), syntax: script },
-    { ...file('tinc-down', '0755', down, {}, anew), syntax: script },
-    file('rsa_key.priv', '0600', keyFile, { key: keyHole(vpn, vpn.self, 'private') }, anew),
+    { ...file('tinc-up', '0755', up, vpn, restartEffect), syntax: scriptSyntax },
+    { ...file('tinc-down', '0755', down, {}, restartEffect), syntax: scriptSyntax },
+    file('rsa_key.priv', '0600', keyFile, { key: keyPlaceholder(vpn, vpn.self, 'private') }, restartEffect),
     ...[vpn.self, ...vpn.peers].map(
-      // In a full mesh these are by far the most files of a lab: none is made by copying another object.
-      (peer): File => ({
-        path: `${top}/hosts/${peer.name}`,
+      // Built without object spreads for speed, because in a full mesh these are by far the most numerous files in a
+      // lab.
+      (peer): ManagedFile => ({
+        path: `${directory}/hosts/${peer.name}`,
         mode: '0644',
         owner: 'root:root',
         store: 'disk',
-        text: hostText(vpn, peer),
+        text: hostFileText(vpn, peer),
         from,
         // A daemon reads its own hosts file only when it starts.
-        onChange: peer === vpn.self ? anew : again,
-        syntax: settings,
+        onChange: peer === vpn.self ? restartEffect : reloadEffect,
+        syntax: confSyntax,
       }),
     ),
-    unitDropIn(dropIn, from, { acts: [daemonReload], interrupts: [], maxSeconds: 0 }),
+    renderUnitDropIn(dropIn, from, { acts: [daemonReload], interrupts: [], maxSeconds: 0 }),
   ].toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }
 
-const hostTexts = new WeakMap<Peer, Map<string, Text>>()
+const hostFileCache = new WeakMap<TincPeer, Map<string, FileContent>>()
 
-/** A host's file is the same on every host of the VPN: it is rendered and held once, not by each of them. */
-function hostText(vpn: Vpn, peer: Peer): Text {
-  const known = hostTexts.get(peer) ?? new Map<string, Text>()
-  // Whoever says in tinc.conf where a host listens says in hosts/ himself where others look for it.
+/** A hosts file is identical on every host of the VPN, so it is rendered once and cached. */
+function hostFileText(vpn: TincVpn, peer: TincPeer): FileContent {
+  const cached = hostFileCache.get(peer) ?? new Map<string, FileContent>()
+  // If the user sets Port in tinc.conf, the user must also set it in the hosts file.
   const port = vpn.own === true && vpn.options['Port'] !== undefined ? null : vpn.port
   const key = `${vpn.network} ${port}`
   const { endpoints, lines = [] } = peer
-  const values = { endpoints, port, lines, key: keyHole(vpn, peer, 'public') }
-  const text = known.get(key) ?? template(hostFile, values)
-  hostTexts.set(peer, known.set(key, text))
+  const values = { endpoints, port, lines, key: keyPlaceholder(vpn, peer, 'public') }
+  const text = cached.get(key) ?? template(hostFile, values)
+  hostFileCache.set(peer, cached.set(key, text))
   return text
 }
 
-function keyHole(vpn: Vpn, peer: Peer, half: 'private' | 'public'): Hole {
-  const hole = { secret: keyId(vpn.network, peer.host), kind: 'rsa-key-pair', half } as const
-  return peer.key === undefined ? hole : { ...hole, madeOn: peer.host }
+function keyPlaceholder(vpn: TincVpn, peer: TincPeer, half: 'private' | 'public'): Placeholder {
+  const placeholder = { secret: tincKeySecretId(vpn.network, peer.host), kind: 'rsa-key-pair', half } as const
+  return peer.key === undefined ? placeholder : { ...placeholder, madeOn: peer.host }
 }

@@ -1,10 +1,13 @@
-import { serviceOf, type Flow, type Lab } from '../renderer.ts'
+import { serviceDefinition, type Flow, type Lab } from '../renderer.ts'
 import { vpnFlow } from '../shared/network/vpn.ts'
 import type { TincService } from './schema.ts'
 
-/** The nodes of a VPN reach each other over the network that carries it: sessions by TCP, packets by UDP, at one port. */
-export function flows(lab: Lab): readonly Flow[] {
-  const service = serviceOf<TincService>(lab, 'tinc')
+/**
+ * The nodes of a VPN reach each other over its underlying network on one port, with TCP for sessions and UDP for
+ * packets.
+ */
+export function tincFlows(lab: Lab): readonly Flow[] {
+  const service = serviceDefinition<TincService>(lab, 'tinc')
   if (service === null) return []
   const vpns = Object.entries(service.networks).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return vpns.map(([name, { port, over = service.over }]) =>

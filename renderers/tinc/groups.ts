@@ -1,19 +1,19 @@
 import type { Group, PerHost, Probe } from '../renderer.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
 import { vpnGroups } from '../shared/network/vpn.ts'
-import { unitOf } from './effects.ts'
-import type { TincSettings, Vpn } from './settings.ts'
+import { tincUnit } from './effects.ts'
+import type { TincSettings, TincVpn } from './settings.ts'
 
-export function groups(all: PerHost<TincSettings>): readonly Group[] {
-  return vpnGroups('tinc', all, (vpn) => [unitActive(unitOf(vpn), 10), ...attached(vpn)])
+export function tincGroups(all: PerHost<TincSettings>): readonly Group[] {
+  return vpnGroups('tinc', all, (vpn) => [unitActiveProbe(tincUnit(vpn), 10), ...bridgeProbes(vpn)])
 }
 
-function attached(vpn: Vpn): readonly Probe[] {
-  return vpn.bridge === null ? [] : [portOf(vpn.interface, vpn.bridge)]
+function bridgeProbes(vpn: TincVpn): readonly Probe[] {
+  return vpn.bridge === null ? [] : [bridgePortProbe(vpn.interface, vpn.bridge)]
 }
 
-/** The interface is a port of the bridge: it is not any more after an ifreload that did not condone it. */
-export function portOf(interfaceName: string, bridge: string): Probe {
+/** Checks that the interface is a port of the bridge. ifreload removes ports that it is not configured to tolerate. */
+export function bridgePortProbe(interfaceName: string, bridge: string): Probe {
   return {
     title: `${interfaceName} is a port of ${bridge}`,
     run: ['bridge', 'link', 'show', 'dev', interfaceName],

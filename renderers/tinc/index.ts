@@ -1,30 +1,30 @@
-/** tinc 1.0 VPNs in switch mode: one part, one unit and one group per VPN. */
-import { hostPlace, networkPlace, servicePlace, type Part, type Renderer } from '../renderer.ts'
-import { addressThere } from '../shared/network/address-there.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { carried } from './carried.ts'
-import { restart } from './effects.ts'
-import { filesOf } from './files.ts'
-import { flows } from './flows.ts'
-import { groups, portOf } from './groups.ts'
-import { problems } from './problems.ts'
+/** Renderer for tinc 1.0 VPNs (in switch mode by default), with one part, one unit and one group per VPN. */
+import { hostLabPath, networkLabPath, serviceLabPath, type Part, type Renderer } from '../renderer.ts'
+import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { tincReroutingSupport } from './rerouting.ts'
+import { tincRestartEffect } from './effects.ts'
+import { renderTincFiles } from './files.ts'
+import { tincFlows } from './flows.ts'
+import { tincGroups, bridgePortProbe } from './groups.ts'
+import { tincProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type TincSettings, type Vpn } from './settings.ts'
-import { transition } from './transition.ts'
+import { tincSettings, type TincSettings, type TincVpn } from './settings.ts'
+import { tincTransition } from './transition.ts'
 
 export const tinc: Renderer<TincSettings> = {
   service: 'tinc',
   version: 1,
   schema,
-  problems,
-  flows,
-  settings,
-  parts: (host, { vpns }) => Object.values(vpns).map((vpn) => part(host, vpn)),
-  groups,
-  transition,
+  problems: tincProblems,
+  flows: tincFlows,
+  settings: tincSettings,
+  parts: (host, { vpns }) => Object.values(vpns).map((vpn) => vpnPart(host, vpn)),
+  groups: tincGroups,
+  transition: tincTransition,
   rollback: () => ({ state: ['network'] }),
-  carried,
+  carried: tincReroutingSupport,
   carrying: (network, over, more = [], detours = false) => ({
     over,
     networks: Object.fromEntries(
@@ -34,25 +34,25 @@ export const tinc: Renderer<TincSettings> = {
       ]),
     ),
   }),
-  reader: async () => (await import('./read.ts')).reader,
+  reader: async () => (await import('./read.ts')).tincReader,
 }
 
-function part(host: string, vpn: Vpn): Part {
+function vpnPart(host: string, vpn: TincVpn): Part {
   const unit = `tinc@${vpn.network}.service`
   const from = [
-    servicePlace('tinc', 'networks', vpn.network),
-    networkPlace(vpn.network),
-    hostPlace({ name: host, kind: 'node' }, 'addresses', vpn.network),
-    hostPlace({ name: host, kind: 'node' }, 'addresses', vpn.over),
+    serviceLabPath('tinc', 'networks', vpn.network),
+    networkLabPath(vpn.network),
+    hostLabPath({ name: host, kind: 'node' }, 'addresses', vpn.network),
+    hostLabPath({ name: host, kind: 'node' }, 'addresses', vpn.over),
   ]
   return {
     id: `tinc.${vpn.network}`,
     layer: 4,
     reach: 'host',
-    files: filesOf(host, vpn, from),
+    files: renderTincFiles(host, vpn, from),
     onRemove: {
-      ...restart(host, vpn),
-      acts: unitGone(unit),
+      ...tincRestartEffect(host, vpn),
+      acts: stopAndDisableUnit(unit),
     },
     needs: {
       packages: {
@@ -62,13 +62,14 @@ function part(host: string, vpn: Vpn): Part {
       },
       directories: ['/etc/tinc'],
     },
-    // tinc 1.0 cannot check its files without joining the VPN under its own name, and two of one name cause an edge storm.
+    // tinc 1.0 cannot check its files without joining the VPN under its own name, and two daemons with the same name
+    // cause an edge storm.
     check: [],
     probe: [
-      unitActive(unit, 10),
+      unitActiveProbe(unit, 10),
       ...(vpn.bridge === null
-        ? vpn.self.addresses.map((address) => addressThere(address.ip, vpn.interface, 10))
-        : [portOf(vpn.interface, vpn.bridge)]),
+        ? vpn.self.addresses.map((address) => interfaceAddressProbe(address.ip, vpn.interface, 10))
+        : [bridgePortProbe(vpn.interface, vpn.bridge)]),
     ],
   }
 }

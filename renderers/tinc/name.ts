@@ -1,7 +1,7 @@
 /**
- * A host's name as tinc accepts it: letters, digits and "_" only (tinc.conf(5), Name). No two hosts become one: their names hold no "_", and
- * "-" is the only character that is replaced.
+ * Converts a host name to a tinc name, which allows only letters, digits and "_" (tinc.conf(5), Name). Names cannot
+ * collide, because host names contain no "_" and only "-" is replaced.
  */
-export function tincName(host: string): string {
+export function tincNodeName(host: string): string {
   return host.replace(/[^A-Za-z0-9_]/g, '_')
 }

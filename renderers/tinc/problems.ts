@@ -1,133 +1,154 @@
 import {
-  doubt,
-  mistake,
-  mistakenKey,
-  serviceOf,
-  servicePlace,
+  warningFinding,
+  errorFinding,
+  keyErrorFinding,
+  serviceDefinition,
+  serviceLabPath,
   type Finding,
   type Lab,
-  type Place,
+  type LabPath,
 } from '../renderer.ts'
-import { remedyForName } from '../shared/nearest.ts'
-import { unknownHost } from '../shared/unknown-name.ts'
-import { carrierProblems, uncarried, wayProblems } from '../shared/network/vpn-problems.ts'
-import { detoursByHand, nodesOf, type TincNetwork } from './settings.ts'
-import { hostVariables, ownVariables, reserved, variables } from './variables.ts'
+import { suggestValidName } from '../shared/did-you-mean.ts'
+import { unknownHostError } from '../shared/unknown-name.ts'
+import { vpnNetworkProblems, unconfiguredVpnProblems, vpnUnderlayProblems } from '../shared/network/vpn-problems.ts'
+import { manualReroutingOptionsText, tincVpnNodes, type TincNetworkDefinition } from './settings.ts'
+import {
+  tincHostFileVariables,
+  tincCustomOnlyVariables,
+  reservedTincVariables,
+  tincConfVariables,
+} from './variables.ts'
 import type { TincService } from './schema.ts'
 
-/** Networks that are not there or nobody carries, ports used twice, options that tinc does not know. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<TincService>(lab, 'tinc')
-  if (service === null) return uncarried(lab, 'tinc', [])
+/** Finds unknown networks, networks that no VPN carries, duplicate ports and unknown tinc options. */
+export function tincProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<TincService>(lab, 'tinc')
+  if (service === null) return unconfiguredVpnProblems(lab, 'tinc', [])
   const networks = Object.entries(service.networks)
   return [
-    ...ways(lab, service),
+    ...checkUnderlays(lab, service),
     ...networks.flatMap(([name, network]) => [
-      ...carrierProblems(lab, 'tinc', name, network.over ?? service.over),
-      ...ports(service, name),
-      ...options(lab, name, network),
-      ...nodeProblems(lab, name, network),
-      ...(network.additions === false ? untold(lab, name, network) : []),
-      ...detours(lab, name, network),
-      ...keys(lab, name, network),
+      ...vpnNetworkProblems(lab, 'tinc', name, network.over ?? service.over),
+      ...checkPortConflict(service, name),
+      ...checkOptions(lab, name, network),
+      ...checkNodes(lab, name, network),
+      ...(network.additions === false ? checkPortInHostFiles(lab, name, network) : []),
+      ...checkDetours(lab, name, network),
+      ...checkKeyHosts(lab, name, network),
     ]),
-    ...uncarried(lab, 'tinc', Object.keys(service.networks)),
+    ...unconfiguredVpnProblems(lab, 'tinc', Object.keys(service.networks)),
   ]
 }
 
-/** The networks that VPNs run over, each where it is written. */
-function ways(lab: Lab, service: TincService): readonly Finding[] {
-  const own = Object.entries(service.networks).map(([name, { over }]) => ({
+/** Checks each underlying network ("over") at the location where it is set. */
+function checkUnderlays(lab: Lab, service: TincService): readonly Finding[] {
+  const perVpn = Object.entries(service.networks).map(([name, { over }]) => ({
     over,
-    at: servicePlace('tinc', 'networks', name, 'over'),
+    at: serviceLabPath('tinc', 'networks', name, 'over'),
   }))
-  return [{ over: service.over, at: servicePlace('tinc', 'over') }, ...own].flatMap(({ over, at }) =>
-    over === undefined ? [] : wayProblems(lab, 'tinc', over, at),
+  return [{ over: service.over, at: serviceLabPath('tinc', 'over') }, ...perVpn].flatMap(({ over, at }) =>
+    over === undefined ? [] : vpnUnderlayProblems(lab, 'tinc', over, at),
   )
 }
 
-function ports(service: TincService, name: string): readonly Finding[] {
-  const all = Object.keys(service.networks)
+function checkPortConflict(service: TincService, name: string): readonly Finding[] {
+  const vpnNames = Object.keys(service.networks)
   const port = service.networks[name]?.port
-  const other = all.slice(0, all.indexOf(name)).find((one) => service.networks[one]?.port === port)
+  const other = vpnNames.slice(0, vpnNames.indexOf(name)).find((vpnName) => service.networks[vpnName]?.port === port)
   if (other === undefined) return []
-  const taken = new Set(all.map((one) => service.networks[one]?.port))
+  const taken = new Set(vpnNames.map((vpnName) => service.networks[vpnName]?.port))
   let free = 655
   while (taken.has(free)) free++
-  const at = servicePlace('tinc', 'networks', name, 'port')
-  return [mistake('port-taken', at, `"${other}" already has port ${port}`, `take a free one, for example ${free}`)]
+  const at = serviceLabPath('tinc', 'networks', name, 'port')
+  return [errorFinding('port-taken', at, `"${other}" already has port ${port}`, `take a free one, for example ${free}`)]
 }
 
-/** Hosts that listen elsewhere than where others look for them. */
-function untold(lab: Lab, name: string, { port, options: all = {}, nodes = {} }: TincNetwork): readonly Finding[] {
-  if (port === 655 || all['Port'] === undefined) return []
-  return nodesOf(lab, name)
+/** Warns about hosts that listen on a different port than their hosts file announces. */
+function checkPortInHostFiles(
+  lab: Lab,
+  name: string,
+  { port, options: vpnOptions = {}, nodes = {} }: TincNetworkDefinition,
+): readonly Finding[] {
+  if (port === 655 || vpnOptions['Port'] === undefined) return []
+  return tincVpnNodes(lab, name)
     .filter((node) => !nodes[node.name]?.options?.includes(`Port = ${port}`))
     .map((node) => {
       const message = `${node.name} listens at port ${port} in the VPN "${name}", and its file in hosts/ does not say so: nobody can connect to it`
       const help = 'take "Port" out of the options: then the lab writes it into hosts/'
-      return doubt('port-untold', servicePlace('tinc', 'networks', name, 'options', 'Port'), message, help)
+      return warningFinding('port-untold', serviceLabPath('tinc', 'networks', name, 'options', 'Port'), message, help)
     })
 }
 
-/** A bridge needs a switch; and lines for hosts/ that tinc would take no notice of, or for nodes that are not in the VPN. */
-function nodeProblems(lab: Lab, name: string, { mode, nodes = {} }: TincNetwork): readonly Finding[] {
-  const known = nodesOf(lab, name).map((node) => node.name)
+/**
+ * Rejects a bridge in router mode, hosts file lines that tinc would ignore, and entries for nodes that are not in the
+ * VPN.
+ */
+function checkNodes(lab: Lab, name: string, { mode, nodes = {} }: TincNetworkDefinition): readonly Finding[] {
+  const nodeNames = tincVpnNodes(lab, name).map((node) => node.name)
   const bridge = lab.networks[name]?.bridge
   const isBridged = mode === 'router' && bridge !== undefined && bridge !== null
   const message = `the VPN "${name}" is a router, and nothing on the bridge ${bridge} would reach it`
   const help = 'let it be a switch, or take the bridge out in networks.yaml'
   return [
-    ...(isBridged ? [mistake('bridged-router', servicePlace('tinc', 'networks', name, 'mode'), message, help)] : []),
+    ...(isBridged
+      ? [errorFinding('bridged-router', serviceLabPath('tinc', 'networks', name, 'mode'), message, help)]
+      : []),
     ...Object.entries(nodes).flatMap(([node, { options: lines = [] }]) => {
-      const at = servicePlace('tinc', 'networks', name, 'nodes', node)
-      if (lab.hosts[node]?.kind === 'guest') return [vpnOnGuest(name, node, at)]
-      if (!known.includes(node)) return [unknownHost(known, node, at)]
+      const at = serviceLabPath('tinc', 'networks', name, 'nodes', node)
+      if (lab.hosts[node]?.kind === 'guest') return [vpnOnGuestError(name, node, at)]
+      if (!nodeNames.includes(node)) return [unknownHostError(nodeNames, node, at)]
       return lines.flatMap((line, index) => {
         const [variable = ''] = line.split(' ')
-        if (hostVariables.includes(variable)) return []
-        const place = { ...at, path: [...at.path, 'options', index] }
-        const what = `"${variable}" is no variable that a file in hosts/ can have from here`
-        return [mistake('unknown-tinc-option', place, what, remedyForName(variable, hostVariables, 'variable'))]
+        if (tincHostFileVariables.includes(variable)) return []
+        const location = { ...at, path: [...at.path, 'options', index] }
+        const description = `"${variable}" is no variable that a file in hosts/ can have from here`
+        return [
+          errorFinding(
+            'unknown-tinc-option',
+            location,
+            description,
+            suggestValidName(variable, tincHostFileVariables, 'variable'),
+          ),
+        ]
       })
     }),
   ]
 }
 
-/** Asked for where there are none, or where tinc.conf would not say so. */
-function detours(
+/** Warns if "detours" is set but there is no third node, or if quorate would not write the settings to tinc.conf. */
+function checkDetours(
   lab: Lab,
   name: string,
-  { detours: asked = false, additions = true }: TincNetwork,
+  { detours: isEnabled = false, additions = true }: TincNetworkDefinition,
 ): readonly Finding[] {
-  if (!asked) return []
-  const at = servicePlace('tinc', 'networks', name, 'detours')
+  if (!isEnabled) return []
+  const at = serviceLabPath('tinc', 'networks', name, 'detours')
   if (!additions) {
     const message = `"detours" does nothing in the VPN "${name}", whose tinc.conf has only what stands under "options" (additions: false)`
-    const help = `remove it, and set  ${detoursByHand}  there`
-    return [doubt('detours-unsaid', at, message, help)]
+    const help = `remove it, and set  ${manualReroutingOptionsText}  there`
+    return [warningFinding('detours-unsaid', at, message, help)]
   }
-  if (nodesOf(lab, name).length > 2) return []
+  if (tincVpnNodes(lab, name).length > 2) return []
   const message = `the VPN "${name}" has no third node by way of which packets could go round a broken line`
-  return [doubt('no-detour', at, message, 'remove it: two nodes lose each other sooner with it')]
+  return [warningFinding('no-detour', at, message, 'remove it: two nodes lose each other sooner with it')]
 }
 
-function options(lab: Lab, name: string, network: TincNetwork): readonly Finding[] {
-  const known: Readonly<Record<string, string>> = {
+function checkOptions(lab: Lab, name: string, network: TincNetworkDefinition): readonly Finding[] {
+  const requiredValues: Readonly<Record<string, string>> = {
     Interface: lab.networks[name]?.interface ?? name,
     Port: String(network.port),
   }
   return Object.entries(network.options ?? {}).flatMap(([option, value]) => {
-    const at = servicePlace('tinc', 'networks', name, 'options', option)
-    const isOwn = network.additions === false && ownVariables.includes(option)
-    if (isOwn && (known[option] ?? String(value)) === String(value)) return []
-    const why = Object.hasOwn(reserved, option) ? reserved[option] : undefined
-    if (why !== undefined)
-      return [mistakenKey('tinc-option-reserved', at, `"${option}" cannot be set: ${why}`, 'remove it')]
-    if (variables.includes(option)) return []
-    const help = remedyForName(option, [...variables, ...Object.keys(reserved)], 'variable')
+    const at = serviceLabPath('tinc', 'networks', name, 'options', option)
+    const isCustomOnly = network.additions === false && tincCustomOnlyVariables.includes(option)
+    if (isCustomOnly && (requiredValues[option] ?? String(value)) === String(value)) return []
+    const reason = Object.hasOwn(reservedTincVariables, option) ? reservedTincVariables[option] : undefined
+    if (reason !== undefined)
+      return [keyErrorFinding('tinc-option-reserved', at, `"${option}" cannot be set: ${reason}`, 'remove it')]
+    if (tincConfVariables.includes(option)) return []
+    const help = suggestValidName(option, [...tincConfVariables, ...Object.keys(reservedTincVariables)], 'variable')
     return [
-      mistakenKey(
+      keyErrorFinding(
         'unknown-tinc-option',
         at,
         `"${option}" is not a variable of tinc.conf; tinc would ignore it silently`,
@@ -137,23 +158,23 @@ function options(lab: Lab, name: string, network: TincNetwork): readonly Finding
   })
 }
 
-/** Nodes that are to make a key for a VPN that they are not in. */
-function keys(lab: Lab, name: string, { keys: asked = {} }: TincNetwork): readonly Finding[] {
-  const known = nodesOf(lab, name).map((node) => node.name)
-  const named = asked === 'on-host' ? [] : Object.keys(asked)
+/** Rejects on-host keys for nodes that are not in the VPN. */
+function checkKeyHosts(lab: Lab, name: string, { keys: keyHosts = {} }: TincNetworkDefinition): readonly Finding[] {
+  const nodeNames = tincVpnNodes(lab, name).map((node) => node.name)
+  const named = keyHosts === 'on-host' ? [] : Object.keys(keyHosts)
   return named
-    .filter((host) => !known.includes(host))
+    .filter((host) => !nodeNames.includes(host))
     .map((host) => {
-      const at = servicePlace('tinc', 'networks', name, 'keys', host)
-      if (lab.hosts[host]?.kind === 'guest') return vpnOnGuest(name, host, at)
-      const help = remedyForName(host, known, `node in "${name}"`)
-      return mistakenKey('key-of-nobody', at, `"${host}" is not a node with an address in the VPN "${name}"`, help)
+      const at = serviceLabPath('tinc', 'networks', name, 'keys', host)
+      if (lab.hosts[host]?.kind === 'guest') return vpnOnGuestError(name, host, at)
+      const help = suggestValidName(host, nodeNames, `node in "${name}"`)
+      return keyErrorFinding('key-of-nobody', at, `"${host}" is not a node with an address in the VPN "${name}"`, help)
     })
 }
 
-/** So no key is ever made on a guest that a deployment has still to make. */
-function vpnOnGuest(name: string, guest: string, at: Place): Finding {
+/** This error also ensures that no key has to be generated on a guest that the deployment has yet to create. */
+function vpnOnGuestError(name: string, guest: string, at: LabPath): Finding {
   const message = `${guest} is a guest, and tinc runs on nodes only`
   const help = `remove it here; with an address in "${name}" in guests/${guest}.yaml it is in the VPN, by the bridge of its node`
-  return mistakenKey('vpn-on-a-guest', at, message, help)
+  return keyErrorFinding('vpn-on-a-guest', at, message, help)
 }

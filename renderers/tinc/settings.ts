@@ -1,162 +1,170 @@
-import { nodesIn, serviceOf, type Address, type Host, type Lab, type PerHost } from '../renderer.ts'
-import { behindNat, byHost, endpointsOf, type VpnPeer } from '../shared/network/vpn.ts'
-import { tincName } from './name.ts'
+import { listNodes, serviceDefinition, type InterfaceAddress, type Host, type Lab, type PerHost } from '../renderer.ts'
+import { hostsBehindNat, groupVpnsByHost, vpnEndpoints, type VpnPeer } from '../shared/network/vpn.ts'
+import { tincNodeName } from './name.ts'
 import type { TincService } from './schema.ts'
 
-export type TincSettings = { readonly vpns: Readonly<Record<string, Vpn>> }
+export type TincSettings = { readonly vpns: Readonly<Record<string, TincVpn>> }
 
-/** One VPN as one host sees it. */
-export type Vpn = {
+/** One VPN from the perspective of one host. */
+export type TincVpn = {
   readonly network: string
   readonly interface: string
   readonly bridge: string | null
   readonly mtu: number | null
-  /** TCP and UDP, the same on every host. */
+  /** Used for both TCP and UDP, and identical on every host. */
   readonly port: number
-  /** The network that carries its packets. */
+  /** The underlying network that carries the VPN's packets. */
   readonly over: string
-  /** Further variables of tinc.conf, by name. */
+  /** Additional tinc.conf variables, by name. */
   readonly options: Readonly<Record<string, string>>
-  readonly self: Peer
-  /** All others, sorted by host. */
-  readonly peers: readonly Peer[]
-  /** Those that this host looks for, as tinc knows them; the rest look for this host. */
+  readonly self: TincPeer
+  /** All other hosts, sorted by name. */
+  readonly peers: readonly TincPeer[]
+  /** The tinc names of the peers that this host connects to. The remaining peers connect to this host. */
   readonly connectTo: readonly string[]
-  /** It goes by the subnets of the hosts. Absent: it is a switch. */
+  /** Set if the VPN routes by the hosts' subnets. Absent in switch mode. */
   readonly mode?: 'router'
-  /** Its files have only what the lab says. Absent where they have quorate's additions. */
+  /** Set by "additions: false". The files then contain only what the lab specifies, without quorate's additions. */
   readonly own?: true
-  /** Packets go round a line between two hosts that breaks. Absent where they do not. */
+  /** Set if packets are rerouted around a broken link between two hosts. */
   readonly detours?: true
 }
 
-export type Peer = VpnPeer & {
-  /** As tinc knows it. */
+export type TincPeer = VpnPeer & {
+  /** The peer's tinc name. */
   readonly name: string
-  /** More lines of its file in hosts/. Absent where there are none. */
+  /** Extra lines for the peer's file in hosts/. Absent if there are none. */
   readonly lines?: readonly string[]
 }
 
-export type TincNetwork = TincService['networks'][string]
+export type TincNetworkDefinition = TincService['networks'][string]
 
-/** Per host, the VPNs it is in. */
-export function settings(lab: Lab): PerHost<TincSettings> {
-  const service = serviceOf<TincService>(lab, 'tinc')
+/** Returns the VPNs of each host. */
+export function tincSettings(lab: Lab): PerHost<TincSettings> {
+  const service = serviceDefinition<TincService>(lab, 'tinc')
   if (service === null) return {}
   const names = Object.keys(service.networks).toSorted()
-  return byHost(
+  return groupVpnsByHost(
     lab,
-    names.flatMap((name) => vpnOnEach(lab, service, name)),
+    names.flatMap((name) => vpnPerNode(lab, service, name)),
   )
 }
 
-/** The nodes that are in a VPN; guests hang on its bridge instead. Sorted by name. */
-export function nodesOf(lab: Lab, network: string): readonly Host[] {
-  return nodesIn(lab, network)
+/** Returns the nodes in a VPN, sorted by name. Guests connect through the VPN's bridge instead. */
+export function tincVpnNodes(lab: Lab, network: string): readonly Host[] {
+  return listNodes(lab, network)
 }
 
-/** One VPN as each of its nodes sees it. Whoever is a peer of many is held once. */
-function vpnOnEach(lab: Lab, service: TincService, name: string): readonly Vpn[] {
-  const asked = service.networks[name] as TincNetwork
+/** Returns the VPN from the perspective of each of its nodes. The peer objects are shared between the results. */
+function vpnPerNode(lab: Lab, service: TincService, name: string): readonly TincVpn[] {
+  const definition = service.networks[name] as TincNetworkDefinition
   const network = lab.networks[name]
-  const over = asked.over ?? service.over
-  const detours = asked.detours === true && asked.additions !== false
-  const peers = nodesOf(lab, name).map((node): Peer => {
+  const over = definition.over ?? service.over
+  const detours = definition.detours === true && definition.additions !== false
+  const peers = tincVpnNodes(lab, name).map((node): TincPeer => {
     const addresses = node.addresses[name]?.addresses ?? []
-    const { name: called = tincName(node.name), options: own = [] } = asked.nodes?.[node.name] ?? {}
-    const lines = [...(asked.mode === 'router' && !own.some(isSubnet) ? addresses.map(subnetOf) : []), ...own]
+    const { name: nodeName = tincNodeName(node.name), options: customLines = [] } = definition.nodes?.[node.name] ?? {}
+    const lines = [
+      ...(definition.mode === 'router' && !customLines.some(isSubnetLine) ? addresses.map(hostSubnetLine) : []),
+      ...customLines,
+    ]
     return {
       host: node.name,
-      name: called,
-      endpoints: own.some((line) => line.startsWith('Address ')) ? [] : endpointsOf(node, over),
+      name: nodeName,
+      endpoints: customLines.some((line) => line.startsWith('Address ')) ? [] : vpnEndpoints(node, over),
       addresses,
-      ...(isMadeThere(asked, node.name) ? { key: 'on-host' } : {}),
+      ...(hasOnHostKey(definition, node.name) ? { key: 'on-host' } : {}),
       ...(lines.length === 0 ? {} : { lines }),
     }
   })
   const hosts = peers.map(({ host }) => host)
-  const behind = behindNat(peers)
+  const natHosts = hostsBehindNat(peers)
   return peers.map((self) => ({
     network: name,
     interface: network?.interface ?? name,
     bridge: network?.bridge ?? null,
     mtu: network?.mtu ?? null,
-    port: asked.port,
+    port: definition.port,
     over,
-    // Back-off grows up to MaxTimeout; at tinc's default of 900 a node stays away for a quarter of an hour after a long outage.
-    // A pair of hosts that holds a wrong key for each other (see lookedFor, and the goodbye in files.ts) is deaf until keys expire, after an hour by
-    // default. It still happens where a third host joins two that have not met yet, so at the first deployment on bare hosts: seen twice in some sixty.
-    // The price: a packet under way is lost at a renewal, which corosync bears where it pings often (docs/safety.md, "corosync over tinc").
+    // Reconnect back-off grows up to MaxTimeout, so with tinc's default of 900 a node stays offline for 15 minutes
+    // after a long outage. Two hosts with mismatched session keys (see tincConnectTargets, and reconnectAtBootCommand
+    // in files.ts) cannot communicate until the keys expire, after an hour by default. This can still happen if a third
+    // host joins two that have not connected yet, as in the first deployment to bare hosts (seen twice in about sixty).
+    // The cost of a short KeyExpire is that a packet in flight is lost at each renewal, which corosync tolerates if it
+    // pings often (docs/safety.md, "corosync over tinc").
     options: {
-      ...(asked.additions === false ? {} : { MaxTimeout: '10', KeyExpire: '15' }),
-      ...(detours ? forDetours : {}),
-      ...texts(asked.options ?? {}),
+      ...(definition.additions === false ? {} : { MaxTimeout: '10', KeyExpire: '15' }),
+      ...(detours ? reroutingOptions : {}),
+      ...stringifyValues(definition.options ?? {}),
     },
     self,
     peers: peers.filter((peer) => peer !== self),
     connectTo:
-      asked.nodes?.[self.host]?.connect ??
-      lookedFor(hosts, self.host, behind).flatMap((host) => peers.find((peer) => peer.host === host)?.name ?? []),
-    ...(asked.mode === 'router' ? { mode: asked.mode } : {}),
-    ...(asked.additions === false ? { own: true } : {}),
+      definition.nodes?.[self.host]?.connect ??
+      tincConnectTargets(hosts, self.host, natHosts).flatMap(
+        (host) => peers.find((peer) => peer.host === host)?.name ?? [],
+      ),
+    ...(definition.mode === 'router' ? { mode: definition.mode } : {}),
+    ...(definition.additions === false ? { own: true } : {}),
     ...(detours ? { detours: true } : {}),
   }))
 }
 
 /**
- * A broken line is noticed after PingInterval and PingTimeout (1.0.36, net.c): here after some 5 s, and
- * after minutes by tinc's default of 60 and 5. PingTimeout also limits the login, and cannot be longer than the interval. With a round trip of 0.1 s, 3 %
- * of the packets lost and a busy processor, 1 s kept 8 of 20 logins waiting for the next try, and 2 s none of 12.
- *
- * IndirectData has packets go where the sessions go. Without it they have a probe of their own, which rests while tinc measures the size of packets (up to
- * 30 s after a start) and while it waits for a key that it asked for over the dead line (net_packet.c): then the line swallows them for 15 to 33 s.
- * MaxTimeout: a host that restarts, and whose own connection is the broken one, is away until another one looks for it.
+ * A broken link is detected after PingInterval plus PingTimeout (1.0.36, net.c), which is about 5 s here and minutes
+ * with tinc's defaults of 60 and 5. PingTimeout also limits the login, and cannot exceed the interval. With a 0.1 s
+ * round trip, 3 % packet loss and a busy CPU, 8 of 20 logins needed a retry at 1 s, and 0 of 12 at 2 s.
+ * IndirectData makes packets follow the same path as the sessions. Without it, the packet path has its own probe, which
+ * pauses during path MTU discovery (up to 30 s after a start) and while tinc waits for a key requested over the broken
+ * link (net_packet.c). Packets are then lost for 15 to 33 s.
+ * MaxTimeout is low because a restarting host whose outgoing link is the broken one stays offline until another host
+ * connects to it.
  */
-const forDetours = { IndirectData: 'yes', MaxTimeout: '1', PingInterval: '2', PingTimeout: '2' }
+const reroutingOptions = { IndirectData: 'yes', MaxTimeout: '1', PingInterval: '2', PingTimeout: '2' }
 
-/** The same as options of a VPN to which quorate adds nothing. */
-export const detoursByHand = Object.entries({ Broadcast: 'mst', ...forDetours })
+/** The same options as help text, for a VPN with "additions: false". */
+export const manualReroutingOptionsText = Object.entries({ Broadcast: 'mst', ...reroutingOptions })
   .map((option) => option.join(': '))
   .join(', ')
 
-function isSubnet(line: string): boolean {
+function isSubnetLine(line: string): boolean {
   return line.startsWith('Subnet ')
 }
 
-/** Its own address, by itself. */
-function subnetOf({ ip, family }: Address): string {
+/** Returns a Subnet line that covers only this address. */
+function hostSubnetLine({ ip, family }: InterfaceAddress): string {
   return `Subnet = ${ip}/${family === 4 ? 32 : 128}`
 }
 
-function isMadeThere({ keys = {} }: TincNetwork, host: string): boolean {
+function hasOnHostKey({ keys = {} }: TincNetworkDefinition, host: string): boolean {
   return keys === 'on-host' || Object.hasOwn(keys, host)
 }
 
 /**
- * Whom a host connects to, of all hosts of a VPN in their order: every pair is connected by one of the two, and everybody looks for somebody, so
- * that whoever comes back is in at once, by a detour where need be.
- *
- * Where both look for each other two connections come up at the same time and the older one is dropped; where there is a third host the way
- * flips between the two and the detour, and so do keys: every key that is sent is another one, and of two that went different ways the wrong one
- * may arrive last (1.0.36, protocol_key.c). Then the pair does not hear each other until keys expire. With three daemons on a busy machine,
- * measured: 3 of 12 restarts, and none of 52 where one of each pair looks. Two hosts have no detour: there it is both, or the one that looks
- * would sleep through the other's return for up to ten seconds.
+ * Returns the hosts that `host` connects to, given all hosts of the VPN in order. Exactly one host of each pair
+ * connects, and every host connects to at least one other, so a returning host rejoins at once, indirectly if
+ * necessary. If both hosts of a pair connect, two connections come up at the same time and the older one is dropped.
+ * With a third host, the route then flaps between these connections and the indirect path. Each key sent is a new one,
+ * so an outdated key may arrive last over a different path (1.0.36, protocol_key.c), and the pair cannot communicate
+ * until the keys expire. With three daemons on a busy machine, this happened in 3 of 12 restarts, and in 0 of 52 if
+ * only one host of each pair connects. A VPN of two hosts has no indirect path, so both connect. Otherwise the
+ * connecting host could take up to ten seconds to notice the other's return.
  */
-export function lookedFor(
+export function tincConnectTargets(
   hosts: readonly string[],
   host: string,
-  hidden: ReadonlySet<string> = new Set(),
+  natHosts: ReadonlySet<string> = new Set(),
 ): readonly string[] {
-  if (hosts.length === 2) return hosts.filter((other) => other !== host && (hidden.has(host) || !hidden.has(other)))
-  const own = hosts.indexOf(host)
-  // Of those behind it the first, the third, ...; of those before it the second, the fourth, ...
+  if (hosts.length === 2) return hosts.filter((other) => other !== host && (natHosts.has(host) || !natHosts.has(other)))
+  const ownIndex = hosts.indexOf(host)
+  // Connects to the hosts 1, 3, ... positions after this one, and to those 2, 4, ... positions before it.
   return hosts.filter((other, index) => {
-    if (hidden.has(host) !== hidden.has(other)) return hidden.has(host)
-    const behind = index - own
-    return behind > 0 ? behind % 2 === 1 : behind < 0 && behind % 2 === 0
+    if (natHosts.has(host) !== natHosts.has(other)) return natHosts.has(host)
+    const offset = index - ownIndex
+    return offset > 0 ? offset % 2 === 1 : offset < 0 && offset % 2 === 0
   })
 }
 
-function texts(options: Readonly<Record<string, string | number>>): Record<string, string> {
+function stringifyValues(options: Readonly<Record<string, string | number>>): Record<string, string> {
   return Object.fromEntries(Object.entries(options).map(([key, value]) => [key, String(value)]))
 }

@@ -1,5 +1,5 @@
-/** Variables of tinc.conf that may be set freely (tinc.conf(5), 1.0.36). tinc accepts any other silently, and does nothing. */
-export const variables: readonly string[] = [
+/** The tinc.conf variables that users may set (tinc.conf(5), 1.0.36). tinc silently ignores unknown variables. */
+export const tincConfVariables: readonly string[] = [
   'AddressFamily',
   'BindToAddress',
   'BindToInterface',
@@ -22,8 +22,8 @@ export const variables: readonly string[] = [
   'UDPSndBuf',
 ]
 
-/** Those that may be set, too, where quorate adds nothing of its own. */
-export const ownVariables: readonly string[] = [
+/** Further variables that users may set with "additions: false". */
+export const tincCustomOnlyVariables: readonly string[] = [
   'Broadcast',
   'Device',
   'DeviceType',
@@ -34,8 +34,8 @@ export const ownVariables: readonly string[] = [
   'TunnelServer',
 ]
 
-/** Variables of a file in hosts/ that may be set freely. */
-export const hostVariables: readonly string[] = [
+/** The variables that users may set in a file in hosts/. */
+export const tincHostFileVariables: readonly string[] = [
   'Address',
   'Cipher',
   'ClampMSS',
@@ -51,8 +51,8 @@ export const hostVariables: readonly string[] = [
   'Weight',
 ]
 
-/** Variables that exist and may not be set here, and why. */
-export const reserved: Readonly<Record<string, string>> = {
+/** Valid tinc variables that users must not set here, each with the reason. */
+export const reservedTincVariables: Readonly<Record<string, string>> = {
   Broadcast: 'it has to be the same on all hosts at any time, or packets go in circles',
   ConnectTo: 'it is "connect" of a node, under "nodes"',
   Device: 'the interface is named after the network',

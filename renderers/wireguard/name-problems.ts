@@ -1,65 +1,74 @@
-/** Interfaces of the lab whose names are reserved for the detours of a tunnel: wg-2 beside wg. */
+/** Finds interfaces whose names are reserved for a tunnel's detour interfaces, such as wg-2 next to wg. */
 import {
-  doubt,
-  hostPlace,
-  mistake,
-  networkPlace,
-  nodesIn,
+  warningFinding,
+  hostLabPath,
+  errorFinding,
+  networkLabPath,
+  listNodes,
   type Finding,
   type Host,
   type Lab,
-  type Place,
+  type LabPath,
 } from '../renderer.ts'
-import { detourName } from './own-interfaces.ts'
+import { detourInterfaceName } from './detour-interfaces.ts'
 import type { WireguardService } from './schema.ts'
-import { highestId } from './settings.ts'
+import { maxDetourNodeId } from './settings.ts'
 
 interface NamedInterface {
   readonly name: string
   readonly network: string
   readonly node: Host
   readonly isTunnel: boolean
-  readonly at: Place
+  readonly at: LabPath
 }
 
-/** One finding for each name that collides with the tunnel of `network` on a node that has both. */
-export function nameProblems(lab: Lab, service: WireguardService, network: string): readonly Finding[] {
-  const found = nodesIn(lab, network)
-    .flatMap((node) => interfacesOn(lab, node))
-    .flatMap((other) => collision(lab, service, network, other) ?? [])
-  // An error on one node counts for more than a warning on another.
-  const errorsLast = found.toSorted((a, b) => Number(a.severity === 'error') - Number(b.severity === 'error'))
+/** Returns one finding per name that collides with the tunnel of `network` on a node that has both. */
+export function wireguardInterfaceNameProblems(
+  lab: Lab,
+  service: WireguardService,
+  network: string,
+): readonly Finding[] {
+  const findings = listNodes(lab, network)
+    .flatMap((node) => nodeInterfaces(lab, node))
+    .flatMap((other) => checkNameCollision(lab, service, network, other) ?? [])
+  // An error on one node takes precedence over a warning on another.
+  const errorsLast = findings.toSorted((a, b) => Number(a.severity === 'error') - Number(b.severity === 'error'))
   return [...new Map(errorsLast.map((finding) => [JSON.stringify(finding.at), finding])).values()]
 }
 
-function interfacesOn(lab: Lab, node: Host): readonly NamedInterface[] {
+function nodeInterfaces(lab: Lab, node: Host): readonly NamedInterface[] {
   return Object.values(node.addresses).flatMap(({ network, port }) => {
-    const { interface: own = null, bridge = null, carrier } = lab.networks[network] ?? {}
+    const { interface: interfaceName = null, bridge = null, carrier } = lab.networks[network] ?? {}
     const names = [
       {
-        name: own,
+        name: interfaceName,
         isTunnel: carrier === 'wireguard',
-        at: own === network ? networkPlace(network) : networkPlace(network, 'interface'),
+        at: interfaceName === network ? networkLabPath(network) : networkLabPath(network, 'interface'),
       },
-      { name: bridge, isTunnel: false, at: networkPlace(network, 'bridge') },
-      { name: port, isTunnel: false, at: hostPlace(node, 'addresses', network, 'port') },
+      { name: bridge, isTunnel: false, at: networkLabPath(network, 'bridge') },
+      { name: port, isTunnel: false, at: hostLabPath(node, 'addresses', network, 'port') },
     ]
     return names.flatMap(({ name, ...rest }) => (name === null ? [] : [{ name, network, node, ...rest }]))
   })
 }
 
-function collision(lab: Lab, service: WireguardService, network: string, other: NamedInterface): Finding | null {
+function checkNameCollision(
+  lab: Lab,
+  service: WireguardService,
+  network: string,
+  other: NamedInterface,
+): Finding | null {
   const main = lab.networks[network]?.interface ?? network
-  const number = other.name.startsWith(`${main}-`) ? other.name.slice(main.length + 1) : ''
-  if (!/^\d+$/.test(number)) return null
+  const suffix = other.name.startsWith(`${main}-`) ? other.name.slice(main.length + 1) : ''
+  if (!/^\d+$/.test(suffix)) return null
   const { detours = false, keys } = service.networks[network] ?? {}
   const subject = `the interface ${other.name} of "${other.network}"`
-  const help = `choose a name other than ${main}-NUMBER, for example ${main}${number}; if "${other.network}" is a VPN that is already deployed, remove it and deploy first`
-  const peer = nodesIn(lab, network).find(
-    ({ name, id }) => name !== other.node.name && detourName(main, { id: id ?? 0 }) === other.name,
+  const help = `choose a name other than ${main}-NUMBER, for example ${main}${suffix}; if "${other.network}" is a VPN that is already deployed, remove it and deploy first`
+  const peer = listNodes(lab, network).find(
+    ({ name, id }) => name !== other.node.name && detourInterfaceName(main, { id: id ?? 0 }) === other.name,
   )
   if (detours && peer !== undefined)
-    return mistake(
+    return errorFinding(
       'name-of-a-detour',
       other.at,
       `${subject} has the name that "${network}" needs for its detour over ${peer.name}`,
@@ -69,11 +78,11 @@ function collision(lab: Lab, service: WireguardService, network: string, other: 
     const message = `${subject} has a name that is reserved for detours of "${network}", and a host that was deployed by an older quorate deletes it whenever ${main} is reloaded`
     // Imported tunnels have "keys: secrets". They run from their own files, which delete nothing.
     return keys === 'secrets'
-      ? doubt('name-of-a-detour', other.at, message, help)
-      : mistake('name-of-a-detour', other.at, message, help)
+      ? warningFinding('name-of-a-detour', other.at, message, help)
+      : errorFinding('name-of-a-detour', other.at, message, help)
   }
-  if (!detours || number.startsWith('0') || Number(number) > highestId) return null
-  return doubt(
+  if (!detours || suffix.startsWith('0') || Number(suffix) > maxDetourNodeId) return null
+  return warningFinding(
     'name-of-a-detour',
     other.at,
     `${subject} has a name that is reserved for detours of "${network}", so babeld runs on it too`,

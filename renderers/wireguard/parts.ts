@@ -1,67 +1,71 @@
 /**
- * One interface has the node's addresses and all peers. An address can belong to only one of them, so detours take one more interface for each peer, which lets the
- * whole subnet through; babeld's routes over these are more specific. Without babeld, packets take the first interface.
+ * The main interface has the node's addresses and all peers. WireGuard assigns each address to only one peer, so
+ * rerouting needs an extra interface per peer that allows the whole subnet. babeld's routes over these interfaces are
+ * more specific. Without babeld, packets use the main interface.
  */
-import { addressThere } from '../shared/network/address-there.ts'
+import { interfaceAddressProbe } from '../shared/network/address-probe.ts'
 import {
-  hostPlace,
-  networkPlace,
-  quiet,
-  servicePlace,
+  hostLabPath,
+  networkLabPath,
+  noEffect,
+  serviceLabPath,
   template,
-  type Effect,
-  type File,
+  type HostEffect,
+  type ManagedFile,
   type Part,
   type Probe,
-  type SecretHole,
-  type Text,
+  type SecretPlaceholder,
+  type FileContent,
 } from '../renderer.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
 import babeldConf from './babeld.conf.njk'
 import babeldService from './babeld.service.njk'
-import { away, reload, rereadUnit, unitOf } from './effects.ts'
-import { detourName, detourNamesAreFree, takeDown } from './own-interfaces.ts'
-import { endpointFor, highestId, type Peer, type Vpn } from './settings.ts'
+import { wireguardInterruptedIds, wireguardReloadEffect, dropInChangeEffect, wgQuickUnit } from './effects.ts'
+import { detourInterfaceName, detourNamesFreeProbe, removeTunnelCommand } from './detour-interfaces.ts'
+import { peerEndpointIp, maxDetourNodeId, type WireguardPeer, type WireguardVpn } from './settings.ts'
 import sync from './sync.sh'
 import dropIn from './unit.njk'
 import conf from './wg.conf.njk'
 import { daemonReload } from '../shared/units/unit-drop-in.ts'
 
-export function partsOf(vpn: Vpn): readonly Part[] {
-  return [tunnel(vpn), ...(vpn.detours ? [routing(vpn)] : [])]
+export function wireguardParts(vpn: WireguardVpn): readonly Part[] {
+  return [tunnelPart(vpn), ...(vpn.detours ? [babeldPart(vpn)] : [])]
 }
 
-/** Its unit says nothing: it stays active without the interface, and a tunnel that was imported may have none. */
-export function addressesThere(vpn: Vpn): readonly Probe[] {
-  return vpn.self.addresses.map(({ ip }) => addressThere(ip, vpn.interface, 10))
+/**
+ * Checks the addresses instead of the unit, because the unit stays active without the interface and an imported tunnel
+ * may have no unit.
+ */
+export function wireguardAddressProbes(vpn: WireguardVpn): readonly Probe[] {
+  return vpn.self.addresses.map(({ ip }) => interfaceAddressProbe(ip, vpn.interface, 10))
 }
 
-function tunnel(vpn: Vpn): Part {
+function tunnelPart(vpn: WireguardVpn): Part {
   const { self, peers, port, mtu, interface: name } = vpn
-  const [folder, unit, effect] = [`/etc/wireguard/${name}.d`, unitOf(vpn), reload(vpn)]
+  const [folder, unit, effect] = [`/etc/wireguard/${name}.d`, wgQuickUnit(vpn), wireguardReloadEffect(vpn)]
   const script = `${folder}/sync.sh`
-  const file = fileOf(vpn, effect)
+  const file = fileFactory(vpn, effect)
   const addresses = self.addresses.map(({ ip, prefix }) => `${ip}/${prefix}`)
-  const lines = (vpn.detours ? peers : []).map((peer) => {
-    const far = section(vpn, peer, port + self.id, [...vpn.subnets, 'fe80::/64', 'ff02::1:6/128'])
+  const detourFiles = (vpn.detours ? peers : []).map((peer) => {
+    const peerEntry = peerSection(vpn, peer, port + self.id, [...vpn.subnets, 'fe80::/64', 'ff02::1:6/128'])
     const values = {
       port: port + peer.id,
-      addresses: [...alone(self), `fe80::${self.id}/64`],
+      addresses: [...hostPrefixes(self), `fe80::${self.id}/64`],
       mtu,
       script: null,
-      peers: [far],
+      peers: [peerEntry],
     }
-    return file(`${folder}/${detourName(name, peer)}.conf`, template(conf, values))
+    return file(`${folder}/${detourInterfaceName(name, peer)}.conf`, template(conf, values))
   })
   return {
     id: `wireguard.${vpn.network}`,
     layer: 4,
     reach: 'host',
     files: [
-      fileOf(vpn, rereadUnit)(
+      fileFactory(vpn, dropInChangeEffect)(
         `/etc/systemd/system/${unit}.d/quorate.conf`,
-        template(dropIn, { script, down: takeDown(vpn) }),
+        template(dropIn, { script, down: removeTunnelCommand(vpn) }),
       ),
       file(
         `/etc/wireguard/${name}.conf`,
@@ -70,16 +74,19 @@ function tunnel(vpn: Vpn): Part {
           addresses,
           mtu,
           script,
-          peers: peers.map((peer) => section(vpn, peer, port, alone(peer))),
+          peers: peers.map((peer) => peerSection(vpn, peer, port, hostPrefixes(peer))),
         }),
       ),
-      ...lines,
-      file(`${folder}/key`, [keyOf(vpn, self, 'private'), '\n']),
-      fileOf(vpn, quiet)(script, [sync.text]),
+      ...detourFiles,
+      file(`${folder}/key`, [keyPlaceholder(vpn, self, 'private'), '\n']),
+      fileFactory(vpn, noEffect)(script, [sync.text]),
     ],
     onRemove: {
       ...effect,
-      acts: [...unitGone(unit), { run: ['sh', '-c', `systemctl reset-failed ${unit}; ${takeDown(vpn)}`] }],
+      acts: [
+        ...stopAndDisableUnit(unit),
+        { run: ['sh', '-c', `systemctl reset-failed ${unit}; ${removeTunnelCommand(vpn)}`] },
+      ],
     },
     needs: {
       packages: { 'iputils-ping': '/usr/bin/ping', openssl: '/usr/bin/openssl', 'wireguard-tools': '/usr/bin/wg' },
@@ -87,39 +94,52 @@ function tunnel(vpn: Vpn): Part {
       installed: { 'wireguard-go': '/usr/bin/wireguard-go' },
       directories: [],
     },
-    check: [noFabric(vpn), noStanza(vpn), ...(vpn.detours ? [detourNamesAreFree(vpn)] : [])],
-    probe: addressesThere(vpn),
+    check: [
+      sdnFabricConflictCheck(vpn),
+      ifupdownConflictCheck(vpn),
+      ...(vpn.detours ? [detourNamesFreeProbe(vpn)] : []),
+    ],
+    probe: wireguardAddressProbes(vpn),
   }
 }
 
-function routing(vpn: Vpn): Part {
+function babeldPart(vpn: WireguardVpn): Part {
   const [unit, path] = ['quorate-babeld.service', `/etc/wireguard/${vpn.interface}.d/babeld`]
-  // Meanwhile packets go straight to their peer, also where that line is broken.
-  const effect: Effect = { acts: [daemonReload, { unit, do: 'restart' }], interrupts: away(vpn), maxSeconds: 60 }
-  const file = fileOf(vpn, effect)
-  const interfaces = Array.from({ length: highestId }, (_, index) => detourName(vpn.interface, { id: index + 1 }))
+  // During the restart, packets go directly to their peer, even if that link is broken.
+  const effect: HostEffect = {
+    acts: [daemonReload, { unit, do: 'restart' }],
+    interrupts: wireguardInterruptedIds(vpn),
+    maxSeconds: 60,
+  }
+  const file = fileFactory(vpn, effect)
+  const interfaces = Array.from({ length: maxDetourNodeId }, (_, index) =>
+    detourInterfaceName(vpn.interface, { id: index + 1 }),
+  )
   const { subnets } = vpn
   return {
     id: `wireguard.${vpn.network}.detours`,
     layer: 4,
     reach: 'host',
     files: [
-      file(`/etc/systemd/system/${unit}`, template(babeldService, { unit: unitOf(vpn), conf: path, subnets })),
-      file(`/etc/systemd/system/${unitOf(vpn)}.d/quorate-detours.conf`, [`[Unit]\nWants=${unit}\n`]),
+      file(`/etc/systemd/system/${unit}`, template(babeldService, { unit: wgQuickUnit(vpn), conf: path, subnets })),
+      file(`/etc/systemd/system/${wgQuickUnit(vpn)}.d/quorate-detours.conf`, [`[Unit]\nWants=${unit}\n`]),
       file(path, template(babeldConf, { subnets, interfaces })),
     ],
     onRemove: { ...effect, acts: [{ unit, do: 'stop' }, daemonReload] },
     needs: { packages: { babeld: '/usr/sbin/babeld' }, directories: [] },
     check: [],
-    probe: [unitActive(unit, 10)],
+    probe: [unitActiveProbe(unit, 10)],
   }
 }
 
-function fileOf({ network, self }: Vpn, onChange: Effect): (path: string, text: Text) => File {
+function fileFactory(
+  { network, self }: WireguardVpn,
+  onChange: HostEffect,
+): (path: string, text: FileContent) => ManagedFile {
   const from = [
-    servicePlace('wireguard', 'networks', network),
-    networkPlace(network),
-    hostPlace({ name: self.host, kind: 'node' }, 'addresses', network),
+    serviceLabPath('wireguard', 'networks', network),
+    networkLabPath(network),
+    hostLabPath({ name: self.host, kind: 'node' }, 'addresses', network),
   ]
   return (path, text) => ({
     path,
@@ -132,17 +152,21 @@ function fileOf({ network, self }: Vpn, onChange: Effect): (path: string, text: 
   })
 }
 
-function section(vpn: Vpn, peer: Peer, port: number, allowed: readonly string[]) {
-  const ip = endpointFor(vpn.self, peer)
+function peerSection(vpn: WireguardVpn, peer: WireguardPeer, port: number, allowed: readonly string[]) {
+  const ip = peerEndpointIp(vpn.self, peer)
   const endpoint = ip === null ? null : `${ip.includes(':') ? `[${ip}]` : ip}:${port}`
-  return { host: peer.host, key: keyOf(vpn, peer, 'public'), endpoint, allowed }
+  return { host: peer.host, key: keyPlaceholder(vpn, peer, 'public'), endpoint, allowed }
 }
 
-function alone({ addresses }: Peer): readonly string[] {
+function hostPrefixes({ addresses }: WireguardPeer): readonly string[] {
   return addresses.map(({ ip, family }) => `${ip}/${family === 4 ? 32 : 128}`)
 }
 
-function keyOf({ network }: Vpn, { host, key }: Peer, half: 'private' | 'public'): SecretHole {
+function keyPlaceholder(
+  { network }: WireguardVpn,
+  { host, key }: WireguardPeer,
+  half: 'private' | 'public',
+): SecretPlaceholder {
   return {
     secret: `wireguard.${network}.${host}`,
     kind: 'x25519-key-pair',
@@ -151,8 +175,11 @@ function keyOf({ network }: Vpn, { host, key }: Peer, half: 'private' | 'public'
   }
 }
 
-/** wg-quick would fail, and the way back would remove an interface that is not ours. */
-function noStanza({ interface: name }: Vpn): Probe {
+/**
+ * If ifupdown manages the interface, wg-quick would fail and the rollback would remove an interface that quorate did
+ * not create.
+ */
+function ifupdownConflictCheck({ interface: name }: WireguardVpn): Probe {
   const run = [
     'grep',
     '-qrsE',
@@ -163,7 +190,7 @@ function noStanza({ interface: name }: Vpn): Probe {
   return { title: `ifupdown does not bring ${name} up`, run, exit: [1, 2], withinSeconds: 0 }
 }
 
-function noFabric({ interface: name, port }: Vpn): Probe {
+function sdnFabricConflictCheck({ interface: name, port }: WireguardVpn): Probe {
   return {
     title: `no SDN fabric of Proxmox VE has the interface ${name} or the port ${port}`,
     run: ['grep', '-sE', `(name=${escapeDots(name)}|listen.port=${port})(,|$)`, '/etc/pve/sdn/fabrics.cfg'],

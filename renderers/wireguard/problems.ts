@@ -1,98 +1,112 @@
 import {
-  hostPlace,
-  mistake,
-  networkPlace,
-  nodesIn,
-  serviceOf,
-  servicePlace,
+  hostLabPath,
+  errorFinding,
+  networkLabPath,
+  listNodes,
+  serviceDefinition,
+  serviceLabPath,
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { carrierProblems, uncarried, wayProblems } from '../shared/network/vpn-problems.ts'
-import { nameProblems } from './name-problems.ts'
+import { vpnNetworkProblems, unconfiguredVpnProblems, vpnUnderlayProblems } from '../shared/network/vpn-problems.ts'
+import { wireguardInterfaceNameProblems } from './name-problems.ts'
 import type { WireguardService } from './schema.ts'
-import { endpointFor, highestId, settings } from './settings.ts'
+import { peerEndpointIp, maxDetourNodeId, wireguardSettings } from './settings.ts'
 
-/** IPv4, UDP and WireGuard's own. */
+/** The combined size of the IPv4, UDP and WireGuard headers. */
 const headerBytes = 60
 
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<WireguardService>(lab, 'wireguard')
-  if (service === null) return uncarried(lab, 'wireguard', [])
+export function wireguardProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<WireguardService>(lab, 'wireguard')
+  if (service === null) return unconfiguredVpnProblems(lab, 'wireguard', [])
   const names = Object.keys(service.networks)
-  const found = [
-    ...wayProblems(lab, 'wireguard', service.over, servicePlace('wireguard', 'over')),
-    ...names.flatMap((name) => carrierProblems(lab, 'wireguard', name, service.over, headerBytes)),
-    ...uncarried(lab, 'wireguard', names),
+  const findings = [
+    ...vpnUnderlayProblems(lab, 'wireguard', service.over, serviceLabPath('wireguard', 'over')),
+    ...names.flatMap((name) => vpnNetworkProblems(lab, 'wireguard', name, service.over, headerBytes)),
+    ...unconfiguredVpnProblems(lab, 'wireguard', names),
   ]
-  if (found.some(({ severity }) => severity === 'error')) return found
+  if (findings.some(({ severity }) => severity === 'error')) return findings
   return [
-    ...found,
+    ...findings,
     ...names.flatMap((name) => [
-      ...bridged(lab, name),
-      ...ports(service, name),
-      ...detours(lab, service, name),
-      ...nameProblems(lab, service, name),
+      ...checkRoutedOnly(lab, name),
+      ...checkPortConflict(service, name),
+      ...checkDetourRequirements(lab, service, name),
+      ...wireguardInterfaceNameProblems(lab, service, name),
     ]),
-    ...strangers(lab),
+    ...checkCommonAddressFamily(lab),
   ]
 }
 
-function bridged(lab: Lab, name: string): readonly Finding[] {
+function checkRoutedOnly(lab: Lab, name: string): readonly Finding[] {
   const { bridge, router, virtual } = lab.networks[name]!
   const key = bridge !== null ? 'bridge' : router.length > 0 ? 'router' : virtual === undefined ? null : 'virtual'
   if (key === null) return []
   const message = `WireGuard carries only the nodes' own addresses, so "${name}" can have no bridge and no address that moves`
-  return [mistake('routed-only', networkPlace(name, key), message, 'remove it, or let tinc carry this network')]
+  return [errorFinding('routed-only', networkLabPath(name, key), message, 'remove it, or let tinc carry this network')]
 }
 
-function ports({ networks }: WireguardService, name: string): readonly Finding[] {
+function checkPortConflict({ networks }: WireguardService, name: string): readonly Finding[] {
   const { port } = networks[name]!
-  const other = Object.entries(networks).find(([one, its]) =>
-    its.port === port ? one < name : its.detours === true && port > its.port && port <= its.port + highestId,
+  const other = Object.entries(networks).find(([otherName, otherVpn]) =>
+    otherVpn.port === port
+      ? otherName < name
+      : otherVpn.detours === true && port > otherVpn.port && port <= otherVpn.port + maxDetourNodeId,
   )
   if (other === undefined) return []
-  const help = `take one that is more than ${highestId} away from all others`
+  const help = `take one that is more than ${maxDetourNodeId} away from all others`
   return [
-    mistake(
+    errorFinding(
       'port-taken',
-      servicePlace('wireguard', 'networks', name, 'port'),
+      serviceLabPath('wireguard', 'networks', name, 'port'),
       `"${other[0]}" already has port ${port}`,
       help,
     ),
   ]
 }
 
-function detours(lab: Lab, { networks }: WireguardService, name: string): readonly Finding[] {
+function checkDetourRequirements(lab: Lab, { networks }: WireguardService, name: string): readonly Finding[] {
   if (networks[name]?.detours !== true) return []
-  const { interface: own, mtu, subnets } = lab.networks[name]!
-  const first = Object.keys(networks).find((one) => networks[one]?.detours === true)
-  const needs = [
+  const { interface: interfaceName, mtu, subnets } = lab.networks[name]!
+  const first = Object.keys(networks).find((otherName) => networks[otherName]?.detours === true)
+  const requirements = [
     [first === name, `babeld to itself, which "${first}" has`],
-    [nodesIn(lab, name).every(({ id }) => (id ?? 0) <= highestId), `nodes whose ids are ${highestId} at most`],
-    [(own ?? name).length <= 12, 'an interface whose name has 12 characters at most'],
+    [
+      listNodes(lab, name).every(({ id }) => (id ?? 0) <= maxDetourNodeId),
+      `nodes whose ids are ${maxDetourNodeId} at most`,
+    ],
+    [(interfaceName ?? name).length <= 12, 'an interface whose name has 12 characters at most'],
     [(mtu ?? 1280) >= 1280, 'an MTU of 1280 or more'],
     [subnets.length > 0, 'a subnet'],
   ] as const
-  const at = servicePlace('wireguard', 'networks', name, 'detours')
-  return needs.flatMap(([has, what]) =>
-    has ? [] : [mistake('no-detours', at, `for detours "${name}" needs ${what}`, 'change that, or remove "detours"')],
+  const at = serviceLabPath('wireguard', 'networks', name, 'detours')
+  return requirements.flatMap(([isMet, requirement]) =>
+    isMet
+      ? []
+      : [
+          errorFinding(
+            'no-detours',
+            at,
+            `for detours "${name}" needs ${requirement}`,
+            'change that, or remove "detours"',
+          ),
+        ],
   )
 }
 
-function strangers(lab: Lab): readonly Finding[] {
-  return Object.values(settings(lab))
+function checkCommonAddressFamily(lab: Lab): readonly Finding[] {
+  return Object.values(wireguardSettings(lab))
     .flatMap(({ vpns }) => Object.values(vpns))
     .flatMap(({ self, peers, over }) => {
       const other = peers.find(
-        (peer) => peer.host < self.host && (endpointFor(self, peer) ?? endpointFor(peer, self)) === null,
+        (peer) => peer.host < self.host && (peerEndpointIp(self, peer) ?? peerEndpointIp(peer, self)) === null,
       )
       if (other === undefined) return []
       const message = `of ${self.host} and ${other.host}, one has only IPv4 in "${over}" and the other only IPv6`
       return [
-        mistake(
+        errorFinding(
           'no-way-to-peer',
-          hostPlace({ name: self.host, kind: 'node' }, 'addresses', over),
+          hostLabPath({ name: self.host, kind: 'node' }, 'addresses', over),
           message,
           'give one of them both',
         ),

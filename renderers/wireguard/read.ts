@@ -1,19 +1,22 @@
-/** WireGuard on running hosts → lab/services/wireguard.yaml, where the lab can say all of it. Every other tunnel is named, and stays as it is. */
-import type { Lab, Reader, ReadService, RunningHost, Spot } from '../renderer.ts'
+/**
+ * Reads WireGuard tunnels on running hosts into lab/services/wireguard.yaml, if the lab can represent them fully. All
+ * other tunnels are reported and left unchanged.
+ */
+import type { Lab, ImportReader, ImportedService, RunningHost, HostFileLocation } from '../renderer.ts'
 
-/** By key in lower case, its values. */
+/** Maps each lower-cased key to its values. */
 type Section = ReadonlyMap<string, readonly string[]>
 
 interface Tunnel {
-  readonly at: Spot
+  readonly at: HostFileLocation
   readonly name: string
-  /** By wg-quick, or by ifupdown, which also does it for an SDN fabric of Proxmox VE. */
+  /** Whether wg-quick or ifupdown starts the tunnel. ifupdown also starts those of a Proxmox VE SDN fabric. */
   readonly isStarted: boolean
   readonly own: Section
   readonly peers: readonly Section[]
 }
 
-export const reader: Reader = {
+export const wireguardReader: ImportReader = {
   paths: [
     '/etc/wireguard/*.conf',
     '/etc/wireguard/proxmox/*.conf',
@@ -21,113 +24,126 @@ export const reader: Reader = {
     '/etc/network/interfaces.d/*',
   ],
   facts: (hosts) =>
-    meshes(hosts.flatMap(tunnelsOn)).map(({ at, name, own }) => ({
+    importableTunnels(hosts.flatMap(readTunnels)).map(({ at, name, own: interfaceSection }) => ({
       at,
       kind: 'carried',
       network: name,
       carrier: 'wireguard',
       interface: name,
       bridge: null,
-      addresses: own.get('address') ?? [],
-      mtu: Number(first(own, 'mtu')) || null,
+      addresses: interfaceSection.get('address') ?? [],
+      mtu: Number(firstValue(interfaceSection, 'mtu')) || null,
     })),
-  service,
+  service: readService,
 }
 
-function service(hosts: readonly RunningHost[], lab: Lab): ReadService {
-  const all = hosts.flatMap(tunnelsOn)
-  const read = meshes(all).filter(({ name }) => lab.networks[name]?.carrier === 'wireguard')
-  const endpoints = read.flatMap(({ peers }) =>
-    peers.map((peer) => first(peer, 'endpoint').replaceAll(/^\[|\]?:\d+$/g, '')),
+function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
+  const tunnels = hosts.flatMap(readTunnels)
+  const imported = importableTunnels(tunnels).filter(({ name }) => lab.networks[name]?.carrier === 'wireguard')
+  const endpoints = imported.flatMap(({ peers }) =>
+    peers.map((peer) => firstValue(peer, 'endpoint').replaceAll(/^\[|\]?:\d+$/g, '')),
   )
-  const way = Object.values(lab.hosts)
+  const underlay = Object.values(lab.hosts)
     .flatMap(({ addresses }) => Object.values(addresses))
     .find(({ addresses }) => addresses.some(({ ip }) => endpoints.includes(ip)))
   const networks = Object.fromEntries(
-    read.map(({ name, own }) => [name, { port: Number(first(own, 'listenport')), keys: 'secrets' }]),
+    imported.map(({ name, own: interfaceSection }) => [
+      name,
+      { port: Number(firstValue(interfaceSection, 'listenport')), keys: 'secrets' },
+    ]),
   )
   return {
-    service: read.length === 0 ? null : { over: way?.network ?? lab.management.network, networks },
-    secrets: read.map(({ at, name, own }) => ({
+    service: imported.length === 0 ? null : { over: underlay?.network ?? lab.management.network, networks },
+    secrets: imported.map(({ at, name, own: interfaceSection }) => ({
       id: `wireguard.${name}.${at.host}`,
-      value: first(own, 'privatekey'),
+      value: firstValue(interfaceSection, 'privatekey'),
       at,
     })),
-    remarks: all
-      .filter((tunnel) => !read.includes(tunnel))
+    remarks: tunnels
+      .filter((tunnel) => !imported.includes(tunnel))
       .map((tunnel) => ({
         at: tunnel.at,
-        message: `this tunnel stays as it is: ${whyNot(tunnel, all) ?? 'so does its other end'}`,
+        message: `this tunnel stays as it is: ${skipReason(tunnel, tunnels) ?? 'so does its other end'}`,
       })),
   }
 }
 
-function meshes(all: readonly Tunnel[]): readonly Tunnel[] {
-  return all.filter(({ name }) => all.every((other) => other.name !== name || whyNot(other, all) === null))
+function importableTunnels(tunnels: readonly Tunnel[]): readonly Tunnel[] {
+  return tunnels.filter(({ name }) =>
+    tunnels.every((other) => other.name !== name || skipReason(other, tunnels) === null),
+  )
 }
 
-const known = new Set('privatekey listenport address mtu publickey endpoint allowedips persistentkeepalive'.split(' '))
+const supportedKeys = new Set(
+  'privatekey listenport address mtu publickey endpoint allowedips persistentkeepalive'.split(' '),
+)
 
-function whyNot(tunnel: Tunnel, all: readonly Tunnel[]): string | null {
-  const { name, isStarted, own, peers } = tunnel
+function skipReason(tunnel: Tunnel, tunnels: readonly Tunnel[]): string | null {
+  const { name, isStarted, own: interfaceSection, peers } = tunnel
   if (!isStarted) return 'neither wg-quick nor ifupdown brings it up'
-  const others = all.filter((other) => other !== tunnel && other.name === name)
+  const others = tunnels.filter((other) => other !== tunnel && other.name === name)
   if (!/^[a-z][a-z0-9-]*$/.test(name)) return 'no network can have its name'
-  if ([own, ...peers].some((section) => [...section.keys()].some((key) => !known.has(key))))
+  if ([interfaceSection, ...peers].some((section) => [...section.keys()].some((key) => !supportedKeys.has(key))))
     return 'it has settings that the lab has no word for'
-  if (!own.has('privatekey') || !own.has('listenport') || !/\/(?!32$|128$)/.test(first(own, 'address')))
+  if (
+    !interfaceSection.has('privatekey') ||
+    !interfaceSection.has('listenport') ||
+    !/\/(?!32$|128$)/.test(firstValue(interfaceSection, 'address'))
+  )
     return 'its file lacks a key, a port or a subnet'
-  if (others.some((other) => first(other.own, 'listenport') !== first(own, 'listenport')))
+  if (others.some((other) => firstValue(other.own, 'listenport') !== firstValue(interfaceSection, 'listenport')))
     return 'its ends have different ports'
   const allowed = peers.flatMap((peer) => peer.get('allowedips') ?? []).map((ip) => ip.replace(/\/(32|128)$/, ''))
-  const theirs = others.flatMap((other) => other.own.get('address') ?? []).map((ip) => ip.replace(/\/.*/, ''))
+  const peerAddresses = others.flatMap((other) => other.own.get('address') ?? []).map((ip) => ip.replace(/\/.*/, ''))
   const isMesh =
-    others.length > 0 && peers.length === others.length && String(allowed.toSorted()) === String(theirs.toSorted())
+    others.length > 0 &&
+    peers.length === others.length &&
+    String(allowed.toSorted()) === String(peerAddresses.toSorted())
   return isMesh ? null : 'its peers are not exactly the other nodes'
 }
 
-function tunnelsOn({ name: host, files, enabled }: RunningHost): readonly Tunnel[] {
+function readTunnels({ name: host, files, enabled }: RunningHost): readonly Tunnel[] {
   return Object.entries(files).flatMap(([path, { text }]) => {
     const [, name] = /^\/etc\/wireguard\/(?:proxmox\/)?([^/]+)\.conf$/.exec(path) ?? []
     if (name === undefined) return []
-    const stanza = stanzaOf(name, files)
+    const stanza = ifupdownSettings(name, files)
     const isStarted = stanza.size > 0 || enabled.includes(`wg-quick@${name}.service`)
-    const [own = new Map(), ...peers] = text
+    const [interfaceSection = new Map(), ...peers] = text
       .replaceAll(/#.*/g, '')
       .split(/^[ \t]*\[peer\]/im)
-      .map(sectionIn)
+      .map(parseSection)
     return [
       {
         at: { host, path, line: 0 },
         name,
         isStarted,
-        own: new Map([...own, ...stanza]),
+        own: new Map([...interfaceSection, ...stanza]),
         peers,
       },
     ]
   })
 }
 
-/** The addresses and the MTU that ifupdown gives an interface. */
-function stanzaOf(name: string, files: RunningHost['files']): Section {
+/** Returns the addresses and MTU that ifupdown assigns to an interface. */
+function ifupdownSettings(name: string, files: RunningHost['files']): Section {
   const lines = Object.entries(files)
     .flatMap(([path, { text }]) =>
       path.startsWith('/etc/network/interfaces') ? text.split(/^[ \t]*iface[ \t]+/m).slice(1) : [],
     )
     .filter((stanza) => stanza.split(/\s/)[0] === name)
     .flatMap((stanza) => [...stanza.matchAll(/^[ \t]*(address|mtu)[ \t]+(\S+)/gm)])
-  return sectionIn(lines.map(([, key, value]) => `${key} = ${value}`).join('\n'))
+  return parseSection(lines.map(([, key, value]) => `${key} = ${value}`).join('\n'))
 }
 
-function sectionIn(text: string): Section {
+function parseSection(text: string): Section {
   const section = new Map<string, readonly string[]>()
-  for (const [, written = '', value = ''] of text.matchAll(/^[ \t]*(\w+)[ \t]*=(.*)$/gm)) {
-    const key = written.toLowerCase()
-    section.set(key, [...(section.get(key) ?? []), ...value.split(',').map((each) => each.trim())])
+  for (const [, rawKey = '', value = ''] of text.matchAll(/^[ \t]*(\w+)[ \t]*=(.*)$/gm)) {
+    const key = rawKey.toLowerCase()
+    section.set(key, [...(section.get(key) ?? []), ...value.split(',').map((item) => item.trim())])
   }
   return section
 }
 
-function first(section: Section, key: string): string {
+function firstValue(section: Section, key: string): string {
   return section.get(key)?.[0] ?? ''
 }

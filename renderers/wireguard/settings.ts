@@ -1,11 +1,11 @@
-import { nodesIn, serviceOf, type Lab, type PerHost } from '../renderer.ts'
-import { behindNat, byHost, endpointsOf, type VpnPeer } from '../shared/network/vpn.ts'
+import { listNodes, serviceDefinition, type Lab, type PerHost } from '../renderer.ts'
+import { hostsBehindNat, groupVpnsByHost, vpnEndpoints, type VpnPeer } from '../shared/network/vpn.ts'
 import type { WireguardService } from './schema.ts'
 
-export type WireguardSettings = { readonly vpns: Readonly<Record<string, Vpn>> }
+export type WireguardSettings = { readonly vpns: Readonly<Record<string, WireguardVpn>> }
 
-/** One VPN as one host sees it. */
-export type Vpn = {
+/** One VPN from the perspective of one host. */
+export type WireguardVpn = {
   readonly network: string
   readonly interface: string
   readonly subnets: readonly string[]
@@ -13,38 +13,41 @@ export type Vpn = {
   readonly port: number
   readonly over: string
   readonly detours: boolean
-  readonly self: Peer
-  readonly peers: readonly Peer[]
+  readonly self: WireguardPeer
+  readonly peers: readonly WireguardPeer[]
 }
 
-export type Peer = VpnPeer & { readonly id: number; readonly isHidden: boolean }
+export type WireguardPeer = VpnPeer & { readonly id: number; readonly isHidden: boolean }
 
-/** With detours a node's id numbers an interface and a port. */
-export const highestId = 32
-/** What a line of 1500 bytes leaves, over IPv4 and IPv6. */
-const unsaidMtu = 1420
+/** With detours, a node's ID determines an interface name and a port. */
+export const maxDetourNodeId = 32
+/** Fits into a 1500-byte link over both IPv4 and IPv6. */
+const defaultMtu = 1420
 
-export function settings(lab: Lab): PerHost<WireguardSettings> {
-  const { over = '', networks = {} } = serviceOf<WireguardService>(lab, 'wireguard') ?? {}
+export function wireguardSettings(lab: Lab): PerHost<WireguardSettings> {
+  const { over = '', networks = {} } = serviceDefinition<WireguardService>(lab, 'wireguard') ?? {}
   const vpns = Object.entries(networks).flatMap(([network, { port, keys, detours = false }]) => {
-    const found = nodesIn(lab, network).map((node) => ({
+    const nodes = listNodes(lab, network).map((node) => ({
       host: node.name,
       id: node.id ?? 0,
-      endpoints: endpointsOf(node, over),
+      endpoints: vpnEndpoints(node, over),
       addresses: node.addresses[network]?.addresses ?? [],
       ...(keys === 'secrets' ? {} : { key: 'on-host' as const }),
     }))
-    const hidden = behindNat(found)
-    const all = found.map((peer): Peer => ({ ...peer, isHidden: hidden.has(peer.host) }))
+    const natHosts = hostsBehindNat(nodes)
+    const allPeers = nodes.map((peer): WireguardPeer => ({ ...peer, isHidden: natHosts.has(peer.host) }))
     const { interface: name, mtu, subnets = [] } = lab.networks[network] ?? {}
-    const common = { network, interface: name ?? network, subnets, mtu: mtu ?? unsaidMtu, port, over, detours }
-    return all.map((self): Vpn => ({ ...common, self, peers: all.filter((peer) => peer !== self) }))
+    const common = { network, interface: name ?? network, subnets, mtu: mtu ?? defaultMtu, port, over, detours }
+    return allPeers.map((self): WireguardVpn => ({ ...common, self, peers: allPeers.filter((peer) => peer !== self) }))
   })
-  return byHost(lab, vpns)
+  return groupVpnsByHost(lab, vpns)
 }
 
-/** A peer has one endpoint: its first in a family that both have. Null where it has to speak first, or where they have none in common. */
-export function endpointFor(self: Peer, peer: Peer): string | null {
+/**
+ * A peer can have only one endpoint, so this returns its first address in a family that both hosts have. Returns null
+ * if the peer is behind NAT and must connect first, or if there is no common family.
+ */
+export function peerEndpointIp(self: WireguardPeer, peer: WireguardPeer): string | null {
   if (peer.isHidden && !self.isHidden) return null
-  return peer.endpoints.find((ip) => self.endpoints.some((own) => own.includes(':') === ip.includes(':'))) ?? null
+  return peer.endpoints.find((ip) => self.endpoints.some((selfIp) => selfIp.includes(':') === ip.includes(':'))) ?? null
 }

@@ -1,85 +1,101 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Effect, Id, Move, PerHost, Transition } from '../renderer.ts'
-import { away, meet, reload } from './effects.ts'
-import { highestId, type Vpn, type WireguardSettings } from './settings.ts'
+import type { HostEffect, Id, LockstepMove, PerHost, RolloutTransition } from '../renderer.ts'
+import { wireguardInterruptedIds, wireguardPeerUpdateEffect, wireguardReloadEffect } from './effects.ts'
+import { maxDetourNodeId, type WireguardVpn, type WireguardSettings } from './settings.ts'
 
-interface Changed {
-  /** Undefined where the host comes. */
-  readonly old: Vpn | undefined
-  readonly now: Vpn
+interface VpnChange {
+  /** Undefined if the host is joining the VPN. */
+  readonly previous: WireguardVpn | undefined
+  readonly next: WireguardVpn
 }
 
-/** One host after the other; but a host's key and addresses stand in its peers' files, so these change with it in one step, and keep their other sessions. */
-export function transition(
+/**
+ * Changes are rolling, except for a host's key and addresses. These appear in its peers' files, so the peers change in
+ * the same step and keep their other sessions.
+ */
+export function wireguardTransition(
   before: PerHost<WireguardSettings>,
   after: PerHost<WireguardSettings>,
   secrets: ReadonlySet<Id> = new Set(),
-): Transition {
-  const all = Object.entries(after).flatMap(([host, { vpns }]) =>
-    Object.values(vpns).map((now): Changed => ({ old: before[host]?.vpns[now.network], now })),
+): RolloutTransition {
+  const changes = Object.entries(after).flatMap(([host, { vpns }]) =>
+    Object.values(vpns).map((next): VpnChange => ({ previous: before[host]?.vpns[next.network], next })),
   )
-  const refused = all.map(refusal).find((each) => each !== null)
+  const refused = changes.map(refuseUnsafeChange).find((entry) => entry !== null)
   if (refused !== undefined) return refused
-  const networks = [...new Set(all.map(({ now }) => now.network))]
+  const networks = [...new Set(changes.map(({ next }) => next.network))]
   const moves = networks.flatMap((network) =>
-    moveOf(
-      all.filter(({ now }) => now.network === network),
+    identityChangeMoves(
+      changes.filter(({ next }) => next.network === network),
       secrets,
     ),
   )
   if (moves.length > 0) return { kind: 'lockstep', moves }
-  const effects: Record<string, Record<string, Effect>> = {}
-  for (const change of all) {
-    const { old, now } = change
-    if (old !== undefined && !isDeepStrictEqual(old, now))
-      (effects[now.self.host] ??= {})[`wireguard.${now.network}`] = effectOf(change)
+  const effects: Record<string, Record<string, HostEffect>> = {}
+  for (const change of changes) {
+    const { previous, next } = change
+    if (previous !== undefined && !isDeepStrictEqual(previous, next))
+      (effects[next.self.host] ??= {})[`wireguard.${next.network}`] = changeEffect(change)
   }
   return { kind: 'rolling', effects }
 }
 
-function effectOf({ old, now }: Changed): Effect {
-  const effect = isDeepStrictEqual({ ...old, peers: [] }, { ...now, peers: [] }) ? meet(now) : reload(now)
-  // Whoever is no peer any more is cut off by it.
-  const cut = (old?.peers ?? []).filter(({ host }) => !now.peers.some((peer) => peer.host === host))
-  return { ...effect, interrupts: [...effect.interrupts, ...cut.flatMap(({ host }) => away(now, host))] }
+function changeEffect({ previous, next }: VpnChange): HostEffect {
+  const effect = isDeepStrictEqual({ ...previous, peers: [] }, { ...next, peers: [] })
+    ? wireguardPeerUpdateEffect(next)
+    : wireguardReloadEffect(next)
+  // This step disconnects removed peers.
+  const removedPeers = (previous?.peers ?? []).filter(({ host }) => !next.peers.some((peer) => peer.host === host))
+  return {
+    ...effect,
+    interrupts: [...effect.interrupts, ...removedPeers.flatMap(({ host }) => wireguardInterruptedIds(next, host))],
+  }
 }
 
-function moveOf(hosts: readonly Changed[], secrets: ReadonlySet<Id>): readonly Move[] {
-  const knownBy = ({ self, detours }: Vpn) => [self.addresses.map(({ ip }) => ip).toSorted(), detours ? self.id : null]
-  const moving = hosts.filter(
-    ({ old, now }) =>
-      secrets.has(`wireguard.${now.network}.${now.self.host}`) ||
-      (old !== undefined && !isDeepStrictEqual(knownBy({ ...old, detours: now.detours }), knownBy(now))),
+function identityChangeMoves(hosts: readonly VpnChange[], secrets: ReadonlySet<Id>): readonly LockstepMove[] {
+  const peerIdentity = ({ self, detours }: WireguardVpn) => [
+    self.addresses.map(({ ip }) => ip).toSorted(),
+    detours ? self.id : null,
+  ]
+  const changed = hosts.filter(
+    ({ previous, next }) =>
+      secrets.has(`wireguard.${next.network}.${next.self.host}`) ||
+      (previous !== undefined &&
+        !isDeepStrictEqual(peerIdentity({ ...previous, detours: next.detours }), peerIdentity(next))),
   )
-  const first = moving[0]?.now
+  const first = changed[0]?.next
   if (first === undefined || hosts.length === 1) return []
   return [
     {
       part: `wireguard.${first.network}`,
-      why: `the key or address of ${moving.map(({ now }) => now.self.host).join(', ')} in the VPN "${first.network}" changes`,
+      why: `the key or address of ${changed.map(({ next }) => next.self.host).join(', ')} in the VPN "${first.network}" changes`,
       inCharge: first.self.host,
       isLast: true,
       stop: {},
       effects: Object.fromEntries(
-        hosts.map((each) => [each.now.self.host, moving.includes(each) ? reload(each.now) : effectOf(each)]),
+        hosts.map((entry) => [
+          entry.next.self.host,
+          changed.includes(entry) ? wireguardReloadEffect(entry.next) : changeEffect(entry),
+        ]),
       ),
       apartSeconds: 10,
     },
   ]
 }
 
-function refusal({ old, now }: Changed): Transition | null {
-  if (old === undefined) return null
-  if (old.interface !== now.interface) {
+function refuseUnsafeChange({ previous, next }: VpnChange): RolloutTransition | null {
+  if (previous === undefined) return null
+  if (previous.interface !== next.interface) {
     const manual =
       'Leave the name as it was; or add a second network, run quorate deploy, and take the first one out afterwards.'
     return {
       kind: 'refuse',
-      why: `the interface of the VPN "${now.network}" gets another name, and the old one would keep its port`,
+      why: `the interface of the VPN "${next.network}" gets another name, and the old one would keep its port`,
       manual,
     }
   }
-  if (!old.detours || old.port === now.port || Math.abs(old.port - now.port) > highestId) return null
-  const manual = `Take a port that is more than ${highestId} away from ${old.port}, and run quorate deploy.`
-  return { kind: 'refuse', why: `the new ports of the VPN "${now.network}" overlap those that it has`, manual }
+  if (!previous.detours || previous.port === next.port || Math.abs(previous.port - next.port) > maxDetourNodeId)
+    return null
+  const manual = `Take a port that is more than ${maxDetourNodeId} away from ${previous.port}, and run quorate deploy.`
+  return { kind: 'refuse', why: `the new ports of the VPN "${next.network}" overlap those that it has`, manual }
 }

@@ -1,21 +1,26 @@
-import { hostsOf, movingAddresses, type Host, type Lab, type Traffic } from '../renderer.ts'
+import { selectHosts, virtualIps, type Host, type Lab, type Traffic } from '../renderer.ts'
 import type { ZerotierService } from './schema.ts'
 
-export type Access = NonNullable<ZerotierService['access']>[string]
+export type ZerotierAccessRule = NonNullable<ZerotierService['access']>[string]
 
-/** Where the service is reached. */
-export function addressesOf(lab: Lab, { network, hosts = [], address }: Access): readonly string[] {
-  const own = hostsOf(lab, hosts).flatMap((host) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
-  return [...own, ...(address === undefined ? [] : movingAddresses(lab.networks[network], address))]
+/** Returns the addresses at which visitors reach the service. */
+export function accessTargetAddresses(
+  lab: Lab,
+  { network, hosts = [], address }: ZerotierAccessRule,
+): readonly string[] {
+  const hostIps = selectHosts(lab, hosts).flatMap(
+    (host) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [],
+  )
+  return [...hostIps, ...(address === undefined ? [] : virtualIps(lab.networks[network], address))]
 }
 
-/** The hosts that have the service, or may come to have it. */
-export function serversOf(lab: Lab, { network, hosts = [], address }: Access): readonly Host[] {
-  if (address === undefined) return hostsOf(lab, hosts)
+/** Returns the hosts that run the service or could take over its virtual IP. */
+export function accessTargetHosts(lab: Lab, { network, hosts = [], address }: ZerotierAccessRule): readonly Host[] {
+  if (address === undefined) return selectHosts(lab, hosts)
   return Object.values(lab.hosts).filter((host) => host.addresses[network] !== undefined)
 }
 
-export function trafficOf({ tcp, udp }: Access): readonly Traffic[] {
+export function accessRuleTraffic({ tcp, udp }: ZerotierAccessRule): readonly Traffic[] {
   return [
     ...(tcp === undefined ? [] : [{ protocol: 'tcp', ports: tcp } as const]),
     ...(udp === undefined ? [] : [{ protocol: 'udp', ports: udp } as const]),

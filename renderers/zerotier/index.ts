@@ -1,61 +1,82 @@
-/** ZeroTier: people from outside reach some services of the lab. Its program is not Debian's: a person installs it. */
-import { leftAsItIs } from '../shared/left-as-it-is.ts'
+/**
+ * Renderer for ZeroTier, which gives external users access to selected services in the lab. Debian does not package
+ * ZeroTier, so an administrator installs it.
+ */
+import { reportOnlyReader } from '../shared/report-only-reader.ts'
 import {
-  netId,
-  type Activation,
+  networkAttachmentId,
+  type PartActivation,
   type Group,
   type PerHost,
   type Renderer,
-  type Rollback,
-  type Transition,
+  type RollbackScope,
+  type RolloutTransition,
 } from '../renderer.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { flows } from './flows.ts'
-import { isMember, memberId, membershipOf, partOf, restarted, unit } from './part.ts'
-import { problems } from './problems.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { zerotierFlows } from './flows.ts'
+import {
+  zerotierJoinedProbe,
+  zerotierMemberId,
+  zerotierMembershipPath,
+  zerotierPart,
+  zerotierRestartEffect,
+  zerotierUnit,
+} from './part.ts'
+import { zerotierProblems } from './problems.ts'
 import schema from './schema.json' with { type: 'json' }
-import { settings, type ZerotierSettings } from './settings.ts'
+import { zerotierSettings, type ZerotierSettings } from './settings.ts'
 
 export const zerotier: Renderer<ZerotierSettings> = {
   service: 'zerotier',
   version: 1,
   schema,
-  problems,
-  flows,
-  settings,
-  parts: (host, mine) => [partOf(host, mine)],
+  problems: zerotierProblems,
+  flows: zerotierFlows,
+  settings: zerotierSettings,
+  parts: (host, settings) => [zerotierPart(host, settings)],
   groups,
   transition,
   rollback,
-  reader: leftAsItIs('/var/lib/zerotier-one/local.conf'),
+  reader: reportOnlyReader('/var/lib/zerotier-one/local.conf'),
 }
 
 /** The daemon stays in every network whose membership file exists, also without the table that filters its visitors. */
-function rollback({ after }: Activation<ZerotierSettings>): Rollback {
-  return { state: ['nftables'], created: after === null ? [] : [{ path: membershipOf(after.id), unit }] }
+function rollback({ after }: PartActivation<ZerotierSettings>): RollbackScope {
+  return {
+    state: ['nftables'],
+    created: after === null ? [] : [{ path: zerotierMembershipPath(after.id), unit: zerotierUnit }],
+  }
 }
 
-/** One of them is enough for visitors. */
-function groups(all: PerHost<ZerotierSettings>): readonly Group[] {
-  const hosts = Object.entries(all)
+/** Visitors need only one gateway to be up. */
+function groups(byHost: PerHost<ZerotierSettings>): readonly Group[] {
+  const hosts = Object.entries(byHost)
   if (hosts.length === 0) return []
   const members = hosts.map(([host, { id, over }]) => ({
-    id: memberId(host),
+    id: zerotierMemberId(host),
     host,
     votes: 1,
-    needs: over.length > 0 ? [over.map((network) => netId(network, host))] : [],
+    needs: over.length > 0 ? [over.map((network) => networkAttachmentId(network, host))] : [],
     provides: [],
-    up: [unitActive(unit, 30), isMember(id)],
+    up: [unitActiveProbe(zerotierUnit, 30), zerotierJoinedProbe(id)],
   }))
   return [{ id: 'zerotier', kind: 'pool', minimum: Math.min(1, hosts.length - 1), soakSeconds: 5, members, agree: [] }]
 }
 
-/** A daemon goes on in every network that it has joined once, so it leaves the one that is no more the lab's. */
-function transition(before: PerHost<ZerotierSettings>, after: PerHost<ZerotierSettings>): Transition {
+/**
+ * The daemon stays in every network that it has ever joined, so it must explicitly leave the old one when the network
+ * ID changes.
+ */
+function transition(before: PerHost<ZerotierSettings>, after: PerHost<ZerotierSettings>): RolloutTransition {
   const effects = Object.entries(after).flatMap(([host, { id }]) => {
-    const old = before[host]?.id ?? id
-    if (old === id) return []
-    return [[host, { zerotier: restarted(host, [{ run: ['rm', '-f', membershipOf(old)] }]) }] as const]
+    const previousId = before[host]?.id ?? id
+    if (previousId === id) return []
+    return [
+      [
+        host,
+        { zerotier: zerotierRestartEffect(host, [{ run: ['rm', '-f', zerotierMembershipPath(previousId)] }]) },
+      ] as const,
+    ]
   })
   return effects.length === 0 ? { kind: 'rolling' } : { kind: 'rolling', effects: Object.fromEntries(effects) }
 }

@@ -1,49 +1,59 @@
-/** The daemon's files, and what guards the lab from those who come by it. */
+/** The ZeroTier daemon's files, and the nftables rules that restrict its visitors. */
 import { createHash } from 'node:crypto'
-import { hostPlace, servicePlace, type Act, type Effect, type File, type Part, type Probe } from '../renderer.ts'
+import {
+  hostLabPath,
+  serviceLabPath,
+  type HostAction,
+  type HostEffect,
+  type ManagedFile,
+  type Part,
+  type Probe,
+} from '../renderer.ts'
 import flushed from '../shared/network/flushed.njk'
 import { template } from '../shared/templates/template.ts'
-import { unitActive } from '../shared/units/unit-active.ts'
-import { unitGone } from '../shared/units/unit-gone.ts'
-import { interfaceOf } from './naming.ts'
+import { unitActiveProbe } from '../shared/units/unit-active-probe.ts'
+import { stopAndDisableUnit } from '../shared/units/stop-and-disable.ts'
+import { zerotierInterfaceName } from './naming.ts'
 import type { ZerotierSettings } from './settings.ts'
 import unitFile from './unit.njk'
 import visitors from './visitors.njk'
 import { daemonReload } from '../shared/units/unit-drop-in.ts'
 
-export const unit = 'zerotier-one.service'
-const home = '/var/lib/zerotier-one'
-const rules = '/etc/quorate/visitors.nft'
-const enable: Act = { unit, do: 'enable' }
-/** Only who may no longer come is cut off. */
-const load: Effect = {
-  acts: [daemonReload, enable, { unit, do: 'start' }, { unit, do: 'reload' }],
+export const zerotierUnit = 'zerotier-one.service'
+const homeDirectory = '/var/lib/zerotier-one'
+const rulesPath = '/etc/quorate/visitors.nft'
+const enableUnit: HostAction = { unit: zerotierUnit, do: 'enable' }
+/** A reload disconnects only visitors who have lost access. */
+const reloadRules: HostEffect = {
+  acts: [daemonReload, enableUnit, { unit: zerotierUnit, do: 'start' }, { unit: zerotierUnit, do: 'reload' }],
   interrupts: [],
   maxSeconds: 0,
 }
 
-export function partOf(host: string, mine: ZerotierSettings): Part {
-  const { id, accepts } = mine
+export function zerotierPart(host: string, settings: ZerotierSettings): Part {
+  const { id, accepts } = settings
   const fingerprint = createHash('sha256').update(accepts.join('\n')).digest('hex').slice(0, 16)
   return {
     id: 'zerotier',
     layer: 5,
     reach: 'host',
-    files: filesOf(host, mine, fingerprint),
-    onRemove: { acts: unitGone(unit), interrupts: [memberId(host)], maxSeconds: 30 },
+    files: renderFiles(host, settings, fingerprint),
+    onRemove: { acts: stopAndDisableUnit(zerotierUnit), interrupts: [zerotierMemberId(host)], maxSeconds: 30 },
     needs: {
       packages: { nftables: '/usr/sbin/nft' },
       directories: [],
       byHand: {
         '/usr/sbin/zerotier-one': 'on the host: curl -s https://install.zerotier.com | bash',
-        ...(mine.container === null
+        ...(settings.container === null
           ? {}
-          : { '/dev/net/tun': `on its node: pct set ${mine.container} --dev0 /dev/net/tun, and restart it` }),
+          : { '/dev/net/tun': `on its node: pct set ${settings.container} --dev0 /dev/net/tun, and restart it` }),
       },
     },
-    check: [{ title: `nftables accepts ${rules}`, run: ['nft', '-c', '-f', rules], exit: [0], withinSeconds: 0 }],
+    check: [
+      { title: `nftables accepts ${rulesPath}`, run: ['nft', '-c', '-f', rulesPath], exit: [0], withinSeconds: 0 },
+    ],
     probe: [
-      unitActive(unit, 30),
+      unitActiveProbe(zerotierUnit, 30),
       {
         title: `the table that is loaded lets in ${fingerprint}`,
         run: ['nft', 'list', 'table', 'inet', 'quorate_visitors'],
@@ -52,63 +62,75 @@ export function partOf(host: string, mine: ZerotierSettings): Part {
         quote: 'comment "lets in .*"',
         withinSeconds: 0,
       },
-      isMember(id),
+      zerotierJoinedProbe(id),
     ],
   }
 }
 
-function filesOf(host: string, mine: ZerotierSettings, fingerprint: string): readonly File[] {
-  const { id, subnets, avoided, accepts } = mine
-  const from = [servicePlace('zerotier'), hostPlace({ name: host, kind: mine.kind }, 'addresses')]
-  const file = { mode: '0644', owner: 'root:root', store: 'disk', from, onChange: restarted(host, []) } as const
-  // The daemon takes everything in its folder for its own user.
-  const own = { ...file, owner: 'zerotier-one:zerotier-one' } as const
-  const values = { interface: interfaceOf(id), fingerprint, foreign: foreignTo(subnets), accepts }
+function renderFiles(host: string, settings: ZerotierSettings, fingerprint: string): readonly ManagedFile[] {
+  const { id, subnets, avoided, accepts } = settings
+  const from = [serviceLabPath('zerotier'), hostLabPath({ name: host, kind: settings.kind }, 'addresses')]
+  const fileDefaults = {
+    mode: '0644',
+    owner: 'root:root',
+    store: 'disk',
+    from,
+    onChange: zerotierRestartEffect(host, []),
+  } as const
+  // The daemon changes the owner of everything in its directory to its own user.
+  const daemonOwned = { ...fileDefaults, owner: 'zerotier-one:zerotier-one' } as const
+  const values = { interface: zerotierInterfaceName(id), fingerprint, foreign: spoofedSourceMatches(subnets), accepts }
   return [
-    { ...file, path: rules, text: template(visitors, values), onChange: load },
+    { ...fileDefaults, path: rulesPath, text: template(visitors, values), onChange: reloadRules },
     {
-      ...file,
-      path: `/etc/systemd/system/${unit}.d/quorate.conf`,
-      text: template(unitFile, { rules, membership: membershipOf(id) }),
+      ...fileDefaults,
+      path: `/etc/systemd/system/${zerotierUnit}.d/quorate.conf`,
+      text: template(unitFile, { rules: rulesPath, membership: zerotierMembershipPath(id) }),
     },
     {
-      ...file,
+      ...fileDefaults,
       path: '/etc/systemd/system/nftables.service.d/quorate-visitors.conf',
-      text: template(flushed, { rules }),
+      text: template(flushed, { rules: rulesPath }),
       onChange: { acts: [daemonReload], interrupts: [], maxSeconds: 0 },
     },
-    { ...own, path: `${home}/local.conf`, text: [localConf(avoided)] },
+    { ...daemonOwned, path: `${homeDirectory}/local.conf`, text: [localConf(avoided)] },
     {
-      ...own,
-      path: `${home}/networks.d/${id}.local.conf`,
-      // The daemon knows no comments here. Routes to the lab's own networks, which visitors need, would lead this host away from them.
+      ...daemonOwned,
+      path: `${homeDirectory}/networks.d/${id}.local.conf`,
+      // This file does not support comments. Routes to the lab's networks are not accepted. Visitors need them, but
+      // they would divert this host's own traffic to those networks.
       text: [`allowManaged=${subnets.join(',')}\nallowGlobal=0\nallowDefault=0\nallowDNS=0\n`],
     },
   ]
 }
 
-/** JSON without comments: the daemon ends itself where it finds anything else. */
+/** Plain JSON without comments, because the daemon exits on anything else. */
 function localConf({ subnets, interfaces }: ZerotierSettings['avoided']): string {
   const physical = Object.fromEntries(subnets.map((subnet) => [subnet, { blacklist: true }]))
   return `${JSON.stringify({ physical, settings: { interfacePrefixBlacklist: interfaces } }, null, 2)}\n`
 }
 
-/** What a member could only send with somebody else's address. */
-function foreignTo(subnets: readonly string[]): readonly string[] {
+/** Matches packets whose source address is outside the ZeroTier subnets and must therefore be spoofed. */
+function spoofedSourceMatches(subnets: readonly string[]): readonly string[] {
   return (['ip', 'ip6'] as const).map((family) => {
-    const own = subnets.filter((subnet) => subnet.includes(':') === (family === 'ip6')).toSorted()
-    if (own.length > 0) return `${family} saddr != { ${own.join(', ')} }`
+    const familySubnets = subnets.filter((subnet) => subnet.includes(':') === (family === 'ip6')).toSorted()
+    if (familySubnets.length > 0) return `${family} saddr != { ${familySubnets.join(', ')} }`
     return `meta nfproto ${family === 'ip' ? 'ipv4' : 'ipv6'}`
   })
 }
 
-/** Where the daemon keeps what it knows of a network: it is in those that have such a file. */
-export function membershipOf(id: string): string {
-  return `${home}/networks.d/${id}.conf`
+/**
+ * The file in which the daemon stores a network's state. The daemon is a member of every network that has such a file.
+ */
+export function zerotierMembershipPath(id: string): string {
+  return `${homeDirectory}/networks.d/${id}.conf`
 }
 
-/** Whether the controller lets it in is a person's decision, and no rollout waits for it. */
-export function isMember(id: string): Probe {
+/**
+ * Checks only that the daemon has joined the network. Authorization on the controller is a manual step, and rollouts do
+ * not wait for it.
+ */
+export function zerotierJoinedProbe(id: string): Probe {
   return {
     title: `it has joined ${id}`,
     run: ['zerotier-cli', 'listnetworks'],
@@ -118,16 +140,17 @@ export function isMember(id: string): Probe {
   }
 }
 
-export function memberId(host: string): string {
+export function zerotierMemberId(host: string): string {
   return `zerotier@${host}`
 }
 
-/** `meanwhile`: what is done while the daemon is stopped. */
-export function restarted(host: string, meanwhile: readonly Act[]): Effect {
-  const stopped: readonly Act[] = meanwhile.length > 0 ? [{ unit, do: 'stop' }, ...meanwhile] : []
+/** The `whileStopped` actions run between stopping and starting the daemon. */
+export function zerotierRestartEffect(host: string, whileStopped: readonly HostAction[]): HostEffect {
+  const stopped: readonly HostAction[] =
+    whileStopped.length > 0 ? [{ unit: zerotierUnit, do: 'stop' }, ...whileStopped] : []
   return {
-    acts: [daemonReload, ...stopped, enable, { unit, do: 'restart' }],
-    interrupts: [memberId(host)],
+    acts: [daemonReload, ...stopped, enableUnit, { unit: zerotierUnit, do: 'restart' }],
+    interrupts: [zerotierMemberId(host)],
     maxSeconds: 30,
   }
 }

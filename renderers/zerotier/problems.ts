@@ -1,43 +1,43 @@
-import { remedyForName } from '../shared/nearest.ts'
+import { suggestValidName } from '../shared/did-you-mean.ts'
 import {
-  hostPlace,
-  hostsOf,
-  mistake,
-  mistakenKey,
-  movingAddresses,
-  serviceOf,
-  servicePlace,
+  hostLabPath,
+  selectHosts,
+  errorFinding,
+  keyErrorFinding,
+  virtualIps,
+  serviceDefinition,
+  serviceLabPath,
   type Finding,
   type Lab,
 } from '../renderer.ts'
-import { isSubnet, overlap } from '../shared/network/subnet.ts'
-import { unknownMembers, unknownNetwork } from '../shared/unknown-name.ts'
-import { trafficOf, type Access } from './definition.ts'
+import { isAddressOrSubnet, subnetsOverlap } from '../shared/network/subnet.ts'
+import { unknownHostListErrors, unknownNetworkError } from '../shared/unknown-name.ts'
+import { accessRuleTraffic, type ZerotierAccessRule } from './definition.ts'
 import type { ZerotierService } from './schema.ts'
 
-/** Visitors who would reach nothing, or something else than was meant. */
-export function problems(lab: Lab): readonly Finding[] {
-  const service = serviceOf<ZerotierService>(lab, 'zerotier')
+/** Finds access rules that would lead to nothing or to the wrong target. */
+export function zerotierProblems(lab: Lab): readonly Finding[] {
+  const service = serviceDefinition<ZerotierService>(lab, 'zerotier')
   if (service === null) return []
   const { hosts, users = {}, access = {} } = service
   return [
-    ...unknownMembers(lab, hosts, servicePlace('zerotier', 'hosts')),
-    ...subnets(lab, service),
-    ...shared(users),
-    ...Object.entries(access).flatMap(([name, one]) => ofAccess(lab, users, name, one)),
+    ...unknownHostListErrors(lab, hosts, serviceLabPath('zerotier', 'hosts')),
+    ...checkSubnets(lab, service),
+    ...checkSharedMembers(users),
+    ...Object.entries(access).flatMap(([name, entry]) => checkAccessRule(lab, users, name, entry)),
   ]
 }
 
-/** Whoever has an address of the lab's would be asked for it, and the answers would go astray. */
-function subnets(lab: Lab, service: ZerotierService): readonly Finding[] {
+/** Visitor subnets must not overlap the lab's, because replies to such addresses would be misrouted. */
+function checkSubnets(lab: Lab, service: ZerotierService): readonly Finding[] {
   const taken = Object.values(lab.networks).flatMap((network) =>
     network.subnets.map((subnet) => ({ name: network.name, subnet })),
   )
   return service.subnets.flatMap((subnet, index) => {
-    const at = servicePlace('zerotier', 'subnets', index)
-    if (!isSubnet(subnet)) {
+    const at = serviceLabPath('zerotier', 'subnets', index)
+    if (!isAddressOrSubnet(subnet)) {
       return [
-        mistake(
+        errorFinding(
           'not-a-subnet',
           at,
           `"${subnet}" is not a subnet`,
@@ -45,27 +45,27 @@ function subnets(lab: Lab, service: ZerotierService): readonly Finding[] {
         ),
       ]
     }
-    const other = taken.find((one) => overlap(one.subnet, subnet))
+    const other = taken.find((entry) => subnetsOverlap(entry.subnet, subnet))
     if (other === undefined) return []
     const message = `visitors have addresses in ${subnet}, and network "${other.name}" has ${other.subnet}`
     const help = 'let the controller of the ZeroTier network use other addresses'
-    return [mistake('visitors-in-lab-network', at, message, help)]
+    return [errorFinding('visitors-in-lab-network', at, message, help)]
   })
 }
 
-/** What one of them may, the other one's machine could do. */
-function shared(users: NonNullable<ZerotierService['users']>): readonly Finding[] {
-  const all = Object.entries(users).flatMap(([user, members]) =>
+/** A member may belong to only one user, because one user's machine would otherwise get the other user's access. */
+function checkSharedMembers(users: NonNullable<ZerotierService['users']>): readonly Finding[] {
+  const memberships = Object.entries(users).flatMap(([user, members]) =>
     members.map((member, index) => ({ user, member, index })),
   )
-  return all.flatMap(({ user, member, index }, place) => {
-    const other = all.slice(0, place).find((one) => one.member === member)
+  return memberships.flatMap(({ user, member, index }, position) => {
+    const other = memberships.slice(0, position).find((entry) => entry.member === member)
     if (other === undefined) return []
     const message = `${member} already belongs to ${other.user}`
     return [
-      mistake(
+      errorFinding(
         'member-of-two-users',
-        servicePlace('zerotier', 'users', user, index),
+        serviceLabPath('zerotier', 'users', user, index),
         message,
         'remove it from one of the two',
       ),
@@ -73,26 +73,26 @@ function shared(users: NonNullable<ZerotierService['users']>): readonly Finding[
   })
 }
 
-function ofAccess(lab: Lab, users: object, name: string, one: Access): readonly Finding[] {
-  const at = (...path: readonly (string | number)[]) => servicePlace('zerotier', 'access', name, ...path)
-  const strangers = one.users.flatMap((user, index) =>
+function checkAccessRule(lab: Lab, users: object, name: string, rule: ZerotierAccessRule): readonly Finding[] {
+  const at = (...path: readonly (string | number)[]) => serviceLabPath('zerotier', 'access', name, ...path)
+  const unknownUsers = rule.users.flatMap((user, index) =>
     Object.hasOwn(users, user)
       ? []
       : [
-          mistake(
+          errorFinding(
             'unknown-user',
             at('users', index),
             `there is no user "${user}"`,
-            remedyForName(user, Object.keys(users), 'user'),
+            suggestValidName(user, Object.keys(users), 'user'),
           ),
         ],
   )
-  const idle = trafficOf(one).length === 0 || (one.hosts === undefined && one.address === undefined)
+  const isIncomplete = accessRuleTraffic(rule).length === 0 || (rule.hosts === undefined && rule.address === undefined)
   return [
-    ...strangers,
-    ...(idle
+    ...unknownUsers,
+    ...(isIncomplete
       ? [
-          mistakenKey(
+          keyErrorFinding(
             'access-to-nothing',
             at(),
             `"${name}" leads nowhere`,
@@ -100,30 +100,39 @@ function ofAccess(lab: Lab, users: object, name: string, one: Access): readonly 
           ),
         ]
       : []),
-    ...(lab.networks[one.network] === undefined
-      ? [unknownNetwork(lab, one.network, at('network'))]
-      : reached(lab, name, one)),
+    ...(lab.networks[rule.network] === undefined
+      ? [unknownNetworkError(lab, rule.network, at('network'))]
+      : checkAccessTargets(lab, name, rule)),
   ]
 }
 
-function reached(lab: Lab, name: string, { network, hosts = [], address }: Access): readonly Finding[] {
-  const at = (...path: readonly (string | number)[]) => servicePlace('zerotier', 'access', name, ...path)
-  const away = hostsOf(lab, hosts).filter((host) => host.addresses[network] === undefined)
-  const moving = lab.networks[network]
+function checkAccessTargets(
+  lab: Lab,
+  name: string,
+  { network, hosts = [], address }: ZerotierAccessRule,
+): readonly Finding[] {
+  const at = (...path: readonly (string | number)[]) => serviceLabPath('zerotier', 'access', name, ...path)
+  const unattached = selectHosts(lab, hosts).filter((host) => host.addresses[network] === undefined)
+  const labNetwork = lab.networks[network]
   return [
-    ...unknownMembers(lab, hosts, at('hosts')),
-    ...away.map((host) => {
+    ...unknownHostListErrors(lab, hosts, at('hosts')),
+    ...unattached.map((host) => {
       const message = `visitors of "${name}" are to reach ${host.name} in "${network}", where it has no address`
-      return mistakenKey('visited-without-address', hostPlace(host, 'addresses'), message, `give ${host.name} one`)
+      return keyErrorFinding(
+        'visited-without-address',
+        hostLabPath(host, 'addresses'),
+        message,
+        `give ${host.name} one`,
+      )
     }),
-    ...(address === undefined || movingAddresses(moving, address).length > 0
+    ...(address === undefined || virtualIps(labNetwork, address).length > 0
       ? []
       : [
-          mistake(
+          errorFinding(
             'unknown-virtual-address',
             at('address'),
             `network "${network}" has no virtual address "${address}"`,
-            remedyForName(address, ['router', ...Object.keys(moving?.virtual ?? {})], 'virtual address'),
+            suggestValidName(address, ['router', ...Object.keys(labNetwork?.virtual ?? {})], 'virtual address'),
           ),
         ]),
   ]

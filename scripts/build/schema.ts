@@ -3,16 +3,16 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { format, resolveConfig } from 'prettier'
 import { renderers } from '../../renderers/index.ts'
-import { explanations } from '../lib/definition/schema/explanation.ts'
-import { schemaModule } from '../lib/definition/schema/schema-type.ts'
-import { referenceMarkdown } from '../lib/review/markdown/reference-markdown.ts'
+import { buildSchemaDocs } from '../lib/definition/schema/key-docs.ts'
+import { generateSchemaTypeModule } from '../lib/definition/schema/schema-to-typescript.ts'
+import { serviceReferenceMarkdown } from '../lib/review/markdown/reference-markdown.ts'
 import { packageRoot } from '../lib/roots.ts'
 import { builtInSchema } from './built-in-schema.ts'
 
 await writeFormatted('lab.schema.json', JSON.stringify(builtInSchema, null, 2))
-writeFileSync(join(packageRoot, 'docs/services.md'), referenceMarkdown(explanations(builtInSchema)))
+writeFileSync(join(packageRoot, 'docs/services.md'), serviceReferenceMarkdown(buildSchemaDocs(builtInSchema)))
 for (const { service, schema } of renderers) {
-  await writeFormatted(`renderers/${service}/schema.ts`, schemaModule(service, schema))
+  await writeFormatted(`renderers/${service}/schema.ts`, generateSchemaTypeModule(service, schema))
 }
 
 async function writeFormatted(path: string, text: string): Promise<void> {

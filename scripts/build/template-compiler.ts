@@ -1,2 +1,2 @@
 /** build.js imports this file by its path. Going through it lets the type checker follow a rename in renderers/. */
-export { compiledModule as compileTemplate } from '../../renderers/shared/templates/template.ts'
+export { compileTemplateModule as compileTemplate } from '../../renderers/shared/templates/template.ts'

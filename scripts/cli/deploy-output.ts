@@ -1,12 +1,15 @@
 /** Prints a deployment's progress, its plan and its outcome. */
-import type { LabEffect } from '../../renderers/renderer.ts'
-import { sortedKeys } from '../lib/bundle/canonical.ts'
-import type { Event } from '../lib/deployment/event.ts'
-import type { Outcome } from '../lib/deployment/outcome.ts'
+import type { LabEffect, Lab } from '../../renderers/renderer.ts'
+import { sortKeysDeep } from '../lib/bundle/canonical.ts'
+import type { DeployEvent } from '../lib/deployment/event.ts'
+import type { DeployOutcome } from '../lib/deployment/outcome.ts'
 import type { DeploymentRefs } from '../lib/deployment/run/git-refs.ts'
-import { deploymentLines, outcomeText } from '../lib/review/text/deployment-text.ts'
-import { rolloutText } from '../lib/review/text/rollout-text.ts'
-import { prepareEffects } from './deploy-effects.ts'
+import { createProgressFormatter, formatDeploymentOutcome } from '../lib/review/text/deployment-text.ts'
+import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
+import { listEffects } from '../lib/analysis/effects.ts'
+import type { DeployTarget } from '../lib/bundle/revisions/deploy-target.ts'
+import { readLabAtRevision } from '../lib/bundle/revisions/base-lab.ts'
+import type { Rollout } from '../lib/rollout/rollout.ts'
 import type { Terminal } from './terminal.ts'
 
 interface OutputOptions {
@@ -15,8 +18,8 @@ interface OutputOptions {
 }
 
 export interface DeployPrinter {
-  readonly report: (event: Event) => void
-  finish(outcome: Outcome): void
+  readonly report: (event: DeployEvent) => void
+  finish(outcome: DeployOutcome): void
 }
 
 /** The plan and its effects are only printed in a preview. */
@@ -25,18 +28,18 @@ export async function createDeployPrinter(
   options: OutputOptions,
   terminal: Terminal,
 ): Promise<DeployPrinter> {
-  const progress = deploymentLines({ now: () => Date.now(), groups: process.env['GITHUB_ACTIONS'] === 'true' })
-  const listEffects = options.apply ? null : await prepareEffects(target, deployed)
+  const progress = createProgressFormatter({ now: () => Date.now(), groups: process.env['GITHUB_ACTIONS'] === 'true' })
+  const effectLister = options.apply ? null : await createEffectLister(target, deployed)
   let effects: readonly LabEffect[] = []
   return {
     report(event) {
       terminal.note(progress.lines(event))
-      if (event.kind !== 'planned' || listEffects === null) return
-      effects = listEffects(event.rollout)
+      if (event.kind !== 'planned' || effectLister === null) return
+      effects = effectLister(event.rollout)
       if (options.json) return
       const commits = { from: deployed?.slice(0, 7) ?? null, to: target.commit?.slice(0, 7) ?? null }
       const layout = { ...commits, columns: terminal.columns, lines: () => null, effects }
-      terminal.out(rolloutText({ kind: 'rollout', rollout: event.rollout }, layout))
+      terminal.out(formatRolloutPlan({ kind: 'rollout', rollout: event.rollout }, layout))
     },
     finish(outcome) {
       terminal.note(progress.close())
@@ -45,8 +48,23 @@ export async function createDeployPrinter(
   }
 }
 
-export function printOutcome(outcome: Outcome, { json, apply }: OutputOptions, terminal: Terminal): void {
-  if (json) terminal.out(`${JSON.stringify(sortedKeys(outcome), null, 2)}\n`)
-  else if (outcome.failure === null) terminal.out(outcomeText(outcome, apply))
-  else terminal.note(outcomeText(outcome, apply))
+export function printOutcome(outcome: DeployOutcome, { json, apply }: OutputOptions, terminal: Terminal): void {
+  if (json) terminal.out(`${JSON.stringify(sortKeysDeep(outcome), null, 2)}\n`)
+  else if (outcome.failure === null) terminal.out(formatDeploymentOutcome(outcome, apply))
+  else terminal.note(formatDeploymentOutcome(outcome, apply))
+}
+
+/**
+ * Returns a function that lists the effects of a rollout. `deployed` is the commit last deployed to all hosts. If it is
+ * null, the effects come from the rollout alone.
+ */
+async function createEffectLister(
+  { lab, commit, uncommitted, revisionRequest, renderers }: DeployTarget,
+  deployed: string | null,
+): Promise<(rollout: Rollout) => readonly LabEffect[]> {
+  const read = (revision: string | null): Promise<Lab | null> =>
+    revision === null ? Promise.resolve(null) : readLabAtRevision({ ...revisionRequest, revision }, renderers)
+  const after = lab ?? (await read(commit))
+  const before = deployed === commit && !uncommitted ? null : await read(deployed)
+  return (rollout) => (after === null ? [] : listEffects({ before, after, rollout, renderers }))
 }

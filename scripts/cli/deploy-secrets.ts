@@ -1,10 +1,10 @@
 import { fstatSync } from 'node:fs'
 import type { Rendering } from '../lib/bundle/rendering.ts'
-import { formsOf } from '../lib/deployment/secrets/secret-forms.ts'
-import { sopsSecrets, type SopsSecrets } from '../lib/deployment/secrets/secrets.ts'
+import { secretEncodings } from '../lib/deployment/secrets/secret-encodings.ts'
+import { loadSopsSecrets, type SopsSecrets } from '../lib/deployment/secrets/sources.ts'
 import { FailureError } from '../lib/failure.ts'
-import { hideInLog } from '../lib/review/github/github.ts'
-import { TamperedError } from '../lib/secrets/refusals.ts'
+import { maskInWorkflowLog } from '../lib/review/github/workflow-commands.ts'
+import { TamperedSecretsError } from '../lib/secrets/errors.ts'
 import type { RedactingTerminal } from './redacting-terminal.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -36,14 +36,14 @@ async function hideSecrets(
   terminal.search(artifacts)
   // The runner reads the values from standard output. If that is redirected to a file, as with --json, they would be stored there.
   if (json || process.env['GITHUB_ACTIONS'] !== 'true' || fstatSync(1).isFile()) return
-  await hideInLog(known.flatMap(({ value }) => formsOf(value).map((form) => form.text)))
+  await maskInWorkflowLog(known.flatMap(({ value }) => secretEncodings(value).map((form) => form.text)))
 }
 
 async function tryDecrypt(lab: string, rendering: Rendering, apply: boolean, terminal: Terminal) {
   try {
-    return await sopsSecrets(lab, rendering.secrets)
+    return await loadSopsSecrets(lab, rendering.secrets)
   } catch (error) {
-    if (apply || error instanceof TamperedError || !(error instanceof FailureError)) throw error
+    if (apply || error instanceof TamperedSecretsError || !(error instanceof FailureError)) throw error
     const { what, where } = error.failure
     terminal.note(`${what} (${where}): for files with secrets, the hosts are asked whether anything changed\n`)
     return null

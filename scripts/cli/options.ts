@@ -1,13 +1,13 @@
-/** The options that verbs have in common. */
+/** Options shared by several commands. */
 
-export interface LabOptions {
+export interface LabCommandOptions {
   /** The lab's folder. */
   readonly lab: string
   readonly json: boolean
 }
 
-/** Of a verb that asks hosts. */
-export interface HostOptions extends LabOptions {
+/** Options of a command that connects to hosts. */
+export interface HostCommandOptions extends LabCommandOptions {
   readonly identity?: string
   readonly knownHosts?: string
 }

@@ -1,31 +1,31 @@
-/** A terminal that shows no secret it was told of. */
-import { matcherOf, type KnownSecret } from '../lib/deployment/secrets/mask.ts'
+/** A terminal that masks registered secrets in its output. */
+import { createSecretMatcher, type KnownSecret } from '../lib/deployment/secrets/mask.ts'
 import type { Terminal } from './terminal.ts'
 
 export interface RedactingTerminal extends Terminal {
-  /** Takes these out of whatever is printed from now on, in every form that a value may have. */
+  /** Masks these secrets, in all their encodings, in any further output. */
   hide(secrets: readonly KnownSecret[]): void
-  /** Has these files, and what is in these folders, searched for secrets when the run is over. */
+  /** Registers files and folders to be scanned for secrets after the run. */
   search(paths: readonly string[]): void
   readonly hidden: readonly KnownSecret[]
   readonly searched: readonly string[]
 }
 
-/** The terminal itself where it is redacting already: then one list of secrets serves all who print on it. */
-export function redacting(terminal: Terminal): RedactingTerminal {
+/** Returns the terminal unchanged if it already redacts, so that all its users share one list of secrets. */
+export function createRedactingTerminal(terminal: Terminal): RedactingTerminal {
   if ('hide' in terminal) return terminal as RedactingTerminal
   const hidden: KnownSecret[] = []
   const searched: string[] = []
-  let matcher = matcherOf(hidden)
+  let matcher = createSecretMatcher(hidden)
   return {
     colour: terminal.colour,
     columns: terminal.columns,
     live: terminal.live,
-    out: (text) => terminal.out(matcher.masked(text)),
-    note: (text) => terminal.note(matcher.masked(text)),
+    out: (text) => terminal.out(matcher.mask(text)),
+    note: (text) => terminal.note(matcher.mask(text)),
     hide(secrets) {
       hidden.push(...secrets)
-      matcher = matcherOf(hidden)
+      matcher = createSecretMatcher(hidden)
     },
     search: (paths) => void searched.push(...paths),
     hidden,

@@ -1,24 +1,24 @@
 import { fstatSync } from 'node:fs'
 import type { Problem } from '../lib/definition/problem.ts'
-import { unobeyed } from './unobeyed.ts'
+import { escapeWorkflowCommands } from './escape-workflow-commands.ts'
 
-/** Where a verb prints: one document on `out`, everything else on `note`. */
+/** The output of a command. Its result goes to `out`, and everything else to `note`. */
 export interface Terminal {
-  /** Standard output; the text ends with its own newline. */
+  /** Writes to standard output. Adds no newline. */
   out(text: string): void
-  /** Standard error; the text ends with its own newline. */
+  /** Writes to standard error. Adds no newline. */
   note(text: string): void
   readonly colour: boolean
-  /** 120 where it is not known: logs are wide. */
+  /** Defaults to 120 if unknown, because logs are wide. */
   readonly columns: number
-  /** Standard error is a terminal that a person watches, and no CI log. */
+  /** True if standard error is an interactive terminal and not a CI log. */
   readonly live: boolean
-  /** Where there is such a place: shows problems besides on the lines that they are about. */
+  /** Also shows problems as annotations on their source lines, if the environment supports that. */
   show?(problems: readonly Problem[]): void
 }
 
-/** What a terminal needs of process.stdout and process.stderr. */
-export interface Stream {
+/** The subset of process.stdout and process.stderr that a terminal needs. */
+export interface OutputStream {
   readonly isTTY?: boolean
   readonly columns?: number
   readonly fd?: number
@@ -27,18 +27,19 @@ export interface Stream {
 }
 
 /**
- * The terminal of a process. Colour: NO_COLOR (any value) turns it off, FORCE_COLOR (but 0) on, else a terminal has it.
- * A reader that goes away (`| head`) ends the printing, not the work: a deployment must not die of a closed pipe.
+ * Creates the terminal of a process. NO_COLOR (any value) disables colour and FORCE_COLOR (except 0) enables it.
+ * Otherwise colour is used on a TTY. A closed pipe (`| head`) stops the output but not the command, because it must not
+ * abort a deployment.
  */
-export function openTerminal(out: Stream, note: Stream, environment: NodeJS.ProcessEnv): Terminal {
-  const isLogged = environment['GITHUB_ACTIONS'] === 'true'
-  const watched = (stream: Stream) => stream.isTTY === true && environment['TERM'] !== 'dumb'
+export function openTerminal(out: OutputStream, note: OutputStream, environment: NodeJS.ProcessEnv): Terminal {
+  const isWorkflow = environment['GITHUB_ACTIONS'] === 'true'
+  const isInteractive = (stream: OutputStream) => stream.isTTY === true && environment['TERM'] !== 'dumb'
   return {
-    out: writerOf(out, isLogged),
-    note: writerOf(note, isLogged),
-    colour: wantsColour(environment) ?? (watched(out) && watched(note)),
+    out: createWriter(out, isWorkflow),
+    note: createWriter(note, isWorkflow),
+    colour: wantsColour(environment) ?? (isInteractive(out) && isInteractive(note)),
     columns: out.columns ?? note.columns ?? 120,
-    live: watched(note) && !isSet(environment['CI']),
+    live: isInteractive(note) && !isSet(environment['CI']),
   }
 }
 
@@ -52,19 +53,22 @@ function isSet(value: string | undefined): boolean {
   return value !== undefined && value !== ''
 }
 
-/** `isLogged`: GitHub's runner reads along, unless it goes into a file. */
-function writerOf(stream: Stream, isLogged: boolean): (text: string) => void {
-  const said = isLogged && !isFile(stream) ? unobeyed : (text: string) => text
-  let open = true
+/**
+ * With `isWorkflow`, escapes workflow commands, because the Actions runner parses the stream unless it is redirected to
+ * a file.
+ */
+function createWriter(stream: OutputStream, isWorkflow: boolean): (text: string) => void {
+  const escape = isWorkflow && !isFile(stream) ? escapeWorkflowCommands : (text: string) => text
+  let isOpen = true
   stream.on('error', (error) => {
     if (error.code !== 'EPIPE') throw error
-    open = false
+    isOpen = false
   })
   return (text) => {
-    if (open) stream.write(said(text))
+    if (isOpen) stream.write(escape(text))
   }
 }
 
-function isFile({ fd }: Stream): boolean {
+function isFile({ fd }: OutputStream): boolean {
   return fd !== undefined && fstatSync(fd).isFile()
 }

@@ -1,16 +1,19 @@
-/** The files by which a step of a GitHub workflow hands things on. */
+/** The files through which a GitHub Actions step passes data on. */
 import { appendFileSync } from 'node:fs'
 
-type Variables = Readonly<Record<string, string | undefined>>
+type Environment = Readonly<Record<string, string | undefined>>
 
-/** Those that others get to see: the job's summary, outputs, variables for later steps. Empty outside a workflow. */
-export function stepFiles(variables: Variables): readonly string[] {
+/**
+ * Paths of the files that others can see: the job summary, the outputs, and the variables for later steps. Empty
+ * outside a workflow.
+ */
+export function workflowStepFiles(environment: Environment): readonly string[] {
   const names = ['GITHUB_STEP_SUMMARY', 'GITHUB_OUTPUT', 'GITHUB_ENV', 'GITHUB_STATE']
-  return names.map((name) => variables[name] ?? '').filter((path) => path !== '')
+  return names.map((name) => environment[name] ?? '').filter((path) => path !== '')
 }
 
-/** Tells the steps that come after this one, by the output "leak", not to show to others what it wrote. */
-export function tellOfLeak(variables: Variables): void {
-  const outputs = variables['GITHUB_OUTPUT'] ?? ''
+/** Sets the step output "leak", so that later steps do not publish what this step wrote. */
+export function setLeakOutput(environment: Environment): void {
+  const outputs = environment['GITHUB_OUTPUT'] ?? ''
   if (outputs !== '') appendFileSync(outputs, 'leak=true\n')
 }

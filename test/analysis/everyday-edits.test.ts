@@ -3,9 +3,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { stringify } from 'yaml'
 import type { Json } from '../../renderers/renderer.ts'
-import { commentBody } from '../../scripts/lib/review/markdown/comment.ts'
-import { verdictOf } from '../../scripts/lib/review/verdict.ts'
-import { merged, type LabFiles } from '../keys/lab-files.ts'
+import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
+import { formatReviewVerdict } from '../../scripts/lib/review/verdict.ts'
+import { applyMergePatch, type LabValues } from '../keys/lab-files.ts'
 import { reviewEdit, everydayLab, docker, proxmox, wiki } from '../review/everyday-lab.ts'
 
 const db = {
@@ -18,7 +18,7 @@ const pve4 = { id: 4, addresses: { lan: { port: 'eno1', address: '192.0.2.14', g
 const inProxmox = (keys: Json) => ({ [proxmox]: keys })
 
 // prettier-ignore
-const edits: readonly (readonly [edit: LabFiles, headline: string, before?: LabFiles])[] = [
+const edits: readonly (readonly [edit: LabValues, headline: string, before?: LabValues])[] = [
   [{ [wiki]: { title: 'Our wiki' } }, '✅ Nothing changes on the hosts.'],
   [{ 'guests/db.yaml': { ...db, create: {} } }, '✅ Creates db.'],
   [{ 'guests/db.yaml': db }, '✅ Adds db.'],
@@ -63,24 +63,24 @@ const edits: readonly (readonly [edit: LabFiles, headline: string, before?: LabF
 
 for (const [edit, headline, more = {}] of edits) {
   test(`${stringify(edit, { collectionStyle: 'flow', lineWidth: 0 }).trim().slice(0, 120)}: ${headline}`, () => {
-    const before = merged(everydayLab, more)
-    const review = reviewEdit(before, merged(before, edit))
-    assert.is(verdictOf(review), headline)
-    const [unfolded = ''] = commentBody(review, null).split('<details>')
+    const before = applyMergePatch(everydayLab, more)
+    const review = reviewEdit(before, applyMergePatch(before, edit))
+    assert.is(formatReviewVerdict(review), headline)
+    const [unfolded = ''] = reviewCommentBody(review, null).split('<details>')
     assert.ok(unfolded.split('\n').length <= 25, unfolded)
   })
 }
 
 test('an edit that takes no effect names the command that would do it', () => {
-  const body = commentBody(
-    reviewEdit(everydayLab, merged(everydayLab, { [docker]: { create: { storage: 'tank' } } })),
+  const body = reviewCommentBody(
+    reviewEdit(everydayLab, applyMergePatch(everydayLab, { [docker]: { create: { storage: 'tank' } } })),
     null,
   )
   assert.match(body, '`qm disk move 111 scsi0 tank --delete 1`')
 })
 
 test('the definition of a guest that leaves the lab is not listed as removed', () => {
-  const body = commentBody(reviewEdit(everydayLab, merged(everydayLab, { [docker]: null })), null)
+  const body = reviewCommentBody(reviewEdit(everydayLab, applyMergePatch(everydayLab, { [docker]: null })), null)
   assert.match(body, /#### Files that stay, unmanaged\n\n- .*111\.conf/)
 })
 
@@ -88,10 +88,10 @@ test('a member of etcd is not renamed', () => {
   const members = (first: string) => ({
     'services/etcd.yaml': { cluster: 'data', network: 'lan', hosts: [first, 'docker', 'pve3'] },
   })
-  const before = merged(everydayLab, members('wiki'))
+  const before = applyMergePatch(everydayLab, members('wiki'))
   const { plan } = reviewEdit(
     before,
-    merged(before, { [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]!, ...members('docs') }),
+    applyMergePatch(before, { [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]!, ...members('docs') }),
   )
   assert.match(JSON.stringify(plan), /"refused".*wiki cannot be renamed to docs, because etcd/)
 })

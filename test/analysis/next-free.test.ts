@@ -2,69 +2,74 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { nextAddresses, nextPort, nextRouterId, nextVmid } from '../../scripts/lib/analysis/next-free.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import type { Draft } from '../../scripts/lib/definition/resolve/draft.ts'
+import {
+  nextFreeAddresses,
+  nextFreePort,
+  nextFreeRouterId,
+  nextFreeVmid,
+} from '../../scripts/lib/analysis/next-free.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import type { DraftLab } from '../../scripts/lib/definition/resolve/draft.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { next } from '../../scripts/next.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { brokenSources } from '../definition/broken-lab.ts'
-import { type Edits, variant } from './variant.ts'
-import { paper } from '../tools/paper.ts'
+import { brokenLabSources } from '../definition/broken-lab.ts'
+import { type VariantEdits, renderVariant } from './variant.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
-const draftOf = async (edits: Edits = {}): Promise<Draft> => (await variant(edits)).definition.draft
+const draftOf = async (edits: VariantEdits = {}): Promise<DraftLab> => (await renderVariant(edits)).definition.draft
 
 test('the next address is behind all that the lab speaks of, and one for each family', async () => {
-  assert.equal(nextAddresses(await draftOf(), 'cluster'), ['10.0.0.14'])
-  assert.equal(nextAddresses(await draftOf(), 'services'), ['10.0.1.200'], 'behind the DHCP ranges')
+  assert.equal(nextFreeAddresses(await draftOf(), 'cluster'), ['10.0.0.14'])
+  assert.equal(nextFreeAddresses(await draftOf(), 'services'), ['10.0.1.200'], 'behind the DHCP ranges')
   const both = await draftOf({ 'networks.yaml': [['[10.0.0.0/24]', "[10.0.0.0/24, 'fd00:1::/64']"]] })
-  assert.equal(nextAddresses(both, 'cluster'), ['10.0.0.14', 'fd00:1::1'])
+  assert.equal(nextFreeAddresses(both, 'cluster'), ['10.0.0.14', 'fd00:1::1'])
 })
 
 test('where the end of a subnet is taken, the next address is in a gap, and in no DHCP range', async () => {
   const full = { 'services/dnsmasq.yaml': [['10.0.1.150-10.0.1.199', '10.0.1.150-10.0.1.254']] } as const
-  const [free = ''] = nextAddresses(await draftOf(full), 'services')
+  const [free = ''] = nextFreeAddresses(await draftOf(full), 'services')
   const last = Number(free.split('.')[3])
   assert.ok(last > 1 && last < 100 && ![11, 12, 13, 21, 53, 54].includes(last), free)
 })
 
 test('numbers are the next behind the highest, of guests, routers and a service', async () => {
   const draft = await draftOf()
-  assert.equal([nextVmid(draft), nextRouterId(draft), nextPort(draft, 'tinc')], [103, 11, 657])
+  assert.equal([nextFreeVmid(draft), nextFreeRouterId(draft), nextFreePort(draft, 'tinc')], [103, 11, 657])
   const last = await draftOf({ 'services/keepalived.yaml': [['id: 10', 'id: 255']] })
-  assert.is(nextRouterId(last), 1, 'there are 255 of them: the lowest that is free')
+  assert.is(nextFreeRouterId(last), 1, 'there are 255 of them: the lowest that is free')
   const ssh = await draftOf({ 'lab.yaml': [['port: 22', 'port: 657']] })
-  assert.is(nextPort(ssh, 'tinc'), 658, 'nor is it that of sshd')
+  assert.is(nextFreePort(ssh, 'tinc'), 658, 'nor is it that of sshd')
 })
 
 test('a lab with a mistake is told what would fix it', async () => {
-  const { draft, lab, problems } = define(brokenSources('address-taken'), 'lab', renderers)
+  const { draft, lab, problems } = buildLabDefinition(brokenLabSources('address-taken'), 'lab', renderers)
   assert.is(lab, null)
-  const [free] = nextAddresses(draft, 'cluster')
+  const [free] = nextFreeAddresses(draft, 'cluster')
   assert.ok(
     problems.some(({ help }) => help === `take a free address, for example ${free} (quorate next address cluster)`),
   )
 })
 
-const refused: readonly (readonly [ask: (draft: Draft) => unknown, what: RegExp])[] = [
-  [(draft) => nextAddresses(draft, 'servces'), /no network "servces".*did you mean "services"/],
-  [(draft) => nextAddresses(draft, undefined), /no network was named.*choose one of cluster, services/],
-  [(draft) => nextAddresses(draft, 'public'), /"public" has no subnets.*your provider gave/],
-  [(draft) => nextPort(draft, 'corosync'), /no port of "corosync" is written.*there is only "tinc"/],
+const refused: readonly (readonly [ask: (draft: DraftLab) => unknown, what: RegExp])[] = [
+  [(draft) => nextFreeAddresses(draft, 'servces'), /no network "servces".*did you mean "services"/],
+  [(draft) => nextFreeAddresses(draft, undefined), /no network was named.*choose one of cluster, services/],
+  [(draft) => nextFreeAddresses(draft, 'public'), /"public" has no subnets.*your provider gave/],
+  [(draft) => nextFreePort(draft, 'corosync'), /no port of "corosync" is written.*there is only "tinc"/],
 ]
 
 test('where none is free or nobody knows of what, it says what to do', async () => {
   const draft = await draftOf()
   for (const [ask, what] of refused) assert.throws(() => ask(draft), what)
   const small = await draftOf({ 'networks.yaml': [['10.0.0.0/24', '10.0.0.8/29']] })
-  assert.equal(nextAddresses(small, 'cluster'), ['10.0.0.14'])
+  assert.equal(nextFreeAddresses(small, 'cluster'), ['10.0.0.14'])
   const full = { ...small, mentioned: new Set([...small.mentioned, '10.0.0.9', '10.0.0.10', '10.0.0.14']) }
-  assert.throws(() => nextAddresses(full, 'cluster'), /"cluster" is full \(10\.0\.0\.8\/29\).*add a subnet/)
+  assert.throws(() => nextFreeAddresses(full, 'cluster'), /"cluster" is full \(10\.0\.0\.8\/29\).*add a subnet/)
 })
 
 test('each free one is printed on a line, or in a document that keeps its contract', async () => {
   const printed: string[] = []
-  const { terminal } = paper({ out: (text) => void printed.push(text) })
+  const { terminal } = recordingTerminal({ out: (text) => void printed.push(text) })
   const lab = join(packageRoot, 'scripts/demo/lab')
   for (const json of [false, true]) {
     await next({ lab, json, words: ['address', 'cluster'] }, terminal)

@@ -1,15 +1,19 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { checks } from '../../scripts/lib/analysis/checks.ts'
-import { evaluate, type Evaluated, requirementFindings } from '../../scripts/lib/analysis/evaluate.ts'
+import { builtinRequirementChecks } from '../../scripts/lib/analysis/requirement-checks.ts'
+import {
+  evaluateRequirements,
+  type EvaluatedRequirement,
+  requirementFindings,
+} from '../../scripts/lib/analysis/evaluate-requirements.ts'
 import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
-import { type Edits, variant } from './variant.ts'
+import { type VariantEdits, renderVariant } from './variant.ts'
 
-async function held(edits: Edits = {}) {
-  const { lab, rendering, definition } = await variant(edits)
-  const evaluated = evaluate(definition.requirements, lab, rendering, renderers)
-  const problems = requirementFindings(evaluated).map(definition.located)
+async function held(edits: VariantEdits = {}) {
+  const { lab, rendering, definition } = await renderVariant(edits)
+  const evaluated = evaluateRequirements(definition.requirements, lab, rendering, renderers)
+  const problems = requirementFindings(evaluated).map(definition.locate)
   return { evaluated, said: problems.map((one) => `${one.line} ${one.severity} ${one.rule}: ${one.message}`) }
 }
 
@@ -31,7 +35,7 @@ addresses:
 const oneNode = [['node: pve2', 'node: pve1']] as const
 
 /** The requirement, what breaks it, and what is said then. */
-const broken: readonly (readonly [title: string, edits: Edits, said: string])[] = [
+const broken: readonly (readonly [title: string, edits: VariantEdits, said: string])[] = [
   [
     'three nodes',
     { 'nodes/pve4.yaml': fourth },
@@ -94,9 +98,10 @@ realms:
 const attachment = (octet: number) => [[/ {2}services: .*\n/, `$&  storage: 10.0.2.${octet}\n`]] as const
 
 test('what could be holds once it is there, and is only listed while it is not', async () => {
-  const of = async (check: (one: Evaluated) => boolean, edits: Edits) => (await held(edits)).evaluated.find(check)?.kept
-  const isStorage = ({ text }: Evaluated) => text.includes('storage')
-  const shared: Edits = {
+  const of = async (check: (one: EvaluatedRequirement) => boolean, edits: VariantEdits) =>
+    (await held(edits)).evaluated.find(check)?.kept
+  const isStorage = ({ text }: EvaluatedRequirement) => text.includes('storage')
+  const shared: VariantEdits = {
     'networks.yaml': [[/$/, storage]],
     'services/tinc.yaml': [[/$/, '  storage:\n    port: 657\n']],
     'nodes/pve1.yaml': attachment(11),
@@ -111,7 +116,7 @@ test('what could be holds once it is there, and is only listed while it is not',
 })
 
 /** A check, what it asks for, and what is found: with "-" in front where it does not hold. */
-const asked: readonly (readonly [check: string, found: string, edits?: Edits])[] = [
+const asked: readonly (readonly [check: string, found: string, edits?: VariantEdits])[] = [
   ['nodes: { atLeast: 2 }', 'the lab has 3 nodes'],
   ['nodes: { atLeast: 4 }', '-the lab has 3 nodes'],
   ['replicated: dnsmasq', 'dnsmasq keeps running whichever host fails'],
@@ -145,7 +150,10 @@ for (const [check, found, edits] of asked) {
 test('every check that the schema offers is there, and none besides', () => {
   const { $defs } = assembleSchema(renderers) as { $defs: { 'base.check': { properties: object } } }
   const brought = renderers.flatMap(({ checks: all = {} }) => Object.keys(all))
-  assert.equal(Object.keys($defs['base.check'].properties).toSorted(), [...Object.keys(checks), ...brought].toSorted())
+  assert.equal(
+    Object.keys($defs['base.check'].properties).toSorted(),
+    [...Object.keys(builtinRequirementChecks), ...brought].toSorted(),
+  )
 })
 
 test('two checks of one name are a mistake of the registry', () => {

@@ -3,19 +3,23 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { backupKeyProblems } from '../../renderers/proxmox/ha/backup-problems.ts'
-import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
-import { fixesOf } from '../../scripts/lib/analysis/fixes.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { encryptedSecrets, fingerprintsAfterRotation } from '../../scripts/lib/definition/secrets-file.ts'
-import { failuresText } from '../../scripts/lib/review/text/failures-text.ts'
+import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { readSecretsMetadata, fingerprintsAfterRotation } from '../../scripts/lib/definition/secrets-file.ts'
+import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
 import { findUnsetSecrets } from '../../scripts/lib/secrets/audit.ts'
-import { merged, sourcesOf, type LabFiles } from '../keys/lab-files.ts'
-import { soundState } from '../keys/state.ts'
+import { applyMergePatch, labValuesToSources, type LabValues } from '../keys/lab-files.ts'
+import { requireValidLabState } from '../keys/state.ts'
 import { docker, everydayLab, proxmox, wiki } from '../review/everyday-lab.ts'
 
-function problemsOf(edit: LabFiles, texts: Readonly<Record<string, string>> = {}): string {
+function problemsOf(edit: LabValues, texts: Readonly<Record<string, string>> = {}): string {
   const more = Object.entries(texts).map(([path, text]) => ({ path, text }))
-  const { problems } = define([...sourcesOf(merged(everydayLab, edit)), ...more], 'lab', renderers)
+  const { problems } = buildLabDefinition(
+    [...labValuesToSources(applyMergePatch(everydayLab, edit)), ...more],
+    'lab',
+    renderers,
+  )
   return problems
     .filter(({ rule }) => rule !== 'survives-by-watchdog')
     .map(({ severity, rule, message, help }) => `${severity} ${rule}: ${message}: ${help}`)
@@ -41,7 +45,7 @@ const sysctl = {
 }
 
 // prettier-ignore
-const cases: readonly (readonly [LabFiles, RegExp, Readonly<Record<string, string>>?])[] = [
+const cases: readonly (readonly [LabValues, RegExp, Readonly<Record<string, string>>?])[] = [
   [{}, /^$/],
   [{ [proxmox]: { backups: { at: '2:30' } } }, /^error malformed: .*: write 02:30$/],
   [{ [wiki]: { memory: 2048 } }, /^error .*: write 2048MiB$/],
@@ -70,18 +74,20 @@ for (const [edit, expected, texts] of cases)
   test(`check: ${expected.source}`, () => assert.match(problemsOf(edit, texts), expected, problemsOf(edit, texts)))
 
 const encrypted = (data: string, iv: string) => `ENC[AES256_GCM,data:${data},iv:${iv},tag:AA==,type:str]`
-const secrets = (key: string, values: object) => encryptedSecrets({ ...values, sops: { age: [{ enc: key }] } })
+const secrets = (key: string, values: object) => readSecretsMetadata({ ...values, sops: { age: [{ enc: key }] } })
 
 test('an emptied secrets.yaml is an error, and one secret that is missing a warning', () => {
   const severities = (held: ReturnType<typeof secrets>) =>
     findUnsetSecrets(held, { token: { kind: 'text' } }).map(({ severity }) => severity)
-  const files = [encryptedSecrets(null), secrets('key', {}), secrets('key', { token: encrypted('AAAA', 'AA') })]
+  const files = [readSecretsMetadata(null), secrets('key', {}), secrets('key', { token: encrypted('AAAA', 'AA') })]
   assert.equal(files.map(severities), [['error'], ['warning'], []])
 })
 
 test('a passphrase is not taken for the key of the backups', () => {
   const pbs = { server: 'backup.example.com', datastore: 'vms', username: 'pve@pbs', encrypted: true }
-  const { lab } = soundState(merged(everydayLab, { [proxmox]: { storage: { safe: { pbs, content: ['backup'] } } } }))
+  const { lab } = requireValidLabState(
+    applyMergePatch(everydayLab, { [proxmox]: { storage: { safe: { pbs, content: ['backup'] } } } }),
+  )
   const count = (size: number) => backupKeyProblems(lab, { 'proxmox.storage.safe.key': size }).length
   assert.equal([count(32), count(255)], [1, 0])
 })
@@ -95,10 +101,14 @@ test('after a rotation only a value of another size counts as changed', () => {
   assert.is(fingerprintsAfterRotation(before, secrets('old', values)), null)
 })
 
-function failuresOf(files: LabFiles): string {
-  const { lab, rendering } = soundState(files)
-  const all = aftermaths(lab, rendering, renderers)
-  return failuresText(all, fixesOf(all, define(sourcesOf(files), 'lab', renderers).located), 120)
+function failuresOf(files: LabValues): string {
+  const { lab, rendering } = requireValidLabState(files)
+  const all = analyzeFailures(lab, rendering, renderers)
+  return formatFailureAnalysis(
+    all,
+    collectFailureFixes(all, buildLabDefinition(labValuesToSources(files), 'lab', renderers).locate),
+    120,
+  )
 }
 
 test('the only node is a single point of failure', () => {
@@ -113,17 +123,17 @@ test('failures of 30 nodes and 130 guests fit on a few screens, and "survives" i
   const address = (last: number) => ({ lan: { address: `192.0.2.${last}` } })
   const nodes = Array.from({ length: 30 }, (_, index) => [
     `nodes/pve${index + 1}.yaml`,
-    merged(everydayLab['nodes/pve1.yaml']!, { id: index + 1, addresses: address(11 + index) }),
+    applyMergePatch(everydayLab['nodes/pve1.yaml']!, { id: index + 1, addresses: address(11 + index) }),
   ])
   const guests = Array.from({ length: 128 }, (_, index) => [
     `guests/vm${index}.yaml`,
-    merged(everydayLab[docker]!, {
+    applyMergePatch(everydayLab[docker]!, {
       vmid: 200 + index,
       node: `pve${(index % 30) + 1}`,
       addresses: address(120 + index),
     }),
   ])
-  const text = failuresOf({ ...everydayLab, ...(Object.fromEntries([...nodes, ...guests]) as LabFiles) })
+  const text = failuresOf({ ...everydayLab, ...(Object.fromEntries([...nodes, ...guests]) as LabValues) })
   assert.ok(text.split('\n').length < 120, text)
   assert.match(text, 'survives: { node: 15m }')
 })

@@ -1,34 +1,34 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { ansibleSeconds, ansibleVersion } from '../../scripts/lib/bench/ansible.ts'
-import { samplesOf, type Chores } from '../../scripts/lib/bench/chores.ts'
-import { rolloutFigures } from '../../scripts/lib/bench/rollouts.ts'
-import { openSshSkip } from '../deployment/openssh-skip.ts'
+import { measureAnsibleSeconds, ansibleVersion } from '../../scripts/lib/bench/ansible.ts'
+import { sampleWorkloads, type HostWorkload } from '../../scripts/lib/bench/workloads.ts'
+import { planBenchmarkRollouts } from '../../scripts/lib/bench/rollout-estimates.ts'
+import { openSshSkipReason } from '../deployment/openssh-skip.ts'
 
 const file = (path: string) => ({ path, mode: '0644', text: 'a = 1\n' })
-const host = (name: string, files: number): Chores => ({
+const host = (name: string, files: number): HostWorkload => ({
   host: name,
   files: Array.from({ length: files }, (_, index) => file(`/etc/agent/${index}.conf`)),
-  units: [{ unit: 'agent.service', does: 'restart' }],
+  units: [{ unit: 'agent.service', action: 'restart' }],
 })
 
 test('a host gets each file of its steps once, and each unit is told once', async () => {
-  const all = await rolloutFigures()
+  const all = await planBenchmarkRollouts()
   const smaller = all.find(({ name }) => name === 'smaller packets in a VPN')
   assert.equal(
-    smaller?.chores.map(({ host: name, files, units }) => [name, files.map(({ path }) => path), units]),
+    smaller?.workloads.map(({ host: name, files, units }) => [name, files.map(({ path }) => path), units]),
     ['pve1', 'pve2', 'pve3'].map((name) => [
       name,
       ['/etc/tinc/cluster/tinc-up'],
-      [{ unit: 'tinc@cluster.service', does: 'restart' }],
+      [{ unit: 'tinc@cluster.service', action: 'restart' }],
     ]),
   )
 })
 
 test('hosts with about as much to do count by one of them, and the others by how much they have to do', () => {
-  const samples = samplesOf([host('a', 1), host('b', 19), host('c', 1), host('d', 21), host('e', 1)])
+  const samples = sampleWorkloads([host('a', 1), host('b', 19), host('c', 1), host('d', 21), host('e', 1)])
   assert.equal(
-    samples.map(({ chores, times }) => [chores.host, times]),
+    samples.map(({ workload, weight }) => [workload.host, weight]),
     [
       ['c', 3],
       ['d', 42 / 22],
@@ -37,10 +37,10 @@ test('hosts with about as much to do count by one of them, and the others by how
 })
 
 // What CI installs is for quorate's own services, and a test that is skipped fails there: so without Ansible there is no such test.
-if (openSshSkip === null && (await ansibleVersion()) !== null) {
+if (openSshSkipReason === null && (await ansibleVersion()) !== null) {
   test('Ansible brings the files to real servers, and tells their units on simulated systemd', async () => {
     const told = new Map<string, readonly string[]>()
-    const seconds = await ansibleSeconds([host('a', 1), host('b', 5)], (one, words) => told.set(one, words))
+    const seconds = await measureAnsibleSeconds([host('a', 1), host('b', 5)], (one, words) => told.set(one, words))
     assert.ok(seconds > 0)
     assert.equal(
       [...told],

@@ -1,14 +1,14 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { typescript } from '../tools/typescript.ts'
+import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 
 /**
- * What a program of this folder prints, which is JSON. It runs by itself, for work is counted only of code that nobody has run before the count began:
- * in the tests' own process that depends on which of them came first.
+ * Runs a program of this folder and parses its JSON output. It needs its own process, because work is counted only for
+ * code that has not run before counting starts. In the test process, that would depend on the order of the tests.
  */
-export function apart(program: string): unknown {
+export function runCountingProgram(program: string): unknown {
   const file = fileURLToPath(new URL(program, import.meta.url))
-  const run = spawnSync(process.execPath, typescript(file), {
+  const run = spawnSync(process.execPath, nodeTypeScriptArgs(file), {
     encoding: 'utf8',
     maxBuffer: 2 ** 24,
     stdio: ['ignore', 'pipe', 'inherit'],

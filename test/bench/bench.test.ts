@@ -1,16 +1,16 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { onHosts } from '../../scripts/lib/bench/on-hosts.ts'
+import { benchmarkDeployments } from '../../scripts/lib/bench/deploy-times.ts'
 import type { BenchReport } from '../../scripts/lib/bench/report.ts'
-import { interleaved, timed } from '../../scripts/lib/bench/timing.ts'
-import { benchText } from '../../scripts/lib/review/text/bench-text.ts'
-import { run } from '../../scripts/quorate.ts'
+import { timeInterleaved, summarizeTimings } from '../../scripts/lib/bench/timing.ts'
+import { formatBenchReport } from '../../scripts/lib/review/text/bench-text.ts'
+import { runCli } from '../../scripts/quorate.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { openSshSkip } from '../deployment/openssh-skip.ts'
-import { paper, byHand } from '../tools/paper.ts'
+import { openSshSkipReason } from '../deployment/openssh-skip.ts'
+import { recordingTerminal, plainCliHooks } from '../tools/paper.ts'
 
-const time = timed([100, 300, 200])
-const compared = { quorate: time, floor: timed([100]), ratio: 2 }
+const time = summarizeTimings([100, 300, 200])
+const compared = { quorate: time, floor: summarizeTimings([100]), ratio: 2 }
 const stages = { check: 1, render: 2, compare: 3, diff: 4, plan: 5 }
 const report: BenchReport = {
   format: 1,
@@ -28,26 +28,26 @@ const report: BenchReport = {
   rollouts: [{ name: 'one more guest', hosts: 17, steps: 31, waves: 8, seconds: 84, ansibleSeconds: 30 }],
   footprint: {
     size: { own: 1024 * 1024, dependencies: 2 * 1024 * 1024, packages: 45 },
-    starts: { node: timed([50]), help: timed([100]), check: timed([200]) },
+    starts: { node: summarizeTimings([50]), help: summarizeTimings([100]), check: summarizeTimings([200]) },
   },
   notMeasured: ['how far it is to the moon'],
 }
 
 test('the median of times, and how far they are apart', () => {
-  assert.equal(timed([5, 1, 3]), { median: 3, fastest: 1, slowest: 5 })
-  assert.equal(timed([4, 1, 3, 2]), { median: 2.5, fastest: 1, slowest: 4 })
+  assert.equal(summarizeTimings([5, 1, 3]), { median: 3, fastest: 1, slowest: 5 })
+  assert.equal(summarizeTimings([4, 1, 3, 2]), { median: 2.5, fastest: 1, slowest: 4 })
 })
 
 test('what is compared runs in turn, and the first round does not count', async () => {
   const order: string[] = []
   const work = (name: string) => () => Promise.resolve(void order.push(name))
-  const times = await interleaved({ a: work('a'), b: work('b') }, 2)
+  const times = await timeInterleaved({ a: work('a'), b: work('b') }, 2)
   assert.equal(order, ['a', 'b', 'a', 'b', 'a', 'b'])
   assert.equal(Object.keys(times), ['a', 'b'])
 })
 
 test('a report reads as ratios, with the soak and what was not measured apart', () => {
-  const text = benchText(report, 120)
+  const text = formatBenchReport(report, 120)
   assert.match(text, /nothing changed, against ssh true +200 ms \(100–300\) +100 ms \(100–100\) +2\.00 ×/)
   assert.match(text, /quorate --help, against node -e 0 +100 ms \(100–100\) +50 ms \(50–50\) +2\.00 ×/)
   assert.match(text, /300 hosts in one VPN +1 +2 +3 +4 +5 +15/)
@@ -61,26 +61,26 @@ test('a report reads as ratios, with the soak and what was not measured apart', 
 
 test('without an OpenSSH server the rest is still told', () => {
   const without = { ...report, hostsReached: null, footprint: { ...report.footprint, size: null } }
-  const text = benchText(without, 120)
+  const text = formatBenchReport(without, 120)
   assert.not.match(text, 'nothing changed')
   assert.match(text, 'Installed size: npm could not tell')
   assertContract('bench', without)
 })
 
 test('a number of hosts that is none is wrong usage', async () => {
-  const { printed, terminal } = paper()
-  assert.is(await run(['bench', '--hosts', 'three'], terminal, byHand), 2)
+  const { printed, terminal } = recordingTerminal()
+  assert.is(await runCli(['bench', '--hosts', 'three'], terminal, plainCliHooks), 2)
   assert.match(printed.note, '--hosts "three" is not a whole number')
 })
 
 const name = 'real servers are deployed to, by the tool in a process of its own, beside ssh and sftp'
-if (openSshSkip === null) {
+if (openSshSkipReason === null) {
   test(name, async () => {
-    const hostsReached = await onHosts(1, 1, 10, () => {})
+    const hostsReached = await benchmarkDeployments(1, 1, 10, () => {})
     assertContract('bench', { ...report, hostsReached })
     assert.ok((hostsReached?.roundTrips.step ?? 0) > 0)
     assert.ok((hostsReached?.unchanged.floor.median ?? 0) > 0)
   })
-} else test.skip(`${name} (${openSshSkip})`)
+} else test.skip(`${name} (${openSshSkipReason})`)
 
 test.run()

@@ -1,67 +1,73 @@
-/** Prints what every verb that goes through a whole lab has to do with labs that have thousands of one thing, as `Works` by what that is. */
+/**
+ * Counts the work of every command that processes a whole lab, for labs with thousands of one kind of item. Prints
+ * `ScalingCounts` for each kind.
+ */
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
-import { fixesOf } from '../../scripts/lib/analysis/fixes.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
-import { changedLines, diffChanges } from '../../scripts/lib/bundle/diff.ts'
+import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
+import { createChangedLineCounter, diffChanges } from '../../scripts/lib/bundle/diff.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { define, type Definition } from '../../scripts/lib/definition/definition.ts'
-import { reportProblems } from '../../scripts/lib/definition/report.ts'
-import { failuresText } from '../../scripts/lib/review/text/failures-text.ts'
-import { rolloutText } from '../../scripts/lib/review/text/rollout-text.ts'
-import { jumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
-import { sitePages } from '../../scripts/lib/site/pages.ts'
-import { largeLab, type Additions } from './large-lab.ts'
-import { countWork } from './work.ts'
-import { isEveryCase, someOf } from '../tools/cases.ts'
+import { buildLabDefinition, type LabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
+import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
+import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
+import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
+import { generateSitePages } from '../../scripts/lib/site/generate-pages.ts'
+import { largeLabSources, type LargeLabAdditions } from './large-lab.ts'
+import { startWorkCounter } from './work.ts'
+import { isExhaustiveRun, sampleCases } from '../tools/cases.ts'
 
-/** How many of a thing were added, and what each verb did with none, with so many, and with twice as many. */
-export interface Works {
+/**
+ * `few` is the number of added items. `verbs` has each command's work with none, with that many, and with twice as
+ * many.
+ */
+export interface ScalingCounts {
   readonly few: number
   readonly verbs: Readonly<Record<string, readonly [none: number, some: number, twice: number]>>
 }
 
-/** What each verb does with the lab, counted. A lab with mistakes is only checked. */
-function workOf(additions: Additions, count: () => number): Readonly<Record<string, number>> {
+/** Counts the work of each command on the lab. A lab with errors is only checked. */
+function countCommandWork(additions: LargeLabAdditions, count: () => number): Readonly<Record<string, number>> {
   const done: Record<string, number> = {}
-  const counted = <T>(verb: string, work: () => T): T => {
-    const begun = count()
+  const countWorkUnder = <T>(command: string, work: () => T): T => {
+    const start = count()
     const result = work()
-    done[verb] = (done[verb] ?? 0) + count() - begun
+    done[command] = (done[command] ?? 0) + count() - start
     return result
   }
-  const sources = largeLab(additions)
-  const definition = counted('check', () => define(sources, 'lab', renderers))
-  counted('check', () => reportProblems(definition, { colour: false }))
+  const sources = largeLabSources(additions)
+  const definition = countWorkUnder('check', () => buildLabDefinition(sources, 'lab', renderers))
+  countWorkUnder('check', () => formatProblems(definition, { colour: false }))
   if (definition.lab === null) return done
   const { lab } = definition
-  const before = counted('render', () => renderLab(lab, renderers, definition.secrets.fingerprints).rendering)
-  const next = define(largeLab({ ...additions, edition: 1 }), 'lab', renderers)
+  const before = countWorkUnder('render', () => renderLab(lab, renderers, definition.secrets.fingerprints).rendering)
+  const next = buildLabDefinition(largeLabSources({ ...additions, edition: 1 }), 'lab', renderers)
   const after = renderLab(next.lab!, renderers, next.secrets.fingerprints).rendering
-  const changes = counted('diff', () => compare(before, after))
-  counted('diff', () => diffChanges(before, after, changes))
-  counted('plan', () => {
-    const result = plan(before, after, changes, renderers, { last: jumpHosts(after) })
+  const changes = countWorkUnder('diff', () => compareRenderings(before, after))
+  countWorkUnder('diff', () => diffChanges(before, after, changes))
+  countWorkUnder('plan', () => {
+    const result = planRollout(before, after, changes, renderers, { last: listJumpHosts(after) })
     assert.is(result.kind, 'rollout')
-    rolloutText(result, { columns: 120, from: null, to: null, lines: changedLines(before, after) })
+    formatRolloutPlan(result, { columns: 120, from: null, to: null, lines: createChangedLineCounter(before, after) })
   })
-  const failures = counted('failures', () => {
-    const all = aftermaths(lab, before, renderers)
-    failuresText(all, fixesOf(all, definition.located), 120)
+  const failures = countWorkUnder('failures', () => {
+    const all = analyzeFailures(lab, before, renderers)
+    formatFailureAnalysis(all, collectFailureFixes(all, definition.locate), 120)
     return all
   })
-  counted('site', () => sitePages({ ...documented(definition), lab, rendering: before, failures }))
+  countWorkUnder('site', () => generateSitePages({ ...siteInputs(definition), lab, rendering: before, failures }))
   return done
 }
 
-function documented({ title, problems, located }: Definition) {
-  const nothing = { revision: null, requirements: [], live: null, plan: null, rehearsal: null }
-  return { ...nothing, title, problems, located, renderers }
+function siteInputs({ title, problems, locate }: LabDefinition) {
+  const emptyInputs = { revision: null, requirements: [], live: null, plan: null, rehearsal: null }
+  return { ...emptyInputs, title, problems, located: locate, renderers }
 }
 
-const dimensions: readonly (readonly [what: string, few: number, additions: (count: number) => Additions])[] = [
+const dimensions: readonly (readonly [what: string, few: number, additions: (count: number) => LargeLabAdditions])[] = [
   ['guests', 750, (guests) => ({ guests })],
   ['files', 1500, (files) => ({ files })],
   ['entries of lists and maps', 1500, (count) => ({ reservations: count, flows: count, backends: count })],
@@ -70,14 +76,16 @@ const dimensions: readonly (readonly [what: string, few: number, additions: (cou
   ['guests with a mistake', 500, (strays) => ({ strays })],
 ]
 
-const work = countWork()
-// What is made once, whatever the lab, is made before.
-workOf({}, work.done)
-const works = someOf(dimensions, 2).map(([what, most, additions]): readonly [string, Works] => {
-  const few = isEveryCase ? most : most / 2
-  const [none, some, twice] = [0, few, 2 * few].map((count) => workOf(additions(count), work.done))
-  const verbs = Object.keys(twice!).map((verb) => [verb, [none![verb] ?? 0, some![verb]!, twice![verb]!]] as const)
-  return [what, { few, verbs: Object.fromEntries(verbs) }]
+const work = startWorkCounter()
+// Warm-up run, so that one-time initialization is not counted.
+countCommandWork({}, work.done)
+const results = sampleCases(dimensions, 2).map(([dimension, max, additions]): readonly [string, ScalingCounts] => {
+  const few = isExhaustiveRun ? max : max / 2
+  const [none, some, twice] = [0, few, 2 * few].map((count) => countCommandWork(additions(count), work.done))
+  const verbs = Object.keys(twice!).map(
+    (command) => [command, [none![command] ?? 0, some![command]!, twice![command]!]] as const,
+  )
+  return [dimension, { few, verbs: Object.fromEntries(verbs) }]
 })
 work.end()
-process.stdout.write(JSON.stringify(Object.fromEntries(works)))
+process.stdout.write(JSON.stringify(Object.fromEntries(results)))

@@ -1,15 +1,20 @@
-/** Prints what the previews of a lab and of one with four times as many hosts have to do, as `Counts` by what changes. */
-import type { PreviewTimes } from '../../scripts/lib/bench/preview.ts'
-import { changes, few, many, preview } from './previews.ts'
-import { countWork } from './work.ts'
+/**
+ * Counts the work of the previews for a lab and for one with four times as many hosts. Prints `PreviewWorkCounts` for
+ * each kind of change.
+ */
+import type { PreviewStageTimes } from '../../scripts/lib/bench/preview-stages.ts'
+import { previewChanges, smallHostCount, largeHostCount, measurePreviews } from './previews.ts'
+import { startWorkCounter } from './work.ts'
 
-/** Of each preview: with few hosts, and with many. */
-export type Counts = Readonly<Record<string, readonly [number, number]>>
+/** The work of each preview with few hosts and with many. */
+export type PreviewWorkCounts = Readonly<Record<string, readonly [number, number]>>
 
-const work = countWork()
-const counts = changes.map(([title, to]): readonly [string, Counts] => {
-  const [before, after] = [few, many].map((hosts) => preview(hosts, { shape: 'cells', to }, work.done))
-  const names = Object.keys(before!) as (keyof PreviewTimes)[]
+const work = startWorkCounter()
+const counts = previewChanges.map(([title, to]): readonly [string, PreviewWorkCounts] => {
+  const [before, after] = [smallHostCount, largeHostCount].map((hosts) =>
+    measurePreviews(hosts, { shape: 'cells', to }, work.done),
+  )
+  const names = Object.keys(before!) as (keyof PreviewStageTimes)[]
   return [title, Object.fromEntries(names.map((name) => [name, [before![name], after![name]]]))]
 })
 work.end()

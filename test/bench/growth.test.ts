@@ -4,16 +4,16 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../renderers/tinc/index.ts'
 import type { TincSettings } from '../../renderers/tinc/settings.ts'
-import { labSources, type LabQuestion } from '../../scripts/lib/bench/lab-sources.ts'
+import { generateSyntheticLab, type SyntheticLabOptions } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { lookAt } from '../../scripts/lib/deployment/state/inspect.ts'
-import { stage, type StagedFile } from '../../scripts/lib/deployment/host/client/stage.ts'
-import { localHost, manifest } from '../deployment/local-host.ts'
-import { apart } from './apart.ts'
-import type { Counts } from './counted-previews.ts'
-import { changes, few, many, preview, registry } from './previews.ts'
-import { someOf } from '../tools/cases.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { inspectFiles } from '../../scripts/lib/deployment/state/inspect.ts'
+import { stageGeneration, type StagedFile } from '../../scripts/lib/deployment/host/client/stage.ts'
+import { createLocalHost, minimalManifest } from '../deployment/local-host.ts'
+import { runCountingProgram } from './apart.ts'
+import type { PreviewWorkCounts } from './counted-previews.ts'
+import { previewChanges, smallHostCount, largeHostCount, measurePreviews, previewRenderers } from './previews.ts'
+import { sampleCases } from '../tools/cases.ts'
 import { rawWrite } from '../deployment/raw-calls.ts'
 
 /** What twice as many may cost. 2 is linear, 4 is every pair. */
@@ -39,15 +39,15 @@ function perDoubling(before: number, after: number): number {
   return Math.sqrt(after / before)
 }
 
-function rendered(hosts: number, shape: LabQuestion['shape']) {
-  const { lab } = define(labSources({ hosts, shape, edition: 0 }), 'lab', registry)
+function rendered(hosts: number, shape: SyntheticLabOptions['shape']) {
+  const { lab } = buildLabDefinition(generateSyntheticLab({ hosts, shape, edition: 0 }), 'lab', previewRenderers)
   if (lab === null) throw new Error('the lab is not sound')
-  return { lab, rendering: renderLab(lab, registry, {}).rendering }
+  return { lab, rendering: renderLab(lab, previewRenderers, {}).rendering }
 }
 
 test('check, render, compare, diff and plan have as much more to do as there are more hosts, not pairs of them', () => {
-  const all = Object.entries(apart('./counted-previews.ts') as Readonly<Record<string, Counts>>)
-  assert.is(all.length, changes.length)
+  const all = Object.entries(runCountingProgram('./counted-previews.ts') as Readonly<Record<string, PreviewWorkCounts>>)
+  assert.is(all.length, previewChanges.length)
   for (const [title, counts] of all) {
     for (const [name, [before, after]] of Object.entries(counts)) {
       const factor = perDoubling(before, after)
@@ -58,14 +58,14 @@ test('check, render, compare, diff and plan have as much more to do as there are
   }
 })
 
-for (const [title, to] of someOf(changes, 2)) {
+for (const [title, to] of sampleCases(previewChanges, 2)) {
   test(`and ${title} they take as much longer`, () => {
     const question = { shape: 'cells', to } as const
     let factors: Readonly<Record<string, number>> = {}
     const least = [new Map<string, number>(), new Map<string, number>()] as const
     for (let run = 0; run < runs; run += 1) {
-      note(least[0], Object.entries(preview(few, question, spent)))
-      note(least[1], Object.entries(preview(many, question, spent)))
+      note(least[0], Object.entries(measurePreviews(smallHostCount, question, spent)))
+      note(least[1], Object.entries(measurePreviews(largeHostCount, question, spent)))
       // Below this a timer's own grain and a collection of garbage decide.
       factors = Object.fromEntries(
         [...least[1]].map(([name, time]) => [name, perDoubling(Math.max(least[0].get(name) ?? 0, 10), time)]),
@@ -78,7 +78,7 @@ for (const [title, to] of someOf(changes, 2)) {
 
 /** What it takes to deploy, change and take back so many files on one host, by verb of the host side. Milliseconds. */
 async function stepTimes(files: number): Promise<Map<string, number>> {
-  const host = await localHost()
+  const host = await createLocalHost()
   const times = new Map<string, number>()
   const timed = async (verb: string, work: () => Promise<unknown>) => {
     const begun = performance.now()
@@ -91,16 +91,20 @@ async function stepTimes(files: number): Promise<Map<string, number>> {
   const put = (path: string, text: string, expect: string): StagedFile => {
     return { ...place, path, expect, hash: sha(text), renderHash: sha(text), source: Buffer.from(text) }
   }
-  const told = { host: 'host', acts: [], copied: [], record: { manifest, deployed: '{}\n' } }
+  const told = { host: 'host', acts: [], copied: [], record: { manifest: minimalManifest, deployed: '{}\n' } }
   const call = (verb: string, ...args: string[]) => rawWrite(host.session, 'host', verb, args, [], 600_000)
   for (const [generation, last] of [
     ['g1', 'confirm'],
     ['g2', 'revert'],
   ] as const) {
     const expect = generation === 'g1' ? 'absent' : sha('g1\n')
-    await timed('look', () => lookAt('host', host.session, paths))
+    await timed('look', () => inspectFiles('host', host.session, paths))
     await timed('stage', () =>
-      stage(host.session, { ...told, generation, files: paths.map((path) => put(path, `${generation}\n`, expect)) }),
+      stageGeneration(host.session, {
+        ...told,
+        generation,
+        files: paths.map((path) => put(path, `${generation}\n`, expect)),
+      }),
     )
     await call('arm', generation, '600')
     await timed('activate', () => call('activate', generation))
@@ -140,12 +144,12 @@ function held(value: unknown): number {
 }
 
 test('what is kept of a lab grows with its hosts and distinct files', () => {
-  const factor = perDoubling(held(rendered(few, 'cells')), held(rendered(many, 'cells')))
+  const factor = perDoubling(held(rendered(smallHostCount, 'cells')), held(rendered(largeHostCount, 'cells')))
   assert.ok(factor <= 2.1, `${factor.toFixed(2)} times as much for twice as many hosts`)
 })
 
 test("a full mesh of tinc's host files is held once: a text and a peer per host, however many hosts have the file", () => {
-  for (const hosts of [few, 2 * few]) {
+  for (const hosts of [smallHostCount, 2 * smallHostCount]) {
     const { lab, rendering } = rendered(hosts, 'one-vpn')
     const bundles = Object.values(rendering.hosts)
     const files = bundles.flatMap((bundle) => bundle.parts.flatMap((part) => part.files))

@@ -1,35 +1,35 @@
-/** The example lab with thousands more of one thing. */
-import { readSources, type Source } from '../../scripts/lib/definition/source.ts'
+/** The example lab with thousands of added items of one kind. */
+import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
 
-/** How many more there are. */
-export interface Additions {
+/** The number of items to add, by kind. */
+export interface LargeLabAdditions {
   readonly guests?: number
-  /** Guests with an address that is not in their network. */
+  /** Guests with an address outside their network. */
   readonly strays?: number
-  /** Files of the lab's own, on every node. */
+  /** Custom files, deployed to every node. */
   readonly files?: number
-  /** Of dnsmasq. */
+  /** dnsmasq reservations. */
   readonly reservations?: number
-  /** Of the firewall. */
+  /** Firewall flows. */
   readonly flows?: number
-  /** Of HAProxy, each with a route. */
+  /** HAProxy backends, each with a route. */
   readonly backends?: number
   readonly secrets?: number
-  /** Entries of one list, each of them a mistake. */
+  /** Invalid entries in one list. */
   readonly mistakes?: number
-  /** In the other one, the lab's own files and the networks say something else. */
+  /** Edition 1 has different custom files and network settings. */
   readonly edition?: 0 | 1
 }
 
-const example = readSources('lab')
+const example = readLabSources('lab')
 
-/** The files of its folder. The same additions give the same files. */
-export function largeLab({ edition = 0, ...more }: Additions): readonly Source[] {
+/** Returns the files of the lab's folder. The result is deterministic. */
+export function largeLabSources({ edition = 0, ...more }: LargeLabAdditions): readonly LabSource[] {
   const texts = new Map(example.map(({ path, text }) => [path, text]))
   const edit = (path: string, change: (text: string) => string) => texts.set(path, change(texts.get(path)!))
-  const add = (path: string, count: number | undefined, line: (number: number) => string) =>
-    edit(path, (text) => text + lines(count, line))
-  // Room for all of them.
+  const add = (path: string, count: number | undefined, line: (index: number) => string) =>
+    edit(path, (text) => text + repeatLines(count, line))
+  // Enlarges the subnets so that all added addresses fit.
   edit('networks.yaml', (text) =>
     text
       .replace('subnets: [10.0.1.0/24]', 'subnets: [10.0.0.0/16]')
@@ -38,26 +38,26 @@ export function largeLab({ edition = 0, ...more }: Additions): readonly Source[]
   )
   for (const node of ['pve1', 'pve2', 'pve3'])
     edit(`nodes/${node}.yaml`, (text) => text.replace('cluster: 10.0.0.', 'cluster: 10.99.0.'))
-  for (const number of upTo(more.guests)) texts.set(`guests/app${number}.yaml`, guest(number, '10.0'))
-  for (const number of upTo(more.strays)) texts.set(`guests/app${number}.yaml`, guest(number, '10.77'))
-  add('services/dnsmasq.yaml', more.reservations, (number) => {
-    const hex = number.toString(16).padStart(4, '0')
-    return `  printer${number}: { mac: 'bc:24:12:00:${hex.slice(0, 2)}:${hex.slice(2)}', address: 10.0.${place(100, number)} }`
+  for (const index of range(more.guests)) texts.set(`guests/app${index}.yaml`, guestYaml(index, '10.0'))
+  for (const index of range(more.strays)) texts.set(`guests/app${index}.yaml`, guestYaml(index, '10.77'))
+  add('services/dnsmasq.yaml', more.reservations, (index) => {
+    const hex = index.toString(16).padStart(4, '0')
+    return `  printer${index}: { mac: 'bc:24:12:00:${hex.slice(0, 2)}:${hex.slice(2)}', address: 10.0.${addressSuffix(100, index)} }`
   })
   add(
     'services/firewall.yaml',
     more.flows,
-    (number) => `  flow${number}: { from: [services], to: [monitoring], tcp: [${10_000 + number}] }`,
+    (index) => `  flow${index}: { from: [services], to: [monitoring], tcp: [${10_000 + index}] }`,
   )
-  const backend = (number: number) =>
-    `  back${number}: { network: services, port: ${8000 + number}, servers: { monitor1: {}, monitor2: {} } }`
-  const route = (number: number) => `      r${number}.example.lab: back${number}`
+  const backend = (index: number) =>
+    `  back${index}: { network: services, port: ${8000 + index}, servers: { monitor1: {}, monitor2: {} } }`
+  const route = (index: number) => `      r${index}.example.lab: back${index}`
   edit('services/haproxy.yaml', (text) =>
     text
-      .replace(/^backends:\n/m, (found) => found + lines(more.backends, backend))
-      .replace(/^ {4}routes:\n/m, (found) => found + lines(more.backends, route)),
+      .replace(/^backends:\n/m, (found) => found + repeatLines(more.backends, backend))
+      .replace(/^ {4}routes:\n/m, (found) => found + repeatLines(more.backends, route)),
   )
-  const paths = upTo(more.files).map((number) => `/etc/app/${number}.conf`)
+  const paths = range(more.files).map((index) => `/etc/app/${index}.conf`)
   if (paths.length > 0)
     edit(
       'services/custom.yaml',
@@ -65,39 +65,39 @@ export function largeLab({ edition = 0, ...more }: Additions): readonly Source[]
         `${text}app: { title: Something else, hosts: [nodes], layer: monitoring, files: [${paths.join(', ')}] }\n`,
     )
   for (const path of paths) texts.set(`files/nodes${path}`, `# ${path}\nedition = ${edition}\n`)
-  texts.set('secrets.yaml', `app:\n${lines(more.secrets, secret)}`)
+  texts.set('secrets.yaml', `app:\n${repeatLines(more.secrets, encryptedSecretLine)}`)
   if (more.mistakes !== undefined)
     edit('guests/front2.yaml', (text) => text.replace(/services: .*/, `services: [${'1, '.repeat(more.mistakes!)}]`))
   return [...texts].map(([path, text]) => ({ path, text })).toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }
 
-function guest(number: number, network: string): string {
-  return `title: Application ${number}
+function guestYaml(index: number, network: string): string {
+  return `title: Application ${index}
 type: lxc
-vmid: ${1000 + number}
-node: pve${(number % 3) + 1}
+vmid: ${1000 + index}
+node: pve${(index % 3) + 1}
 tags: [apps]
 work: apps
 addresses:
-  services: ${network}.${place(16, number)}
+  services: ${network}.${addressSuffix(16, index)}
 `
 }
 
-function secret(number: number): string {
-  return `  password${number}: 'ENC[AES256_GCM,data:AAAA,iv:AAAA,tag:AAAA,type:str]'`
+function encryptedSecretLine(index: number): string {
+  return `  password${index}: 'ENC[AES256_GCM,data:AAAA,iv:AAAA,tag:AAAA,type:str]'`
 }
 
-/** The last two bytes of an address. */
-function place(third: number, number: number): string {
-  return `${third + Math.floor(number / 200)}.${(number % 200) + 10}`
+/** The last two octets of an IPv4 address. */
+function addressSuffix(third: number, index: number): string {
+  return `${third + Math.floor(index / 200)}.${(index % 200) + 10}`
 }
 
-function upTo(count = 0): readonly number[] {
-  return Array.from({ length: count }, (_, number) => number)
+function range(count = 0): readonly number[] {
+  return Array.from({ length: count }, (_, index) => index)
 }
 
-function lines(count: number | undefined, line: (number: number) => string): string {
-  return upTo(count)
-    .map((number) => `${line(number)}\n`)
+function repeatLines(count: number | undefined, line: (index: number) => string): string {
+  return range(count)
+    .map((index) => `${line(index)}\n`)
     .join('')
 }

@@ -1,24 +1,26 @@
-/** The labs whose previews are compared, by work and by time. */
+/** The labs whose previews are compared, by counted work and by time. */
 import { renderers } from '../../renderers/index.ts'
-import { cellsService } from '../../scripts/lib/bench/cells-service.ts'
-import { labSources, type LabQuestion } from '../../scripts/lib/bench/lab-sources.ts'
-import { previewTimes, type PreviewTimes } from '../../scripts/lib/bench/preview.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
+import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { generateSyntheticLab, type SyntheticLabOptions } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { timePreviewStages, type PreviewStageTimes } from '../../scripts/lib/bench/preview-stages.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
 
-export const registry = [...renderers, cellsService]
-/** Hosts. */
-export const [few, many] = [75, 300]
-/** What changes, and the edition of the lab that has it. */
-export const changes = [
+export const previewRenderers = [...renderers, benchCellsRenderer]
+export const [smallHostCount, largeHostCount] = [75, 300]
+/** A description of each change, and the edition of the lab that contains it. */
+export const previewChanges = [
   ['of files outside any quorum', 1],
   ['of every VPN', 2],
 ] as const
 
-type Question = Pick<LabQuestion, 'shape'> & { readonly to: 1 | 2 }
+type PreviewScenario = Pick<SyntheticLabOptions, 'shape'> & { readonly to: 1 | 2 }
 
-export function preview(hosts: number, { shape, to }: Question, now: () => number): PreviewTimes {
-  // Files that the lab before had as well would be known already.
-  define([], 'lab', registry)
-  const sides = [labSources({ hosts, shape, edition: 0 }), labSources({ hosts, shape, edition: to })] as const
-  return previewTimes(sides, registry, now)
+export function measurePreviews(hosts: number, { shape, to }: PreviewScenario, now: () => number): PreviewStageTimes {
+  // Clears the cache, which would otherwise still have the files shared with the previous lab.
+  buildLabDefinition([], 'lab', previewRenderers)
+  const sides = [
+    generateSyntheticLab({ hosts, shape, edition: 0 }),
+    generateSyntheticLab({ hosts, shape, edition: to }),
+  ] as const
+  return timePreviewStages(sides, previewRenderers, now)
 }

@@ -4,29 +4,29 @@ import { userInfo } from 'node:os'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { agentSources } from '../../scripts/lib/bench/lab-sources.ts'
-import { startOpenSsh, type OpenSshLab } from '../../scripts/lib/bench/openssh.ts'
+import { generateSingleServiceLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { startOpenSshServers, type OpenSshServers } from '../../scripts/lib/bench/openssh-servers.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { deploy } from '../../scripts/lib/deployment/deploy.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { runDeployment } from '../../scripts/lib/deployment/deploy.ts'
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { Connect } from '../../scripts/lib/deployment/ssh/remote.ts'
-import { noExceptions } from '../../scripts/lib/deployment/request.ts'
-import { quickSecrets } from '../quick-secrets.ts'
-import { openSshSkip } from '../deployment/openssh-skip.ts'
-import { connector } from '../../scripts/lib/deployment/ssh/connector.ts'
-import { unless } from '../tools/unless.ts'
-import { succeeded } from '../tools/succeeded.ts'
+import type { HostConnector } from '../../scripts/lib/deployment/ssh/remote.ts'
+import { defaultDeployOptions } from '../../scripts/lib/deployment/request.ts'
+import { cachedFakeSecrets } from '../quick-secrets.ts'
+import { openSshSkipReason } from '../deployment/openssh-skip.ts'
+import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.ts'
+import { testUnlessSkipped } from '../tools/unless.ts'
+import { expectSuccess } from '../tools/succeeded.ts'
 
-const test = suite<{ lab: OpenSshLab }>('how often a host is asked')
-const real = unless(openSshSkip, test)
+const test = suite<{ lab: OpenSshServers }>('how often a host is asked')
+const real = testUnlessSkipped(openSshSkipReason, test)
 
 const addresses = { n1: '192.0.2.11', n2: '192.0.2.12' }
 
-if (openSshSkip === null) {
+if (openSshSkipReason === null) {
   test.before(async (context) => {
-    context.lab = await startOpenSsh(addresses, ['etc/agent'])
+    context.lab = await startOpenSshServers(addresses, ['etc/agent'])
   })
   test.after(async ({ lab }) => {
     await lab.close()
@@ -34,22 +34,26 @@ if (openSshSkip === null) {
 }
 
 function rendered(edition: 0 | 1): Rendering {
-  const { lab } = define(agentSources(addresses, userInfo().username, edition), 'lab', renderers)
+  const { lab } = buildLabDefinition(
+    generateSingleServiceLab(addresses, userInfo().username, edition),
+    'lab',
+    renderers,
+  )
   if (lab === null) throw new Error('the lab is not sound')
   return renderLab(lab, renderers, {}).rendering
 }
 
 /** Deploys; what was asked of n2: a call's first word of its last line, "connect" and "put". */
-async function askedOf(lab: OpenSshLab, target: Rendering, token: string): Promise<readonly string[]> {
+async function askedOf(lab: OpenSshServers, target: Rendering, token: string): Promise<readonly string[]> {
   const asked: string[] = []
   const ways = Object.fromEntries(Object.values(target.hosts).map(({ host, way }) => [host, way]))
-  const connect = connector({
-    ways,
+  const connect = createSshConnector({
+    routes: ways,
     knownHosts: parseKnownHosts(lab.knownHosts),
     identity: { privateKey: readFileSync(lab.identity, 'utf8') },
     dial: lab.dial,
   })
-  const counting: Connect = async (host, way) => {
+  const counting: HostConnector = async (host, way) => {
     const note = (what: string) => void (host === 'n2' && asked.push(what))
     note('connect')
     const remote = await connect(host, way)
@@ -66,14 +70,14 @@ async function askedOf(lab: OpenSshLab, target: Rendering, token: string): Promi
     }
   }
   let now = Number(token) * 1e6
-  await succeeded(
-    deploy({
+  await expectSuccess(
+    runDeployment({
       target,
       renderers,
-      secrets: quickSecrets(),
+      secrets: cachedFakeSecrets(),
       commit: null,
       apply: true,
-      ...noExceptions,
+      ...defaultDeployOptions,
       last: [],
       connect: counting,
       clock: { now: () => now, sleep: (ms) => Promise.resolve(void (now += ms)), after: () => () => {} },
@@ -88,7 +92,7 @@ async function askedOf(lab: OpenSshLab, target: Rendering, token: string): Promi
 
 real(
   'a step asks its host at most twelve times, and where nothing has to be done one question is all',
-  async ({ lab }: { lab: OpenSshLab }) => {
+  async ({ lab }: { lab: OpenSshServers }) => {
     await askedOf(lab, rendered(0), '1')
     const all = await askedOf(lab, rendered(1), '2')
     const [begin, end] = [all.indexOf('open'), all.indexOf('confirm') + 1]

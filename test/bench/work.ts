@@ -1,26 +1,29 @@
-/** How much work some code does, as a number that is the same on every machine, however busy. */
+/** Measures the work of some code as a number that is the same on every machine, regardless of load. */
 import { Session } from 'node:inspector'
 
-export interface Work {
-  /** How often any block of JavaScript was entered since the start, what Node.js itself brings left out. */
+export interface WorkCounter {
+  /** Returns the number of JavaScript blocks entered since the start, excluding Node.js's own modules. */
   done(): number
   end(): void
 }
 
-/** What is done by a single call of a built-in function, however long it takes, is not seen. Everything in this process runs slower until the end. */
-export function countWork(): Work {
+/**
+ * Work inside a built-in function is not counted, however long it takes. The whole process runs slower until `end` is
+ * called.
+ */
+export function startWorkCounter(): WorkCounter {
   const session = new Session()
   session.connect()
   let sum = 0
-  // Within one process the answer comes before the call returns.
+  // An in-process inspector session responds synchronously.
   session.post('Profiler.enable')
   session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
   return {
     done() {
-      session.post('Profiler.takePreciseCoverage', (error, taken) => {
+      session.post('Profiler.takePreciseCoverage', (error, coverage) => {
         if (error !== null) throw error
-        const own = taken.result.filter(({ url }) => !url.startsWith('node:'))
-        const blocks = own.flatMap(({ functions }) => functions.flatMap(({ ranges }) => ranges))
+        const scripts = coverage.result.filter(({ url }) => !url.startsWith('node:'))
+        const blocks = scripts.flatMap(({ functions }) => functions.flatMap(({ ranges }) => ranges))
         sum += blocks.reduce((all, { count }) => all + count, 0)
       })
       return sum

@@ -2,9 +2,9 @@
 import { chmod, rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { isAsCommitted } from '../../scripts/lib/bundle/revisions/as-committed.ts'
+import { doSourcesMatchCommit } from '../../scripts/lib/bundle/revisions/matches-commit.ts'
 import { openGit } from '../../scripts/lib/bundle/revisions/git.ts'
-import { readSources } from '../../scripts/lib/definition/source.ts'
+import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
 import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suiteWithRepository('as committed')
@@ -19,7 +19,7 @@ const files = {
 async function isSame({ folder }: TemporaryRepository, commit: string, lab = 'lab'): Promise<boolean> {
   const git = await openGit(folder)
   if (git === null) throw new Error('no repository')
-  return isAsCommitted(git, commit, lab, readSources(join(folder, lab)))
+  return doSourcesMatchCommit(git, commit, lab, readLabSources(join(folder, lab)))
 }
 
 test('a lab whose files are the commit’s says the same, whatever lies beside them', async ({ repository }) => {

@@ -1,19 +1,23 @@
 /** Files of the lab's as-found/ stand in for what the services write. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Part, SecretHole } from '../../renderers/renderer.ts'
+import type { Part, SecretPlaceholder } from '../../renderers/renderer.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { shownText } from '../../scripts/lib/bundle/text.ts'
-import { file, host, lab, part, toy } from './sample.ts'
+import { textWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
+import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 
-const password: SecretHole = { secret: 'toy.password', kind: 'text', half: 'whole' }
+const password: SecretPlaceholder = { secret: 'toy.password', kind: 'text', half: 'whole' }
 
 function rendered(asFound: Readonly<Record<string, string>>, over: Partial<Part> = {}) {
-  const parts = () => [part('toy', [file('/etc/toy', ['word ', password, '\n'])], over)]
-  const { rendering, findings } = renderLab(lab([host('a'), host('bb')], { asFound }), [toy(parts)], {})
+  const parts = () => [samplePart('toy', [sampleFile('/etc/toy', ['word ', password, '\n'])], over)]
+  const { rendering, findings } = renderLab(
+    sampleLab([sampleHost('a'), sampleHost('bb')], { asFound }),
+    [toyRenderer(parts)],
+    {},
+  )
   const textOn = (name: string) => {
     const [own] = rendering.hosts[name]?.parts[0]?.files ?? []
-    return { text: shownText(rendering.contents[own?.content ?? ''] ?? []), asFound: own?.asFound }
+    return { text: textWithPlaceholders(rendering.contents[own?.content ?? ''] ?? []), asFound: own?.asFound }
   }
   return { rendering, textOn, findings: findings.map(({ rule, at }) => `${rule} ${at.file}`) }
 }
@@ -41,9 +45,9 @@ test('what no service writes there, or not for this host alone, stands in for no
 
 test('an empty one stands for what is left to the host, and a service of which nothing is written needs no package', () => {
   const needs = { packages: { toy: '/usr/sbin/toy' }, directories: ['/etc/toy.d'] }
-  const parts = () => [part('toy', [file('/etc/toy'), file('/etc/toy.more')], { needs })]
+  const parts = () => [samplePart('toy', [sampleFile('/etc/toy'), sampleFile('/etc/toy.more')], { needs })]
   const partsOn = (asFound: Readonly<Record<string, string>>) => {
-    const { rendering, findings } = renderLab(lab([host('a')], { asFound }), [toy(parts)], {})
+    const { rendering, findings } = renderLab(sampleLab([sampleHost('a')], { asFound }), [toyRenderer(parts)], {})
     const [own] = rendering.hosts['a']?.parts ?? []
     return { files: own?.files.map(({ path }) => path), needs: own?.needs, findings: findings.map(({ rule }) => rule) }
   }
@@ -54,9 +58,11 @@ test('an empty one stands for what is left to the host, and a service of which n
 })
 
 test('what is left to the host is written all the same once a file that the lab writes reads it', () => {
-  const parts = () => [part('toy', [file('/etc/toy', ['include /etc/toy.more\n']), file('/etc/toy.more')])]
+  const parts = () => [
+    samplePart('toy', [sampleFile('/etc/toy', ['include /etc/toy.more\n']), sampleFile('/etc/toy.more')]),
+  ]
   const filesWith = (asFound: Readonly<Record<string, string>>) => {
-    const { rendering } = renderLab(lab([host('a')], { asFound }), [toy(parts)], {})
+    const { rendering } = renderLab(sampleLab([sampleHost('a')], { asFound }), [toyRenderer(parts)], {})
     return rendering.hosts['a']?.parts[0]?.files.map(({ path }) => path)
   }
   assert.equal(filesWith({ 'a/etc/toy': 'mine\n', 'a/etc/toy.more': '' }), ['/etc/toy'])
@@ -65,8 +71,14 @@ test('what is left to the host is written all the same once a file that the lab 
 })
 
 test('a secret by itself stays with its host, whoever reads it', () => {
-  const parts = () => [part('toy', [file('/etc/toy', ['key /etc/toy.key\n']), file('/etc/toy.key', [password, '\n'])])]
-  const { rendering } = renderLab(lab([host('a')], { asFound: { 'a/etc/toy.key': '' } }), [toy(parts)], {})
+  const parts = () => [
+    samplePart('toy', [sampleFile('/etc/toy', ['key /etc/toy.key\n']), sampleFile('/etc/toy.key', [password, '\n'])]),
+  ]
+  const { rendering } = renderLab(
+    sampleLab([sampleHost('a')], { asFound: { 'a/etc/toy.key': '' } }),
+    [toyRenderer(parts)],
+    {},
+  )
   assert.equal(
     rendering.hosts['a']?.parts[0]?.files.map(({ path }) => path),
     ['/etc/toy'],
@@ -74,11 +86,11 @@ test('a secret by itself stays with its host, whoever reads it', () => {
 })
 
 test('what all nodes share is left to all of them by one', () => {
-  const shared = file('/etc/pve/toy', ['toy\n'], { store: 'pmxcfs' })
-  const parts = () => [part('toy', [shared], { reach: 'cluster' })]
+  const shared = sampleFile('/etc/pve/toy', ['toy\n'], { store: 'pmxcfs' })
+  const parts = () => [samplePart('toy', [shared], { reach: 'cluster' })]
   const { rendering, findings } = renderLab(
-    lab([host('a'), host('bb')], { asFound: { 'a/etc/pve/toy': '' } }),
-    [toy(parts)],
+    sampleLab([sampleHost('a'), sampleHost('bb')], { asFound: { 'a/etc/pve/toy': '' } }),
+    [toyRenderer(parts)],
     {},
   )
   assert.equal(

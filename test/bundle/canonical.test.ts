@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { canonicalDigest, canonicalJson, sha256, sortedKeys } from '../../scripts/lib/bundle/canonical.ts'
+import { canonicalSha256, canonicalJson, sha256, sortKeysDeep } from '../../scripts/lib/bundle/canonical.ts'
 
 /** The same value, its maps built in the opposite order. */
 function reversed(value: unknown): unknown {
@@ -19,7 +19,7 @@ test('canonical JSON says the same as JSON and does not depend on the order of k
     fc.property(fc.jsonValue(), (value) => {
       assert.equal(JSON.parse(canonicalJson(value)), JSON.parse(JSON.stringify(value)))
       assert.is(canonicalJson(reversed(value)), canonicalJson(value))
-      assert.is(JSON.stringify(sortedKeys(reversed(value))), JSON.stringify(sortedKeys(value)))
+      assert.is(JSON.stringify(sortKeysDeep(reversed(value))), JSON.stringify(sortKeysDeep(value)))
     }),
   )
 })
@@ -28,7 +28,7 @@ test('a digest that is made piece by piece is that of the whole text', () => {
   const members = fc.dictionary(fc.string(), fc.option(fc.array(fc.jsonValue()), { nil: undefined }))
   fc.assert(
     fc.property(fc.oneof(members, fc.dictionary(fc.string(), fc.jsonValue())), (value) => {
-      assert.is(canonicalDigest(value), sha256(canonicalJson(value)))
+      assert.is(canonicalSha256(value), sha256(canonicalJson(value)))
     }),
     { seed: 1 },
   )
@@ -42,7 +42,7 @@ test('the order of lists, and every value, makes another text', () => {
 test('keys sort by code units, with keys that look like numbers or belong to objects in their place', () => {
   const value = JSON.parse('{"b":1,"10":2,"9":3,"__proto__":{"z":1,"y":2},"ä":4,"Z":5}') as object
   assert.is(canonicalJson(value), '{"10":2,"9":3,"Z":5,"__proto__":{"y":2,"z":1},"b":1,"ä":4}')
-  assert.equal(Object.keys(sortedKeys(value)).length, 6)
+  assert.equal(Object.keys(sortKeysDeep(value)).length, 6)
 })
 
 test('a key without a value counts like no key', () => {

@@ -1,28 +1,28 @@
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Part, Text } from '../../renderers/renderer.ts'
+import type { Part, FileContent } from '../../renderers/renderer.ts'
 import { canonicalJson } from '../../scripts/lib/bundle/canonical.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { file, host, lab, part, toy } from './sample.ts'
+import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 
 type Contents = Readonly<Record<string, Readonly<Record<string, string>>>>
 
 /** By host and path, the text. */
 function rendering(contents: Contents): Rendering {
   const parts = (name: string) => [
-    part(
+    samplePart(
       'toy',
-      Object.entries(contents[name] ?? {}).map(([path, text]) => file(path, [text])),
+      Object.entries(contents[name] ?? {}).map(([path, text]) => sampleFile(path, [text])),
     ),
   ]
-  return renderLab(lab(Object.keys(contents).map((name) => host(name))), [toy(parts)], {}).rendering
+  return renderLab(sampleLab(Object.keys(contents).map((name) => sampleHost(name))), [toyRenderer(parts)], {}).rendering
 }
 
 function one(parts: readonly Part[], fingerprints: Record<string, string> = {}): Rendering {
-  return renderLab(lab([host('n1')]), [toy(() => parts)], fingerprints).rendering
+  return renderLab(sampleLab([sampleHost('n1')]), [toyRenderer(() => parts)], fingerprints).rendering
 }
 
 const anyContents = fc.dictionary(
@@ -34,8 +34,8 @@ test('a rendering does not differ from itself, also when it was read from JSON',
   fc.assert(
     fc.property(anyContents, (contents) => {
       const some = rendering(contents)
-      assert.equal(compare(some, some), [])
-      assert.equal(compare(some, JSON.parse(JSON.stringify(some)) as Rendering), [])
+      assert.equal(compareRenderings(some, some), [])
+      assert.equal(compareRenderings(some, JSON.parse(JSON.stringify(some)) as Rendering), [])
     }),
   )
 })
@@ -45,7 +45,7 @@ test('the changes, applied to the one, make the other: nothing is left out and n
     fc.property(anyContents, anyContents, (left, right) => {
       const files = textsOf(rendering(left))
       const after = rendering(right)
-      for (const change of compare(rendering(left), after)) {
+      for (const change of compareRenderings(rendering(left), after)) {
         const key = `${change.host} ${change.path}`
         assert.is(Object.hasOwn(files, key), change.kind !== 'new')
         if (change.contentAfter === null) delete files[key]
@@ -58,25 +58,25 @@ test('the changes, applied to the one, make the other: nothing is left out and n
 
 test('what a host may need stays where the host or the service leaves; one entry that is taken out goes', () => {
   const [always, unless] = [{ stays: true }, { stays: 'unless-taken-out' }] as const
-  const needed = part('toy.way', [file('/needed', ['1'], always), file('/key', ['1'], always)])
-  const key = part('toy.anna', [file('/anna', ['1'], unless)])
+  const needed = samplePart('toy.way', [sampleFile('/needed', ['1'], always), sampleFile('/key', ['1'], always)])
+  const key = samplePart('toy.anna', [sampleFile('/anna', ['1'], unless)])
   const all = one([needed, key])
   const staying = (after: Rendering) =>
-    Object.fromEntries(compare(all, after).map(({ path, stays = false }) => [path, stays]))
+    Object.fromEntries(compareRenderings(all, after).map(({ path, stays = false }) => [path, stays]))
   const n1 = all.hosts['n1']
   assert.ok(n1)
-  assert.equal(staying(one([part('toy.way', [file('/needed', ['1'], always)]), key])), { '/key': false })
+  assert.equal(staying(one([samplePart('toy.way', [sampleFile('/needed', ['1'], always)]), key])), { '/key': false })
   assert.equal(staying(one([needed])), { '/anna': false })
   assert.equal(staying(one([key])), { '/key': true, '/needed': true })
   const without = { ...n1, services: {}, parts: [] }
   assert.equal(staying({ ...all, hosts: { n1: without } }), { '/anna': true, '/key': true, '/needed': true })
   const others = { n1: { ...without, leaves: true as const }, n2: { ...n1, host: 'n2' } }
-  const ofFirst = compare(all, { ...all, hosts: others }).filter(({ host: name }) => name === 'n1')
+  const ofFirst = compareRenderings(all, { ...all, hosts: others }).filter(({ host: name }) => name === 'n1')
   assert.ok(ofFirst.length === 3 && ofFirst.every(({ stays }) => stays === true))
 })
 
 /** By host and path. */
-function textsOf(some: Rendering): Record<string, Text> {
+function textsOf(some: Rendering): Record<string, FileContent> {
   const bundles = Object.values(some.hosts)
   const files = bundles.flatMap((bundle) =>
     bundle.parts.flatMap(({ files: own }) => own.map((each) => [bundle.host, each] as const)),
@@ -85,7 +85,7 @@ function textsOf(some: Rendering): Record<string, Text> {
 }
 
 test('changes are sorted by host and path, in code-unit order', () => {
-  const changes = compare(
+  const changes = compareRenderings(
     emptyRendering('sample'),
     rendering({ n2: { '/etc/b': '1\n', '/etc/B': '1\n' }, n10: { '/etc/a': '1\n' } }),
   )
@@ -96,7 +96,7 @@ test('changes are sorted by host and path, in code-unit order', () => {
 })
 
 test('a host that left the lab gives up its files', () => {
-  const [change, ...more] = compare(rendering({ n1: {}, n2: { '/etc/a': '1\n' } }), rendering({ n1: {} }))
+  const [change, ...more] = compareRenderings(rendering({ n1: {}, n2: { '/etc/a': '1\n' } }), rendering({ n1: {} }))
   assert.equal(more, [])
   assert.is(change?.kind, 'removed')
   assert.is(change?.after, null)
@@ -105,19 +105,22 @@ test('a host that left the lab gives up its files', () => {
 
 test('a mode, or the ciphertext of a secret, is a change though the content is the same', () => {
   const hole = { secret: 'toy', kind: 'text', half: 'whole' } as const
-  const [mode] = compare(
-    one([part('toy', [file('/a')])]),
-    one([part('toy', [file('/a', ['text\n'], { mode: '0600' })])]),
+  const [mode] = compareRenderings(
+    one([samplePart('toy', [sampleFile('/a')])]),
+    one([samplePart('toy', [sampleFile('/a', ['text\n'], { mode: '0600' })])]),
   )
   assert.is(mode?.kind, 'changed')
   assert.is(mode?.contentBefore, mode?.contentAfter)
-  const secret = [part('toy', [file('/a', [hole, '\n'])])]
-  assert.is(compare(one(secret, { toy: 'a' }), one(secret, { toy: 'b' })).length, 1)
-  assert.is(compare(one(secret, { toy: 'a' }), one(secret, { toy: 'a', unused: 'b' })).length, 0)
+  const secret = [samplePart('toy', [sampleFile('/a', [hole, '\n'])])]
+  assert.is(compareRenderings(one(secret, { toy: 'a' }), one(secret, { toy: 'b' })).length, 1)
+  assert.is(compareRenderings(one(secret, { toy: 'a' }), one(secret, { toy: 'a', unused: 'b' })).length, 0)
 })
 
 test('a file that passes to another part is changed, in the part that has it now, also with the same bytes', () => {
-  const changes = compare(one([part('toy.old', [file('/a')])]), one([part('toy.new', [file('/a')])]))
+  const changes = compareRenderings(
+    one([samplePart('toy.old', [sampleFile('/a')])]),
+    one([samplePart('toy.new', [sampleFile('/a')])]),
+  )
   assert.equal(
     changes.map(({ part: id, kind }) => [id, kind]),
     [['toy.new', 'changed']],
@@ -126,7 +129,13 @@ test('a file that passes to another part is changed, in the part that has it now
 })
 
 test('settings, probes or effects that differ without a file make no change', () => {
-  assert.equal(compare(one([part('toy', [file('/a')])]), one([part('toy', [file('/a')], { layer: 2 })])), [])
+  assert.equal(
+    compareRenderings(
+      one([samplePart('toy', [sampleFile('/a')])]),
+      one([samplePart('toy', [sampleFile('/a')], { layer: 2 })]),
+    ),
+    [],
+  )
 })
 
 test.run()

@@ -2,36 +2,39 @@ import { applyPatch } from 'diff'
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { File, Text } from '../../renderers/renderer.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
-import { changedLines, diffChanges, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
+import type { ManagedFile, FileContent } from '../../renderers/renderer.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
+import { createChangedLineCounter, diffChanges, type FileDiff } from '../../scripts/lib/bundle/diff.ts'
 import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { shownText } from '../../scripts/lib/bundle/text.ts'
+import { textWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { meshRendering } from '../deployment/labs/mesh-lab.ts'
-import { file, host, lab, part, toy } from './sample.ts'
+import { renderMeshLab } from '../deployment/labs/mesh-lab.ts'
+import { sampleFile, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 
 const hole = { secret: 'toy.key', kind: 'rsa-key-pair', half: 'private' } as const
 
 function rendering(
   hosts: readonly string[],
-  fileOf: (host: string) => File,
+  fileOf: (host: string) => ManagedFile,
   fingerprints: Record<string, string> = {},
   id = 'toy',
 ): Rendering {
-  return renderLab(lab(hosts.map((name) => host(name))), [toy((name) => [part(id, [fileOf(name)])])], fingerprints)
-    .rendering
+  return renderLab(
+    sampleLab(hosts.map((name) => sampleHost(name))),
+    [toyRenderer((name) => [samplePart(id, [fileOf(name)])])],
+    fingerprints,
+  ).rendering
 }
 
 function between(before: Rendering, after: Rendering): readonly FileDiff[] {
-  return diffChanges(before, after, compare(before, after))
+  return diffChanges(before, after, compareRenderings(before, after))
 }
 
-function single(before: Text, after: Text): FileDiff {
+function single(before: FileContent, after: FileContent): FileDiff {
   const [diff] = between(
-    rendering(['n1'], () => file('/a', before)),
-    rendering(['n1'], () => file('/a', after)),
+    rendering(['n1'], () => sampleFile('/a', before)),
+    rendering(['n1'], () => sampleFile('/a', after)),
   )
   if (diff === undefined) throw new Error('no difference')
   return diff
@@ -55,14 +58,14 @@ test('the hunks, applied to the one text, give the other; the counts are those o
 
 test('a plan counts the lines that are added or those that are removed, whichever are more, for each host by itself', () => {
   const texts: Readonly<Record<string, string>> = { n1: 'a\nx\nc\n', n2: 'x\ny\nz\nb\nc\n', n3: 'x\n', n4: 'a\nx\nc\n' }
-  const before = rendering(Object.keys(texts), () => file('/a', ['a\nb\nc\n']))
-  const after = rendering(Object.keys(texts), (name) => file('/a', [texts[name] ?? '']))
-  assert.equal(compare(before, after).map(changedLines(before, after)), [1, 3, 3, 1])
+  const before = rendering(Object.keys(texts), () => sampleFile('/a', ['a\nb\nc\n']))
+  const after = rendering(Object.keys(texts), (name) => sampleFile('/a', [texts[name] ?? '']))
+  assert.equal(compareRenderings(before, after).map(createChangedLineCounter(before, after)), [1, 3, 3, 1])
 })
 
 test('the same difference on several hosts is told once, with the hosts in order', () => {
-  const before = rendering(['n1', 'n2', 'n10'], () => file('/a', ['1\n']))
-  const after = rendering(['n1', 'n2', 'n10'], (name) => file('/a', [name === 'n2' ? '3\n' : '2\n']))
+  const before = rendering(['n1', 'n2', 'n10'], () => sampleFile('/a', ['1\n']))
+  const after = rendering(['n1', 'n2', 'n10'], (name) => sampleFile('/a', [name === 'n2' ? '3\n' : '2\n']))
   assert.equal(
     between(before, after).map(({ hosts }) => hosts),
     [['n1', 'n10'], ['n2']],
@@ -71,8 +74,8 @@ test('the same difference on several hosts is told once, with the hosts in order
 
 test('hosts with different files share a difference when the lines that change, and those around, are the same', () => {
   const text = (name: string, last: string) => [`# ${name}\n${'same\n'.repeat(5)}${last}\n`]
-  const before = rendering(['n1', 'n2'], (name) => file('/a', text(name, 'old')))
-  const after = rendering(['n1', 'n2'], (name) => file('/a', text(name, 'new')))
+  const before = rendering(['n1', 'n2'], (name) => sampleFile('/a', text(name, 'old')))
+  const after = rendering(['n1', 'n2'], (name) => sampleFile('/a', text(name, 'new')))
   assert.equal(
     between(before, after).map(({ hosts, added, removed }) => [hosts, added, removed]),
     [[['n1', 'n2'], 1, 1]],
@@ -80,8 +83,8 @@ test('hosts with different files share a difference when the lines that change, 
 })
 
 test('where only the lines around the change differ, the hosts share the change without them', () => {
-  const before = rendering(['n1', 'n2'], (name) => file('/a', [`# ${name}\nold\n`]))
-  const after = rendering(['n1', 'n2'], (name) => file('/a', [`# ${name}\nnew\n`]))
+  const before = rendering(['n1', 'n2'], (name) => sampleFile('/a', [`# ${name}\nold\n`]))
+  const after = rendering(['n1', 'n2'], (name) => sampleFile('/a', [`# ${name}\nnew\n`]))
   assert.equal(
     between(before, after).map(({ hosts, hunks }) => [hosts, hunks]),
     [[['n1', 'n2'], '@@ -2,1 +2,1 @@\n-old\n+new\n']],
@@ -89,7 +92,7 @@ test('where only the lines around the change differ, the hosts share the change 
 })
 
 test('a new and a removed file show all their lines, however many', () => {
-  const long = rendering(['n1'], () => file('/a', ['line\n'.repeat(10_000)]))
+  const long = rendering(['n1'], () => sampleFile('/a', ['line\n'.repeat(10_000)]))
   const [young] = between(emptyRendering('sample'), long)
   assert.equal([young?.kind, young?.added, young?.removed], ['new', 10_000, 0])
   const [old] = between(long, emptyRendering('sample'))
@@ -113,10 +116,10 @@ test('holes show as what belongs there', () => {
 })
 
 test('what differs besides the text is noted', () => {
-  const before = rendering(['n1'], () => file('/a', ['x\n', hole]), { 'toy.key': 'f00d' }, 'toy.old')
+  const before = rendering(['n1'], () => sampleFile('/a', ['x\n', hole]), { 'toy.key': 'f00d' }, 'toy.old')
   const after = rendering(
     ['n1'],
-    () => file('/a', ['x\n', hole], { mode: '0600', owner: 'root:adm' }),
+    () => sampleFile('/a', ['x\n', hole], { mode: '0600', owner: 'root:adm' }),
     { 'toy.key': 'beef' },
     'toy.new',
   )
@@ -131,7 +134,7 @@ test('what differs besides the text is noted', () => {
 })
 
 test('of a file that others write too it is said that no more than our entries is meant', () => {
-  const shared = file('/etc/pve/a', ['dir: a\n\n'], { store: 'pmxcfs', own: { by: 'sections' } })
+  const shared = sampleFile('/etc/pve/a', ['dir: a\n\n'], { store: 'pmxcfs', own: { by: 'sections' } })
   const [diff] = between(
     emptyRendering('toy'),
     rendering(['n1'], () => shared),
@@ -140,28 +143,28 @@ test('of a file that others write too it is said that no more than our entries i
 })
 
 test('of a file that its host may need it is said that it stays', () => {
-  const before = rendering(['n1'], () => file('/etc/hosts', ['x\n'], { stays: true }))
+  const before = rendering(['n1'], () => sampleFile('/etc/hosts', ['x\n'], { stays: true }))
   const [diff] = between(before, emptyRendering('toy'))
   assert.equal([diff?.kind, diff?.notes], ['removed', ['it stays on the host, which may need it']])
 })
 
 test('a secret that gets its first value, or loses it, says so', () => {
-  const unset = rendering(['n1'], () => file('/a', [hole]))
-  const set = rendering(['n1'], () => file('/a', [hole]), { 'toy.key': 'f00d' })
+  const unset = rendering(['n1'], () => sampleFile('/a', [hole]))
+  const set = rendering(['n1'], () => sampleFile('/a', [hole]), { 'toy.key': 'f00d' })
   assert.equal(between(unset, set)[0]?.notes, ['secret toy.key has a value now (not shown)'])
   assert.equal(between(set, unset)[0]?.notes, ['secret toy.key has no value any more'])
 })
 
 test('a content that is not known here, as on a host that only reports digests, is no empty file', () => {
-  const before = { ...rendering(['n1'], () => file('/a', ['1\n'])), contents: {} }
-  const after = rendering(['n1'], () => file('/a', ['1\n2\n']))
+  const before = { ...rendering(['n1'], () => sampleFile('/a', ['1\n'])), contents: {} }
+  const after = rendering(['n1'], () => sampleFile('/a', ['1\n2\n']))
   assert.equal(between(before, after)[0]?.hunks, null)
 })
 
 test('the document keeps its contract', () => {
-  const before = rendering(['n1', 'n2'], () => file('/a', ['1\n']))
-  const after = rendering(['n1'], () => file('/a', ['2\n']))
-  const changes = compare(before, after)
+  const before = rendering(['n1', 'n2'], () => sampleFile('/a', ['1\n']))
+  const after = rendering(['n1'], () => sampleFile('/a', ['2\n']))
+  const changes = compareRenderings(before, after)
   const diffs = diffChanges(before, after, changes)
   const document = {
     format: 1,
@@ -176,13 +179,14 @@ test('the document keeps its contract', () => {
   assert.throws(() => assertContract('changes', { ...document, diffs: [{ ...diffs[0], kind: 'moved' }] }))
 })
 
-test('the shown text has every hole', () => assert.is(shownText([hole, '\n']), '<secret toy.key (private)>\n'))
+test('the shown text has every hole', () =>
+  assert.is(textWithPlaceholders([hole, '\n']), '<secret toy.key (private)>\n'))
 
 test('a key that its host makes from now on shows as such, and as another one', () => {
-  const before = meshRendering(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
-  const after = meshRendering(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })
+  const before = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
+  const after = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })
   const shown = (from: Rendering, to: Rendering) => {
-    const [own] = diffChanges(from, to, compare(from, to)).filter(({ path }) => path.endsWith('rsa_key.priv'))
+    const [own] = diffChanges(from, to, compareRenderings(from, to)).filter(({ path }) => path.endsWith('rsa_key.priv'))
     return [own?.hunks, own?.notes]
   }
   assert.equal(shown(before, after), [

@@ -2,11 +2,11 @@
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Own } from '../../renderers/renderer.ts'
-import { entriesIn, formatOf } from '../../scripts/lib/bundle/entries/format.ts'
-import { merged } from '../../scripts/lib/bundle/entries/merged.ts'
+import type { EntryOwnership } from '../../renderers/renderer.ts'
+import { parseConfigEntries, sharedFileFormat } from '../../scripts/lib/bundle/entries/format.ts'
+import { mergeSharedFile } from '../../scripts/lib/bundle/entries/merge-file.ts'
 
-const users: Own = {
+const users: EntryOwnership = {
   by: 'records',
   kinds: {
     user: { name: 1, lists: [] },
@@ -15,12 +15,12 @@ const users: Own = {
     acl: { name: 2, lists: [3, 4], pairs: true },
   },
 }
-const all: readonly Own[] = [{ by: 'sections' }, { by: 'keys' }, users]
+const all: readonly EntryOwnership[] = [{ by: 'sections' }, { by: 'keys' }, users]
 
 /** Puts `ours` into the text; `names`: what was ours before. */
-function put(own: Own, text: string, ours: string, names: readonly string[] = []): string {
-  const format = formatOf(own)
-  return merged(format, text, new Set(names), entriesIn(format, ours))
+function put(own: EntryOwnership, text: string, ours: string, names: readonly string[] = []): string {
+  const format = sharedFileFormat(own)
+  return mergeSharedFile(format, text, new Set(names), parseConfigEntries(format, ours))
 }
 
 /** Lines as they stand in such files, and as nobody would write them. */
@@ -52,15 +52,15 @@ const anyText = fc
 test('whatever a file holds, its pieces are the file again, and nothing of ours in it changes nothing', () => {
   fc.assert(
     fc.property(anyText, fc.constantFrom(...all), (text, own) => {
-      const format = formatOf(own)
+      const format = sharedFileFormat(own)
       assert.is(
         format
-          .pieces(text)
+          .split(text)
           .map(({ raw }) => raw)
           .join(''),
         text,
       )
-      assert.is(merged(format, text, new Set(['never there']), new Map()), text)
+      assert.is(mergeSharedFile(format, text, new Set(['never there']), new Map()), text)
     }),
     { numRuns: 400 },
   )
@@ -75,17 +75,17 @@ const ours = {
 test('every entry and every line of others survives, in its order, while ours come, change and go', () => {
   fc.assert(
     fc.property(anyText, fc.constantFrom(...all), (text, own) => {
-      const format = formatOf(own)
-      const mine = entriesIn(format, ours[own.by])
+      const format = sharedFileFormat(own)
+      const mine = parseConfigEntries(format, ours[own.by])
       const names = new Set(mine.keys())
       const foreign = (whole: string) =>
-        format.pieces(whole).filter(({ raw, entries }) => raw !== '\n' && !entries.some(([name]) => names.has(name)))
+        format.split(whole).filter(({ raw, entries }) => raw !== '\n' && !entries.some(([name]) => names.has(name)))
       const raws = (whole: string) => foreign(whole).map(({ raw }) => raw.replace(/\n*$/, ''))
-      const there = merged(format, text, new Set(), mine)
+      const there = mergeSharedFile(format, text, new Set(), mine)
       assert.equal(raws(there), raws(text))
-      for (const [name, is] of mine) assert.is(entriesIn(format, there).get(name), is)
-      assert.is(merged(format, there, names, mine), there, 'twice is once')
-      assert.is(merged(format, there, names, new Map()).replace(/\n$/, ''), text.replace(/\n$/, ''))
+      for (const [name, is] of mine) assert.is(parseConfigEntries(format, there).get(name), is)
+      assert.is(mergeSharedFile(format, there, names, mine), there, 'twice is once')
+      assert.is(mergeSharedFile(format, there, names, new Map()).replace(/\n$/, ''), text.replace(/\n$/, ''))
     }),
     { numRuns: 400 },
   )
@@ -93,7 +93,7 @@ test('every entry and every line of others survives, in its order, while ours co
 
 test('a section ends at an empty line only, as for Proxmox VE: a header without one is lost in the section above', () => {
   const text = 'dir: local\n\tpath /x\nnfs: lost\n \nnfs: lost2\n\tserver y\n\ndir: next\n\tpath /z'
-  assert.equal([...entriesIn(formatOf({ by: 'sections' }), text).keys()], ['local', 'next'])
+  assert.equal([...parseConfigEntries(sharedFileFormat({ by: 'sections' }), text).keys()], ['local', 'next'])
 })
 
 test('what only says the same in another way stays as it is', () => {

@@ -2,13 +2,13 @@ import { existsSync } from 'node:fs'
 import { chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { openGit, type Git } from '../../scripts/lib/bundle/revisions/git.ts'
+import { openGit, type GitRepository } from '../../scripts/lib/bundle/revisions/git.ts'
 import { suiteWithRepository } from './temporary-repository.ts'
-import { refusalOf } from '../tools/failure-of.ts'
+import { expectFailureMessage } from '../tools/failure-of.ts'
 
 const test = suiteWithRepository('git')
 
-async function open(folder: string): Promise<Git> {
+async function open(folder: string): Promise<GitRepository> {
   const git = await openGit(folder)
   if (git === null) throw new Error('no repository')
   return git
@@ -22,7 +22,7 @@ test('a folder outside of any repository has no history', async ({ repository })
 test('a repository that git refuses is not taken for none', async ({ repository }) => {
   await rm(join(repository.folder, '.git'), { recursive: true })
   await repository.write({ '.git': 'no pointer\n' })
-  assert.match(await refusalOf(openGit(repository.folder)), /git refuses .*invalid gitfile format/)
+  assert.match(await expectFailureMessage(openGit(repository.folder)), /git refuses .*invalid gitfile format/)
 })
 
 test('before the first commit there is none, and nothing to compare with', async ({ repository }) => {
@@ -63,14 +63,14 @@ test("the remote's main branch comes before the local one, and without any the u
   assert.is(await git.mergeBase(), first)
   repository.git('update-ref', '-d', 'refs/remotes/origin/main')
   repository.git('branch', '-q', '-m', 'trunk')
-  assert.match(await refusalOf(git.mergeBase()), /--base REV/)
+  assert.match(await expectFailureMessage(git.mergeBase()), /--base REV/)
 })
 
 test('histories without a commit in common have no base', async ({ repository }) => {
   await repository.commit({ a: '1' })
   repository.git('checkout', '-q', '--orphan', 'other')
   await repository.commit({ a: '2' })
-  assert.match(await refusalOf((await open(repository.folder)).mergeBase()), /no commit in common/)
+  assert.match(await expectFailureMessage((await open(repository.folder)).mergeBase()), /no commit in common/)
 })
 
 test('branches, tags and hashes are resolved to the commit', async ({ repository }) => {
@@ -97,7 +97,10 @@ for (const name of [
 ]) {
   test(`${JSON.stringify(name)} is no revision`, async ({ repository }) => {
     await repository.commit({ a: '1' })
-    assert.match(await refusalOf((await open(repository.folder)).resolve(name)), /is not a commit of this repository/)
+    assert.match(
+      await expectFailureMessage((await open(repository.folder)).resolve(name)),
+      /is not a commit of this repository/,
+    )
     assert.not.ok(existsSync(join(repository.folder, 'pwned')))
   })
 }
@@ -114,7 +117,7 @@ test('the deployed commit is moved where it still is what it was, and only there
   assert.is(await git.moveDeployed(first, second), true, 'back')
   assert.is(await git.deployed(), first)
   await repository.write({ '.git/refs/quorate/deployed.lock': '' })
-  assert.match(await refusalOf(git.moveDeployed(second, first)), /git did not move refs\/quorate\/deployed/)
+  assert.match(await expectFailureMessage(git.moveDeployed(second, first)), /git did not move refs\/quorate\/deployed/)
   assert.is(await git.deployed(), first)
 })
 
@@ -193,15 +196,15 @@ test('a commit is in the history of what came after it, also where a merge made 
   const work = await repository.commit({ b: 'two\n' })
   repository.git('checkout', '-q', 'main')
   assert.equal(
-    [await git.isIn(first, work), await git.isIn(work, first), await git.isIn(work, work)],
+    [await git.isInHistory(first, work), await git.isInHistory(work, first), await git.isInHistory(work, work)],
     [true, false, true],
   )
   const other = await repository.commit({ a: 'two\n' })
-  assert.is(await git.isIn(work, other), false)
+  assert.is(await git.isInHistory(work, other), false)
   const squashed = await repository.commit({ b: 'two\n' })
   const later = await repository.commit({ c: 'three\n' })
-  assert.equal([await git.isIn(work, squashed), await git.isIn(work, later)], [true, true])
-  assert.equal([await git.isIn('f'.repeat(40), later), await git.isIn('--all', later)], [false, false])
+  assert.equal([await git.isInHistory(work, squashed), await git.isInHistory(work, later)], [true, true])
+  assert.equal([await git.isInHistory('f'.repeat(40), later), await git.isInHistory('--all', later)], [false, false])
 })
 
 test('what takes a commit back is not in the history of what it takes back', async ({ repository }) => {
@@ -209,7 +212,7 @@ test('what takes a commit back is not in the history of what it takes back', asy
   await repository.commit({ a: 'one\n' })
   const two = await repository.commit({ a: 'two\n' })
   const back = await repository.commit({ a: 'one\n' })
-  assert.is(await git.isIn(back, two), false)
+  assert.is(await git.isInHistory(back, two), false)
 })
 
 test.run()

@@ -1,29 +1,39 @@
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { netId, type File, type Lab, type Renderer, type Text } from '../../renderers/renderer.ts'
+import {
+  networkAttachmentId,
+  type ManagedFile,
+  type Lab,
+  type Renderer,
+  type FileContent,
+} from '../../renderers/renderer.ts'
 import { TemplateError } from '../../renderers/shared/templates/template.ts'
-import { canonicalJson, sortedKeys } from '../../scripts/lib/bundle/canonical.ts'
+import { canonicalJson, sortKeysDeep } from '../../scripts/lib/bundle/canonical.ts'
 import { emptyRendering, renderLab } from '../../scripts/lib/bundle/render.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { file, attachment, guest, host, lab, part, toy } from './sample.ts'
+import { sampleFile, sampleAttachment, sampleGuest, sampleHost, sampleLab, samplePart, toyRenderer } from './sample.ts'
 
 const secret = { secret: 'toy.password', kind: 'vrrp-password', half: 'whole' } as const
 
-function rulesOf(files: readonly File[]): readonly string[] {
-  const { findings } = renderLab(lab([host('n1')]), [toy(() => [part('toy', files)])], {})
+function rulesOf(files: readonly ManagedFile[]): readonly string[] {
+  const { findings } = renderLab(sampleLab([sampleHost('n1')]), [toyRenderer(() => [samplePart('toy', files)])], {})
   return findings.map(({ rule }) => rule)
 }
 
-function hashOf(one: File, fingerprints: Record<string, string> = {}): string {
-  const { rendering } = renderLab(lab([host('n1')]), [toy(() => [part('toy', [one])])], fingerprints)
+function hashOf(one: ManagedFile, fingerprints: Record<string, string> = {}): string {
+  const { rendering } = renderLab(
+    sampleLab([sampleHost('n1')]),
+    [toyRenderer(() => [samplePart('toy', [one])])],
+    fingerprints,
+  )
   return rendering.hosts['n1']?.parts[0]?.files[0]?.renderHash ?? ''
 }
 
 test('a rendering keeps its contract', () => {
   const parts = () => [
-    part('toy.b', [file('/etc/b', ['x ', secret, '\n', { serial: 'toy' }, '\n'])]),
-    part('toy.a', [file('/etc/a')]),
+    samplePart('toy.b', [sampleFile('/etc/b', ['x ', secret, '\n', { serial: 'toy' }, '\n'])]),
+    samplePart('toy.a', [sampleFile('/etc/a')]),
   ]
   const groups: Renderer['groups'] = () => [
     {
@@ -35,7 +45,11 @@ test('a rendering keeps its contract', () => {
       members: [{ id: 'toy@n1', host: 'n1', votes: 1, needs: [['net:inner@n1']], provides: [], up: [] }],
     },
   ]
-  const { rendering, findings } = renderLab(lab([host('n1'), guest('g', 'n1')]), [toy(parts, { groups })], {})
+  const { rendering, findings } = renderLab(
+    sampleLab([sampleHost('n1'), sampleGuest('g', 'n1')]),
+    [toyRenderer(parts, { groups })],
+    {},
+  )
   assert.equal(findings, [])
   assertContract('rendering', rendering)
   for (const bundle of Object.values(rendering.hosts)) assertContract('manifest', bundle)
@@ -47,16 +61,16 @@ test('of a lab that is rendered after another one, only what has other settings 
   const asked: string[] = []
   const parts = (name: string) => {
     asked.push(name)
-    return [part('toy', [file('/etc/a', [`${name} `, secret, '\n']), file('/etc/b')])]
+    return [samplePart('toy', [sampleFile('/etc/a', [`${name} `, secret, '\n']), sampleFile('/etc/b')])]
   }
   const titled: Renderer['settings'] = ({ hosts }) =>
     Object.fromEntries(Object.values(hosts).map(({ name, title }) => [name, { title }]))
-  const renderer = toy(parts, { settings: titled })
+  const renderer = toyRenderer(parts, { settings: titled })
   const renderers = [renderer]
-  const first = lab([host('n1'), host('n2')])
+  const first = sampleLab([sampleHost('n1'), sampleHost('n2')])
   const before = { lab: first, rendering: renderLab(first, renderers, { 'toy.password': 'a' }).rendering }
   const next = (title: string, password: string, more: Partial<Lab> = {}) => {
-    const young = lab([host('n1'), host('n2', { title }), host('n3')], more)
+    const young = sampleLab([sampleHost('n1'), sampleHost('n2', { title }), sampleHost('n3')], more)
     asked.length = 0
     const { rendering } = renderLab(young, renderers, { 'toy.password': password }, before)
     const rendered = asked.splice(0)
@@ -70,8 +84,11 @@ test('of a lab that is rendered after another one, only what has other settings 
 })
 
 test('parts are sorted by id, files by path, and equal content is held once', () => {
-  const parts = () => [part('toy.z', [file('/etc/b'), file('/etc/a', ['te', 'xt\n'])]), part('toy.a', [file('/etc/c')])]
-  const { rendering } = renderLab(lab([host('n1'), host('n2')]), [toy(parts)], {})
+  const parts = () => [
+    samplePart('toy.z', [sampleFile('/etc/b'), sampleFile('/etc/a', ['te', 'xt\n'])]),
+    samplePart('toy.a', [sampleFile('/etc/c')]),
+  ]
+  const { rendering } = renderLab(sampleLab([sampleHost('n1'), sampleHost('n2')]), [toyRenderer(parts)], {})
   const bundle = rendering.hosts['n1']
   assert.equal(
     bundle?.parts.map(({ id }) => id),
@@ -92,17 +109,20 @@ test('the order of keys in the lab and of the registry makes no difference to a 
         { hosts: Object.keys(given.hosts), own: given.services['toy'] ?? null },
       ]),
     )
-  const parts = (name: string) => [part('toy', [file('/etc/toy', [`${name}\n`])])]
-  const second = { ...toy((name) => [part('other', [file('/etc/other', [`${name}\n`])])]), service: 'other' }
+  const parts = (name: string) => [samplePart('toy', [sampleFile('/etc/toy', [`${name}\n`])])]
+  const second = {
+    ...toyRenderer((name) => [samplePart('other', [sampleFile('/etc/other', [`${name}\n`])])]),
+    service: 'other',
+  }
   const render = (names: readonly string[], keys: readonly string[], registry: readonly Renderer[]) => {
     const own = Object.fromEntries(keys.map((key) => [key, { b: 1, a: [2] }]))
-    const given = lab(
-      names.map((name) => host(name)),
+    const given = sampleLab(
+      names.map((name) => sampleHost(name)),
       { services: { toy: own, other: {} } },
     )
     return JSON.stringify(renderLab(given, registry, {}).rendering)
   }
-  const registry = [toy(parts, { settings }), second]
+  const registry = [toyRenderer(parts, { settings }), second]
   const names = ['n1', 'n2', 'n3', 'n10']
   const expected = render(names, ['x', 'y', 'z'], registry)
   fc.assert(
@@ -117,27 +137,31 @@ test('the order of keys in the lab and of the registry makes no difference to a 
 })
 
 test('mode, owner, text and the fingerprint of a secret in it each change the hash; where the text was cut into pieces does not', () => {
-  const plain = hashOf(file('/etc/a', ['x ', secret, '\n']))
+  const plain = hashOf(sampleFile('/etc/a', ['x ', secret, '\n']))
   const others = [
-    hashOf(file('/etc/a', ['y ', secret, '\n'])),
-    hashOf(file('/etc/a', ['x ', secret, '\n'], { mode: '0600' })),
-    hashOf(file('/etc/a', ['x ', secret, '\n'], { owner: 'root:adm' })),
-    hashOf(file('/etc/a', ['x ', secret, '\n']), { 'toy.password': 'f00' }),
-    hashOf(file('/etc/a', ['x <secret toy.password>\n'])),
+    hashOf(sampleFile('/etc/a', ['y ', secret, '\n'])),
+    hashOf(sampleFile('/etc/a', ['x ', secret, '\n'], { mode: '0600' })),
+    hashOf(sampleFile('/etc/a', ['x ', secret, '\n'], { owner: 'root:adm' })),
+    hashOf(sampleFile('/etc/a', ['x ', secret, '\n']), { 'toy.password': 'f00' }),
+    hashOf(sampleFile('/etc/a', ['x <secret toy.password>\n'])),
   ]
   assert.is(new Set([plain, ...others]).size, 6)
-  assert.is(hashOf(file('/etc/a', ['', 'x', ' ', secret, '', '\n'])), plain)
-  assert.is(hashOf(file('/etc/a', ['x ', secret, '\n']), { other: 'f00' }), plain)
+  assert.is(hashOf(sampleFile('/etc/a', ['', 'x', ' ', secret, '', '\n'])), plain)
+  assert.is(hashOf(sampleFile('/etc/a', ['x ', secret, '\n']), { other: 'f00' }), plain)
 })
 
 test('on pmxcfs, which decides about mode and owner itself, these do not change the hash', () => {
-  const one = file('/etc/pve/a', ['x\n'], { store: 'pmxcfs' })
+  const one = sampleFile('/etc/pve/a', ['x\n'], { store: 'pmxcfs' })
   assert.is(hashOf(one), hashOf({ ...one, mode: '0600', owner: 'root:www-data' }))
 })
 
 test('a secret without a fingerprint is unset, also when its name is that of an object member', () => {
   const hole = { secret: 'constructor', kind: 'text', half: 'whole' } as const
-  const { rendering } = renderLab(lab([host('n1')]), [toy(() => [part('toy', [file('/etc/a', [hole, '\n'])])])], {})
+  const { rendering } = renderLab(
+    sampleLab([sampleHost('n1')]),
+    [toyRenderer(() => [samplePart('toy', [sampleFile('/etc/a', [hole, '\n'])])])],
+    {},
+  )
   assert.is(canonicalJson(rendering.secrets), '{"constructor":{"fingerprint":"unset","kind":"text"}}')
 })
 
@@ -156,43 +180,43 @@ for (const path of [
   `/${'a'.repeat(256)}`,
 ]) {
   test(`the path ${JSON.stringify(path.slice(0, 20))} is refused`, () =>
-    assert.equal(rulesOf([file(path)]), ['illegal-path']))
+    assert.equal(rulesOf([sampleFile(path)]), ['illegal-path']))
 }
 
-const among = (text: Text) => file('/etc/pve/a', text, { store: 'pmxcfs', own: { by: 'sections' } })
-const wrong: readonly [string, File, string][] = [
+const among = (text: FileContent) => sampleFile('/etc/pve/a', text, { store: 'pmxcfs', own: { by: 'sections' } })
+const wrong: readonly [string, ManagedFile, string][] = [
   ['that others write too, with a secret', among(['dir: a\n\tpassword ', secret, '\n\n']), 'unfit-among-others'],
   ['that others write too, with a line that is lost', among(['path /a\n']), 'unfit-among-others'],
   ['that others write too, with an entry twice', among(['dir: a\n\ndir: a\n']), 'unfit-among-others'],
-  ['in the folder of our own state', file('/var/lib/quorate/a'), 'reserved-path'],
-  ['in /proc', file('/proc/sys/a'), 'reserved-path'],
-  ['where the manifest is written', file('/manifest.json'), 'reserved-path'],
-  ['below /etc/pve but said to be on disk', file('/etc/pve/a'), 'path-outside-store'],
-  ['on disk but said to be on pmxcfs', file('/etc/a', ['x\n'], { store: 'pmxcfs' }), 'path-outside-store'],
-  ['with a mode that is no mode', file('/etc/a', ['x\n'], { mode: '644' }), 'illegal-mode'],
-  ['with a setuid mode', file('/etc/a', ['x\n'], { mode: '4755' }), 'illegal-mode'],
-  ['with an owner that is a command', file('/etc/a', ['x\n'], { owner: 'root:$(x)' }), 'illegal-owner'],
-  ['that is empty', file('/etc/a', ['']), 'empty-file'],
-  ['without a final newline', file('/etc/a', ['x']), 'no-final-newline'],
-  ['that ends with a password', file('/etc/a', ['x\n', secret]), 'no-final-newline'],
+  ['in the folder of our own state', sampleFile('/var/lib/quorate/a'), 'reserved-path'],
+  ['in /proc', sampleFile('/proc/sys/a'), 'reserved-path'],
+  ['where the manifest is written', sampleFile('/manifest.json'), 'reserved-path'],
+  ['below /etc/pve but said to be on disk', sampleFile('/etc/pve/a'), 'path-outside-store'],
+  ['on disk but said to be on pmxcfs', sampleFile('/etc/a', ['x\n'], { store: 'pmxcfs' }), 'path-outside-store'],
+  ['with a mode that is no mode', sampleFile('/etc/a', ['x\n'], { mode: '644' }), 'illegal-mode'],
+  ['with a setuid mode', sampleFile('/etc/a', ['x\n'], { mode: '4755' }), 'illegal-mode'],
+  ['with an owner that is a command', sampleFile('/etc/a', ['x\n'], { owner: 'root:$(x)' }), 'illegal-owner'],
+  ['that is empty', sampleFile('/etc/a', ['']), 'empty-file'],
+  ['without a final newline', sampleFile('/etc/a', ['x']), 'no-final-newline'],
+  ['that ends with a password', sampleFile('/etc/a', ['x\n', secret]), 'no-final-newline'],
   [
     'over 1 MiB on pmxcfs',
-    file('/etc/pve/a', [`${'ä'.repeat(524_288)}\n`], { store: 'pmxcfs' }),
+    sampleFile('/etc/pve/a', [`${'ä'.repeat(524_288)}\n`], { store: 'pmxcfs' }),
     'too-large-for-pmxcfs',
   ],
 ]
-const number: Text = ['version: ', { serial: 'n' }, '\n']
+const number: FileContent = ['version: ', { serial: 'n' }, '\n']
 const copy = (path: string) => ({ path, mode: '0644', owner: 'root:root', acts: [] })
 const copied: typeof wrong = [
-  ['on disk with a copy', file('/etc/a', number, { copy: copy('/etc/b') }), 'illegal-copy'],
+  ['on disk with a copy', sampleFile('/etc/a', number, { copy: copy('/etc/b') }), 'illegal-copy'],
   [
     'on pmxcfs with a copy there',
-    file('/etc/pve/a', number, { store: 'pmxcfs', copy: copy('/etc/pve/b') }),
+    sampleFile('/etc/pve/a', number, { store: 'pmxcfs', copy: copy('/etc/pve/b') }),
     'illegal-copy',
   ],
   [
     'with a copy that has no number',
-    file('/etc/pve/a', ['x\n'], { store: 'pmxcfs', copy: copy('/etc/b') }),
+    sampleFile('/etc/pve/a', ['x\n'], { store: 'pmxcfs', copy: copy('/etc/b') }),
     'illegal-copy',
   ],
 ]
@@ -200,18 +224,21 @@ for (const [title, one, rule] of [...wrong, ...copied])
   test(`a file ${title} is a finding`, () => assert.equal(rulesOf([one]), [rule]))
 
 test('a file that ends with a key is fine, because a key ends with a newline', () => {
-  assert.equal(rulesOf([file('/etc/a', ['x\n', { secret: 'k', kind: 'rsa-key-pair', half: 'public' }])]), [])
+  assert.equal(rulesOf([sampleFile('/etc/a', ['x\n', { secret: 'k', kind: 'rsa-key-pair', half: 'public' }])]), [])
 })
 
 test('1 MiB exactly is fine on pmxcfs, and more than that is fine on disk', () => {
-  assert.equal(rulesOf([file('/etc/pve/a', [`${'a'.repeat(1_048_575)}\n`], { store: 'pmxcfs' })]), [])
-  assert.equal(rulesOf([file('/etc/a', [`${'a'.repeat(1_048_576)}\n`])]), [])
+  assert.equal(rulesOf([sampleFile('/etc/pve/a', [`${'a'.repeat(1_048_575)}\n`], { store: 'pmxcfs' })]), [])
+  assert.equal(rulesOf([sampleFile('/etc/a', [`${'a'.repeat(1_048_576)}\n`])]), [])
 })
 
 test('two parts that claim one path are a finding that names both, at the place in the lab', () => {
   const at = { file: 'services/toy.yaml', path: ['x'] }
-  const parts = [part('toy.a', [file('/etc/a')]), part('toy.b', [file('/etc/a', ['other\n'], { from: [at] })])]
-  const [finding, ...more] = renderLab(lab([host('n1')]), [toy(() => parts)], {}).findings
+  const parts = [
+    samplePart('toy.a', [sampleFile('/etc/a')]),
+    samplePart('toy.b', [sampleFile('/etc/a', ['other\n'], { from: [at] })]),
+  ]
+  const [finding, ...more] = renderLab(sampleLab([sampleHost('n1')]), [toyRenderer(() => parts)], {}).findings
   assert.equal(more, [])
   assert.is(finding?.rule, 'path-claimed-twice')
   assert.match(finding?.message ?? '', /toy\.a and by toy\.b/)
@@ -219,41 +246,56 @@ test('two parts that claim one path are a finding that names both, at the place 
 })
 
 test('a file below another file is a finding', () => {
-  assert.equal(rulesOf([file('/etc/a'), file('/etc/a/b')]), ['path-below-a-file'])
-  assert.equal(rulesOf([file('/etc/a'), file('/etc/ab/c')]), [])
+  assert.equal(rulesOf([sampleFile('/etc/a'), sampleFile('/etc/a/b')]), ['path-below-a-file'])
+  assert.equal(rulesOf([sampleFile('/etc/a'), sampleFile('/etc/ab/c')]), [])
 })
 
 test('a secret used as two kinds is a finding', () => {
-  assert.equal(rulesOf([file('/etc/a', [secret, '\n']), file('/etc/b', [{ ...secret, kind: 'text' }, '\n'])]), [
-    'secret-of-two-kinds',
-  ])
+  assert.equal(
+    rulesOf([sampleFile('/etc/a', [secret, '\n']), sampleFile('/etc/b', [{ ...secret, kind: 'text' }, '\n'])]),
+    ['secret-of-two-kinds'],
+  )
 })
 
 test('a host that gets files but has no address to reach it by is a finding; one without files is not', () => {
-  const far = host('far', { addresses: { inner: attachment('inner', '10.0.0.1') } })
-  const parts = (name: string) => (name === 'far' ? [part('toy', [file('/etc/a')])] : [])
+  const far = sampleHost('far', { addresses: { inner: sampleAttachment('inner', '10.0.0.1') } })
+  const parts = (name: string) => (name === 'far' ? [samplePart('toy', [sampleFile('/etc/a')])] : [])
   assert.equal(
-    renderLab(lab([far]), [toy(parts)], {}).findings.map(({ rule }) => rule),
+    renderLab(sampleLab([far]), [toyRenderer(parts)], {}).findings.map(({ rule }) => rule),
     ['no-way-to-host'],
   )
-  assert.equal(renderLab(lab([far]), [toy(() => [])], {}).findings, [])
+  assert.equal(renderLab(sampleLab([far]), [toyRenderer(() => [])], {}).findings, [])
 })
 
 test('what a template refuses is a finding; what a renderer does wrong is an error', () => {
   const failing = (error: Error) =>
-    toy(() => {
+    toyRenderer(() => {
       throw error
     })
-  const { findings } = renderLab(lab([host('n1')]), [failing(new TemplateError('a.njk', 3, '"x" is not defined'))], {})
+  const { findings } = renderLab(
+    sampleLab([sampleHost('n1')]),
+    [failing(new TemplateError('a.njk', 3, '"x" is not defined'))],
+    {},
+  )
   assert.equal(
     findings.map(({ rule }) => rule),
     ['not-renderable'],
   )
   assert.match(findings[0]?.message ?? '', /a\.njk:3: "x" is not defined/)
-  assert.throws(() => renderLab(lab([host('n1')]), [failing(new TypeError('oops'))], {}), /oops/)
-  assert.throws(() => renderLab(lab([host('n1')]), [toy(() => [part('toyish', [])])], {}), /toyish/)
-  assert.throws(() => renderLab(lab([host('n1')]), [toy(() => [part('toy', []), part('toy', [])])], {}), /unique/)
-  assert.throws(() => renderLab(lab([host('n1')]), [toy(() => [], { settings: () => ({ n9: {} }) })], {}), /"n9"/)
+  assert.throws(() => renderLab(sampleLab([sampleHost('n1')]), [failing(new TypeError('oops'))], {}), /oops/)
+  assert.throws(
+    () => renderLab(sampleLab([sampleHost('n1')]), [toyRenderer(() => [samplePart('toyish', [])])], {}),
+    /toyish/,
+  )
+  assert.throws(
+    () =>
+      renderLab(sampleLab([sampleHost('n1')]), [toyRenderer(() => [samplePart('toy', []), samplePart('toy', [])])], {}),
+    /unique/,
+  )
+  assert.throws(
+    () => renderLab(sampleLab([sampleHost('n1')]), [toyRenderer(() => [], { settings: () => ({ n9: {} }) })], {}),
+    /"n9"/,
+  )
 })
 
 test('a renderer whose service the lab does not run is not asked', () => {
@@ -261,14 +303,19 @@ test('a renderer whose service the lab does not run is not asked', () => {
     throw new Error('asked')
   }
   assert.equal(
-    renderLab(lab([host('n1')], { services: {} }), [toy(() => [], { settings })], {}).rendering.hosts['n1']?.parts,
+    renderLab(sampleLab([sampleHost('n1')], { services: {} }), [toyRenderer(() => [], { settings })], {}).rendering
+      .hosts['n1']?.parts,
     [],
   )
 })
 
 test('a node is reached at its management addresses, a guest through its own node first and then the others in its network', () => {
-  const outside = host('n0', { addresses: { public: attachment('public', '198.51.100.9') } })
-  const { rendering } = renderLab(lab([outside, host('n1'), host('n2'), host('n3'), guest('g', 'n2')]), [], {})
+  const outside = sampleHost('n0', { addresses: { public: sampleAttachment('public', '198.51.100.9') } })
+  const { rendering } = renderLab(
+    sampleLab([outside, sampleHost('n1'), sampleHost('n2'), sampleHost('n3'), sampleGuest('g', 'n2')]),
+    [],
+    {},
+  )
   assert.equal(rendering.hosts['n1']?.way, {
     addresses: ['198.51.100.2'],
     port: 22,
@@ -286,10 +333,10 @@ test('a node is reached at its management addresses, a guest through its own nod
 })
 
 test("a guest's attachments hang on its node, and its groups are kept with both", () => {
-  const { rendering } = renderLab(lab([host('n1'), host('n2'), guest('g', 'n2')]), [], {})
+  const { rendering } = renderLab(sampleLab([sampleHost('n1'), sampleHost('n2'), sampleGuest('g', 'n2')]), [], {})
   const member = rendering.hosts['g']?.groups[0]?.members[0]
-  assert.equal(member?.needs, [[netId('inner', 'n2')]])
-  assert.equal(member?.provides, [netId('inner', 'g')])
+  assert.equal(member?.needs, [[networkAttachmentId('inner', 'n2')]])
+  assert.equal(member?.provides, [networkAttachmentId('inner', 'g')])
   assert.equal(
     rendering.hosts['n2']?.groups.map(({ id, minimum }) => [id, minimum]),
     [['guest@g', 0]],
@@ -298,8 +345,12 @@ test("a guest's attachments hang on its node, and its groups are kept with both"
 })
 
 test('the rendering is JSON: reading what was printed gives an equal one', () => {
-  const { rendering } = renderLab(lab([host('n1'), guest('g', 'n1')]), [toy(() => [part('toy', [file('/etc/a')])])], {})
-  assert.is(canonicalJson(JSON.parse(JSON.stringify(sortedKeys(rendering)))), canonicalJson(rendering))
+  const { rendering } = renderLab(
+    sampleLab([sampleHost('n1'), sampleGuest('g', 'n1')]),
+    [toyRenderer(() => [samplePart('toy', [sampleFile('/etc/a')])])],
+    {},
+  )
+  assert.is(canonicalJson(JSON.parse(JSON.stringify(sortKeysDeep(rendering)))), canonicalJson(rendering))
 })
 
 test.run()

@@ -7,9 +7,9 @@ import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import {
   renderRevision,
   type RevisionRendering,
-  type RevisionRequest,
-} from '../../scripts/lib/bundle/revisions/revision.ts'
-import { refusalOf } from '../tools/failure-of.ts'
+  type RevisionRenderRequest,
+} from '../../scripts/lib/bundle/revisions/render-revision.ts'
+import { expectFailureMessage } from '../tools/failure-of.ts'
 import { suiteWithRepository, type TemporaryRepository } from './temporary-repository.ts'
 
 const test = suiteWithRepository('rendering a revision')
@@ -31,7 +31,7 @@ const ownTool = (format: number | string = 1) => ({
 
 async function atRevision(
   repository: TemporaryRepository,
-  over: Partial<RevisionRequest> = {},
+  over: Partial<RevisionRenderRequest> = {},
 ): Promise<RevisionRendering> {
   return renderRevision({
     repoRoot: repository.folder,
@@ -64,7 +64,7 @@ test('a revision may be named', async ({ repository }) => {
   await repository.commit({ ...ignore, 'lab/lab.yaml': 'older' })
   await repository.commit({ 'lab/lab.yaml': 'old' })
   assert.is((await atRevision(repository, { revision: 'HEAD~1' })).rendering.lab, 'in process: older')
-  assert.match(await refusalOf(atRevision(repository, { revision: '--all' })), /is not a commit/)
+  assert.match(await expectFailureMessage(atRevision(repository, { revision: '--all' })), /is not a commit/)
 })
 
 test('where renderers or scripts differ, also when not committed, the revision renders itself, without our environment', async ({
@@ -144,7 +144,7 @@ test('a base whose definition is broken ends the comparison with its own words, 
 }) => {
   await repository.commit({ ...ignore, ...ownTool(), 'lab/lab.yaml': 'broken' })
   await repository.write({ 'scripts/more.ts': '', 'lab/lab.yaml': 'fine' })
-  assert.match(await refusalOf(atRevision(repository)), /lab\.yaml:1:1 broken.*--base REV/s)
+  assert.match(await expectFailureMessage(atRevision(repository)), /lab\.yaml:1:1 broken.*--base REV/s)
   const fails = async (): Promise<Rendering> => Promise.reject(new Error('in process'))
   repository.git('checkout', '-q', '.')
   repository.git('clean', '-qfd')
@@ -156,7 +156,7 @@ for (const format of [2, 'undefined', '"1"']) {
   test(`a rendering of format ${format} is refused`, async ({ repository }) => {
     await repository.commit({ ...ignore, ...ownTool(format), 'lab/lab.yaml': 'old' })
     await repository.write({ 'scripts/more.ts': '' })
-    assert.match(await refusalOf(atRevision(repository)), /of format .*, not 1/)
+    assert.match(await expectFailureMessage(atRevision(repository)), /of format .*, not 1/)
   })
 }
 
@@ -202,7 +202,7 @@ test('what is no JSON is refused', async ({ repository }) => {
     'lab/lab.yaml': 'old',
   })
   await repository.write({ 'scripts/more.ts': '' })
-  assert.match(await refusalOf(atRevision(repository)), /printed no JSON/)
+  assert.match(await expectFailureMessage(atRevision(repository)), /printed no JSON/)
 })
 
 test('what a killed run left is removed; what a running one uses is not', async ({ repository }) => {

@@ -1,24 +1,26 @@
-/** A small lab and a renderer with everything a bundle can hold, for the tests of this folder. */
-import type { File, Host, Lab, Part, Renderer, Text } from '../../renderers/renderer.ts'
+/**
+ * Builders for a small lab and a renderer that cover everything a bundle can contain. Used by the tests in this folder.
+ */
+import type { ManagedFile, Host, Lab, Part, Renderer, FileContent } from '../../renderers/renderer.ts'
 
-export function host(name: string, over: Partial<Host> = {}): Host {
+export function sampleHost(name: string, overrides: Partial<Host> = {}): Host {
   const addresses = {
-    public: attachment('public', `198.51.100.${name.length}`),
-    inner: attachment('inner', `10.0.0.${name.length}`),
+    public: sampleAttachment('public', `198.51.100.${name.length}`),
+    inner: sampleAttachment('inner', `10.0.0.${name.length}`),
   }
-  return { name, kind: 'node', title: name, platform: 'debian', id: 1, tags: [], addresses, guest: null, ...over }
+  return { name, kind: 'node', title: name, platform: 'debian', id: 1, tags: [], addresses, guest: null, ...overrides }
 }
 
-export function guest(name: string, node: string): Host {
-  const addresses = { inner: attachment('inner', '10.0.0.99') }
-  return host(name, { kind: 'guest', id: null, addresses, guest: { type: 'lxc', vmid: 100, node } })
+export function sampleGuest(name: string, node: string): Host {
+  const addresses = { inner: sampleAttachment('inner', '10.0.0.99') }
+  return sampleHost(name, { kind: 'guest', id: null, addresses, guest: { type: 'lxc', vmid: 100, node } })
 }
 
-export function attachment(network: string, ip: string): Host['addresses'][string] {
+export function sampleAttachment(network: string, ip: string): Host['addresses'][string] {
   return { network, addresses: [{ ip, prefix: 24, family: 4 }], gateways: [], port: null, line: null }
 }
 
-export function lab(hosts: readonly Host[], over: Partial<Lab> = {}): Lab {
+export function sampleLab(hosts: readonly Host[], overrides: Partial<Lab> = {}): Lab {
   return {
     name: 'sample',
     domain: null,
@@ -27,23 +29,27 @@ export function lab(hosts: readonly Host[], over: Partial<Lab> = {}): Lab {
     hosts: Object.fromEntries(hosts.map((one) => [one.name, one])),
     services: { toy: {} },
     files: {},
-    ...over,
+    ...overrides,
   }
 }
 
-export function file(path: string, text: Text = ['text\n'], over: Partial<File> = {}): File {
+export function sampleFile(
+  path: string,
+  text: FileContent = ['text\n'],
+  overrides: Partial<ManagedFile> = {},
+): ManagedFile {
   const onChange = { acts: [], interrupts: [], maxSeconds: 0 }
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', text, from: [], onChange, ...over }
+  return { path, mode: '0644', owner: 'root:root', store: 'disk', text, from: [], onChange, ...overrides }
 }
 
-export function part(id: string, files: readonly File[], over: Partial<Part> = {}): Part {
+export function samplePart(id: string, files: readonly ManagedFile[], overrides: Partial<Part> = {}): Part {
   const onRemove = { acts: [{ unit: 'toy.service', do: 'stop' as const }], interrupts: [], maxSeconds: 1 }
   const needs = { packages: {}, directories: [] }
-  return { id, layer: 1, reach: 'host', files, onRemove, needs, check: [], probe: [], ...over }
+  return { id, layer: 1, reach: 'host', files, onRemove, needs, check: [], probe: [], ...overrides }
 }
 
-/** A renderer of the service "toy" that gives every host these parts. */
-export function toy(parts: (host: string) => readonly Part[], over: Partial<Renderer> = {}): Renderer {
+/** A renderer for the service "toy" that renders `parts` on every host. */
+export function toyRenderer(parts: (host: string) => readonly Part[], overrides: Partial<Renderer> = {}): Renderer {
   return {
     service: 'toy',
     version: 1,
@@ -53,6 +59,6 @@ export function toy(parts: (host: string) => readonly Part[], over: Partial<Rend
     parts,
     groups: () => [],
     transition: () => ({ kind: 'rolling' }),
-    ...over,
+    ...overrides,
   }
 }

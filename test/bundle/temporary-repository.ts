@@ -6,20 +6,20 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 
 export interface TemporaryRepository {
-  /** Absolute, without links. */
+  /** An absolute path without symbolic links. */
   readonly folder: string
-  /** Runs git there; its standard output. */
+  /** Runs git in the repository and returns its standard output. */
   git(...args: readonly string[]): string
-  /** By path. */
+  /** `files` maps paths to contents. */
   write(files: Readonly<Record<string, string>>): Promise<void>
   read(path: string): Promise<string>
-  /** Writes the files and commits everything; the commit's hash. */
+  /** Writes the files, commits everything and returns the commit hash. */
   commit(files: Readonly<Record<string, string>>): Promise<string>
   remove(): Promise<void>
 }
 
-/** An empty one, on the branch "main"; nothing of the user's git configuration counts in it. */
-export async function temporaryRepository(): Promise<TemporaryRepository> {
+/** Creates an empty repository on the branch "main". The user's git configuration is ignored. */
+export async function createTemporaryRepository(): Promise<TemporaryRepository> {
   const folder = await realpath(await mkdtemp(join(tmpdir(), 'quorate-test-')))
   const identity = ['-c', 'user.name=Test', '-c', 'user.email=test@example.net', '-c', 'commit.gpgsign=false']
   const env = { PATH: process.env['PATH'], HOME: folder, GIT_CONFIG_NOSYSTEM: '1' }
@@ -47,10 +47,10 @@ export async function temporaryRepository(): Promise<TemporaryRepository> {
   }
 }
 
-/** A suite whose tests each have a repository without a commit. */
+/** Creates a suite in which each test gets a repository without commits. */
 export function suiteWithRepository(title: string) {
   const test = suite<{ repository: TemporaryRepository }>(title)
-  test.before.each(async (context) => void (context.repository = await temporaryRepository()))
+  test.before.each(async (context) => void (context.repository = await createTemporaryRepository()))
   test.after.each(({ repository }) => repository.remove())
   return test
 }

@@ -2,9 +2,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { refuseUnknownHosts } from '../../scripts/lib/bundle/unknown-hosts.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { smallRendering } from '../deployment/labs/small-lab.ts'
+import { renderSmallLab } from '../deployment/labs/small-lab.ts'
 
-const lab = smallRendering({ body: 'one' }, {}, ['alpha', 'beta', 'gamma'])
+const lab = renderSmallLab({ body: 'one' }, {}, ['alpha', 'beta', 'gamma'])
 
 function refusalOf(...names: readonly string[]) {
   try {

@@ -6,19 +6,19 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseDocument, YAMLMap, visit } from 'yaml'
 import { diff, type DiffOptions } from '../../scripts/diff.ts'
-import { isCode } from '../../scripts/lib/bundle/revisions/code-changes.ts'
+import { isCodeFile } from '../../scripts/lib/bundle/revisions/code-changes.ts'
 import { plan } from '../../scripts/plan.ts'
 import { render } from '../../scripts/render.ts'
 import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { temporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
-import { failureOf } from '../tools/failure-of.ts'
+import { createTemporaryRepository, type TemporaryRepository } from './temporary-repository.ts'
+import { expectFailure } from '../tools/failure-of.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 
 const test = suite<{ repository: TemporaryRepository; lab: string }>('render and diff')
 test.before.each(async (context) => {
-  context.repository = await temporaryRepository()
+  context.repository = await createTemporaryRepository()
   context.lab = join(context.repository.folder, 'lab')
   await cp(exampleLab, context.lab, { recursive: true })
   await context.repository.commit({ '.gitignore': 'node_modules/\n' })
@@ -107,7 +107,7 @@ test('some hosts may be chosen; one that is none is refused', async ({ lab }) =>
   const document = JSON.parse(await rendered(lab, ['dns1'])) as { hosts: object }
   assertContract('rendering', document)
   assert.equal(Object.keys(document.hosts), ['dns1'])
-  const { exit, message } = await failureOf(rendered(lab, ['dns3']))
+  const { exit, message } = await expectFailure(rendered(lab, ['dns3']))
   assert.is(exit, 2)
   assert.match(message, /"dns3" is not a host/)
 })
@@ -121,13 +121,13 @@ test('bundles are written where --out says; without it nothing is rendered', asy
     (await readdir(out)).filter((name) => !name.startsWith('.')),
     ['dns1', 'dns2', 'pve1', 'pve2', 'pve3'],
   )
-  assert.is((await failureOf(render({ lab, host: [], json: false }, paper()))).exit, 2)
+  assert.is((await expectFailure(render({ lab, host: [], json: false }, paper()))).exit, 2)
 })
 
 test('a lab with an error is not rendered: the problems are printed and the exit code is 1', async ({ lab }) => {
   await change(lab, 'nodes/pve1.yaml', 'id: 1', 'id: 2')
   const terminal = paper()
-  const { exit, message } = await failureOf(render({ lab, host: [], json: true }, terminal))
+  const { exit, message } = await expectFailure(render({ lab, host: [], json: true }, terminal))
   assert.is(exit, 1)
   assert.match(message, /the lab has \d+ errors?/)
   assert.match(terminal.notes.join(''), /pve[12]\.yaml/)
@@ -197,7 +197,7 @@ test('what decides how a change is reviewed and deployed is code; the lab and wh
     'lab/files/nodes/etc/motd.njk',
     '.github/actions/setup/action.yml',
   ]
-  for (const path of [...paths, ...deeper]) assert.ok(isCode(path), path)
+  for (const path of [...paths, ...deeper]) assert.ok(isCodeFile(path), path)
   for (const path of [
     'lab/lab.yaml',
     'README.md',
@@ -206,7 +206,7 @@ test('what decides how a change is reviewed and deployed is code; the lab and wh
     'renderers',
     'my-package.json',
   ]) {
-    assert.not.ok(isCode(path), path)
+    assert.not.ok(isCodeFile(path), path)
   }
 })
 
@@ -215,7 +215,7 @@ test('errors in the base are told as such', async ({ lab, repository }) => {
   await repository.commit({})
   await change(lab, 'nodes/pve1.yaml', 'id: 2', 'id: 1')
   const terminal = paper()
-  assert.is((await failureOf(diff({ lab, format: 'text', json: false }, terminal))).exit, 1)
+  assert.is((await expectFailure(diff({ lab, format: 'text', json: false }, terminal))).exit, 1)
   assert.match(terminal.notes.join(''), /^in the base revision:/)
 })
 
@@ -248,7 +248,7 @@ test('a new ciphertext shows as a changed secret on the hosts that use it, and n
 test('a secret in clear is refused, and not shown', async ({ lab, repository }) => {
   await repository.write({ 'lab/secrets.yaml': 'keepalived:\n  services: poison12\n' })
   const terminal = paper()
-  const { message, exit } = await failureOf(render({ lab, host: [], json: true }, terminal))
+  const { message, exit } = await expectFailure(render({ lab, host: [], json: true }, terminal))
   assert.is(exit, 1)
   assert.match(terminal.notes.join(''), /^lab\/secrets\.yaml:2:3 .*secret-in-clear/)
   assert.not.match(message + terminal.notes.join(''), /poison12/)

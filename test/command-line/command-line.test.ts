@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { explain, run } from '../../scripts/quorate.ts'
-import { top } from '../house/source-tree.ts'
-import { byHand, paper } from '../tools/paper.ts'
-import { typescript } from '../tools/typescript.ts'
+import { formatCliError, runCli } from '../../scripts/quorate.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { plainCliHooks, recordingTerminal } from '../tools/paper.ts'
+import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 
 const verbs = [
   'check',
@@ -35,9 +35,9 @@ const verbs = [
 
 /** Runs a command line; gives its exit code and what it printed. */
 async function called(...args: readonly string[]) {
-  const { printed, terminal } = paper()
+  const { printed, terminal } = recordingTerminal()
   return {
-    exit: await run(args, terminal, byHand),
+    exit: await runCli(args, terminal, plainCliHooks),
     ...printed,
   }
 }
@@ -110,7 +110,7 @@ const failure = {
 } as const
 
 test('a failure is four sentences and its own exit code', () => {
-  assert.equal(explain(new FailureError(failure, 3), false), {
+  assert.equal(formatCliError(new FailureError(failure, 3), false), {
     exit: 3,
     text: 'error: pve2 is gone\n  where pve2\n  now   nothing was changed\n  next  bring it back\n',
   })
@@ -118,19 +118,19 @@ test('a failure is four sentences and its own exit code', () => {
 
 test('anything else is a bug, exit 4, and shows where it came from with --debug only', () => {
   const error = new TypeError('x is not a function', { cause: new Error('the disk is full') })
-  const short = explain(error, false)
+  const short = formatCliError(error, false)
   assert.is(short.exit, 4)
   assert.match(short.text, 'this is a bug in quorate: x is not a function')
   assert.not.match(short.text, 'command-line.test.ts')
-  const long = explain(error, true)
+  const long = formatCliError(error, true)
   assert.match(long.text, 'command-line.test.ts')
   assert.match(long.text, 'caused by Error: the disk is full')
 })
 
 /** Runs a script in a process of its own. */
 function inProcess(script: string) {
-  const words = typescript('--eval', script)
-  return spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' })
+  const words = nodeTypeScriptArgs('--eval', script)
+  return spawnSync(process.execPath, words, { cwd: repositoryRoot, encoding: 'utf8' })
 }
 
 const versionIn = `import { main } from './scripts/quorate.ts'\nprocess.argv = ['node', 'quorate', '--version']\n`

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { run } from '../../scripts/quorate.ts'
+import { runCli } from '../../scripts/quorate.ts'
 import type { Terminal } from '../../scripts/cli/terminal.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { byHand } from '../tools/paper.ts'
+import { plainCliHooks } from '../tools/paper.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-completion-'))
 test.before(() => {
@@ -25,7 +25,7 @@ async function printed(...args: readonly string[]): Promise<string> {
   let text = ''
   const out = (more: string) => void (text += more)
   const terminal: Terminal = { out, note: out, colour: false, columns: 80, live: false }
-  assert.is(await run(['completion', ...args], terminal, byHand), 0, text)
+  assert.is(await runCli(['completion', ...args], terminal, plainCliHooks), 0, text)
   return text
 }
 

@@ -3,14 +3,14 @@ import { spawnSync } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { redacting } from '../../scripts/cli/redacting-terminal.ts'
-import { leakIn, writtenTo } from '../../scripts/lib/deployment/secrets/leaks.ts'
-import { attempted } from '../../scripts/quorate.ts'
-import { witness } from '../../scripts/cli/witness.ts'
-import { stepFiles, tellOfLeak } from '../../scripts/cli/workflow-step.ts'
-import { top } from '../house/source-tree.ts'
-import { paper } from '../tools/paper.ts'
-import { typescript } from '../tools/typescript.ts'
+import { createRedactingTerminal } from '../../scripts/cli/redacting-terminal.ts'
+import { findSecretLeak, readOutputFiles } from '../../scripts/lib/deployment/secrets/leaks.ts'
+import { runWithErrorHandling } from '../../scripts/quorate.ts'
+import { recordOutput } from '../../scripts/cli/output-recorder.ts'
+import { workflowStepFiles, setLeakOutput } from '../../scripts/cli/workflow-step.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { recordingTerminal } from '../tools/paper.ts'
+import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
 const test = suiteWithFolder('discretion')
@@ -18,9 +18,9 @@ const test = suiteWithFolder('discretion')
 const known = [{ id: 'a.b', value: 'hunter2secret' }]
 
 test('a redacting terminal shows nothing that it was told of, and is one for all who print on it', () => {
-  const { printed, terminal } = paper({ colour: true, columns: 77, live: true })
-  const quiet = redacting(terminal)
-  assert.is(redacting(quiet), quiet)
+  const { printed, terminal } = recordingTerminal({ colour: true, columns: 77, live: true })
+  const quiet = createRedactingTerminal(terminal)
+  assert.is(createRedactingTerminal(quiet), quiet)
   assert.equal([quiet.colour, quiet.columns, quiet.live], [true, 77, true])
   quiet.hide([{ id: 'first', value: 'another one' }])
   quiet.hide(known)
@@ -31,13 +31,13 @@ test('a redacting terminal shows nothing that it was told of, and is one for all
 
 test('a leak makes a run that went well fail, and one that failed fail for the leak', async () => {
   for (const verb of [async () => 0 as const, async () => Promise.reject(new Error('no'))]) {
-    const { printed, terminal } = paper({ colour: true, columns: 77, live: true })
+    const { printed, terminal } = recordingTerminal({ colour: true, columns: 77, live: true })
     let leaks = 0
     const around = {
       written: async () => [{ name: 'standard output', text: 'x\nhunter2secret' }],
       onLeak: () => void (leaks += 1),
     }
-    const exit = await attempted(
+    const exit = await runWithErrorHandling(
       async (quiet) => {
         quiet.hide(known)
         return await verb()
@@ -57,18 +57,18 @@ test('a leak makes a run that went well fail, and one that failed fail for the l
 
 test('a run that knows no secret is not searched', async () => {
   const around = { written: () => assert.unreachable() as never, onLeak: () => {} }
-  assert.is(await attempted(async () => 1, paper().terminal, around, false), 1)
+  assert.is(await runWithErrorHandling(async () => 1, recordingTerminal().terminal, around, false), 1)
 })
 
 test('files and folders are searched, whatever is in them; what is not there was not written', async ({ folder }) => {
   await writeFile(join(folder, 'binary'), Buffer.concat([Buffer.from([0xff, 0, 0xc3]), Buffer.from('\nhunter2secret')]))
-  const written = await writtenTo([folder, join(folder, 'missing')])
-  assert.match(leakIn(written, known)?.failure.where ?? '', `${join(folder, 'binary')}:2 ("a.b")`)
+  const written = await readOutputFiles([folder, join(folder, 'missing')])
+  assert.match(findSecretLeak(written, known)?.failure.where ?? '', `${join(folder, 'binary')}:2 ("a.b")`)
 })
 
 test('of many places the first ones are named, and the others counted', () => {
   const text = 'hunter2secret and other secrets\n'.repeat(15)
-  const leak = leakIn([{ name: 'log', text }], [...known, { id: 'c', value: 'other secrets' }])
+  const leak = findSecretLeak([{ name: 'log', text }], [...known, { id: 'c', value: 'other secrets' }])
   assert.is(leak?.exit, 4)
   assert.match(leak?.message ?? '', /^2 secrets are in what this run wrote \(log:1 .*, and in 20 places more\)/)
 })
@@ -76,7 +76,7 @@ test('of many places the first ones are named, and the others counted', () => {
 test('what goes to a stream is remembered, by whomever, in pieces or as bytes; what is given to the runner is none', () => {
   const seen: unknown[] = []
   const stream = { write: (chunk: string | Uint8Array) => seen.push(chunk) > 0 }
-  const written = witness({ 'standard output': stream })
+  const written = recordOutput({ 'standard output': stream })
   const [first, second] = [Buffer.from('hunter2é').subarray(0, 8), Buffer.from('é').subarray(1)]
   for (const chunk of [first, second, 'secret\n', '::add-mask::hunter2secret\n', 'end']) stream.write(chunk)
   assert.is(seen.length, 5)
@@ -88,8 +88,8 @@ test('a process watches its own streams', () => {
     "import { main } from './scripts/quorate.ts'\nprocess.argv = ['node', 'quorate', '--version']\n" +
     'const before = [process.stdout.write, process.stderr.write]\nawait main()\n' +
     'if (before.includes(process.stdout.write) || before.includes(process.stderr.write)) process.exitCode = 9'
-  const words = typescript('--eval', script)
-  assert.is(spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' }).status, 0)
+  const words = nodeTypeScriptArgs('--eval', script)
+  assert.is(spawnSync(process.execPath, words, { cwd: repositoryRoot, encoding: 'utf8' }).status, 0)
 })
 
 test('a step of a workflow has its summary and outputs searched, and tells the next steps of a leak', async ({
@@ -98,10 +98,10 @@ test('a step of a workflow has its summary and outputs searched, and tells the n
   const outputs = join(folder, 'outputs')
   await writeFile(outputs, 'commit=1\n')
   const variables = { GITHUB_STEP_SUMMARY: join(folder, 'summary'), GITHUB_OUTPUT: outputs, GITHUB_ENV: '' }
-  assert.equal(stepFiles(variables), [join(folder, 'summary'), outputs])
-  tellOfLeak(variables)
+  assert.equal(workflowStepFiles(variables), [join(folder, 'summary'), outputs])
+  setLeakOutput(variables)
   assert.is(await readFile(outputs, 'utf8'), 'commit=1\nleak=true\n')
-  tellOfLeak({})
+  setLeakOutput({})
 })
 
 test.run()

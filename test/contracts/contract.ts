@@ -1,4 +1,7 @@
-/** Holds a JSON document against its contract, <name>.schema.json here or, where quorate reads it again itself, in scripts/lib/review/contracts. */
+/**
+ * Validates a JSON document against its contract, <name>.schema.json. The schema is in this folder, or in
+ * scripts/lib/review/contracts if quorate itself reads the document back.
+ */
 import { readdirSync, readFileSync } from 'node:fs'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 
@@ -10,11 +13,11 @@ for (const folder of folders) {
   }
 }
 
-/** Throws with every difference when the document is not what its contract promises. */
+/** Throws with all validation errors if the document violates its contract. */
 export function assertContract(name: string, document: unknown): void {
   const validate = ajv.getSchema(name)
   if (validate === undefined) throw new Error(`there is no ${name}.schema.json`)
-  // What is promised is what a reader of the printed JSON sees.
+  // The contract applies to the printed JSON, so the document is serialized first.
   if (validate(JSON.parse(JSON.stringify(document)))) return
   const errors = (validate.errors ?? []).map(
     (error) => `${error.instancePath || '/'} ${error.message} ${JSON.stringify(error.params)}`,

@@ -1,32 +1,32 @@
-/** The example lab with the files of test/errors/<name>/lab/ instead of its own, and without those that removed.txt names. */
+/**
+ * Builds broken labs from the example lab. Files in test/errors/<name>/lab/ replace the example's, and files listed in
+ * removed.txt are left out.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readSources, type Source } from '../../scripts/lib/definition/source.ts'
+import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 
 const folder = join(packageRoot, 'test', 'errors')
 
-/** Names of all broken labs, sorted. */
-export const brokenLabs: readonly string[] = readdirSync(folder).toSorted()
+/** Sorted by name. */
+export const brokenLabNames: readonly string[] = readdirSync(folder).toSorted()
 
-/** Where a broken lab's expected report is. */
-export function expectedFile(name: string): string {
+export function expectedReportPath(name: string): string {
   return join(folder, name, 'expected.txt')
 }
 
-/** The example lab's sources. */
-export function exampleSources(): readonly Source[] {
-  return readSources(join(packageRoot, 'scripts/demo/lab'))
+export function exampleSources(): readonly LabSource[] {
+  return readLabSources(join(packageRoot, 'scripts/demo/lab'))
 }
 
-/** The sources of one broken lab. */
-export function brokenSources(name: string): readonly Source[] {
+export function brokenLabSources(name: string): readonly LabSource[] {
   const changed = join(folder, name, 'lab')
-  const own = existsSync(changed) ? readSources(changed) : []
+  const overrides = existsSync(changed) ? readLabSources(changed) : []
   const removedFile = join(folder, name, 'removed.txt')
   const removed = existsSync(removedFile) ? readFileSync(removedFile, 'utf8').trim().split('\n') : []
   const kept = exampleSources().filter(
-    ({ path }) => !removed.includes(path) && !own.some((source) => source.path === path),
+    ({ path }) => !removed.includes(path) && !overrides.some((source) => source.path === path),
   )
-  return [...kept, ...own].toSorted((a, b) => (a.path < b.path ? -1 : 1))
+  return [...kept, ...overrides].toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }

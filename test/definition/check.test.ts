@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert'
 import { check } from '../../scripts/check.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { paper } from '../tools/paper.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
 const test = suite<{ base: string; lab: string }>('check')
 
@@ -19,7 +19,7 @@ test.before.each((context) => {
 test.after.each(({ base }) => rmSync(base, { recursive: true }))
 
 async function run(lab: string, json: boolean) {
-  const { printed, terminal } = paper()
+  const { printed, terminal } = recordingTerminal()
   const exit = await check({ lab, json }, terminal)
   return { exit, ...printed }
 }

@@ -1,17 +1,19 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { fileKind } from '../../scripts/lib/definition/file-kind.ts'
-import { readSources } from '../../scripts/lib/definition/source.ts'
+import { classifyLabFile } from '../../scripts/lib/definition/file-kind.ts'
+import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
-import { openEditor } from './editor.ts'
+import { openYamlEditor } from './editor.ts'
 
-const editor = openEditor()
+const editor = openYamlEditor()
 const modeline = (folder: string, def: string) =>
   `# yaml-language-server: $schema=${folder}lab.schema.json#/$defs/${def}\n`
 
 test('every file of the example lab names its schema, and the editor underlines nothing', async () => {
-  const definitions = readSources(join(packageRoot, 'lab')).filter(({ path }) => fileKind(path).kind === 'definition')
+  const definitions = readLabSources(join(packageRoot, 'lab')).filter(
+    ({ path }) => classifyLabFile(path).kind === 'definition',
+  )
   assert.ok(definitions.length > 8)
   for (const { path, text } of definitions) {
     assert.match(
@@ -24,7 +26,9 @@ test('every file of the example lab names its schema, and the editor underlines 
 })
 
 test('a typo is underlined in a file of every kind', async () => {
-  const definitions = readSources(join(packageRoot, 'lab')).filter(({ path }) => fileKind(path).kind === 'definition')
+  const definitions = readLabSources(join(packageRoot, 'lab')).filter(
+    ({ path }) => classifyLabFile(path).kind === 'definition',
+  )
   for (const { path, text } of definitions) {
     const wrong = await editor.underlined(`lab/${path}`, `${text}nope: 1\n`)
     assert.ok(wrong.length > 0, path)

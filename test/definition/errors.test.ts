@@ -4,37 +4,38 @@ import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { reportProblems } from '../../scripts/lib/definition/report.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
-import { brokenLabs, brokenSources, expectedFile } from './broken-lab.ts'
+import { brokenLabNames, brokenLabSources, expectedReportPath } from './broken-lab.ts'
 
 const update = process.env['QUORATE_UPDATE_GOLDENS'] === '1'
 
 const reports = new Map<string, string>()
 
 function reportOf(name: string): string {
-  const report = reports.get(name) ?? reportProblems(define(brokenSources(name), 'lab', renderers), { colour: false })
+  const report =
+    reports.get(name) ?? formatProblems(buildLabDefinition(brokenLabSources(name), 'lab', renderers), { colour: false })
   reports.set(name, report)
   return report
 }
 
-for (const name of brokenLabs) {
+for (const name of brokenLabNames) {
   test(`${name.replaceAll('-', ' ')}: the report is the one that is kept`, () => {
     const report = reportOf(name)
-    if (update) writeFileSync(expectedFile(name), report)
-    const expected = readFileSync(expectedFile(name), 'utf8')
+    if (update) writeFileSync(expectedReportPath(name), report)
+    const expected = readFileSync(expectedReportPath(name), 'utf8')
     assert.is(report, expected, createTwoFilesPatch('expected.txt', 'report', expected, report))
   })
 }
 
 test('every rule of the definition has a broken lab that breaks it', () => {
   const broken = new Set(
-    brokenLabs.flatMap((name) =>
+    brokenLabNames.flatMap((name) =>
       [...reportOf(name).matchAll(/^\S+:\d+:\d+ {2}(?:error|warning) {2}(\S+)$/gm)].map(([, rule]) => rule),
     ),
   )
-  // Those of source.ts are broken in source.test.ts: most of them cannot be kept in git. Passwords are measured when the lab is rendered.
+  // Those of source.ts are broken in read-sources.test.ts: most of them cannot be kept in git. Passwords are measured when the lab is rendered.
   const isElsewhere = (rule: string) => rule.startsWith('file-') || rule === 'password-too-long'
   const unbroken = rulesInCode().filter((rule) => !broken.has(rule) && !isElsewhere(rule))
   assert.equal(unbroken, [])

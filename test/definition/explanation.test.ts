@@ -6,23 +6,23 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { explain } from '../../scripts/explain.ts'
-import { explanations, type Explanation } from '../../scripts/lib/definition/schema/explanation.ts'
+import { buildSchemaDocs, type SchemaKeyDoc } from '../../scripts/lib/definition/schema/key-docs.ts'
 import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
-import { referenceMarkdown } from '../../scripts/lib/review/markdown/reference-markdown.ts'
+import { serviceReferenceMarkdown } from '../../scripts/lib/review/markdown/reference-markdown.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { paper } from '../tools/paper.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
-const all = explanations(assembleSchema(renderers))
+const all = buildSchemaDocs(assembleSchema(renderers))
 
 async function printed(words: readonly string[], json = false, lab = join(packageRoot, 'lab')): Promise<string> {
-  const { printed: said, terminal } = paper({ columns: 100 })
+  const { printed: said, terminal } = recordingTerminal({ columns: 100 })
   assert.is(await explain({ lab, json, words }, terminal), 0)
   return said.out
 }
 
 test('docs/services.md is what the schema makes of it (npm run schema)', () => {
-  assert.is(readFileSync(join(packageRoot, 'docs/services.md'), 'utf8'), referenceMarkdown(all))
+  assert.is(readFileSync(join(packageRoot, 'docs/services.md'), 'utf8'), serviceReferenceMarkdown(all))
 })
 
 test('without a word everything is listed, and with one its example and its keys are shown', async () => {
@@ -43,7 +43,7 @@ test('a key says what may stand there, its default and what is below it; names t
 })
 
 test('every default that a description speaks of is found, and taken out of the sentence', () => {
-  const withKeys = (each: Explanation): readonly Explanation[] => [each, ...each.keys.flatMap(withKeys)]
+  const withKeys = (each: SchemaKeyDoc): readonly SchemaKeyDoc[] => [each, ...each.keys.flatMap(withKeys)]
   const missed = all.flatMap(withKeys).filter(({ description }) => /\bDefault: /.test(description))
   assert.equal(
     missed.map(({ key }) => key),
@@ -57,7 +57,7 @@ test("the document keeps its contract, and has a service of the lab's own reposi
     mkdirSync(join(folder, 'renderers'))
     writeFileSync(join(folder, 'package.json'), '{}')
     writeFileSync(join(folder, 'renderers/index.ts'), `export const renderers = [{ service: 'own', schema: ${own} }]`)
-    const document = JSON.parse(await printed(['own'], true, join(folder, 'lab'))) as { explanations: Explanation[] }
+    const document = JSON.parse(await printed(['own'], true, join(folder, 'lab'))) as { explanations: SchemaKeyDoc[] }
     assertContract('explain', document)
     assert.equal(
       document.explanations[0]?.keys.map(({ key, type, keys }) => [key, type, keys.map((each) => each.key)]),

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { mostFiles, mostHosts, tooLarge } from '../../scripts/lib/definition/lab-size.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { maxLabFiles, maxLabHosts, labTooLargeError } from '../../scripts/lib/definition/lab-size.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 
 const lab = { path: 'lab.yaml', text: 'name: home\nformat: 1\n' }
@@ -15,31 +15,31 @@ function named(folder: string, count: number, ending: string) {
 
 test('a lab may be as large as is said, and no larger', () => {
   const paths = (count: number) => named('guests', count, '.yaml').map(({ path }) => path)
-  assert.is(tooLarge(paths(mostHosts)), null)
-  assert.is(tooLarge(paths(mostHosts + 1))?.rule, 'too-many-hosts')
+  assert.is(labTooLargeError(paths(maxLabHosts)), null)
+  assert.is(labTooLargeError(paths(maxLabHosts + 1))?.rule, 'too-many-hosts')
   const files = (count: number) => named('files/all/etc', count, '').map(({ path }) => path)
-  assert.is(tooLarge(files(mostFiles)), null)
-  assert.is(tooLarge(files(mostFiles + 1))?.rule, 'too-many-files')
+  assert.is(labTooLargeError(files(maxLabFiles)), null)
+  assert.is(labTooLargeError(files(maxLabFiles + 1))?.rule, 'too-many-files')
 })
 
 test('the documentation says how large', () => {
   const page = readFileSync(join(packageRoot, 'docs', 'figures.md'), 'utf8')
-  for (const most of [mostHosts, mostFiles]) assert.match(page, new RegExp(`\\| ${most.toLocaleString('en')} +\\|`))
+  for (const most of [maxLabHosts, maxLabFiles]) assert.match(page, new RegExp(`\\| ${most.toLocaleString('en')} +\\|`))
 })
 
 test('of one that is larger nothing else is said, and no other file is looked into', () => {
-  const unread = named('nodes', mostHosts + 1, '.yaml').map(({ path }) => ({
+  const unread = named('nodes', maxLabHosts + 1, '.yaml').map(({ path }) => ({
     path,
     get text(): string {
       throw new Error(`${path} was read`)
     },
   }))
-  const { problems, files } = define([lab, ...unread], 'lab', renderers)
+  const { problems, files } = buildLabDefinition([lab, ...unread], 'lab', renderers)
   assert.equal(
     problems.map(({ file, message }) => [file, message]),
     [['lab/lab.yaml', 'the lab has 5,001 nodes and guests, and at most 5,000 are allowed']],
   )
-  assert.is(files, mostHosts + 2)
+  assert.is(files, maxLabHosts + 2)
 })
 
 test.run()

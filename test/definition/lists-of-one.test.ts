@@ -1,9 +1,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { schemaCheck } from '../../scripts/lib/definition/schema/schema-check.ts'
+import { getSchemaValidator } from '../../scripts/lib/definition/schema/schema-validator.ts'
 
-const check = schemaCheck(renderers)
+const check = getSchemaValidator(renderers)
 
 test('a single value is taken where a list is asked for', () => {
   const value = { network: 'home', upstream: '192.0.2.53', servers: { a: { ranges: '10.0.0.1-10.0.0.9' } } }

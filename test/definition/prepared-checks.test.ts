@@ -6,29 +6,29 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { freshBuild } from '../../scripts/build/build.js'
-import { define } from '../../scripts/lib/definition/definition.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
-import type { run } from '../../scripts/quorate.ts'
-import { brokenLabs, brokenSources } from './broken-lab.ts'
-import { paper, byHand } from '../tools/paper.ts'
-import { someOf } from '../tools/cases.ts'
+import type { runCli } from '../../scripts/quorate.ts'
+import { brokenLabNames, brokenLabSources } from './broken-lab.ts'
+import { recordingTerminal, plainCliHooks } from '../tools/paper.ts'
+import { sampleCases } from '../tools/cases.ts'
 
 test('a build finds the same mistakes, word by word', async () => {
-  const built = (await import(await freshBuild())) as { readonly run: typeof run }
+  const built = (await import(await freshBuild())) as { readonly run: typeof runCli }
   const folder = mkdtempSync(join(tmpdir(), 'quorate-test-'))
   try {
-    for (const name of someOf(brokenLabs, 3)) {
-      const sources = brokenSources(name)
+    for (const name of sampleCases(brokenLabNames, 3)) {
+      const sources = brokenLabSources(name)
       if (sources.some(({ fault }) => fault !== undefined)) continue
       const lab = join(folder, name, 'lab')
       for (const { path, text } of sources) {
         mkdirSync(dirname(join(lab, path)), { recursive: true })
         writeFileSync(join(lab, path), text)
       }
-      const { printed, terminal } = paper()
-      await built.run(['check', '--json', '--lab', lab], terminal, byHand)
+      const { printed, terminal } = recordingTerminal()
+      await built.run(['check', '--json', '--lab', lab], terminal, plainCliHooks)
       const { problems } = JSON.parse(printed.out) as { readonly problems: readonly Problem[] }
-      const expected = define(sources, 'lab', renderers).problems
+      const expected = buildLabDefinition(sources, 'lab', renderers).problems
       // Whether the lab is what it has to be is asked later.
       const errors = (all: readonly Problem[]) =>
         all.filter(({ severity, rule }) => severity === 'error' && rule !== 'must-fails')

@@ -1,10 +1,10 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
-import type { Source } from '../../scripts/lib/definition/source.ts'
-import { brokenLabs, brokenSources } from './broken-lab.ts'
+import type { LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import { brokenLabNames, brokenLabSources } from './broken-lab.ts'
 
 /** The remedies that name no word to write: what a person does with them. */
 const byHand: Readonly<Record<string, string>> = {
@@ -13,7 +13,7 @@ const byHand: Readonly<Record<string, string>> = {
 }
 
 /** Does what the help says to the line that the problem names. */
-function remedied(sources: readonly Source[], problem: Problem): readonly Source[] {
+function remedied(sources: readonly LabSource[], problem: Problem): readonly LabSource[] {
   const path = problem.file.replace('lab/', '')
   return sources.map((source) => (source.path === path ? { path, text: fixed(source.text, problem) } : source))
 }
@@ -28,16 +28,16 @@ function fixed(text: string, { line, column, length, help, rule }: Problem): str
   return lines.with(line - 1, old.slice(0, column - 1) + wanted + old.slice(column - 1 + length)).join('\n')
 }
 
-const problemsOf = (sources: readonly Source[]) => define(sources, 'lab', renderers).problems
+const problemsOf = (sources: readonly LabSource[]) => buildLabDefinition(sources, 'lab', renderers).problems
 
 test('ten mistakes in ten files are ten problems at once, one per file', async () => {
-  const problems = problemsOf(brokenSources('ten-mistakes'))
+  const problems = problemsOf(brokenLabSources('ten-mistakes'))
   assert.is(problems.length, 10)
   assert.is(new Set(problems.map(({ file }) => file)).size, 10)
 })
 
 test('each remedy of the ten takes its problem away and brings no other', async () => {
-  const sources = brokenSources('ten-mistakes')
+  const sources = brokenLabSources('ten-mistakes')
   const problems = problemsOf(sources)
   for (const problem of problems) {
     const left = problemsOf(remedied(sources, problem))
@@ -49,17 +49,17 @@ test('each remedy of the ten takes its problem away and brings no other', async 
 })
 
 test('all ten remedies together leave a lab without problems', async () => {
-  const sources = brokenSources('ten-mistakes')
+  const sources = brokenLabSources('ten-mistakes')
   const whole = problemsOf(sources).reduce(remedied, sources)
-  const definition = define(whole, 'lab', renderers)
+  const definition = buildLabDefinition(whole, 'lab', renderers)
   assert.equal(definition.problems, [])
   assert.is(definition.lab?.hosts['pve1']?.id, 1)
 })
 
 test('in every broken lab, a word that the help offers is one that works', async () => {
   let tried = 0
-  for (const name of brokenLabs) {
-    const sources = brokenSources(name)
+  for (const name of brokenLabNames) {
+    const sources = brokenLabSources(name)
     const before = problemsOf(sources)
     for (const problem of before.filter(({ help }) => /did you mean "|take a free \w+, for example /.test(help))) {
       const after = problemsOf(remedied(sources, problem))

@@ -6,16 +6,16 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import { check } from '../../scripts/check.ts'
-import { explanations } from '../../scripts/lib/definition/schema/explanation.ts'
+import { buildSchemaDocs } from '../../scripts/lib/definition/schema/key-docs.ts'
 import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { withWireguard } from '../renderers/services/wireguard-lab.ts'
-import { edit } from '../twin/edited-lab.ts'
+import { applyLabEdit } from '../twin/edited-lab.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-examples-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 
-const topics = explanations(assembleSchema(renderers))
+const topics = buildSchemaDocs(assembleSchema(renderers))
 /** Of the files that there may be many of, the one that the example is of. */
 const names: Readonly<Record<string, string>> = { nodes: 'pve1', guests: 'dns1' }
 /** What an example speaks of besides the lab's YAML. */
@@ -29,7 +29,7 @@ async function checked(topic: string, file: string, text: string) {
   cpSync(join(packageRoot, 'lab'), lab, { recursive: true })
   // The lab's own are of use to what the example stands in for.
   if (topic === 'custom') rmSync(join(lab, 'files'), { recursive: true })
-  if (topic === 'wireguard') for (const one of withWireguard) edit(lab, one)
+  if (topic === 'wireguard') for (const one of withWireguard) applyLabEdit(lab, one)
   const files = { ...(topic === 'custom' ? beside : {}), [file.replace('NAME', names[topic] ?? '')]: text }
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(lab, path)), { recursive: true })

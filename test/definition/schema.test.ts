@@ -5,8 +5,8 @@ import { format, resolveConfig } from 'prettier'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { schemaCheck } from '../../scripts/lib/definition/schema/schema-check.ts'
-import { schemaModule } from '../../scripts/lib/definition/schema/schema-type.ts'
+import { getSchemaValidator } from '../../scripts/lib/definition/schema/schema-validator.ts'
+import { generateSchemaTypeModule } from '../../scripts/lib/definition/schema/schema-to-typescript.ts'
 import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 
@@ -20,7 +20,7 @@ test('lab.schema.json is what the base kinds and the services make of it (npm ru
 test('each renderer reads what its schema lets through (npm run schema)', async () => {
   for (const { service, schema } of renderers) {
     const file = join(packageRoot, 'renderers', service, 'schema.ts')
-    const text = schemaModule(service, schema)
+    const text = generateSchemaTypeModule(service, schema)
     assert.is(readFileSync(file, 'utf8'), await format(text, { ...(await resolveConfig(file)), filepath: file }))
   }
 })
@@ -31,7 +31,7 @@ for (const [service, type] of [
   ['389-ds', 'Service389Ds'],
 ] as const) {
   test(`the type of the service ${service} is ${type}, and its keys may contain hyphens`, async () => {
-    const text = schemaModule(service, { type: 'object', properties: { 'max-age': { type: 'integer' } } })
+    const text = generateSchemaTypeModule(service, { type: 'object', properties: { 'max-age': { type: 'integer' } } })
     assert.match(await format(text, { parser: 'typescript' }), `export type ${type} = { readonly "max-age"?: number }`)
   })
 }
@@ -39,7 +39,7 @@ for (const [service, type] of [
 test('it is a valid schema, and every part of it can be compiled strictly', () => {
   const ajv = new Ajv2020({ strict: true, allowUnionTypes: true })
   assert.ok(ajv.validateSchema(assembleSchema(renderers)), ajv.errorsText())
-  const check = schemaCheck(renderers)
+  const check = getSchemaValidator(renderers)
   for (const def of [...kinds, ...renderers.map(({ service }) => service)]) check(def, 'file', {})
 })
 
@@ -126,7 +126,7 @@ test('definitions inside two services do not clash, and references follow them',
     type: 'object',
     properties: { size: { $ref: '#/$defs/beta.size' }, again: { $ref: '#/$defs/beta' } },
   })
-  const check = schemaCheck(two)
+  const check = getSchemaValidator(two)
   assert.equal(check('alpha', 'f', { size: 1, again: { size: 2 } }), [])
   assert.is(check('beta', 'f', { again: { size: 2 } })[0]?.rule, 'wrong-type')
 })
@@ -153,7 +153,7 @@ test('of several forms, the one that was meant is explained', () => {
       },
     ],
   }
-  const check = schemaCheck([{ service: 'toy', schema: { type: 'object', additionalProperties: forms } }])
+  const check = getSchemaValidator([{ service: 'toy', schema: { type: 'object', additionalProperties: forms } }])
   const said = (value: unknown) => check('toy', 'f', { x: value }).map(({ rule, at }) => `${rule} ${at.path.join('.')}`)
   assert.equal(said('b'), ['malformed x'])
   assert.equal(said({ unit: 'a', do: 'strat' }), ['not-allowed x.do'])

@@ -1,13 +1,17 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { encryptedSecrets, longPasswords, type EncryptedSecrets } from '../../scripts/lib/definition/secrets-file.ts'
-import { readYaml } from '../../scripts/lib/definition/yaml/yaml-file.ts'
+import {
+  readSecretsMetadata,
+  vrrpPasswordLengthErrors,
+  type SecretsMetadata,
+} from '../../scripts/lib/definition/secrets-file.ts'
+import { parseYaml } from '../../scripts/lib/definition/yaml/parse-yaml.ts'
 
 const sealed = (data: string) => `ENC[AES256_GCM,data:${data},iv:aXY=,tag:dGFn,type:str]`
 const metadata = 'sops:\n  age:\n    - recipient: age1x\n      enc: in clear\n  version: 3.9.0\n'
 
-function read(text: string): EncryptedSecrets {
-  return encryptedSecrets(readYaml(text).value)
+function read(text: string): SecretsMetadata {
+  return readSecretsMetadata(parseYaml(text).value)
 }
 
 function of(text: string): Readonly<Record<string, string>> {
@@ -17,7 +21,7 @@ function of(text: string): Readonly<Record<string, string>> {
 }
 
 test('without a secrets.yaml there is no fingerprint', () => {
-  assert.equal(encryptedSecrets(undefined), { fingerprints: {}, sizes: {}, wrappedKeys: [], findings: [] })
+  assert.equal(readSecretsMetadata(undefined), { fingerprints: {}, sizes: {}, wrappedKeys: [], findings: [] })
 })
 
 test('every ciphertext has one, by the keys on the way to it; metadata is no secret', () => {
@@ -40,7 +44,7 @@ test('a password that is too long for VRRP is found without the key, and nothing
   const password = { kind: 'vrrp-password' } as const
   const kinds = { 'k.right': password, 'k.long': password, 'k.unset': password, 'k.other': { kind: 'text' } as const }
   assert.equal(
-    longPasswords(sizes, kinds).map(({ rule, at, message }) => [rule, at.path, message]),
+    vrrpPasswordLengthErrors(sizes, kinds).map(({ rule, at, message }) => [rule, at.path, message]),
     [['password-too-long', ['k', 'long'], 'the password "k.long" has 9 characters, and VRRP allows 8 at most']],
   )
 })

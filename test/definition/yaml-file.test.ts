@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { readYaml } from '../../scripts/lib/definition/yaml/yaml-file.ts'
-import { runs } from '../tools/cases.ts'
+import { parseYaml } from '../../scripts/lib/definition/yaml/parse-yaml.ts'
+import { propertyRuns } from '../tools/cases.ts'
 
-const ruleOf = (text: string) => readYaml(text).faults[0]?.rule
+const ruleOf = (text: string) => parseYaml(text).faults[0]?.rule
 
 test('documents that end the process when yaml composes two of them are refused, one after the other', () => {
   for (const text of [
@@ -21,7 +21,7 @@ test('documents that end the process when yaml composes two of them are refused,
 })
 
 test('64 levels are read, 65 are not', () => {
-  assert.equal(readYaml(`${'['.repeat(64)}${']'.repeat(64)}`).faults, [])
+  assert.equal(parseYaml(`${'['.repeat(64)}${']'.repeat(64)}`).faults, [])
   assert.is(ruleOf(`${'['.repeat(65)}${']'.repeat(65)}`), 'yaml-too-much')
 })
 
@@ -42,7 +42,7 @@ test('aliases that multiply are refused, however they do it', () => {
 
 test('a file longer than 512 Ki characters is not read', () => {
   assert.is(ruleOf('#'.repeat(512 * 1024 + 1)), 'yaml-too-much')
-  assert.equal(readYaml('#'.repeat(512 * 1024)).faults, [])
+  assert.equal(parseYaml('#'.repeat(512 * 1024)).faults, [])
 })
 
 test('fifty thousand keys are compared in seconds, not in minutes', () => {
@@ -57,21 +57,21 @@ test('cycles through aliases and merges are named where the alias is', () => {
     ['&a {<<: *a}', 8],
     ['x: &x\n  <<: *x', 12],
   ] as const) {
-    const [fault] = readYaml(text).faults
+    const [fault] = parseYaml(text).faults
     assert.is(fault?.rule, 'yaml-alias', text)
     assert.is(fault!.at.start, start, text)
   }
 })
 
 test('keys that are no plain own names stay plain own names', () => {
-  const { value } = readYaml('__proto__: { admin: true }\nconstructor: 1\n1: a\nnull: b\n')
+  const { value } = parseYaml('__proto__: { admin: true }\nconstructor: 1\n1: a\nnull: b\n')
   assert.equal(Object.keys(value as object).toSorted(), ['1', '__proto__', 'constructor', 'null'])
   assert.is(Object.getPrototypeOf(value), Object.prototype)
   assert.is(({} as { admin?: boolean }).admin, undefined)
 })
 
 test('words are what YAML 1.2 says: no, on and 1:30 are text', () => {
-  assert.equal(readYaml('[no, on, 1:30, 2026-11-22, 017, ~]').value, ['no', 'on', '1:30', '2026-11-22', 17, null])
+  assert.equal(parseYaml('[no, on, 1:30, 2026-11-22, 017, ~]').value, ['no', 'on', '1:30', '2026-11-22', 17, null])
 })
 
 const places: readonly (readonly [string, readonly (string | number)[], boolean, string])[] = [
@@ -90,7 +90,7 @@ const places: readonly (readonly [string, readonly (string | number)[], boolean,
 
 test('a place leads back to what was written', () => {
   for (const [text, path, onKey, written] of places) {
-    const { start, end } = readYaml(text).locate(path, onKey)
+    const { start, end } = parseYaml(text).locate(path, onKey)
     assert.is(text.slice(start, end), written, text)
   }
 })
@@ -137,14 +137,14 @@ test('no text makes it throw, and every span lies in the text', () => {
   )
   fc.assert(
     fc.property(texts, (text) => {
-      const { value, faults, locate } = readYaml(text)
+      const { value, faults, locate } = parseYaml(text)
       assert.ok(faults.length === 0 || value === undefined)
       for (const { start, end } of [...faults.map(({ at }) => at), locate(['a', 0, 'b'], false), locate([], true)]) {
         assert.ok(start >= 0 && start <= end, text)
       }
       JSON.stringify(value)
     }),
-    runs(2000),
+    propertyRuns(2000),
   )
 })
 

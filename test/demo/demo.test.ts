@@ -7,9 +7,9 @@ import * as assert from 'uvu/assert'
 import { demo } from '../../scripts/demo.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { removeHosts } from '../deployment/remove-hosts.ts'
-import { paper } from '../tools/paper.ts'
-import { top } from '../house/source-tree.ts'
+import { removeHostFolders } from '../deployment/remove-hosts.ts'
+import { recordingTerminal } from '../tools/paper.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
 
 const newFolder = () => mkdtempSync(join(tmpdir(), 'quorate-demo-'))
 
@@ -19,11 +19,11 @@ const test = suite<{ folder: string; stdout: string; stderr: string }>('demo')
 test.before((context) => {
   const folder = newFolder()
   const words = ['--silent', 'run', 'demo', '--', '--folder', folder, '--json']
-  const { status, stdout, stderr } = spawnSync('npm', words, { cwd: top, encoding: 'utf8' })
+  const { status, stdout, stderr } = spawnSync('npm', words, { cwd: repositoryRoot, encoding: 'utf8' })
   Object.assign(context, { folder, stdout, stderr })
   assert.is(status, 0, stderr)
 })
-test.after(({ folder }) => removeHosts(folder))
+test.after(({ folder }) => removeHostFolders(folder))
 
 test('goes as told: a change step by step, nothing left to do, and a mistake that takes itself back', ({
   folder,
@@ -66,7 +66,7 @@ single('a folder that holds anything else is refused, and nothing in it is touch
   const folder = newFolder()
   writeFileSync(join(folder, 'thesis.txt'), 'years of work\n')
   try {
-    await demo({ folder, json: false }, paper().terminal)
+    await demo({ folder, json: false }, recordingTerminal().terminal)
     assert.unreachable('it was emptied')
   } catch (error) {
     assert.instance(error, FailureError)
@@ -74,7 +74,7 @@ single('a folder that holds anything else is refused, and nothing in it is touch
   }
   assert.ok(existsSync(join(folder, 'thesis.txt')))
   assert.equal(readdirSync(folder), ['thesis.txt'])
-  removeHosts(folder)
+  removeHostFolders(folder)
 })
 
 test.run()

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertContract } from '../contracts/contract.ts'
-import { removeHosts } from '../deployment/remove-hosts.ts'
+import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { quorate } from '../support/typing.ts'
 
 const test = suite<{ folder: string; here: string }>("one's own lab")
@@ -22,7 +22,7 @@ test.before.each(async (context) => {
 })
 test.after.each(({ folder, here }) => {
   process.chdir(here)
-  removeHosts(folder)
+  removeHostFolders(folder)
 })
 
 test('goes to bare hosts, and then the change that is being worked on, and a mistake that takes itself back', async () => {

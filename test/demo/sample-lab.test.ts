@@ -3,21 +3,21 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { freshSampleLab } from '../../scripts/demo/sample-lab.ts'
-import { removeHosts } from '../deployment/remove-hosts.ts'
+import { resetDemoFolder } from '../../scripts/demo/demo-folder.ts'
+import { removeHostFolders } from '../deployment/remove-hosts.ts'
 
 test('the next demo removes a node whose /etc/pve was left read-only, as an ordinary user too', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-sample-'))
   try {
-    await freshSampleLab(folder)
+    await resetDemoFolder(folder)
     const pve = join(folder, 'hosts/pve2/etc/pve')
     mkdirSync(pve, { recursive: true })
     writeFileSync(join(pve, 'corosync.conf'), '', { mode: 0o440 })
     chmodSync(pve, 0o555)
-    await freshSampleLab(folder)
+    await resetDemoFolder(folder)
     assert.not.ok(existsSync(pve))
   } finally {
-    removeHosts(folder)
+    removeHostFolders(folder)
   }
 })
 

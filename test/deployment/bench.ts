@@ -1,50 +1,50 @@
-/** A lab on embedded nodes, and a deployer that is set up for it. */
+/** A lab of simulated hosts, and a deployer configured for it. */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { Act, Renderer } from '../../renderers/renderer.ts'
-import type { Secrets } from '../../scripts/lib/bundle/fill.ts'
+import type { HostAction, Renderer } from '../../renderers/renderer.ts'
+import type { SecretSource } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { deploy } from '../../scripts/lib/deployment/deploy.ts'
-import type { Event } from '../../scripts/lib/deployment/event.ts'
+import { runDeployment } from '../../scripts/lib/deployment/deploy.ts'
+import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { Connect, ConnectOptions } from '../../scripts/lib/deployment/ssh/remote.ts'
-import { noExceptions, type DeployRequest } from '../../scripts/lib/deployment/request.ts'
-import { quickSecrets } from '../quick-secrets.ts'
-import { startEmbeddedLab, type EmbeddedLab, type EmbeddedLabOptions } from '../../scripts/lib/twin/embedded/lab.ts'
-import { memoryFolder } from '../memory-folder.ts'
-import { removeHosts } from './remove-hosts.ts'
-import { assertNothingToDo, isChecked } from './second-run.ts'
-import { connector } from '../../scripts/lib/deployment/ssh/connector.ts'
+import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import type { HostConnector, ConnectOptions } from '../../scripts/lib/deployment/ssh/remote.ts'
+import { defaultDeployOptions, type DeployRequest } from '../../scripts/lib/deployment/request.ts'
+import { cachedFakeSecrets } from '../quick-secrets.ts'
+import { startSimulatedLab, type SimulatedLab, type SimulatedLabOptions } from '../../scripts/lib/twin/simulated/lab.ts'
+import { createMemoryFolder } from '../memory-folder.ts'
+import { removeHostFolders } from './remove-hosts.ts'
+import { assertNothingToDo, needsSecondRunCheck } from './second-run.ts'
+import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.ts'
 
-export interface Bench {
-  readonly lab: EmbeddedLab
-  readonly secrets: Secrets
-  readonly connect: Connect
-  /** Gives a host that does not answer up sooner. Milliseconds. */
-  connectWithin(ms: number): Connect
-  readonly events: Event[]
-  /** Throws if a run ends with 0 and leaves something to do (second-run.ts). */
-  deploy(target: Rendering, more?: Partial<DeployRequest>): Promise<Outcome>
+export interface TestBench {
+  readonly lab: SimulatedLab
+  readonly secrets: SecretSource
+  readonly connect: HostConnector
+  /** Connects with a shorter timeout, in milliseconds. */
+  connectWithin(ms: number): HostConnector
+  readonly events: DeployEvent[]
+  /** Throws if a run exits with 0 but leaves work undone (see second-run.ts). */
+  deploy(target: Rendering, more?: Partial<DeployRequest>): Promise<DeployOutcome>
   close(): Promise<void>
 }
 
-export interface Start {
-  /** The hosts are set up already, by somebody else. */
+export interface TestBenchOptions {
+  /** The hosts are already configured, but not by quorate. */
   readonly configured?: boolean
-  /** Where hosts could be let in besides. */
-  readonly besides?: EmbeddedLabOptions['besides']
-  /** How nodes with Proxmox VE are found. */
-  readonly proxmox?: EmbeddedLabOptions['proxmox']
+  /** Additional SSH endpoints that hosts could listen on. */
+  readonly besides?: SimulatedLabOptions['extraEndpoints']
+  /** The initial state of Proxmox VE nodes. */
+  readonly proxmox?: SimulatedLabOptions['proxmox']
   /** Guests that do not exist yet. */
-  readonly unmade?: EmbeddedLabOptions['unmade']
-  /** Hosts that were here before, switched off: their folders are copied. */
+  readonly unmade?: SimulatedLabOptions['uncreatedGuests']
+  /** The folder of earlier hosts, now shut down, to copy the hosts from. */
   readonly like?: string
 }
 
-/** What the planned steps tell units that run already. */
-export function disturbances({ events }: Bench): readonly Act[] {
+/** Returns the planned unit actions that affect running units, which is all except enable and start. */
+export function disruptiveActions({ events }: TestBench): readonly HostAction[] {
   return events
     .flatMap((event) => (event.kind === 'planned' ? event.rollout.waves.flat() : []))
     .flatMap(({ writes }) => writes.flatMap((write) => write.acts))
@@ -53,8 +53,10 @@ export function disturbances({ events }: Bench): readonly Act[] {
 
 let runs = 0
 
-/** Starts bare hosts for the rendering; `pace`: how much faster than a wall clock they and the deployer live. */
-export async function startBench(
+/**
+ * Starts unconfigured hosts for the rendering. `pace` is how much faster than real time the hosts and the deployer run.
+ */
+export async function startTestBench(
   rendering: Rendering,
   pace: number,
   registry: readonly Renderer[],
@@ -64,33 +66,33 @@ export async function startBench(
     like,
     proxmox,
     unmade,
-    ...patience
-  }: Pick<ConnectOptions, 'connectMs' | 'keepaliveMs'> & Start = {},
-): Promise<Bench> {
-  const folder = memoryFolder('quorate-deployment-')
+    ...timeouts
+  }: Pick<ConnectOptions, 'connectMs' | 'keepaliveMs'> & TestBenchOptions = {},
+): Promise<TestBench> {
+  const folder = createMemoryFolder('quorate-deployment-')
   if (like !== undefined) execFileSync('cp', ['-a', `${like}/.`, folder])
-  const secrets = quickSecrets()
-  const lab = await startEmbeddedLab({
+  const secrets = cachedFakeSecrets()
+  const lab = await startSimulatedLab({
     rendering,
     folder,
     pace,
-    besides,
+    extraEndpoints: besides,
     ...(configured ? { configured: secrets } : {}),
     ...(proxmox === undefined ? {} : { proxmox }),
-    ...(unmade === undefined ? {} : { unmade }),
+    ...(unmade === undefined ? {} : { uncreatedGuests: unmade }),
   })
   const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const identity = { privateKey: lab.privateKey }
   const knownHosts = parseKnownHosts(lab.knownHosts)
-  const connected = (more: Pick<ConnectOptions, 'connectMs'>) =>
-    connector({ ways, knownHosts, identity, dial: lab.dial, ...patience, ...more })
-  const connect = connected({})
-  const events: Event[] = []
+  const createConnect = (more: Pick<ConnectOptions, 'connectMs'>) =>
+    createSshConnector({ routes: ways, knownHosts, identity, dial: lab.dial, ...timeouts, ...more })
+  const connect = createConnect({})
+  const events: DeployEvent[] = []
   return {
     lab,
     secrets,
     connect,
-    connectWithin: (connectMs) => connected({ connectMs }),
+    connectWithin: (connectMs) => createConnect({ connectMs }),
     events,
     async deploy(target, more = {}) {
       const request: DeployRequest = {
@@ -99,7 +101,7 @@ export async function startBench(
         secrets,
         commit: 'a'.repeat(40),
         apply: true,
-        ...noExceptions,
+        ...defaultDeployOptions,
         last: [],
         formerWays: ways,
         connect,
@@ -110,54 +112,57 @@ export async function startBench(
         token: `t${(runs += 1)}`,
         ...more,
       }
-      const outcome = await deploy(request)
-      // Without the faults that a test has put between the deployer and the hosts.
-      if (outcome.exit === 0 && isChecked(request)) await assertNothingToDo({ ...request, connect })
+      const outcome = await runDeployment(request)
+      // Uses the plain connection, without any faults that the test has injected.
+      if (outcome.exit === 0 && needsSecondRunCheck(request)) await assertNothingToDo({ ...request, connect })
       return outcome
     },
     async close() {
       await lab.close('for good')
-      removeHosts(folder)
+      removeHostFolders(folder)
     },
   }
 }
 
-/** By what was deployed: the folder of hosts that got it and were switched off. */
-const deployedOnce = new Map<string, Promise<string>>()
+/** The folders of hosts that were deployed and shut down, by what was deployed. */
+const deployedFolders = new Map<string, Promise<string>>()
 
 /**
- * Starts hosts that hold `rendering`, which has no secrets, and were switched off and on since. The first deployment, which takes longer than most
- * of what is tested after it, is carried out once in this process, and its hosts are copied. `first`: what they hold instead, where more is to come.
+ * Starts hosts on which `rendering` is deployed, and which have rebooted since. The rendering must not have secrets.
+ * The initial deployment is slower than most tests, so it runs once per process and its hosts are copied. `first` is
+ * deployed instead if the test deploys `rendering` later.
  */
-export async function startDeployed(
+export async function startDeployedBench(
   rendering: Rendering,
   pace: number,
   registry: readonly Renderer[],
-  { first = rendering, ...more }: Pick<Start, 'proxmox'> & { readonly first?: Rendering } = {},
-): Promise<Bench> {
-  const what = JSON.stringify([rendering, first, more])
-  const known = deployedOnce.get(what) ?? deployOnce(rendering, registry, first, more)
-  deployedOnce.set(what, known)
-  return startBench(rendering, pace, registry, { ...more, like: await known })
+  { first = rendering, ...more }: Pick<TestBenchOptions, 'proxmox'> & { readonly first?: Rendering } = {},
+): Promise<TestBench> {
+  const cacheKey = JSON.stringify([rendering, first, more])
+  const cached = deployedFolders.get(cacheKey) ?? deployOnce(rendering, registry, first, more)
+  deployedFolders.set(cacheKey, cached)
+  return startTestBench(rendering, pace, registry, { ...more, like: await cached })
 }
 
 async function deployOnce(
   rendering: Rendering,
   registry: readonly Renderer[],
   first: Rendering,
-  more: Pick<Start, 'proxmox'>,
+  more: Pick<TestBenchOptions, 'proxmox'>,
 ): Promise<string> {
-  // Slower than most, for many tests depend on it.
-  const bench = await startBench(rendering, 10, registry, more)
+  // Uses a lower pace than most tests, because many tests depend on this deployment.
+  const bench = await startTestBench(rendering, 10, registry, more)
   const folder = dirname(bench.lab.folder(Object.keys(rendering.hosts)[0] ?? ''))
-  process.once('exit', () => removeHosts(folder))
+  process.once('exit', () => removeHostFolders(folder))
   const { exit, failure } = await bench.deploy(first)
   await bench.lab.close()
   if (exit !== 0) throw new Error(`the first deployment failed: ${JSON.stringify(failure)}`)
   return folder
 }
 
-/** Where a host's file is on this machine; without a path, the one file of the small lab. */
-export const fileOf = ({ lab }: Bench, host: string, path = '/etc/web/web.conf') => join(lab.folder(host), path)
+/** Returns the local path of a host's file. The default is the small lab's only file. */
+export const hostFilePath = ({ lab }: TestBench, host: string, path = '/etc/web/web.conf') =>
+  join(lab.folder(host), path)
 
-export const read = (bench: Bench, host: string, path?: string) => readFileSync(fileOf(bench, host, path), 'utf8')
+export const readHostFile = (bench: TestBench, host: string, path?: string) =>
+  readFileSync(hostFilePath(bench, host, path), 'utf8')

@@ -1,46 +1,46 @@
-/** Steps in between a deployer and the hosts, message by message. */
-import type { Connect, Remote } from '../../scripts/lib/deployment/ssh/remote.ts'
+/** Intercepts each message between a deployer and the hosts. */
+import type { HostConnector, RemoteHost } from '../../scripts/lib/deployment/ssh/remote.ts'
 
-/** What a deployer sends to a host: a call of the host side, or an upload. */
-export interface Message {
+/** A call of the host script, or an upload. */
+export interface HostMessage {
   readonly host: string
-  /** "open", "lease take", "put" for an upload. */
+  /** For example "open" or "lease take". An upload is "put". */
   readonly verb: string
-  /** The verb and all its words, as the host side reads them. */
+  /** The verb and all its arguments, as the host script reads them. */
   readonly call: string
-  /** How many of this verb went to this host until now, this one included. */
+  /** The number of messages with this verb sent to this host so far, including this one. */
   readonly nth: number
 }
 
-/** `send` carries the message out. What this returns or throws is what the deployer gets. */
-export type Between = <T>(message: Message, send: () => Promise<T>, remote: Remote) => Promise<T>
+/** `send` delivers the message. The deployer receives whatever the interceptor returns or throws. */
+export type MessageInterceptor = <T>(message: HostMessage, send: () => Promise<T>, remote: RemoteHost) => Promise<T>
 
-/** The connections of one deployer, with somebody in between. */
-export function between(connect: Connect, act: Between): Connect {
+/** Wraps the connections of one deployer so that every message passes through `interceptor`. */
+export function interceptMessages(connect: HostConnector, interceptor: MessageInterceptor): HostConnector {
   const sent = new Map<string, number>()
-  const message = (host: string, call: string): Message => {
+  const message = (host: string, call: string): HostMessage => {
     const [first = '', second = ''] = call.split(' ')
     const verb = first === 'lease' ? `lease ${second}` : first
     const nth = (sent.get(`${host} ${verb}`) ?? 0) + 1
     sent.set(`${host} ${verb}`, nth)
     return { host, verb, call, nth }
   }
-  return async (host, way) => {
-    const remote = await connect(host, way)
+  return async (host, route) => {
+    const remote = await connect(host, route)
     return {
       ...remote,
       exec: (command, input, ms, parts) =>
-        act(message(host, callIn(input)), () => remote.exec(command, input, ms, parts), remote),
-      put: (files, ms) => act(message(host, 'put'), () => remote.put(files, ms), remote),
+        interceptor(message(host, parseCallLine(input)), () => remote.exec(command, input, ms, parts), remote),
+      put: (files, ms) => interceptor(message(host, 'put'), () => remote.put(files, ms), remote),
     }
   }
 }
 
-/** For a test that cannot go on: it never does. */
-export const never = new Promise<never>(() => {})
+/** Awaiting this suspends the caller forever. */
+export const neverSettles = new Promise<never>(() => {})
 
-/** The first line of a call of the host script. */
-function callIn(input: string): string {
+/** Returns the first line of a call of the host script. */
+function parseCallLine(input: string): string {
   const call = input.slice("main '".length)
   return call.slice(0, call.indexOf('\n'))
 }

@@ -3,31 +3,31 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { Event } from '../../scripts/lib/deployment/event.ts'
-import { outcomeText } from '../../scripts/lib/review/text/deployment-text.ts'
+import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
+import { formatDeploymentOutcome } from '../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { read, fileOf, startBench, startDeployed, type Bench } from './bench.ts'
-import { enableUnit } from './enabled-unit.ts'
-import { voting } from './labs/ha-lab.ts'
-import { smallRendering, web } from './labs/small-lab.ts'
-import { succeeded } from '../tools/succeeded.ts'
+import { readHostFile, hostFilePath, startTestBench, startDeployedBench, type TestBench } from './bench.ts'
+import { enableUnitAtBoot } from './enabled-unit.ts'
+import { withQuorumGroups } from './labs/ha-lab.ts'
+import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
+import { expectSuccess } from '../tools/succeeded.ts'
 import { assertFailure } from '../tools/assert-refused.ts'
 
-const test = suite<{ bench: Bench }>('deploy')
+const test = suite<{ bench: TestBench }>('deploy')
 
-const one = smallRendering({ body: 'one' })
-const two = smallRendering({ body: 'two' })
+const one = renderSmallLab({ body: 'one' })
+const two = renderSmallLab({ body: 'two' })
 
 test.before.each(async (context) => {
-  context.bench = await startBench(one, 20, [web])
+  context.bench = await startTestBench(one, 20, [webRenderer])
 })
 test.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-const later = suite<{ bench: Bench }>('deploy once more')
+const later = suite<{ bench: TestBench }>('deploy once more')
 later.before.each(async (context) => {
-  context.bench = await startDeployed(one, 20, [web])
+  context.bench = await startDeployedBench(one, 20, [webRenderer])
 })
 later.after.each(async ({ bench }) => {
   await bench.close()
@@ -36,7 +36,7 @@ later.after.each(async ({ bench }) => {
 const hosts = ['n1', 'n2', 'n3']
 const ends = (outcome: { hosts: Readonly<Record<string, { outcome: string }>> }) =>
   Object.values(outcome.hosts).map(({ outcome: end }) => end)
-const told = (events: readonly Event[]) =>
+const told = (events: readonly DeployEvent[]) =>
   events.filter((event) => event.kind === 'phase' && event.phase === 'activated').length
 
 test('brings bare hosts to the definition, one step after the other', async ({ bench }) => {
@@ -44,17 +44,17 @@ test('brings bare hosts to the definition, one step after the other', async ({ b
   assertContract('outcome', outcome)
   assert.is(outcome.exit, 0, JSON.stringify(outcome.failure))
   assert.equal(ends(outcome), ['applied', 'applied', 'applied'])
-  for (const host of hosts) assert.is(read(bench, host), 'one\n')
+  for (const host of hosts) assert.is(readHostFile(bench, host), 'one\n')
 })
 
 later('the second run writes no file, tells no unit and says unchanged', async ({ bench }) => {
-  const before = hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs)
+  const before = hosts.map((host) => statSync(hostFilePath(bench, host)).mtimeMs)
   bench.events.length = 0
   const outcome = await bench.deploy(one)
   assert.equal(ends(outcome), ['unchanged', 'unchanged', 'unchanged'])
   assert.is(told(bench.events), 0)
   assert.equal(
-    hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs),
+    hosts.map((host) => statSync(hostFilePath(bench, host)).mtimeMs),
     before,
   )
   assert.is(outcome.steps.length, 0)
@@ -74,11 +74,11 @@ test('without --apply nothing is written, not even a lease', async ({ bench }) =
 later(
   'a change that fails its probe comes back, with the bytes, the mode and the units as before',
   async ({ bench }) => {
-    const outcome = await bench.deploy(smallRendering({ body: 'two', asks: 'missing.service' }))
+    const outcome = await bench.deploy(renderSmallLab({ body: 'two', asks: 'missing.service' }))
     assertContract('outcome', outcome)
     assert.is(outcome.exit, 3)
     assertFailure(outcome.failure, 'group-unhealthy', ['web is active'])
-    for (const host of hosts) assert.is(read(bench, host), 'one\n')
+    for (const host of hosts) assert.is(readHostFile(bench, host), 'one\n')
     assert.equal(ends(outcome).toSorted(), ['reverted', 'unchanged', 'unchanged'])
     const again = await bench.deploy(one)
     assert.equal(ends(again), ['unchanged', 'unchanged', 'unchanged'])
@@ -86,19 +86,19 @@ later(
 )
 
 later('when a later step fails, the earlier ones are taken back too', async ({ bench }) => {
-  const bad = smallRendering({ body: 'two', more: true }, { n3: { asks: 'missing.service' } })
+  const bad = renderSmallLab({ body: 'two', more: true }, { n3: { asks: 'missing.service' } })
   const outcome = await bench.deploy(bad)
   assert.is(outcome.exit, 3, JSON.stringify(outcome, null, 1))
   assert.equal(ends(outcome), ['reverted', 'reverted', 'reverted'])
   for (const host of hosts) {
-    assert.is(read(bench, host), 'one\n')
-    assert.not.ok(existsSync(fileOf(bench, host, '/etc/web/key.priv')))
-    assert.not.ok(existsSync(fileOf(bench, host, '/etc/web/sites')), 'folders that were made are gone')
+    assert.is(readHostFile(bench, host), 'one\n')
+    assert.not.ok(existsSync(hostFilePath(bench, host, '/etc/web/key.priv')))
+    assert.not.ok(existsSync(hostFilePath(bench, host, '/etc/web/sites')), 'folders that were made are gone')
   }
 })
 
 later('--keep leaves the earlier steps, and the run says what stands', async ({ bench }) => {
-  const outcome = await bench.deploy(smallRendering({ body: 'two' }, { n3: { asks: 'missing.service' } }), {
+  const outcome = await bench.deploy(renderSmallLab({ body: 'two' }, { n3: { asks: 'missing.service' } }), {
     keep: true,
   })
   assert.is(outcome.exit, 4)
@@ -107,10 +107,10 @@ later('--keep leaves the earlier steps, and the run says what stands', async ({ 
 })
 
 later('what the checker refuses never reaches its place', async ({ bench }) => {
-  const outcome = await bench.deploy(smallRendering({ body: '# embedded: refuse' }))
+  const outcome = await bench.deploy(renderSmallLab({ body: '# embedded: refuse' }))
   assert.is(outcome.exit, 3)
   assertFailure(outcome.failure, 'validation-failed', ['web accepts its file'])
-  for (const host of hosts) assert.is(read(bench, host), 'one\n')
+  for (const host of hosts) assert.is(readHostFile(bench, host), 'one\n')
   assert.equal((await bench.deploy(one)).exit, 0, 'what was staged is gone')
 })
 
@@ -119,85 +119,85 @@ later('a group that is unhealthy forbids the step', async ({ bench }) => {
   const outcome = await bench.deploy(two)
   assert.is(outcome.exit, 4)
   assertFailure(outcome.failure, 'group-unhealthy', ['web@n3'])
-  for (const host of hosts) assert.is(read(bench, host), 'one\n')
+  for (const host of hosts) assert.is(readHostFile(bench, host), 'one\n')
 })
 
 test('a file that was there before us is not overwritten without --adopt, and kept when it is', async ({ bench }) => {
-  writeFileSync(fileOf(bench, 'n2'), 'mine\n')
+  writeFileSync(hostFilePath(bench, 'n2'), 'mine\n')
   const refused = await bench.deploy(one)
   assert.is(refused.exit, 4)
   assertFailure(refused.failure, 'unmanaged-files', ['n2:/etc/web/web.conf'])
-  assert.is(read(bench, 'n2'), 'mine\n')
-  await succeeded(bench.deploy(one, { adopt: true }))
-  assert.is(read(bench, 'n2'), 'one\n')
+  assert.is(readHostFile(bench, 'n2'), 'mine\n')
+  await expectSuccess(bench.deploy(one, { adopt: true }))
+  assert.is(readHostFile(bench, 'n2'), 'one\n')
 })
 
 test('a file that is up to date already is only written down', async ({ bench }) => {
-  writeFileSync(fileOf(bench, 'n2'), 'one\n', { mode: 0o644 })
+  writeFileSync(hostFilePath(bench, 'n2'), 'one\n', { mode: 0o644 })
   writeFileSync(join(bench.lab.folder('n2'), 'run/sim/units/web.service'), 'ActiveState=active\n')
-  enableUnit(bench, 'n2', 'web.service')
-  const { mtimeMs } = statSync(fileOf(bench, 'n2'))
-  const outcome = await succeeded(bench.deploy(one))
-  assert.is(statSync(fileOf(bench, 'n2')).mtimeMs, mtimeMs)
+  enableUnitAtBoot(bench, 'n2', 'web.service')
+  const { mtimeMs } = statSync(hostFilePath(bench, 'n2'))
+  const outcome = await expectSuccess(bench.deploy(one))
+  assert.is(statSync(hostFilePath(bench, 'n2')).mtimeMs, mtimeMs)
   assert.equal(ends(outcome), ['applied', 'unchanged', 'applied'])
   assert.equal(ends(await bench.deploy(one)), ['unchanged', 'unchanged', 'unchanged'])
 })
 
 later('a file that somebody edited is not overwritten without --override', async ({ bench }) => {
-  writeFileSync(fileOf(bench, 'n1'), 'edited by hand\n')
+  writeFileSync(hostFilePath(bench, 'n1'), 'edited by hand\n')
   const refused = await bench.deploy(two)
   assert.is(refused.exit, 4)
   assert.match(refused.failure?.next ?? '', '--override n1:/etc/web/web.conf')
-  assert.is(read(bench, 'n1'), 'edited by hand\n')
-  await succeeded(bench.deploy(one, { override: ['n1:/etc/web/web.conf'] }))
-  assert.is(read(bench, 'n1'), 'one\n')
+  assert.is(readHostFile(bench, 'n1'), 'edited by hand\n')
+  await expectSuccess(bench.deploy(one, { override: ['n1:/etc/web/web.conf'] }))
+  assert.is(readHostFile(bench, 'n1'), 'one\n')
 })
 
 later('another rollout than the reviewed one is refused', async ({ bench }) => {
   const { rollout } = await bench.deploy(two, { apply: false })
-  const other = await bench.deploy(smallRendering({ body: 'three' }), { reviewed: rollout })
+  const other = await bench.deploy(renderSmallLab({ body: 'three' }), { reviewed: rollout })
   assert.is(other.exit, 4)
   assertFailure(other.failure, 'rollout-not-reviewed')
   assert.is((await bench.deploy(two, { reviewed: rollout })).exit, 0)
 })
 
 /** ha-manager as pve-ha-manager 4 answers: a node whose resource manager is active is armed. */
-function installHa(bench: Bench, states: Readonly<Record<string, string>>) {
+function installHa(bench: TestBench, states: Readonly<Record<string, string>>) {
   const lines = Object.entries(states).map(([node, state]) => `lrm ${node} (${state}, Mon Nov 23 00:00:00 2026)\n`)
   const text = `quorum OK\nmaster n1 (active, Mon Nov 23 00:00:00 2026)\n${lines.join('')}`
   const file = join(dirname(bench.lab.folder('n1')), '.lab/bin/ha-manager')
   writeFileSync(file, `#!/bin/sh\ncat <<'TEXT'\n${text}TEXT\n`, { mode: 0o755 })
 }
 
-const deadlines = (events: readonly Event[]) =>
+const deadlines = (events: readonly DeployEvent[]) =>
   events.flatMap((event) => (event.kind === 'phase' && event.phase === 'armed' ? [event.detail] : []))
 
 test('where HA is armed a step that interrupts votes is armed for at most 24 s, and refused when it needs more', async ({
   bench,
 }) => {
-  assert.is((await bench.deploy(voting(one, 2))).exit, 0)
+  assert.is((await bench.deploy(withQuorumGroups(one, 2))).exit, 0)
   installHa(bench, { n1: 'idle', n2: 'active', n3: 'idle' })
   bench.events.length = 0
-  await succeeded(bench.deploy(voting(two, 2)))
+  await expectSuccess(bench.deploy(withQuorumGroups(two, 2)))
   assert.equal(deadlines(bench.events), ['24 s', '24 s', '24 s'])
-  const before = hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs)
-  const slow = await bench.deploy(voting(smallRendering({ body: 'three' }), 30))
+  const before = hosts.map((host) => statSync(hostFilePath(bench, host)).mtimeMs)
+  const slow = await bench.deploy(withQuorumGroups(renderSmallLab({ body: 'three' }), 30))
   assert.is(slow.exit, 4)
   assert.match(slow.failure?.what ?? '', 'this one needs 45 s (units 30 s, soak 12 s, confirmation 3 s)')
   assertFailure(slow.failure, 'step-too-long', ['HA'])
   assert.match(slow.failure?.next ?? '', 'disarm-ha')
   assert.equal(
-    hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs),
+    hosts.map((host) => statSync(hostFilePath(bench, host)).mtimeMs),
     before,
   )
   installHa(bench, { n1: 'idle', n2: 'idle', n3: 'wait_for_agent_lock' })
-  await succeeded(bench.deploy(voting(smallRendering({ body: 'three' }), 30)))
+  await expectSuccess(bench.deploy(withQuorumGroups(renderSmallLab({ body: 'three' }), 30)))
 })
 
 test('HA that is armed while the rollout goes on counts from the next step on', async ({ bench }) => {
-  assert.is((await bench.deploy(voting(one, 2))).exit, 0)
+  assert.is((await bench.deploy(withQuorumGroups(one, 2))).exit, 0)
   installHa(bench, { n1: 'idle', n2: 'idle', n3: 'idle' })
-  const outcome = await bench.deploy(voting(two, 30), {
+  const outcome = await bench.deploy(withQuorumGroups(two, 30), {
     report: (event) => {
       if (event.kind === 'phase' && event.phase === 'confirmed')
         installHa(bench, { n1: 'idle', n2: 'active', n3: 'idle' })
@@ -213,7 +213,7 @@ test('HA that is armed while the rollout goes on counts from the next step on', 
 })
 
 later('an unreachable host is said once, with how long its timer takes and where to read on', async ({ bench }) => {
-  const outcome = await bench.deploy(smallRendering({ body: 'one' }, { n1: { body: 'two' } }), {
+  const outcome = await bench.deploy(renderSmallLab({ body: 'one' }, { n1: { body: 'two' } }), {
     report: (event) => {
       bench.events.push(event)
       if (event.kind === 'phase' && event.phase === 'activated')
@@ -229,30 +229,30 @@ later('an unreachable host is said once, with how long its timer takes and where
   assert.match(outcome.logs?.[0] ?? '', /^n1: journalctl -u web\.service --since "20\d\d-\d\d-\d\d [\d:]{8} UTC"$/)
   const waits = bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))
   assert.match(waits[0] ?? '', /^n1 is away; its own timer takes the step back in \d+ s/)
-  assert.match(outcomeText(outcome, true), /\n {2}logs {2}n1: journalctl/)
+  assert.match(formatDeploymentOutcome(outcome, true), /\n {2}logs {2}n1: journalctl/)
 })
 
 test('a secret is in no outcome, no event and in no file but its own', async ({ bench }) => {
-  const outcome = await succeeded(bench.deploy(smallRendering({ body: 'one', more: true })))
-  const secret = read(bench, 'n1', '/etc/web/key.priv').trim()
+  const outcome = await expectSuccess(bench.deploy(renderSmallLab({ body: 'one', more: true })))
+  const secret = readHostFile(bench, 'n1', '/etc/web/key.priv').trim()
   assert.ok(secret.length > 8)
-  assert.is(statSync(fileOf(bench, 'n1', '/etc/web/key.priv')).mode & 0o777, 0o600)
+  assert.is(statSync(hostFilePath(bench, 'n1', '/etc/web/key.priv')).mode & 0o777, 0o600)
   assert.not.match(JSON.stringify([outcome, bench.events]), secret)
-  assert.not.match(read(bench, 'n1', '/var/lib/quorate/manifest.json'), secret)
+  assert.not.match(readHostFile(bench, 'n1', '/var/lib/quorate/manifest.json'), secret)
   assert.is(statSync(join(bench.lab.folder('n1'), 'var/lib/quorate')).mode & 0o777, 0o700)
 })
 
 test('without the key a run that only looks says the same, by what the hosts report of files with secrets', async ({
   bench,
 }) => {
-  const secret = smallRendering({ body: 'one', more: true })
+  const secret = renderSmallLab({ body: 'one', more: true })
   const look = (target: Rendering) => bench.deploy(target, { apply: false, secrets: null })
   assert.is((await look(secret)).steps.length, 3)
   await bench.deploy(secret)
-  const same = await succeeded(look(secret))
+  const same = await expectSuccess(look(secret))
   assert.is(same.steps.length, 0)
-  assert.is((await look(smallRendering({ body: 'one' }, { n1: { more: true } }))).steps.length, 2)
-  writeFileSync(fileOf(bench, 'n1', '/etc/web/key.priv'), 'edited\n')
+  assert.is((await look(renderSmallLab({ body: 'one' }, { n1: { more: true } }))).steps.length, 2)
+  writeFileSync(hostFilePath(bench, 'n1', '/etc/web/key.priv'), 'edited\n')
   assert.match((await look(secret)).failure?.what ?? '', 'n1:/etc/web/key.priv')
 })
 
@@ -263,8 +263,8 @@ later('a service that leaves the lab is stopped, and its files are kept aside', 
       Object.entries(one.hosts).map(([host, bundle]) => [host, { ...bundle, parts: [], services: {}, groups: [] }]),
     ),
   }
-  await succeeded(bench.deploy(gone, { acceptOutage: ['web'] }))
-  for (const host of hosts) assert.not.ok(existsSync(fileOf(bench, host)))
+  await expectSuccess(bench.deploy(gone, { acceptOutage: ['web'] }))
+  for (const host of hosts) assert.not.ok(existsSync(hostFilePath(bench, host)))
 })
 
 test.run()

@@ -1,15 +1,23 @@
 /** A local host whose ip, nft, iptables, sysctl and wg are the real programs, in a network namespace of its own. systemd stays a test double. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { missing } from '../renderers/daemons/namespace.ts'
-import { localHost, type LocalHost } from './local-host.ts'
+import { daemonSkipReason } from '../renderers/daemons/namespace.ts'
+import { createLocalHost, type LocalHost } from './local-host.ts'
 
 export interface KernelHost extends LocalHost {
   /** Runs shell lines in the namespace, as another program on the host would, and returns their output. */
   run(lines: string): string
 }
 
-export const kernelHostSkip = missing('ip', 'nft', 'iptables-nft-save', 'sysctl', 'wg', 'wireguard-go', 'nsenter')
+export const kernelHostSkipReason = daemonSkipReason(
+  'ip',
+  'nft',
+  'iptables-nft-save',
+  'sysctl',
+  'wg',
+  'wireguard-go',
+  'nsenter',
+)
 
 const path = 'PATH=/usr/sbin:/usr/bin:/sbin:/bin'
 const programs = [
@@ -19,7 +27,7 @@ const programs = [
   ...['ip', 'ip6'].flatMap((ip) => [`${ip}tables-nft-save`, `${ip}tables-nft-restore`]),
 ]
 
-/** It has the NIC eno1 with a default route, and the WireGuard interface wg0. */
+/** Creates the NIC eno1 with a default route, and the WireGuard interface wg0. */
 const setup = `set -e
 mount -t tmpfs none /run
 ip link set lo up
@@ -34,17 +42,17 @@ wireguard-go wg0 >/dev/null 2>&1
 echo ready
 exec cat`
 
-export async function kernelHost(): Promise<KernelHost> {
-  // Everything in the namespaces ends with their first process, which ends with its input.
+export async function startKernelHost(): Promise<KernelHost> {
+  // All processes in the namespaces end with the first one, which exits when its stdin closes.
   const holder = spawn('unshare', ['-rnmp', '--fork', '--kill-child', 'env', path, 'sh', '-c', setup], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   const [first] = await Promise.race([once(holder.stdout, 'data'), once(holder, 'close')])
   if (String(first) !== 'ready\n') throw new Error('the namespace could not be set up')
   const enter = ['nsenter', '-t', String(holder.pid), '-U', '-n', '-m', '--preserve-credentials', 'env', path]
-  const host = await localHost()
+  const host = await createLocalHost()
   for (const program of programs) host.replace(program, `exec ${enter.join(' ')} ${program} "$@"`)
-  // All other variables belong to the machine that runs the test.
+  // Lists only net.* variables, because all others belong to the machine that runs the test.
   host.replace('sysctl', `[ "$1" != -a ] || set -- -a --pattern '^net[.]'\nexec ${enter.join(' ')} sysctl "$@"`)
   return {
     ...host,

@@ -1,4 +1,4 @@
-import { sshdPath } from '../../scripts/lib/bench/openssh.ts'
+import { sshdPath } from '../../scripts/lib/bench/openssh-servers.ts'
 
-/** Why tests against OpenSSH cannot run here; null where they can. */
-export const openSshSkip = sshdPath === null ? 'no sshd here: apt-get install openssh-server' : null
+/** The reason why tests against OpenSSH cannot run here, or null if they can. */
+export const openSshSkipReason = sshdPath === null ? 'no sshd here: apt-get install openssh-server' : null

@@ -1,5 +1,5 @@
-/** A public key's blob as SSH sends it: its type, then anything. */
-export function publicKey(rest: string, type = 'ssh-ed25519'): Buffer {
+/** Returns a public key in SSH wire format: the type, followed by arbitrary bytes. */
+export function fakePublicKeyBlob(rest: string, type = 'ssh-ed25519'): Buffer {
   const length = Buffer.alloc(4)
   length.writeUInt32BE(type.length)
   return Buffer.concat([length, Buffer.from(type), Buffer.from(rest)])

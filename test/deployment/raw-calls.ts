@@ -1,45 +1,48 @@
-/** Calls below the typed client, for tests of the host script itself and for sessions whose replies a test supplies. */
+/**
+ * Calls that bypass the typed client, for tests of the host script itself and for sessions whose replies a test
+ * supplies.
+ */
 import { hostRefusal } from '../../scripts/lib/deployment/host/host-refusal.ts'
-import type { Fields, HostAnswer } from '../../scripts/lib/deployment/host/host-side.ts'
+import type { LineFields, HostScriptResponse } from '../../scripts/lib/deployment/host/script-call.ts'
 import { sendRawCall } from '../../scripts/lib/deployment/host/protocol/raw-call.ts'
 import { decodeReply } from '../../scripts/lib/deployment/host/protocol/records.ts'
 import { hostVerbs } from '../../scripts/lib/deployment/host/protocol/verbs.ts'
 import type { Session } from '../../scripts/lib/deployment/host/session.ts'
 
-type CallArguments = [host: string, verb: string, args: Fields, input: readonly Fields[], timeoutMs: number]
+type CallArguments = [host: string, verb: string, args: LineFields, input: readonly LineFields[], timeoutMs: number]
 
-/** Without the fence. Returns a refusal. */
+/** Calls a verb without the fence. A refusal is returned, not thrown. */
 export function rawQuery(
   session: Session,
   ...[host, verb, args, input, timeoutMs]: CallArguments
-): Promise<HostAnswer> {
+): Promise<HostScriptResponse> {
   return session[sendRawCall](host, { verb, args, input, timeoutMs, isFenced: false })
 }
 
-/** With the fence. Throws a refusal. */
+/** Calls a verb with the fence. A refusal is thrown. */
 export async function rawWrite(
   session: Session,
   ...[host, verb, args, input, timeoutMs]: CallArguments
-): Promise<HostAnswer> {
-  const answer = await session[sendRawCall](host, { verb, args, input, timeoutMs, isFenced: true })
-  if (answer.refused !== null) throw hostRefusal(host, verb, answer.refused)
-  return answer
+): Promise<HostScriptResponse> {
+  const response = await session[sendRawCall](host, { verb, args, input, timeoutMs, isFenced: true })
+  if (response.refused !== null) throw hostRefusal(host, verb, response.refused)
+  return response
 }
 
-/** A test double that has nothing but calls. */
-export function fakeSession(reply: (...call: CallArguments) => Promise<HostAnswer>): Session {
+/** Returns a test double that supports only calls. */
+export function fakeSession(reply: (...call: CallArguments) => Promise<HostScriptResponse>): Session {
   const send: Session[typeof sendRawCall] = (host, { verb, args, input, timeoutMs }) =>
     reply(host, verb, args, input, timeoutMs)
   return { [sendRawCall]: send } as Session
 }
 
-/** What a reply to "revert", or the output of a timer, says about a rollback that could not finish. */
-export function stuckRollback(records: readonly Fields[]) {
+/** Decodes the report of an unfinished rollback from a reply to "revert" or from the output of a timer. */
+export function decodeStuckRollback(records: readonly LineFields[]) {
   const { stuck } = decodeReply('host', { stuck: hostVerbs.revert.reply.stuck }, records)
   return stuck === undefined ? null : { ...stuck, problem: stuck.problem.trim() }
 }
 
-const sampleRecords: Readonly<Record<string, readonly Fields[]>> = {
+const sampleRecords: Readonly<Record<string, readonly LineFields[]>> = {
   inspect: [
     ['root', '/'],
     ['clock', '0', 'boot'],
@@ -62,7 +65,7 @@ const sampleRecords: Readonly<Record<string, readonly Fields[]>> = {
 }
 
 /** Adds the records that a successful reply to this verb needs, unless `records` has them. */
-export function completeReply(verb: string, records: readonly Fields[] = []): readonly Fields[] {
+export function completeReply(verb: string, records: readonly LineFields[] = []): readonly LineFields[] {
   const layouts = Object.entries(hostVerbs[verb as keyof typeof hostVerbs].reply)
   const flags = layouts.filter(([, { count, fields }]) => count === 'one' && Object.keys(fields).length === 0)
   const needed = [...flags.map(([kind]) => [kind]), ...(sampleRecords[verb] ?? [])]

@@ -2,31 +2,31 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireRendering } from '../../scripts/lib/bundle/lab-rendering.ts'
+import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../scripts/lib/definition/registry.ts'
-import { withDeparting } from '../../scripts/lib/deployment/state/departing.ts'
-import { stateOfLab } from '../../scripts/lib/deployment/drift.ts'
+import { loadRenderers } from '../../scripts/lib/definition/load-renderers.ts'
+import { withDepartingNodes } from '../../scripts/lib/deployment/state/departing.ts'
+import { queryLabStatus } from '../../scripts/lib/deployment/drift.ts'
 import { releaseHosts, type ReleaseRequest } from '../../scripts/lib/deployment/release.ts'
-import { statusText } from '../../scripts/lib/review/text/lab-state-text.ts'
-import { releaseText } from '../../scripts/lib/review/text/release-text.ts'
+import { formatLabStatus } from '../../scripts/lib/review/text/lab-state-text.ts'
+import { formatReleasedHosts } from '../../scripts/lib/review/text/release-text.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { releaseDocument } from '../../scripts/release.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { startBench, type Bench } from './bench.ts'
-import { differences, stateOf, type Inventory } from './remains.ts'
-import { smallRendering, web } from './labs/small-lab.ts'
-import { failureOf } from '../tools/failure-of.ts'
-import { succeeded } from '../tools/succeeded.ts'
-import { closing } from '../tools/closing.ts'
+import { startTestBench, type TestBench } from './bench.ts'
+import { differingPaths, fullInventory, type FileInventory } from './remains.ts'
+import { renderSmallLab, webRenderer } from './labs/small-lab.ts'
+import { expectFailure } from '../tools/failure-of.ts'
+import { expectSuccess } from '../tools/succeeded.ts'
+import { useAndClose } from '../tools/closing.ts'
 
-const test = suite<{ bench: Bench }>('release')
-const one = smallRendering({ body: 'one' })
+const test = suite<{ bench: TestBench }>('release')
+const one = renderSmallLab({ body: 'one' })
 const hosts = ['n1', 'n2', 'n3']
 
 // Their files are there already, so the deployment only writes them down: no step, and no time that has to pass.
 test.before.each(async (context) => {
-  const bench = await startBench(one, 20, [web], { configured: true })
+  const bench = await startTestBench(one, 20, [webRenderer], { configured: true })
   context.bench = bench
   const { exit, steps, failure } = await bench.deploy(one)
   assert.equal([exit, steps], [0, []], JSON.stringify(failure))
@@ -37,7 +37,7 @@ test.after.each(async ({ bench }) => {
 
 let runs = 0
 const released = (
-  bench: Bench,
+  bench: TestBench,
   names: readonly string[],
   more: Partial<ReleaseRequest> = {},
   rendering: Rendering = one,
@@ -54,19 +54,19 @@ const released = (
   })
 
 /** When each unit was started, and whether it is up. */
-function unitsOf(bench: Bench, host: string): Readonly<Record<string, string>> {
+function unitsOf(bench: TestBench, host: string): Readonly<Record<string, string>> {
   const folder = join(bench.lab.folder(host), 'run/sim/units')
   return Object.fromEntries(readdirSync(folder).map((unit) => [unit, readFileSync(join(folder, unit), 'utf8')]))
 }
 
 /** All that is not our state. */
-function others(bench: Bench, host: string): Inventory {
+function others(bench: TestBench, host: string): FileInventory {
   const ours = /^(var\/lib\/quorate|etc\/systemd\/system\/(quorate-guard\.service|.*\/quorate-guard\.service))/
-  return new Map([...stateOf(bench.lab.folder(host))].filter(([path]) => !ours.test(path)))
+  return new Map([...fullInventory(bench.lab.folder(host))].filter(([path]) => !ours.test(path)))
 }
 
-const stateLeft = (bench: Bench, host: string) =>
-  [...stateOf(bench.lab.folder(host)).keys()].filter((path) => /var\/lib\/quorate|quorate-guard/.test(path))
+const stateLeft = (bench: TestBench, host: string) =>
+  [...fullInventory(bench.lab.folder(host)).keys()].filter((path) => /var\/lib\/quorate|quorate-guard/.test(path))
 
 test('a released host keeps every file and unit, and the next deployment adopts it without a single act', async ({
   bench,
@@ -77,24 +77,24 @@ test('a released host keeps every file and unit, and the next deployment adopts 
   assert.equal(ends, { n1: { outcome: 'released', files: ['/etc/web/web.conf'], kept: [] } })
   assert.equal(stateLeft(bench, 'n1'), [])
   for (const [index, host] of hosts.entries()) {
-    assert.equal(differences(before[index]?.files ?? new Map(), others(bench, host)), [], host)
+    assert.equal(differingPaths(before[index]?.files ?? new Map(), others(bench, host)), [], host)
     assert.equal(unitsOf(bench, host), before[index]?.units, host)
   }
   assert.match(
-    statusText(await stateOfLab(one, [], bench.connect), Date.now()),
+    formatLabStatus(await queryLabStatus(one, [], bench.connect), Date.now()),
     'n1  nothing was deployed yet · no drift',
   )
-  const again = await succeeded(bench.deploy(one))
+  const again = await expectSuccess(bench.deploy(one))
   assert.equal(again.steps, [])
   assert.equal(unitsOf(bench, 'n1'), before[0]?.units)
-  assert.match(statusText(await stateOfLab(one, [], bench.connect), Date.now()), 'n1  aaaaaaa, ')
+  assert.match(formatLabStatus(await queryLabStatus(one, [], bench.connect), Date.now()), 'n1  aaaaaaa, ')
 })
 
 test('without --apply nothing is written', async ({ bench }) => {
-  const before = stateOf(bench.lab.folder('n1'))
+  const before = fullInventory(bench.lab.folder('n1'))
   const { hosts: ends } = await released(bench, ['n1'], { apply: false })
   assert.is(ends['n1']?.outcome, 'held')
-  assert.equal(differences(before, stateOf(bench.lab.folder('n1'))), [])
+  assert.equal(differingPaths(before, fullInventory(bench.lab.folder('n1'))), [])
 })
 
 test('whoever deploys keeps the hosts, and so does a step that is not over', async ({ bench }) => {
@@ -105,13 +105,13 @@ test('whoever deploys keeps the hosts, and so does a step that is not over', asy
   const encoded = Buffer.from('somebody').toString('base64')
   writeFileSync(join(state, 'lease'), `other ${Number.parseInt(up ?? '', 10) + 9000} ${boot} ${encoded} ${encoded}\n`)
   for (const apply of [false, true]) {
-    const error = await failureOf(released(bench, ['n1'], { apply }))
+    const error = await expectFailure(released(bench, ['n1'], { apply }))
     assert.match(error.message, 'somebody is deploying, and holds the lease on n2')
     assert.is(error.exit, 5)
   }
   rmSync(join(state, 'lease'))
   mkdirSync(join(state, 'generations/g9'))
-  const error = await failureOf(released(bench, ['n1']))
+  const error = await expectFailure(released(bench, ['n1']))
   assert.match(error.message, 'a step is not over: n2: generation g9 is open (n2); nothing was changed on any host')
   assert.is(error.exit, 5)
   assert.ok(stateLeft(bench, 'n1').length > 0)
@@ -126,7 +126,7 @@ test('what became of each host is said, and what stays there', () => {
   const outcome = { hosts: { pve1: done, dns1: { ...done, kept: [] } }, failure: null, exit: 0 } as const
   assertContract('release', releaseDocument('small', outcome))
   assert.is(
-    releaseText(outcome, ['pve1']),
+    formatReleasedHosts(outcome, ['pve1']),
     `pve1  released: 1 deployed file stays as it is, and nothing is restarted
   kept: /var/lib/quorate/adopted/g1-0 (was /etc/motd)
   kept: /var/lib/quorate/keys/vpn.pve1.pem (a key that was made there)
@@ -139,8 +139,8 @@ the next deployment manages pve1, dns1 again; to prevent that, remove them from 
 test('nothing happens any more to a released node that left the lab', async ({ bench }) => {
   await released(bench, ['n1'])
   const { n1, ...rest } = one.hosts
-  const target = withDeparting({ ...one, hosts: rest }, n1 === undefined ? {} : { n1 })
-  await succeeded(bench.deploy(target, { without: ['n1'] }))
+  const target = withDepartingNodes({ ...one, hosts: rest }, n1 === undefined ? {} : { n1 })
+  await expectSuccess(bench.deploy(target, { without: ['n1'] }))
   assert.equal(stateLeft(bench, 'n1'), [])
   assert.is(readFileSync(join(bench.lab.folder('n1'), 'etc/web/web.conf'), 'utf8'), 'one\n')
 })
@@ -160,9 +160,9 @@ test('all nodes at once, and then there is nothing to release', async ({ bench }
 test('two of three nodes are not released: the last one alone would know which run came last', async ({ bench }) => {
   const message =
     'without n1, n2 only 1 of 3 nodes would know which run came last, and a run could begin without asking n3'
-  assert.match((await failureOf(released(bench, ['n1', 'n2']))).message, message)
+  assert.match((await expectFailure(released(bench, ['n1', 'n2']))).message, message)
   assert.is((await released(bench, ['n1'])).exit, 0)
-  const error = await failureOf(released(bench, ['n2']))
+  const error = await expectFailure(released(bench, ['n2']))
   assert.match(error.message, message)
   assert.match(error.message, 'quorate release n1 n2 n3')
   assert.is(error.exit, 4)
@@ -174,7 +174,7 @@ test('a whole lab is let go and taken over again without a single act', async ()
   const renderers = await loadRenderers(packageRoot)
   const quiet = { note: () => {}, colour: false, warnings: false }
   const lab = await requireRendering(join(packageRoot, 'scripts/demo/lab'), packageRoot, renderers, quiet)
-  await closing(startBench(lab, 20, renderers, { configured: true }), async (bench) => {
+  await useAndClose(startTestBench(lab, 20, renderers, { configured: true }), async (bench) => {
     const names = Object.keys(lab.hosts)
     const first = await bench.deploy(lab)
     assert.equal([first.exit, first.steps], [0, []], JSON.stringify(first.failure))
@@ -186,7 +186,7 @@ test('a whole lab is let go and taken over again without a single act', async ()
     const again = await bench.deploy(lab)
     assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
     for (const [index, host] of names.entries()) {
-      assert.equal(differences(before[index]?.files ?? new Map(), others(bench, host)), [], host)
+      assert.equal(differingPaths(before[index]?.files ?? new Map(), others(bench, host)), [], host)
       assert.equal(unitsOf(bench, host), before[index]?.units, host)
     }
   })

@@ -1,85 +1,92 @@
-/** What is on an embedded host: of ours, of others, and what no run may leave behind. */
+/** Lists the files on a simulated host: managed files, unmanaged files, and leftovers that no run may leave. */
 import { createHash } from 'node:crypto'
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import type { EmbeddedLab } from '../../scripts/lib/twin/embedded/lab.ts'
+import type { SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
 
-/** By path below the host's folder: what it is and what is in it. */
-export type Inventory = ReadonlyMap<string, string>
+/** The type and content of each file, by path relative to the host's folder. */
+export type FileInventory = ReadonlyMap<string, string>
 
-/** What the simulated host itself keeps and changes all the time. */
-const simulated = /^(run|proc)(\/|$)/
+/** Paths that the simulation itself changes all the time. */
+const simulationPathPattern = /^(run|proc)(\/|$)/
 
-/** Where the host side may write, and what a deployment of the small lab puts in place. */
-const ours =
+/** Paths that the host script may write, and those that a deployment of the small lab installs. */
+const managedPathPattern =
   /^(etc\/web(\/(web\.conf|key\.priv|sites(\/new(\/extra\.conf)?)?))?|etc\/systemd\/system(\/quorate-guard(-early)?\.service|\/[a-z-]+\.target\.wants(\/.*)?)?|var\/lib\/quorate(\/(generations(\/.*)?|files|folders|copy(\/.*)?|manifest\.json|deployed|fence|lease|lock|host\.sh))?)$/
 
-/** Everything on the host that is not of the simulation, with the time of its last change. The lock is opened by whoever asks. */
-export function stateOf(folder: string): Inventory {
-  return inventory(folder, (path) => !simulated.test(path) && path !== 'var/lib/quorate/lock', true)
+/**
+ * Lists everything except the simulation's files, with modification times. The lock is excluded, because every query
+ * opens it.
+ */
+export function fullInventory(folder: string): FileInventory {
+  return takeInventory(folder, (path) => !simulationPathPattern.test(path) && path !== 'var/lib/quorate/lock', true)
 }
 
-/** Everything that is neither of the simulation nor ours, with the time of its last change. */
-export function foreignOn(folder: string): Inventory {
-  return inventory(folder, (path) => !simulated.test(path) && !ours.test(path), true)
+/** Lists everything that belongs to neither the simulation nor quorate, with modification times. */
+export function unmanagedInventory(folder: string): FileInventory {
+  return takeInventory(folder, (path) => !simulationPathPattern.test(path) && !managedPathPattern.test(path), true)
 }
 
-/** Files of the small lab and what is written down about them. The order in which they are listed tells only which was written last. */
-export function heldOn(folder: string): Inventory {
-  const held = inventory(folder, (path) => path.startsWith('etc/web/') || path === manifest, false)
+/**
+ * Lists the small lab's files and quorate's records of them. The file list is sorted, because its order only reflects
+ * which file was written last.
+ */
+export function deployedInventory(folder: string): FileInventory {
+  const deployed = takeInventory(folder, (path) => path.startsWith('etc/web/') || path === manifest, false)
   const listed = existsSync(join(folder, list)) ? readFileSync(join(folder, list), 'utf8').split('\n') : []
-  return new Map([...held, [list, listed.toSorted().join('\n')]])
+  return new Map([...deployed, [list, listed.toSorted().join('\n')]])
 }
 
 const manifest = 'var/lib/quorate/manifest.json'
 const list = 'var/lib/quorate/files'
 
-/** The small lab's files only: what its daemon reads. */
-export function filesOn(folder: string): Inventory {
-  return inventory(folder, (path) => path.startsWith('etc/web/'), false)
+/** Lists only the small lab's files, which its daemon reads. */
+export function webFilesInventory(folder: string): FileInventory {
+  return takeInventory(folder, (path) => path.startsWith('etc/web/'), false)
 }
 
-/** Paths that are not the same in both. */
-export function differences(a: Inventory, b: Inventory): readonly string[] {
+export function differingPaths(a: FileInventory, b: FileInventory): readonly string[] {
   return [...new Set([...a.keys(), ...b.keys()])].filter((path) => a.get(path) !== b.get(path)).toSorted()
 }
 
-/** What a run that is over must not have left: each in a few words. */
-export function remainsOn(folder: string): readonly string[] {
+/** Returns a short description of each thing that a finished run must not leave behind. */
+export function findLeftovers(folder: string): readonly string[] {
   const state = join(folder, 'var/lib/quorate')
-  const temporary = walk(folder).filter((path) => /(^|\/)\.quorate-[^/]*~$|\.tmp$/.test(path) && !simulated.test(path))
-  const pending = namesIn(join(state, 'generations')).flatMap((name) => {
-    const markers = namesIn(join(state, 'generations', name))
+  const temporary = walk(folder).filter(
+    (path) => /(^|\/)\.quorate-[^/]*~$|\.tmp$/.test(path) && !simulationPathPattern.test(path),
+  )
+  const pending = visibleNames(join(state, 'generations')).flatMap((name) => {
+    const markers = visibleNames(join(state, 'generations', name))
     return markers.includes('done') || markers.includes('reverted') ? [] : [`generation ${name} is not over`]
   })
-  const timers = timersOn(folder).map((timer) => `the timer ${timer}`)
+  const timers = pendingTimers(folder).map((timer) => `the timer ${timer}`)
   const lease = isLeased(folder) ? ['a lease'] : []
   return [...temporary.map((path) => `the temporary file ${path}`), ...pending, ...timers, ...lease]
 }
 
-/** One that has run out is in nobody's way, and a run that finds nothing to do leaves it where it is. */
+/** An expired lease does not count, because it blocks nothing and a run with nothing to do does not remove it. */
 function isLeased(folder: string): boolean {
   const file = join(folder, 'var/lib/quorate/lease')
   if (!existsSync(file)) return false
-  const [, until, boot] = readFileSync(file, 'utf8').split(' ')
+  const [, expiry, boot] = readFileSync(file, 'utf8').split(' ')
   const isOfThisBoot = readFileSync(join(folder, 'proc/sys/kernel/random/boot_id'), 'utf8').trim() === boot
-  return isOfThisBoot && Number(until) > Number(readFileSync(join(folder, 'proc/uptime'), 'utf8').split(' ')[0])
+  return isOfThisBoot && Number(expiry) > Number(readFileSync(join(folder, 'proc/uptime'), 'utf8').split(' ')[0])
 }
 
-/** Timers that can still fire, or whose work is not over. */
-export function timersOn(folder: string): readonly string[] {
-  return ['timers', 'firing'].flatMap((name) => namesIn(join(folder, 'run/sim', name)))
+/** Returns the timers that can still fire or are still running. */
+export function pendingTimers(folder: string): readonly string[] {
+  return ['timers', 'firing'].flatMap((name) => visibleNames(join(folder, 'run/sim', name)))
 }
 
-function inventory(folder: string, wanted: (path: string) => boolean, withTime: boolean): Inventory {
+function takeInventory(folder: string, isIncluded: (path: string) => boolean, withTime: boolean): FileInventory {
   return new Map(
     walk(folder)
-      .filter(wanted)
-      .map((path) => [path, entry(join(folder, path), withTime)]),
+      .filter(isIncluded)
+      .map((path) => [path, describeFile(join(folder, path), withTime)]),
   )
 }
 
-function entry(path: string, withTime: boolean): string {
+function describeFile(path: string, withTime: boolean): string {
   const stats = lstatSync(path)
   if (stats.isSymbolicLink()) return `link to ${readlinkSync(path)}`
   const access = (stats.mode & 0o7777).toString(8)
@@ -88,23 +95,23 @@ function entry(path: string, withTime: boolean): string {
   return `file ${access} ${sum}${withTime ? ` ${stats.mtimeMs}` : ''}`
 }
 
-/** Every path below a folder, relative to it; links are not followed. */
+/** Returns every path below a folder, relative to that folder. Does not follow symlinks. */
 function walk(folder: string, below = ''): readonly string[] {
-  return readdirSync(join(folder, below), { withFileTypes: true }).flatMap((each) => {
-    const path = join(below, each.name)
-    return each.isDirectory() ? [path, ...walk(folder, path)] : [path]
+  return readdirSync(join(folder, below), { withFileTypes: true }).flatMap((item) => {
+    const path = join(below, item.name)
+    return item.isDirectory() ? [path, ...walk(folder, path)] : [path]
   })
 }
 
-function namesIn(folder: string): readonly string[] {
+function visibleNames(folder: string): readonly string[] {
   return existsSync(folder) ? readdirSync(folder).filter((name) => !basename(name).startsWith('.')) : []
 }
 
-/** Until no lease and no timer can be in anybody's way. */
-export async function untilQuiet(lab: EmbeddedLab, hosts: readonly string[]): Promise<void> {
+/** Waits until no lease or timer can block the next run. */
+export async function waitForLeasesAndTimers(lab: SimulatedLab, hosts: readonly string[]): Promise<void> {
   await lab.clock.sleep(5000)
   const folders = hosts.map((host) => lab.folder(host))
   if (folders.some((folder) => existsSync(join(folder, 'var/lib/quorate/lease')))) await lab.clock.sleep(45_000)
-  for (let waits = 0; waits < 100 && folders.some((folder) => timersOn(folder).length > 0); waits += 1)
+  for (let waits = 0; waits < 100 && folders.some((folder) => pendingTimers(folder).length > 0); waits += 1)
     await lab.clock.sleep(5000)
 }

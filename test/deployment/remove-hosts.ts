@@ -1,9 +1,12 @@
 import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 
-/** Removes simulated hosts, or one of them: without quorum /etc/pve is read-only, for an ordinary user also what is in it. */
-export function removeHosts(folder: string): void {
-  // Whatever it cannot change is either gone meanwhile, or in the way of the next line, which says so.
+/**
+ * Removes the folder of one or all simulated hosts. Without quorum /etc/pve is read-only, so a non-root user has to
+ * make it writable first.
+ */
+export function removeHostFolders(folder: string): void {
+  // Errors of chmod are ignored, because the file either has disappeared or makes rmSync fail.
   if (process.getuid?.() !== 0) spawnSync('chmod', ['-R', 'u+rwX', folder])
   rmSync(folder, { recursive: true, force: true })
 }

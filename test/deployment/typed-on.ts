@@ -1,11 +1,19 @@
-/** What a person types as root of a simulated host, whose "/" is its folder. Throws where it fails. */
+/**
+ * Runs a shell command as root on a simulated host, with absolute paths mapped into the host's folder. Throws if the
+ * command fails.
+ */
 import * as assert from 'uvu/assert'
-import type { Way } from '../../scripts/lib/bundle/rendering.ts'
-import type { Bench } from './bench.ts'
+import type { SshRoute } from '../../scripts/lib/bundle/rendering.ts'
+import type { TestBench } from './bench.ts'
 
-export async function typedOn({ lab, connect }: Pick<Bench, 'lab' | 'connect'>, host: string, line: string, way: Way) {
-  const there = line.replaceAll(/(^|[ >])\//g, `$1${lab.folder(host)}/`)
-  const remote = await connect(host, way)
-  const { exit, stderr } = await remote.exec('sh -s', `${there}\n`, 60_000).finally(() => remote.close())
+export async function runShellAsRoot(
+  { lab, connect }: Pick<TestBench, 'lab' | 'connect'>,
+  host: string,
+  line: string,
+  route: SshRoute,
+) {
+  const localLine = line.replaceAll(/(^|[ >])\//g, `$1${lab.folder(host)}/`)
+  const remote = await connect(host, route)
+  const { exit, stderr } = await remote.exec('sh -s', `${localLine}\n`, 60_000).finally(() => remote.close())
   assert.is(exit, 0, `on ${host}: ${line}\n${stderr}`)
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { top } from './source-tree.ts'
+import { repositoryRoot } from './source-tree.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-ci-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
@@ -23,7 +23,7 @@ function outcomeOf(
     'npm',
     `echo "npm $*"\ncase "$*" in\n*test:static*) ${npmStatic} ;;\n*test*) ${npmTest} ;;\nci*) ${npmCi} ;;\nesac`,
   )
-  const { status, stdout } = spawnSync('bash', [join(top, '.ci/run'), ...words], {
+  const { status, stdout } = spawnSync('bash', [join(repositoryRoot, '.ci/run'), ...words], {
     env: { PATH: `${folder}:${process.env['PATH']}` },
     encoding: 'utf8',
   })

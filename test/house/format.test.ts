@@ -3,16 +3,16 @@ import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { temporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
-import { top } from './source-tree.ts'
+import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
+import { repositoryRoot } from './source-tree.ts'
 
 const test = suite<{ repository: TemporaryRepository }>('the format')
 
 test.before.each(async (context) => {
-  context.repository = await temporaryRepository()
+  context.repository = await createTemporaryRepository()
   const { folder } = context.repository
-  cpSync(join(top, '.ci/format'), join(folder, '.ci/format'))
-  symlinkSync(join(top, 'node_modules'), join(folder, 'node_modules'))
+  cpSync(join(repositoryRoot, '.ci/format'), join(folder, '.ci/format'))
+  symlinkSync(join(repositoryRoot, 'node_modules'), join(folder, 'node_modules'))
 })
 test.after.each(({ repository }) => repository.remove())
 

@@ -6,10 +6,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
 import { renderers } from '../../renderers/index.ts'
-import { filesBelow, top } from './source-tree.ts'
+import { readSourceTree, repositoryRoot } from './source-tree.ts'
 
 const services = renderers.map(({ service }) => service)
-const folders = readdirSync(join(top, 'renderers'), { withFileTypes: true })
+const folders = readdirSync(join(repositoryRoot, 'renderers'), { withFileTypes: true })
   .filter((entry) => entry.isDirectory() && entry.name !== 'shared')
   .map(({ name }) => name)
   .toSorted()
@@ -30,14 +30,14 @@ test('the registry is sorted by service, each once', () => {
 test("a renderer's folder holds its schema and its goldens", () => {
   const missing = folders.flatMap((folder) =>
     ['index.ts', 'schema.json', 'golden']
-      .filter((name) => !existsSync(join(top, 'renderers', folder, name)))
+      .filter((name) => !existsSync(join(repositoryRoot, 'renderers', folder, name)))
       .map((name) => `renderers/${folder}/${name}`),
   )
   assert.equal(missing, [])
 })
 
 test('templates are short and compute nothing', () => {
-  const long = filesBelow('renderers', /\.njk$/).filter(({ text }) => text.split('\n').length > 60)
+  const long = readSourceTree('renderers', /\.njk$/).filter(({ text }) => text.split('\n').length > 60)
   assert.equal(
     long.map(({ path }) => path),
     [],
@@ -47,7 +47,7 @@ test('templates are short and compute nothing', () => {
 test('lib compares nothing with the name of a service', () => {
   const comparisons = new RegExp(`[!=]==? '(${services.join('|')})'|'(${services.join('|')})' [!=]==?`)
   assert.ok(comparisons.test(`if (service === 'corosync')`), 'the rule finds what it is for')
-  const named = filesBelow('scripts/lib', /\.ts$/).filter(
+  const named = readSourceTree('scripts/lib', /\.ts$/).filter(
     ({ path, text }) => !path.includes('/twin/') && comparisons.test(text),
   )
   assert.equal(
@@ -65,7 +65,7 @@ test('renderers, the planner and the analysis use no I/O, clock, randomness or e
   const isImpure = (text: string) => impure.some((pattern) => pattern.test(text))
   assert.ok(isImpure(`import { readFile } from 'node:fs/promises'`) && isImpure('const now = Date.now()'))
   const files = ['renderers', 'scripts/lib/rollout', 'scripts/lib/analysis'].flatMap((folder) =>
-    filesBelow(folder, /\.ts$/),
+    readSourceTree(folder, /\.ts$/),
   )
   assert.equal(
     files.filter(({ text }) => isImpure(text)).map(({ path }) => path),
@@ -74,7 +74,7 @@ test('renderers, the planner and the analysis use no I/O, clock, randomness or e
 })
 
 test('every test file runs its tests', () => {
-  const idle = filesBelow('test', /\.test\.ts$/).filter(({ text }) => !/\.run\(\)\s*$/.test(text))
+  const idle = readSourceTree('test', /\.test\.ts$/).filter(({ text }) => !/\.run\(\)\s*$/.test(text))
   assert.equal(
     idle.map(({ path }) => path),
     [],
@@ -82,7 +82,7 @@ test('every test file runs its tests', () => {
 })
 
 test('no file names a path of the machine it was written on', () => {
-  const here = `${dirname(top.replace(/\/$/, ''))}/`
+  const here = `${dirname(repositoryRoot.replace(/\/$/, ''))}/`
   // Folders that every machine has, and many a text names.
   const common = [
     '/',
@@ -97,7 +97,7 @@ test('no file names a path of the machine it was written on', () => {
     '/var/lib/',
   ]
   if ([...common, `${tmpdir()}/`].includes(here)) return
-  const named = filesBelow('.', /\.(ts|js|json|md|ya?ml|njk|sh|py)$/).filter(({ text }) => text.includes(here))
+  const named = readSourceTree('.', /\.(ts|js|json|md|ya?ml|njk|sh|py)$/).filter(({ text }) => text.includes(here))
   assert.equal(
     named.map(({ path }) => path),
     [],
@@ -108,20 +108,23 @@ test('the top level holds what tools look for there, and five rooms', () => {
   const rooms = ['docs', 'lab', 'renderers', 'scripts', 'test']
   const known =
     /^\..*|^(package(-lock)?|lab\.schema|knip|tsconfig(\.types)?)\.json$|^(README|CONTRIBUTING|SECURITY|SUPPORT|CHANGELOG)\.md$|^LICENSE$/
-  const others = filesBelow('.')
+  const others = readSourceTree('.')
     .map(({ path }) => path.split('/')[0] ?? '')
     .filter((name) => !rooms.includes(name) && !known.test(name))
   assert.equal([...new Set(others)], [])
 })
 
 test('no folder is so full that names stop helping', () => {
-  const rooms = filesBelow('.', /\.ts$/).map(({ path }) => dirname(path))
+  const rooms = readSourceTree('.', /\.ts$/).map(({ path }) => dirname(path))
   const full = [...new Set(rooms)].filter((room) => rooms.filter((each) => each === room).length > 30)
   assert.equal(full, [])
 })
 
 test('no build is committed', () => {
-  const { status, stdout } = spawnSync('git', ['ls-files', 'dist', 'node_modules'], { cwd: top, encoding: 'utf8' })
+  const { status, stdout } = spawnSync('git', ['ls-files', 'dist', 'node_modules'], {
+    cwd: repositoryRoot,
+    encoding: 'utf8',
+  })
   if (status === 0) assert.is(stdout, '')
 })
 

@@ -1,8 +1,11 @@
-/** Which way dependencies point: scripts/*.ts → scripts/lib → renderers, and within lib from the end of the pipe to its start. */
+/**
+ * Checks the direction of imports: scripts/*.ts → scripts/lib → renderers, and within lib from later stages of the
+ * pipeline to earlier ones.
+ */
 import { posix } from 'node:path'
 import type { SourceFile } from './source-tree.ts'
 
-/** In the order in which the data passes them; a stage may import those before it. */
+/** In pipeline order. A stage may import the stages before it. */
 const stages = [
   'definition',
   'bundle',
@@ -16,8 +19,11 @@ const stages = [
   'repository',
 ]
 
-/** The rooms of the deployment, likewise. What all of them use stands directly in its folder, beside the verbs. */
-const deploymentRooms = [
+/**
+ * The sub-folders of deployment/, under the same rule. Code that all of them use is directly in deployment/, next to
+ * the commands.
+ */
+const deploymentFolders = [
   'ssh',
   'host-script',
   'host',
@@ -26,78 +32,78 @@ const deploymentRooms = [
   'packages',
   'groups',
   'trust',
-  'cluster',
-  'guests',
+  'proxmox-cluster',
+  'proxmox-guests',
   'step',
   'traffic',
   'run',
-  'restore',
+  'proxmox-restore-test',
   'upkeep',
-  'relocation',
+  'proxmox-migration',
 ]
 
 const hostClient = 'scripts/lib/deployment/host/'
 
-/** Each outside system is imported in one place. */
-const outside: Readonly<Record<string, readonly RegExp[]>> = {
-  '@actions/core': [/^scripts\/lib\/review\/github\/github\.ts$/],
+/** The files that may import each external package. Each package is confined to one place. */
+const externalImporters: Readonly<Record<string, readonly RegExp[]>> = {
+  '@actions/core': [/^scripts\/lib\/review\/github\/workflow-commands\.ts$/],
   'age-encryption': [/^scripts\/lib\/secrets\//],
-  ajv: [/^scripts\/lib\/definition\//, /^scripts\/lib\/review\/contract\.ts$/],
-  commander: [/^scripts\/cli\/(command-line|verbs\/[a-z-]+)\.ts$/],
-  esbuild: [/^scripts\/build\/(build|text-files)\.js$/, /^scripts\/lib\/definition\/registry\.ts$/],
+  ajv: [/^scripts\/lib\/definition\//, /^scripts\/lib\/review\/validate-document\.ts$/],
+  commander: [/^scripts\/cli\/(command-line|commands\/[a-z-]+)\.ts$/],
+  esbuild: [/^scripts\/build\/(build|text-files)\.js$/, /^scripts\/lib\/definition\/load-renderers\.ts$/],
   nunjucks: [/^renderers\/shared\/templates\/template\.ts$/],
   'simple-git': [/^scripts\/lib\/bundle\/revisions\/git\.ts$/],
-  ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/, /^scripts\/lib\/twin\/embedded\/[a-z-]+\.ts$/],
+  ssh2: [/^scripts\/lib\/deployment\/ssh\/[a-z0-9-]+\.ts$/, /^scripts\/lib\/twin\/simulated\/[a-z-]+\.ts$/],
   'ssh2-sftp-client': [/^scripts\/lib\/deployment\/ssh\/[a-z-]+\.ts$/],
   yaml: [/^scripts\/lib\/definition\//],
 }
 
-/** What lib may import of the renderers: the interface, never one of them. */
-const openToLib = [
+/** The files of renderers/ that lib may import. They are the renderer API, never a specific renderer. */
+const rendererApiFiles = [
   'renderers/renderer.ts',
   'renderers/shared/model/lab.ts',
   'renderers/shared/templates/template.ts',
-  'renderers/shared/model/mistake.ts',
-  'renderers/shared/nearest.ts',
+  'renderers/shared/model/findings.ts',
+  'renderers/shared/did-you-mean.ts',
   'renderers/shared/network/subnet.ts',
-  'renderers/shared/formats/interfaces-form.ts',
-  'renderers/shared/formats/forms.ts',
+  'renderers/shared/formats/normalize-interfaces.ts',
+  'renderers/shared/formats/normalizers.ts',
 ]
 
-/** Every import that points the wrong way, as a sentence. */
+/** Returns one message for each import that breaks the rules. */
 export function importProblems(files: readonly SourceFile[]): readonly string[] {
   return files.flatMap((file) =>
-    importsOf(file).flatMap(({ target, isDynamic }) => {
-      const why = target.startsWith('.')
-        ? insideProblem(file.path, posix.join(posix.dirname(file.path), target), isDynamic)
-        : outsideProblem(file.path, target)
-      return why === null ? [] : [`${file.path} imports ${target}: ${why}`]
+    parseImports(file).flatMap(({ target, isDynamic }) => {
+      const reason = target.startsWith('.')
+        ? internalImportProblem(file.path, posix.join(posix.dirname(file.path), target), isDynamic)
+        : externalImportProblem(file.path, target)
+      return reason === null ? [] : [`${file.path} imports ${target}: ${reason}`]
     }),
   )
 }
 
-function importsOf({ text }: SourceFile): readonly { target: string; isDynamic: boolean }[] {
+function parseImports({ text }: SourceFile): readonly { target: string; isDynamic: boolean }[] {
   return [...text.matchAll(/\b(from|import) *(\(?) *'([^'\n]+)'/g)].map(([, , bracket, target = '']) => ({
     target,
     isDynamic: bracket === '(',
   }))
 }
 
-function outsideProblem(from: string, target: string): string | null {
-  const name = Object.keys(outside).find((known) => target === known || target.startsWith(`${known}/`))
-  const allowed = name === undefined ? undefined : outside[name]
+function externalImportProblem(from: string, target: string): string | null {
+  const name = Object.keys(externalImporters).find((module) => target === module || target.startsWith(`${module}/`))
+  const allowed = name === undefined ? undefined : externalImporters[name]
   if (allowed === undefined || allowed.some((pattern) => pattern.test(from))) return null
   return `it is imported in ${allowed.map(({ source }) => source).join(' and ')} only`
 }
 
-function insideProblem(from: string, to: string, isDynamic: boolean): string | null {
+function internalImportProblem(from: string, to: string, isDynamic: boolean): string | null {
   if (from.startsWith('renderers/')) return rendererProblem(from, to)
   if (to.startsWith(`${hostClient}protocol/`) && from.startsWith('scripts/') && !from.startsWith(hostClient))
     return 'raw calls are private to the host client'
   if (!from.startsWith('scripts/lib/')) return null
-  if (to.startsWith('scripts/lib/')) return stageProblem(roomOf(from), roomOf(to)) ?? deploymentProblem(from, to)
-  if (openToLib.includes(to)) return null
-  if (to === 'renderers/index.ts' && isDynamic && from === 'scripts/lib/definition/registry.ts') return null
+  if (to.startsWith('scripts/lib/')) return stageProblem(stageName(from), stageName(to)) ?? deploymentProblem(from, to)
+  if (rendererApiFiles.includes(to)) return null
+  if (to === 'renderers/index.ts' && isDynamic && from === 'scripts/lib/definition/load-renderers.ts') return null
   return to.startsWith('renderers/')
     ? 'lib is given the registry and knows no renderer'
     : 'lib knows only lib and the renderers'
@@ -122,16 +128,23 @@ function stageProblem(from: string, to: string): string | null {
 }
 
 function deploymentProblem(from: string, to: string): string | null {
-  const [room, other] = [from, to].map((path) => {
+  const [fromIndex, toIndex] = [from, to].map((path) => {
     const [, inside = ''] = path.split('scripts/lib/deployment/')
-    return inside.includes('/') ? deploymentRooms.indexOf(inside.split('/')[0] ?? '') : null
+    return inside.includes('/') ? deploymentFolders.indexOf(inside.split('/')[0] ?? '') : null
   })
-  if (room === null || room === undefined || other === null || other === undefined || other <= room) return null
-  return `${deploymentRooms[other]} comes after ${deploymentRooms[room]}`
+  if (
+    fromIndex === null ||
+    fromIndex === undefined ||
+    toIndex === null ||
+    toIndex === undefined ||
+    toIndex <= fromIndex
+  )
+    return null
+  return `${deploymentFolders[toIndex]} comes after ${deploymentFolders[fromIndex]}`
 }
 
-/** "bundle" of scripts/lib/bundle/revisions/git.ts; "" of a file directly in lib. */
-function roomOf(path: string): string {
+/** Returns "bundle" for scripts/lib/bundle/revisions/git.ts, and "" for a file directly in lib. */
+function stageName(path: string): string {
   const parts = path.split('/')
   return parts.length > 3 ? (parts[2] ?? '') : ''
 }

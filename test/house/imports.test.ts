@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { importProblems } from './import-rules.ts'
-import { filesBelow } from './source-tree.ts'
+import { readSourceTree } from './source-tree.ts'
 
 const code = /\.(ts|js)$/
 
 test('every import points from the verbs to lib to the renderers, and each outside system has one door', () => {
-  assert.equal(importProblems([...filesBelow('scripts', code), ...filesBelow('renderers', code)]), [])
+  assert.equal(importProblems([...readSourceTree('scripts', code), ...readSourceTree('renderers', code)]), [])
 })
 
 const planted: readonly (readonly [path: string, text: string])[] = [

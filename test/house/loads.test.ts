@@ -2,10 +2,13 @@
 import { posix } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { filesBelow } from './source-tree.ts'
+import { readSourceTree } from './source-tree.ts'
 
 const sources = new Map(
-  [...filesBelow('scripts', /\.(ts|js)$/), ...filesBelow('renderers', /\.ts$/)].map(({ path, text }) => [path, text]),
+  [...readSourceTree('scripts', /\.(ts|js)$/), ...readSourceTree('renderers', /\.ts$/)].map(({ path, text }) => [
+    path,
+    text,
+  ]),
 )
 
 /** Everything that is loaded with a module, and not only when it is asked for: files of ours by path, packages by name. */
@@ -38,12 +41,12 @@ const hosts = [
   'ssh2',
   'ssh2-sftp-client',
   'scripts/lib/deployment/ssh/connector.ts',
-  'scripts/lib/deployment/ssh/library.ts',
+  'scripts/lib/deployment/ssh/load-ssh2.ts',
 ]
 /** Only who brings files speaks SFTP. */
 const files = ['ssh2-sftp-client']
-const twin = ['scripts/lib/twin/embedded/lab.ts', 'scripts/lib/twin/twin.ts']
-const bench = ['scripts/lib/bench/stage.ts']
+const twin = ['scripts/lib/twin/simulated/lab.ts', 'scripts/lib/twin/twin.ts']
+const bench = ['scripts/lib/bench/environment.ts']
 const rest = ['@actions/core', 'esbuild']
 
 /** By entry, what it has no use for. */
@@ -92,7 +95,7 @@ test('what is imported is followed, over several lines and through others; types
     'yaml',
   ])
   assert.ok(loaded('scripts/deploy.ts').has('simple-git'), 'the packages that a verb does use are found')
-  assert.ok(loaded('scripts/deploy.ts').has('scripts/lib/deployment/ssh/library.ts'))
+  assert.ok(loaded('scripts/deploy.ts').has('scripts/lib/deployment/ssh/load-ssh2.ts'))
 })
 
 test.run()

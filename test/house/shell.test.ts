@@ -6,21 +6,21 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { hostScript } from '../../scripts/lib/deployment/host-script/host-script.ts'
 import { withoutComments } from '../../scripts/build/text-files.js'
-import { filesBelow, top } from './source-tree.ts'
-import { isEveryCase } from '../tools/cases.ts'
+import { readSourceTree, repositoryRoot } from './source-tree.ts'
+import { isExhaustiveRun } from '../tools/cases.ts'
 
 const missing = spawnSync('shellcheck', ['--version']).error !== undefined
-const simulated = filesBelow('scripts/lib/twin/embedded/bin').filter(({ text }) => /^#!.*sh\n/.test(text))
-const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => filesBelow(folder, /\.sh$/))
+const simulated = readSourceTree('scripts/lib/twin/simulated/bin').filter(({ text }) => /^#!.*sh\n/.test(text))
+const ends = ['scripts', 'renderers', '.github', 'test'].flatMap((folder) => readSourceTree(folder, /\.sh$/))
 /** Parts of one script, which is looked at as a whole: what one sets, another reads. */
 const isPart = ({ path }: { readonly path: string }) => path.startsWith('scripts/lib/deployment/host-script/')
 const upkeepParts = ends.filter(({ path }) => /\/upkeep\/(kernel-trial-boot|upkeep)\.sh$/.test(path))
 const scripts = [
   ...ends.filter((file) => !isPart(file) && !upkeepParts.includes(file)),
   ...simulated.filter(({ path }) => !path.endsWith('.sh')),
-  ...filesBelow('.ci'),
+  ...readSourceTree('.ci'),
 ]
-const isPlayed = (path: string) => path.startsWith('scripts/lib/twin/embedded/bin/')
+const isPlayed = (path: string) => path.startsWith('scripts/lib/twin/simulated/bin/')
 const placeOf = ({ text }: { readonly text: string }) => hostScript.indexOf(withoutComments(text))
 const parts = ends.filter(isPart).toSorted((a, b) => placeOf(a) - placeOf(b))
 const folder = mkdtempSync(join(tmpdir(), 'quorate-shell-'))
@@ -32,12 +32,12 @@ writeFileSync(upkeep, upkeepParts.map(({ text }) => text).join('\n'))
 
 const withSources = ['--external-sources', '--source-path', 'SCRIPTDIR']
 /** To read the same sources for each of the simulated programs takes most of the time: which of their variables are set and used is left to the night. */
-const ofSimulated = isEveryCase ? withSources : ['--exclude', 'SC1091,SC2034,SC2154']
+const ofSimulated = isExhaustiveRun ? withSources : ['--exclude', 'SC1091,SC2034,SC2154']
 
 /** What shellcheck says of scripts in one shell; empty when it is content. */
 function findings(shell: 'sh' | 'bash', paths: readonly string[], how = withSources): string {
   const words = ['--shell', shell, ...how, ...paths]
-  const { stdout, stderr } = spawnSync('shellcheck', words, { cwd: top, encoding: 'utf8' })
+  const { stdout, stderr } = spawnSync('shellcheck', words, { cwd: repositoryRoot, encoding: 'utf8' })
   return stdout + stderr
 }
 

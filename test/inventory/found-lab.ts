@@ -1,88 +1,106 @@
-/** A lab of this repository as running hosts would have it, without any host: what an import is given, and what it makes of that. */
+/**
+ * Tests `quorate import` without hosts. Builds the files that running hosts would have for one of the repository's
+ * labs, and imports them.
+ */
 import { renderers } from '../../renderers/index.ts'
-import type { Lab, RunningFile } from '../../renderers/renderer.ts'
-import { fill } from '../../scripts/lib/bundle/fill.ts'
-import { sameMeaning } from '../../scripts/lib/bundle/meaning/same-meaning.ts'
+import type { Lab, RunningHostFile } from '../../renderers/renderer.ts'
+import { fillPlaceholders } from '../../scripts/lib/bundle/fill-placeholders.ts'
+import { isEquivalentConfig } from '../../scripts/lib/bundle/meaning/equivalent-config.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { quickSecrets } from '../quick-secrets.ts'
-import { foundValues } from '../../scripts/lib/inventory/secrets/found-values.ts'
-import { inventoryOf, type Inventory } from '../../scripts/lib/inventory/inventory.ts'
-import { matches } from '../../scripts/lib/inventory/pattern.ts'
-import { readersOf } from '../../scripts/lib/inventory/readers.ts'
-import type { FoundHost } from '../../scripts/lib/inventory/running-host.ts'
+import { cachedFakeSecrets } from '../quick-secrets.ts'
+import { importedSecretValues } from '../../scripts/lib/inventory/secrets/secret-values.ts'
+import { buildImportResult, type ImportResult } from '../../scripts/lib/inventory/inventory.ts'
+import { matchesPathGlob } from '../../scripts/lib/inventory/path-glob.ts'
+import { loadImportReaders } from '../../scripts/lib/inventory/readers.ts'
+import type { ScannedHost } from '../../scripts/lib/inventory/scan-host.ts'
 
 /** Files by host and path. */
-export type Files = Record<string, Record<string, RunningFile>>
+export type FilesByHost = Record<string, Record<string, RunningHostFile>>
 
-const readers = await readersOf(renderers)
+const readers = await loadImportReaders(renderers)
 const patterns = readers.flatMap(({ reader }) => reader.paths)
-const secrets = quickSecrets()
+const secrets = cachedFakeSecrets()
 
-export function plain(text: string, mode = '0644'): RunningFile {
+export function rootOwnedFile(text: string, mode = '0644'): RunningHostFile {
   return { mode, owner: 'root:root', text }
 }
 
-/** All files that the lab's hosts have once it is deployed, and what their nodes know of guests. */
-export function filesOf(lab: Lab): Files {
+/** Returns all files that the lab's hosts have after a deployment, including the guest configurations on the nodes. */
+export function deployedLabFiles(lab: Lab): FilesByHost {
   const { rendering } = renderLab(lab, renderers, {})
   const hosts = Object.values(rendering.hosts).map(({ host, parts }) => {
     const files = parts
       .flatMap((part) => part.files)
       .flatMap(({ path, mode, owner, content, copy }) => {
-        const text = fill(rendering.contents[content] ?? [], secrets, { corosync: 5 })
+        const text = fillPlaceholders(rendering.contents[content] ?? [], secrets, { corosync: 5 })
         const file = { mode, owner, text }
-        return copy === undefined ? [[path, file] as const] : [[path, file] as const, [copy.path, plain(text)] as const]
+        return copy === undefined
+          ? [[path, file] as const]
+          : [[path, file] as const, [copy.path, rootOwnedFile(text)] as const]
       })
-    return [host, { ...Object.fromEntries(files), ...guestsOn(lab, host) }] as const
+    return [host, { ...Object.fromEntries(files), ...guestConfigFiles(lab, host) }] as const
   })
   return Object.fromEntries(hosts)
 }
 
-function guestsOn(lab: Lab, node: string): Record<string, RunningFile> {
+function guestConfigFiles(lab: Lab, node: string): Record<string, RunningHostFile> {
   const guests = Object.values(lab.hosts).filter(({ guest }) => guest?.node === node)
   const files = guests.map(({ name, guest, addresses }) => {
     const nets = Object.values(addresses).map(({ network, addresses: [address] }, index) => {
       const bridge = lab.networks[network]?.bridge
       return `net${index}: name=eth${index},bridge=${bridge},ip=${address?.ip}/${address?.prefix},type=veth\n`
     })
-    return [`/etc/pve/nodes/${node}/lxc/${guest?.vmid}.conf`, plain(`hostname: ${name}\n${nets.join('')}`)] as const
+    return [
+      `/etc/pve/nodes/${node}/lxc/${guest?.vmid}.conf`,
+      rootOwnedFile(`hostname: ${name}\n${nets.join('')}`),
+    ] as const
   })
   return Object.fromEntries(files)
 }
 
-/** What an import of these hosts makes of their files. `reached`: the addresses that a person named. `missing`: paths that no host has. `standing`: what their kernels say. */
-export function imported(
-  files: Files,
-  platform: FoundHost['platform'] = 'proxmox',
+/**
+ * Runs the import on these files. `reached` has the addresses that the user gave, `missing` the paths that no host has,
+ * and `standing` the state that each host's kernel reports.
+ */
+export function importFromFiles(
+  files: FilesByHost,
+  platform: ScannedHost['platform'] = 'proxmox',
   reached: Readonly<Record<string, string>> = {},
   missing: readonly string[] = [],
-  standing: Readonly<Record<string, FoundHost['standing']>> = {},
-): Inventory {
-  const hosts = Object.entries(files).map(([name, all]): FoundHost => {
-    const asked = Object.entries(all).filter(([path]) => patterns.some((pattern) => matches(pattern, path)))
-    const known = Object.fromEntries(asked)
+  standing: Readonly<Record<string, ScannedHost['standing']>> = {},
+): ImportResult {
+  const hosts = Object.entries(files).map(([name, all]): ScannedHost => {
+    const matching = Object.entries(all).filter(([path]) => patterns.some((pattern) => matchesPathGlob(pattern, path)))
+    const readFiles = Object.fromEntries(matching)
     const kernel = { standing: standing[name] ?? [] }
-    return { name, platform, files: known, debian: '12.9', missing, enabled: [], unread: [], ...kernel }
+    return { name, platform, files: readFiles, debian: '12.9', missing, enabled: [], unread: [], ...kernel }
   })
-  const wayTo = (host: string) => [reached[host] ?? []].flat()
-  const ways = Object.fromEntries(
-    Object.keys(files).map((host) => [host, { addresses: wayTo(host), port: 22, user: 'root', via: [] }]),
+  const hostAddresses = (host: string) => [reached[host] ?? []].flat()
+  const routes = Object.fromEntries(
+    Object.keys(files).map((host) => [host, { addresses: hostAddresses(host), port: 22, user: 'root', via: [] }]),
   )
-  return inventoryOf(hosts, renderers, readers, ways, { labPath: 'lab', schema: '../lab.schema.json' })
+  return buildImportResult(hosts, renderers, readers, routes, { labPath: 'lab', schema: '../lab.schema.json' })
 }
 
-/** Files that the first deployment of an import would write, and packages that it would ask for, by host. */
-export function touched({ definition, rendering, secrets: found }: Inventory, files: Files): readonly string[] {
+/**
+ * Lists, for all hosts, the files that the first deployment after an import would write and the packages that it would
+ * require.
+ */
+export function firstDeploymentChanges(
+  { definition, rendering, secrets: found }: ImportResult,
+  files: FilesByHost,
+): readonly string[] {
   if (definition.lab === null) return definition.problems.map(({ message }) => message)
-  const values = foundValues(found)
+  const values = importedSecretValues(found)
   return Object.values(rendering.hosts).flatMap(({ host, parts }) =>
     parts.flatMap((part) => [
       ...part.files.flatMap(({ path, mode, owner, content, syntax }) => {
-        const there = files[host]?.[path]
-        if (there === undefined) return [`${host}${path} is new`]
-        const text = fill(rendering.contents[content] ?? [], values, { corosync: 5 })
-        const isKept = there.mode === mode && there.owner === owner && sameMeaning(syntax, there.text, text)
-        return isKept ? [] : [`${host}${path} changes`]
+        const existing = files[host]?.[path]
+        if (existing === undefined) return [`${host}${path} is new`]
+        const text = fillPlaceholders(rendering.contents[content] ?? [], values, { corosync: 5 })
+        const isUnchanged =
+          existing.mode === mode && existing.owner === owner && isEquivalentConfig(syntax, existing.text, text)
+        return isUnchanged ? [] : [`${host}${path} changes`]
       }),
       ...Object.keys(part.files.some(({ asFound }) => asFound !== true) ? {} : part.needs.packages),
     ]),

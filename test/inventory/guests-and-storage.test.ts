@@ -1,14 +1,14 @@
 /** import leaves no storage, guest or address out silently. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { imported, plain } from './found-lab.ts'
+import { importFromFiles, rootOwnedFile } from './found-lab.ts'
 
 const bridge = 'auto vmbr0\niface vmbr0 inet static\n  address 10.0.1.11/24\n  gateway 10.0.1.1\n  bridge-ports eno1\n'
 
 function importOf(texts: Readonly<Record<string, string>>) {
   const all = { '/etc/network/interfaces': bridge, ...texts }
-  const inventory = imported({
-    pve1: Object.fromEntries(Object.entries(all).map(([path, text]) => [path, plain(text)])),
+  const inventory = importFromFiles({
+    pve1: Object.fromEntries(Object.entries(all).map(([path, text]) => [path, rootOwnedFile(text)])),
   })
   assert.equal(inventory.definition.errors, [])
   return { ...inventory, lab: inventory.definition.lab!, said: inventory.remarks.map(({ message }) => message) }

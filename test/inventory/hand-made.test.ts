@@ -1,14 +1,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { imported } from './found-lab.ts'
-import { handMade } from './hand-made.ts'
-import { shown } from './shown.ts'
+import { importFromFiles } from './found-lab.ts'
+import { handConfiguredFiles } from './hand-made.ts'
+import { checkedInventoryText } from './shown.ts'
 import { assertGolden } from '../tools/golden.ts'
 
 test('a lab that was set up by hand is understood: what the services would write another way stays as it was found', () => {
-  const inventory = imported(handMade())
+  const inventory = importFromFiles(handConfiguredFiles())
   const sources = inventory.sources.map(({ path, text }) => `== ${path}\n${text}`).join('')
-  assertGolden('inventory/hand-made.txt', shown(inventory) + sources)
+  assertGolden('inventory/hand-made.txt', checkedInventoryText(inventory) + sources)
   assert.equal([...new Set(inventory.definition.problems.map(({ rule }) => rule))], ['as-found', 'slow-takeover'])
 })
 

@@ -1,10 +1,13 @@
-/** Three Proxmox VE nodes and a container as somebody sets them up by hand, by tutorials: nothing here was ever rendered. */
-import { quickSecrets } from '../quick-secrets.ts'
-import type { RunningFile } from '../../renderers/renderer.ts'
-import { plain, type Files } from './found-lab.ts'
+/**
+ * The files of three Proxmox VE nodes and a container that were set up by hand from tutorials. None of them was
+ * rendered by quorate.
+ */
+import { cachedFakeSecrets } from '../quick-secrets.ts'
+import type { RunningHostFile } from '../../renderers/renderer.ts'
+import { rootOwnedFile, type FilesByHost } from './found-lab.ts'
 
-const secrets = quickSecrets()
-/** The same for all: to make one takes a while, and nobody connects. */
+const secrets = cachedFakeSecrets()
+/** All nodes share one key, because generating a key is slow and nothing connects. */
 const key = (half: 'private' | 'public') => secrets.value('key', 'rsa-key-pair', half)
 const nodes = [
   { name: 'pve1', number: 1, address: '198.51.100.11', gateway: '198.51.100.1' },
@@ -13,7 +16,10 @@ const nodes = [
 ]
 type Node = (typeof nodes)[number]
 
-/** How tinc's interfaces come up and go: by the tools of old tutorials, or by those that every Debian has. */
+/**
+ * The scripts that bring tinc's interfaces up and down, either with the tools of old tutorials or with iproute2, which
+ * every Debian has.
+ */
 const scripts = {
   old: {
     cluster: (number: number) => `ifconfig $INTERFACE 10.0.0.1${number} netmask 255.255.255.0`,
@@ -27,28 +33,31 @@ const scripts = {
   },
 } as const
 
-export function handMade(tools: keyof typeof scripts = 'old'): Files {
+export function handConfiguredFiles(tools: keyof typeof scripts = 'old'): FilesByHost {
   const hosts = nodes.map((node) => [
     node.name,
     {
-      '/etc/network/interfaces': plain(interfacesOf(node)),
-      '/etc/pve/corosync.conf': plain(corosyncConf),
-      '/etc/corosync/corosync.conf': plain(corosyncConf),
-      '/etc/pve/datacenter.cfg': shared('keyboard: de\n'),
-      '/etc/pve/storage.cfg': shared(storageCfg),
-      '/etc/pve/user.cfg': shared(userCfg),
-      '/etc/pve/nodes/pve1/lxc/101.conf': plain(container),
-      '/etc/keepalived/keepalived.conf': plain(keepalivedOf(node)),
-      '/etc/sysctl.d/99-router.conf': plain('net.ipv4.ip_forward=1\n'),
-      ...tincOn(node, 'cluster', tools),
-      ...tincOn(node, 'services', tools),
+      '/etc/network/interfaces': rootOwnedFile(interfacesFile(node)),
+      '/etc/pve/corosync.conf': rootOwnedFile(corosyncConf),
+      '/etc/corosync/corosync.conf': rootOwnedFile(corosyncConf),
+      '/etc/pve/datacenter.cfg': pmxcfsFile('keyboard: de\n'),
+      '/etc/pve/storage.cfg': pmxcfsFile(storageCfg),
+      '/etc/pve/user.cfg': pmxcfsFile(userCfg),
+      '/etc/pve/nodes/pve1/lxc/101.conf': rootOwnedFile(container),
+      '/etc/keepalived/keepalived.conf': rootOwnedFile(keepalivedConf(node)),
+      '/etc/sysctl.d/99-router.conf': rootOwnedFile('net.ipv4.ip_forward=1\n'),
+      ...tincFiles(node, 'cluster', tools),
+      ...tincFiles(node, 'services', tools),
     },
   ])
-  const names = { '/etc/dnsmasq.conf': plain(dnsmasqConf), '/etc/resolv.conf': plain('nameserver 198.51.100.53\n') }
+  const names = {
+    '/etc/dnsmasq.conf': rootOwnedFile(dnsmasqConf),
+    '/etc/resolv.conf': rootOwnedFile('nameserver 198.51.100.53\n'),
+  }
   return { ...Object.fromEntries(hosts), dns1: names }
 }
 
-function interfacesOf({ address, gateway, number }: Node): string {
+function interfacesFile({ address, gateway, number }: Node): string {
   return `auto lo
 iface lo inet loopback
 
@@ -75,24 +84,26 @@ iface vmbr1 inet static
 `
 }
 
-function tincOn(self: Node, vpn: 'cluster' | 'services', tools: keyof typeof scripts): Files[string] {
+function tincFiles(self: Node, vpn: 'cluster' | 'services', tools: keyof typeof scripts): FilesByHost[string] {
   const { [vpn]: up, down } = scripts[tools]
-  const top = `/etc/tinc/${vpn}`
+  const folder = `/etc/tinc/${vpn}`
   const port = vpn === 'cluster' ? '' : 'Port = 656\n'
   const others = nodes.filter((node) => node !== self).map(({ name }) => `ConnectTo = ${name}\n`)
   const hosts = nodes.map(({ name, address }) => {
-    return [`${top}/hosts/${name}`, plain(`Address = ${address}\n${port}\n${key('public')}`)] as const
+    return [`${folder}/hosts/${name}`, rootOwnedFile(`Address = ${address}\n${port}\n${key('public')}`)] as const
   })
   return {
-    [`${top}/tinc.conf`]: plain(`Name = ${self.name}\nAddressFamily = ipv4\nMode = switch\n${others.join('')}`),
-    [`${top}/tinc-up`]: plain(`#!/bin/sh\n${up(self.number)}\n`, '0755'),
-    [`${top}/tinc-down`]: plain(`#!/bin/sh\n${down}\n`, '0755'),
-    [`${top}/rsa_key.priv`]: plain(key('private'), '0600'),
+    [`${folder}/tinc.conf`]: rootOwnedFile(
+      `Name = ${self.name}\nAddressFamily = ipv4\nMode = switch\n${others.join('')}`,
+    ),
+    [`${folder}/tinc-up`]: rootOwnedFile(`#!/bin/sh\n${up(self.number)}\n`, '0755'),
+    [`${folder}/tinc-down`]: rootOwnedFile(`#!/bin/sh\n${down}\n`, '0755'),
+    [`${folder}/rsa_key.priv`]: rootOwnedFile(key('private'), '0600'),
     ...Object.fromEntries(hosts),
   }
 }
 
-function keepalivedOf({ number }: Node): string {
+function keepalivedConf({ number }: Node): string {
   return `vrrp_instance VI_10 {
     state ${number === 1 ? 'MASTER' : 'BACKUP'}
     interface vmbr1
@@ -109,11 +120,11 @@ function keepalivedOf({ number }: Node): string {
 `
 }
 
-function shared(text: string): RunningFile {
+function pmxcfsFile(text: string): RunningHostFile {
   return { mode: '0640', owner: 'root:www-data', text }
 }
 
-/** As the installer leaves it, with a folder that somebody added. */
+/** The installer's default, plus one directory storage that was added by hand. */
 const storageCfg = `dir: local
 	path /var/lib/vz
 	content iso,vztmpl,backup

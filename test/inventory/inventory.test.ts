@@ -1,15 +1,15 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { labIn } from '../renderers/lab-folder.ts'
-import { filesOf, imported, plain, type Files } from './found-lab.ts'
-import { shown } from './shown.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
+import { deployedLabFiles, importFromFiles, rootOwnedFile, type FilesByHost } from './found-lab.ts'
+import { checkedInventoryText } from './shown.ts'
 import { assertGolden } from '../tools/golden.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 
 /** As people do it: a comment, other blanks, an option of their own, and a mistake or two. */
-function editedByHand(): Files {
-  const files = filesOf(example)
+function editedByHand(): FilesByHost {
+  const files = deployedLabFiles(example)
   const edit = (host: string, path: string, from: string, to: string) => {
     const file = files[host]?.[path]
     assert.match(file?.text ?? '', from)
@@ -28,9 +28,9 @@ function editedByHand(): Files {
   edit('pve3', '/etc/keepalived/keepalived.conf', 'router_id 10', 'router_id 11')
   edit('pve3', '/etc/keepalived/keepalived.conf', '    priority 210', '\tpriority   210')
   edit('pve3', '/etc/network/interfaces', '\tbridge-fd 0', '\tbridge-fd 0\n\tpost-up iptables -A FORWARD -j ACCEPT')
-  files['pve1']!['/etc/tinc/cluster/hosts/laptop'] = plain('Subnet = 10.0.0.77\n')
-  files['pve2']!['/etc/cron.d/backup'] = plain('0 3 * * * root PASSWORD=hunter22 backup\n')
-  files['pve2']!['/etc/modules-load.d/lab.conf'] = plain('br_netfilter\n')
+  files['pve1']!['/etc/tinc/cluster/hosts/laptop'] = rootOwnedFile('Subnet = 10.0.0.77\n')
+  files['pve2']!['/etc/cron.d/backup'] = rootOwnedFile('0 3 * * * root PASSWORD=hunter22 backup\n')
+  files['pve2']!['/etc/modules-load.d/lab.conf'] = rootOwnedFile('br_netfilter\n')
   return files
 }
 
@@ -39,9 +39,9 @@ const others = { example: [], duo: [], pair: ['/etc/network/interfaces'] } as co
 
 for (const name of ['example', 'duo', 'pair'] as const) {
   test(`hosts of the lab "${name}" come back as a lab that renders to what they have`, async () => {
-    const lab = await labIn(name)
+    const lab = await loadTestLab(name)
     const platform = Object.values(lab.hosts).find(({ kind }) => kind === 'node')?.platform
-    const { definition, files, left, remarks, disagreements } = imported(filesOf(lab), platform)
+    const { definition, files, left, remarks, disagreements } = importFromFiles(deployedLabFiles(lab), platform)
     assert.equal(definition.problems, [])
     // These containers have no disks.
     const said = remarks.filter(({ message }) => !message.includes('has no "create"'))
@@ -53,27 +53,27 @@ for (const name of ['example', 'duo', 'pair'] as const) {
 }
 
 test('a dnsmasq.conf that an older quorate wrote with bind-interfaces is read back byte for byte', () => {
-  const before = filesOf(example)
+  const before = deployedLabFiles(example)
   for (const host of ['dns1', 'dns2']) {
     const { text } = before[host]!['/etc/dnsmasq.conf']!
     assert.match(text, 'bind-dynamic')
-    before[host]!['/etc/dnsmasq.conf'] = plain(text.replace('bind-dynamic', 'bind-interfaces'))
+    before[host]!['/etc/dnsmasq.conf'] = rootOwnedFile(text.replace('bind-dynamic', 'bind-interfaces'))
   }
-  const { definition, files } = imported(before)
+  const { definition, files } = importFromFiles(before)
   assert.equal([definition.problems, files.filter(({ same }) => same !== 'bytes')], [[], []])
 })
 
 test('nothing that was edited by hand is lost or averaged: all of it is shown, but for what may be a secret', () => {
-  assertGolden('inventory/edited-by-hand.txt', shown(imported(editedByHand())))
+  assertGolden('inventory/edited-by-hand.txt', checkedInventoryText(importFromFiles(editedByHand())))
 })
 
 test('what no service has words for comes as it is, with what its own program says of it', () => {
-  const files = filesOf(example)
+  const files = deployedLabFiles(example)
   const proxy = 'defaults\n  timeout connect 5s\n\nlisten wiki\n  bind :80\n  server one 10.0.1.60:80 check\n'
-  files['dns1']!['/etc/haproxy/haproxy.cfg'] = plain(proxy)
-  files['dns1']!['/etc/prometheus/prometheus.yml'] = plain('global: { scrape_interval: 15s }\n')
-  files['dns2']!['/etc/haproxy/haproxy.cfg'] = plain(`${proxy}  stats auth admin:hunter22\n`)
-  const { definition, sources, left } = imported(files)
+  files['dns1']!['/etc/haproxy/haproxy.cfg'] = rootOwnedFile(proxy)
+  files['dns1']!['/etc/prometheus/prometheus.yml'] = rootOwnedFile('global: { scrape_interval: 15s }\n')
+  files['dns2']!['/etc/haproxy/haproxy.cfg'] = rootOwnedFile(`${proxy}  stats auth admin:hunter22\n`)
+  const { definition, sources, left } = importFromFiles(files)
   assert.equal(definition.problems, [])
   const textOf = (path: string) => sources.find((source) => source.path === path)?.text ?? ''
   assert.is(textOf('files/dns1/etc/haproxy/haproxy.cfg'), proxy)
@@ -83,9 +83,11 @@ test('what no service has words for comes as it is, with what its own program sa
 })
 
 test('what quorate itself has put on a host is neither taken into the lab nor named', () => {
-  const files = filesOf(example)
-  files['pve1']!['/etc/systemd/system/quorate-guard.service'] = plain('[Service]\nExecStart=/bin/sh host.sh guard\n')
-  const { sources, left } = imported(files)
+  const files = deployedLabFiles(example)
+  files['pve1']!['/etc/systemd/system/quorate-guard.service'] = rootOwnedFile(
+    '[Service]\nExecStart=/bin/sh host.sh guard\n',
+  )
+  const { sources, left } = importFromFiles(files)
   assert.equal(left, [])
   assert.equal(
     sources.filter(({ text }) => text.includes('ExecStart') || text.includes('quorate-guard')),
@@ -95,7 +97,7 @@ test('what quorate itself has put on a host is neither taken into the lab nor na
 
 test('a node that was not named is missed, and so are its guests', () => {
   const { pve1 } = editedByHand()
-  assertGolden('inventory/one-host.txt', shown(imported({ pve1: pve1! })))
+  assertGolden('inventory/one-host.txt', checkedInventoryText(importFromFiles({ pve1: pve1! })))
 })
 
 test.run()

@@ -3,10 +3,14 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { keepingOf } from '../../scripts/lib/definition/resolve/keeping.ts'
+import { readNodeBackupSettings } from '../../scripts/lib/definition/resolve/node-backup-settings.ts'
 import type { FailureError } from '../../scripts/lib/failure.ts'
-import { dueNodes, keepFile, keptFiles } from '../../scripts/lib/inventory/node-copies/kept-files.ts'
-import { inFolder } from '../tools/folders.ts'
+import {
+  nodesDueForBackup,
+  saveNodeBackup,
+  listNodeBackups,
+} from '../../scripts/lib/inventory/node-backups/backup-folder.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
 const noon = Date.parse('2026-12-24T12:00:00Z')
 const hour = 3_600_000
@@ -14,38 +18,41 @@ const hour = 3_600_000
 test('a node is copied again when its newest copy is as old as the lab says, and one without a copy at once', () => {
   const file = (node: string, ago: number) => ({ node, at: noon - ago * hour, name: node })
   const files = [file('pve1', 5), file('pve1', 30), file('pve2', 24)]
-  assert.equal(dueNodes(['pve1', 'pve2', 'pve3'], files, noon, 24), ['pve2', 'pve3'])
-  assert.equal(dueNodes(['pve1'], [file('pve1', -2)], noon, 24), ['pve1'], 'a copy from tomorrow is none')
+  assert.equal(nodesDueForBackup(['pve1', 'pve2', 'pve3'], files, noon, 24), ['pve2', 'pve3'])
+  assert.equal(nodesDueForBackup(['pve1'], [file('pve1', -2)], noon, 24), ['pve1'], 'a copy from tomorrow is none')
 })
 
 test('the oldest copies of the same node go, and what is not ours stays', () =>
-  inFolder(async (folder) => {
+  withTempFolder(async (folder) => {
     writeFileSync(join(folder, 'notes.txt'), '')
-    await keepFile(folder, 'pve2', noon, Buffer.from('other'), 2)
-    for (const late of [0, 1, 2]) await keepFile(folder, 'pve1', noon + late * hour, Buffer.from(String(late)), 2)
+    await saveNodeBackup(folder, 'pve2', noon, Buffer.from('other'), 2)
+    for (const late of [0, 1, 2]) await saveNodeBackup(folder, 'pve1', noon + late * hour, Buffer.from(String(late)), 2)
     assert.equal(readdirSync(folder).toSorted(), [
       'notes.txt',
       'pve1.20261224T130000Z.tar.gz.age',
       'pve1.20261224T140000Z.tar.gz.age',
       'pve2.20261224T120000Z.tar.gz.age',
     ])
-    assert.is((await keptFiles(folder))[0]?.at, noon + 2 * hour)
+    assert.is((await listNodeBackups(folder))[0]?.at, noon + 2 * hour)
   }))
 
 test('where no copy can be written, that is said, and nothing half stays', () =>
-  inFolder(async (folder) => {
+  withTempFolder(async (folder) => {
     writeFileSync(join(folder, 'file'), '')
-    const refused = await keptFiles(join(folder, 'file/kept')).catch((error: unknown) => error)
+    const refused = await listNodeBackups(join(folder, 'file/kept')).catch((error: unknown) => error)
     assert.match((refused as FailureError).failure.what, 'no copy can be kept in')
     mkdirSync(join(folder, 'pve1.20261224T120000Z.tar.gz.age'))
-    const failed = await keepFile(folder, 'pve1', noon, Buffer.from('new'), 2).catch((error: unknown) => error)
+    const failed = await saveNodeBackup(folder, 'pve1', noon, Buffer.from('new'), 2).catch((error: unknown) => error)
     assert.is((failed as FailureError).exit, 4)
     assert.equal(readdirSync(folder), ['file', 'pve1.20261224T120000Z.tar.gz.age'])
   }))
 
 test('how often is what lab.yaml says, or once a day', () => {
-  assert.equal(keepingOf([{ path: 'lab.yaml', text: 'name: a\nkeep: { hours: 6 }\n' }]), { hours: 6, copies: 14 })
-  assert.equal(keepingOf([{ path: 'lab.yaml', text: 'name: a\n' }]), { hours: 24, copies: 14 })
+  assert.equal(readNodeBackupSettings([{ path: 'lab.yaml', text: 'name: a\nkeep: { hours: 6 }\n' }]), {
+    hours: 6,
+    copies: 14,
+  })
+  assert.equal(readNodeBackupSettings([{ path: 'lab.yaml', text: 'name: a\n' }]), { hours: 24, copies: 14 })
 })
 
 test.run()

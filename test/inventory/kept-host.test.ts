@@ -7,15 +7,15 @@ import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { requireRendering } from '../../scripts/lib/bundle/lab-rendering.ts'
+import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { answered } from '../../scripts/lib/repository/answered.ts'
-import { labFiles } from '../../scripts/lib/repository/lab-files.ts'
+import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers.ts'
+import { generateLabFiles } from '../../scripts/lib/repository/lab-files.ts'
 import { keep, type KeepOptions } from '../../scripts/keep.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { startBench } from '../deployment/bench.ts'
-import { paper } from '../tools/paper.ts'
-import { closing } from '../tools/closing.ts'
+import { startTestBench } from '../deployment/bench.ts'
+import { recordingTerminal } from '../tools/paper.ts'
+import { useAndClose } from '../tools/closing.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-keep-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
@@ -23,7 +23,7 @@ test.after(() => rmSync(folder, { recursive: true, force: true }))
 /** What `quorate init` writes, as far as it matters here. */
 async function writeLab(recipient: string): Promise<string> {
   const node = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24']
-  const files = labFiles(await answered({ node, guests: 'none' }, 'lab', renderers, null), renderers)
+  const files = generateLabFiles(await collectInitAnswers({ node, guests: 'none' }, 'lab', renderers, null), renderers)
   const write = (path: string, text: string) => {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     writeFileSync(join(folder, path), text)
@@ -38,9 +38,9 @@ test('each node has a copy that a person of the lab opens, and is copied again w
   const lab = await writeLab(await identityToRecipient(identity))
   const quiet = { note: () => {}, colour: false, warnings: false }
   const rendering = await requireRendering(lab, folder, renderers, quiet)
-  await closing(startBench(rendering, 20, renderers), async (bench) => {
+  await useAndClose(startTestBench(rendering, 20, renderers), async (bench) => {
     const printed: string[] = []
-    const { terminal } = paper({ out: (text) => void printed.push(text) })
+    const { terminal } = recordingTerminal({ out: (text) => void printed.push(text) })
     const options: KeepOptions = { lab, to: join(folder, 'kept'), now: false, json: true }
     let ahead = 0
     const clock = { ...bench.lab.clock, now: () => bench.lab.clock.now() + ahead }
@@ -76,7 +76,7 @@ test('each node has a copy that a person of the lab opens, and is copied again w
 
 test('without anybody to encrypt for no host is asked', async () => {
   const lab = await writeLab('ssh-ed25519-of-somebody')
-  const { terminal } = paper()
+  const { terminal } = recordingTerminal()
   const reach = { connect: () => Promise.reject(new Error('a host is asked')), clock: { now: () => 0 } as never }
   const error = await keep({ lab, to: join(folder, 'none'), now: true, json: false }, terminal, reach).catch(
     (thrown: unknown) => thrown,

@@ -1,16 +1,16 @@
 /** What the nodes of Proxmox VE share, taken into the lab where the lab says it the same way. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { labIn } from '../renderers/lab-folder.ts'
-import { filesOf, imported, plain } from './found-lab.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
+import { deployedLabFiles, importFromFiles, rootOwnedFile } from './found-lab.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 
 function withFiles(texts: Readonly<Record<string, string>>) {
-  const files = filesOf(example)
+  const files = deployedLabFiles(example)
   for (const host of ['pve1', 'pve2', 'pve3'])
-    for (const [name, text] of Object.entries(texts)) files[host]![`/etc/pve/${name}`] = plain(text, '0640')
-  const { sources, remarks, definition, files: compared } = imported(files)
+    for (const [name, text] of Object.entries(texts)) files[host]![`/etc/pve/${name}`] = rootOwnedFile(text, '0640')
+  const { sources, remarks, definition, files: compared } = importFromFiles(files)
   assert.equal(
     definition.problems.filter(({ severity }) => severity === 'error'),
     [],
@@ -109,12 +109,12 @@ test('what HA manages comes as a whole, with groups', () => {
 })
 
 test('nodes that are no cluster yet are shown as they differ', () => {
-  const files = filesOf(example)
+  const files = deployedLabFiles(example)
   for (const [index, host] of ['pve1', 'pve2', 'pve3'].entries())
-    files[host]!['/etc/pve/storage.cfg'] = plain(
+    files[host]!['/etc/pve/storage.cfg'] = rootOwnedFile(
       `dir: local\n\tpath /var/lib/vz\n\tcontent ${index === 1 ? 'iso' : 'backup'}\n`,
     )
-  const { disagreements, sources } = imported(files)
+  const { disagreements, sources } = importFromFiles(files)
   assert.equal(
     disagreements.map(({ what, places }) => [what, ...places.map(({ at, says }) => `${at.host} ${says}`)]),
     [['storage.cfg', 'pve1 one thing', 'pve2 another']],

@@ -1,17 +1,17 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { RunningFile } from '../../renderers/renderer.ts'
-import { imported, plain, touched, type Files } from './found-lab.ts'
+import type { RunningHostFile } from '../../renderers/renderer.ts'
+import { importFromFiles, rootOwnedFile, firstDeploymentChanges, type FilesByHost } from './found-lab.ts'
 
 const bridge = (ip: string, ports = 'eno1', more = '') =>
-  plain(
+  rootOwnedFile(
     `auto lo\niface lo inet loopback\n\niface eno1 inet manual\n\nauto vmbr0\niface vmbr0 inet static\n\taddress ${ip}/24\n\tgateway 10.4.0.1\n\tbridge-ports ${ports}\n\tbridge-stp off\n\tbridge-fd 0\n${more}`,
   )
 const card = (ip: string, more = '') =>
-  plain(`auto eth0\niface eth0 inet static\n    address ${ip}/24\n    gateway 10.4.0.1\n${more}`)
+  rootOwnedFile(`auto eth0\niface eth0 inet static\n    address ${ip}/24\n    gateway 10.4.0.1\n${more}`)
 const interfaces = '/etc/network/interfaces'
 const keepalived = '/etc/keepalived/keepalived.conf'
-const pair = (path: string, one: RunningFile, other: RunningFile): Files => ({
+const pair = (path: string, one: RunningHostFile, other: RunningHostFile): FilesByHost => ({
   a1: { [interfaces]: card('10.4.0.11'), [path]: one },
   a2: { [interfaces]: card('10.4.0.12'), [path]: other },
 })
@@ -20,20 +20,20 @@ const vrrp = (name: string, id: number, priority: number, ip: string) =>
 const member = (name: string, id: number, address: string) =>
   `  node {\n    name: ${name}\n    nodeid: ${id}\n    quorum_votes: 1\n    ring0_addr: ${address}\n  }\n`
 const cluster = (nodes: string, more = '  cluster_name: home\n') =>
-  plain(
+  rootOwnedFile(
     `totem {\n${more}  config_version: 2\n  version: 2\n  secauth: on\n}\nnodelist {\n${nodes}}\nquorum {\n  provider: corosync_votequorum\n}\n`,
   )
 const corosync = '/etc/pve/corosync.conf'
 const vpn = (name: string, peer: string, ip: string, conf: string) => ({
-  '/etc/tinc/home/tinc.conf': plain(`Name = ${name}\n${conf}ConnectTo = ${peer}\n`),
-  '/etc/tinc/home/tinc-up': plain(`#!/bin/sh\nip addr add ${ip}/24 dev $INTERFACE\n`, '0755'),
+  '/etc/tinc/home/tinc.conf': rootOwnedFile(`Name = ${name}\n${conf}ConnectTo = ${peer}\n`),
+  '/etc/tinc/home/tinc-up': rootOwnedFile(`#!/bin/sh\nip addr add ${ip}/24 dev $INTERFACE\n`, '0755'),
 })
 
 interface Case {
   readonly title: string
-  readonly files: Files
+  readonly files: FilesByHost
   readonly reached?: Readonly<Record<string, string>>
-  readonly standing?: Parameters<typeof imported>[4]
+  readonly standing?: Parameters<typeof importFromFiles>[4]
   /** What the lab's files have to say, by path. */
   readonly says?: Readonly<Record<string, readonly (string | RegExp)[]>>
   readonly remarks?: readonly RegExp[]
@@ -52,7 +52,7 @@ const cases: readonly Case[] = [
     title: 'an address by itself with a gateway outside of it, as rented servers have it',
     files: {
       a1: {
-        [interfaces]: plain(
+        [interfaces]: rootOwnedFile(
           'auto eth0\niface eth0 inet static\n address 10.4.0.11\n netmask 255.255.255.255\n gateway 10.4.0.1\n',
         ),
       },
@@ -61,7 +61,7 @@ const cases: readonly Case[] = [
   },
   {
     title: 'an address by DHCP is the one by which the host was reached',
-    files: { a1: { [interfaces]: plain('auto eth0\niface eth0 inet dhcp\n') } },
+    files: { a1: { [interfaces]: rootOwnedFile('auto eth0\niface eth0 inet dhcp\n') } },
     reached: { a1: '10.4.0.11' },
     says: {
       'nodes/a1.yaml': ['address: 10.4.0.11/32', 'dhcp: true'],
@@ -73,7 +73,7 @@ const cases: readonly Case[] = [
     title: 'a sourced file is read where it is named',
     files: {
       a1: {
-        [interfaces]: plain('source interfaces.d/*\n'),
+        [interfaces]: rootOwnedFile('source interfaces.d/*\n'),
         '/etc/network/interfaces.d/50-cloud-init': card('10.4.0.11'),
       },
     },
@@ -106,7 +106,7 @@ const cases: readonly Case[] = [
     title: 'bonds, VLANs, NAT and static routes come as lines of ones own',
     files: {
       a1: {
-        [interfaces]: plain(
+        [interfaces]: rootOwnedFile(
           [
             'allow-hotplug eno1 eno2',
             'auto bond0',
@@ -150,7 +150,7 @@ const cases: readonly Case[] = [
           'eno1',
           'auto vmbr9\niface vmbr9 inet static\n\taddress 10.9.0.1/24\n\tbridge-ports none\n\tbridge-stp off\n\tbridge-fd 0\n',
         ),
-        '/etc/pve/nodes/a1/lxc/101.conf': plain(
+        '/etc/pve/nodes/a1/lxc/101.conf': rootOwnedFile(
           'hostname: web\nnet0: name=eth0,bridge=vmbr9,ip=10.9.0.7/24,gw=10.9.0.1\n',
         ),
       },
@@ -172,24 +172,28 @@ const cases: readonly Case[] = [
     title: 'virtual addresses have the names of their instances, as far as a lab has such names',
     files: pair(
       keepalived,
-      plain(vrrp('VI_1', 51, 101, '10.4.0.53') + vrrp('VI_2', 52, 101, '10.4.0.80')),
-      plain(vrrp('VI_1', 51, 102, '10.4.0.53') + vrrp('VI_2', 52, 102, '10.4.0.80')),
+      rootOwnedFile(vrrp('VI_1', 51, 101, '10.4.0.53') + vrrp('VI_2', 52, 101, '10.4.0.80')),
+      rootOwnedFile(vrrp('VI_1', 51, 102, '10.4.0.53') + vrrp('VI_2', 52, 102, '10.4.0.80')),
     ),
     says: { 'networks.yaml': ['vi-1: 10.4.0.53', 'vi-2: 10.4.0.80'], 'services/keepalived.yaml': ['a2: 102'] },
   },
   {
     title: 'equal priorities are taken as they are',
-    files: pair(keepalived, plain(vrrp('dns', 51, 100, '10.4.0.53')), plain(vrrp('dns', 51, 100, '10.4.0.53'))),
+    files: pair(
+      keepalived,
+      rootOwnedFile(vrrp('dns', 51, 100, '10.4.0.53')),
+      rootOwnedFile(vrrp('dns', 51, 100, '10.4.0.53')),
+    ),
     says: { 'services/keepalived.yaml': ['a1: 100', 'a2: 100'] },
   },
   {
     title: 'a keepalived.conf that somebody wrote is written by the lab from now on, and keeps its mode',
     files: pair(
       keepalived,
-      plain(
+      rootOwnedFile(
         `global_defs {\n  script_user root\n  enable_script_security\n}\nvrrp_script web {\n  script "/usr/bin/pgrep nginx"\n}\n${vrrp('VI_1', 51, 101, '10.4.0.53').replace('BACKUP', 'MASTER # first').replace('  virtual_ip', '  track_script {\n    web\n  }\n  authentication {\n    auth_type PASS\n    auth_pass hunter22\n  }\n  virtual_ip')}`,
       ),
-      plain(
+      rootOwnedFile(
         vrrp('VI_1', 51, 100, '10.4.0.53').replace(
           '  virtual_ip',
           '  authentication {\n    auth_type PASS\n    auth_pass hunter22\n  }\n  virtual_ip',
@@ -210,7 +214,7 @@ const cases: readonly Case[] = [
     title: 'an address by itself, addresses that no message names, and a card that another program set up',
     files: {
       a1: {
-        [keepalived]: plain(
+        [keepalived]: rootOwnedFile(
           vrrp('web', 51, 100, '10.4.7.53/32 dev eth1')
             .replace('eth0', 'eth1')
             .replace('eth1/24', 'eth1')
@@ -240,7 +244,9 @@ const cases: readonly Case[] = [
     files: {
       a1: {
         [interfaces]: card('10.4.0.11'),
-        [keepalived]: plain(`${vrrp('web', 51, 100, '10.4.0.53')}vrrp_script up {\n  script "/usr/bin/true"\n}\n`),
+        [keepalived]: rootOwnedFile(
+          `${vrrp('web', 51, 100, '10.4.0.53')}vrrp_script up {\n  script "/usr/bin/true"\n}\n`,
+        ),
       },
     },
     says: { 'as-found/a1/etc/keepalived/keepalived.conf': ['vrrp_script up'] },
@@ -248,7 +254,11 @@ const cases: readonly Case[] = [
   },
   {
     title: 'two instances with one name and other addresses are two',
-    files: pair(keepalived, plain(vrrp('VI_1', 51, 101, '10.4.0.53')), plain(vrrp('VI_1', 52, 102, '10.4.0.80'))),
+    files: pair(
+      keepalived,
+      rootOwnedFile(vrrp('VI_1', 51, 101, '10.4.0.53')),
+      rootOwnedFile(vrrp('VI_1', 52, 102, '10.4.0.80')),
+    ),
     says: { 'services/keepalived.yaml': [/^ {2}vi_1:$/m, /^ {2}vi_1-2:$/m] },
   },
   {
@@ -275,7 +285,7 @@ const cases: readonly Case[] = [
           owner: 'root:www-data',
           text: `logging {\n  debug: off\n  to_syslog: yes\n}\n${cluster(member('a1', 1, 'a1-ring'), '  cluster_name: home\n  ip_version: ipv4-6\n  link_mode: passive\n').text.replace('config_version: 2', 'config_version: 5')}`,
         },
-        '/etc/hosts': plain('127.0.0.1 localhost\n10.4.0.11 a1.home a1-ring # the ring\n'),
+        '/etc/hosts': rootOwnedFile('127.0.0.1 localhost\n10.4.0.11 a1.home a1-ring # the ring\n'),
       },
     },
     says: {
@@ -374,8 +384,8 @@ const cases: readonly Case[] = [
     files: {
       a1: {
         [interfaces]: card('10.4.0.11'),
-        '/etc/dnsmasq.d/port.conf': plain('port=53\n'),
-        '/etc/dnsmasq.conf': plain(
+        '/etc/dnsmasq.d/port.conf': rootOwnedFile('port=53\n'),
+        '/etc/dnsmasq.conf': rootOwnedFile(
           'interface=lo\ninterface=eth0\nserver=127.0.0.1#5335\ndhcp-range=10.4.0.100,10.4.0.150,12h\ndhcp-host=02:00:00:00:00:01,10.4.0.20,infinite\ndhcp-host=02:00:00:00:00:02,10.4.0.21,Printer,45m\n',
         ),
       },
@@ -394,7 +404,7 @@ const cases: readonly Case[] = [
     files: {
       a1: {
         [interfaces]: card('10.4.0.11'),
-        '/etc/dnsmasq.conf': plain(
+        '/etc/dnsmasq.conf': rootOwnedFile(
           '# at home\ndomain=home\ninterface=lo\ninterface=eth0\nserver=10.4.0.5\nserver=10.4.0.6#5335\nno-resolv\ndhcp-host=02:00:00:00:00:02,tv,10.4.0.21\ndhcp-host=02:00:00:00:00:01,nas,10.4.0.20\ndhcp-host=02:00:00:00:00:03,10.4.0.22,infinite\ndhcp-range=10.4.0.100,10.4.0.150,6h\ndhcp-option = 6,10.4.0.5 # not us\n',
         ),
       },
@@ -413,7 +423,11 @@ const cases: readonly Case[] = [
   },
   {
     title: 'servers whose dnsmasq.conf differ keep them',
-    files: pair('/etc/dnsmasq.conf', plain('interface=eth0\ncache-size=500\n'), plain('interface=eth0\n')),
+    files: pair(
+      '/etc/dnsmasq.conf',
+      rootOwnedFile('interface=eth0\ncache-size=500\n'),
+      rootOwnedFile('interface=eth0\n'),
+    ),
     says: { 'as-found/a1/etc/dnsmasq.conf': ['cache-size=500'] },
     remarks: [/"cache-size"/],
   },
@@ -422,10 +436,10 @@ const cases: readonly Case[] = [
     files: {
       a1: {
         [interfaces]: card('10.4.0.11'),
-        '/etc/dnsmasq.conf': plain(
+        '/etc/dnsmasq.conf': rootOwnedFile(
           'interface=eth0\nno-negcache\naddress=/wiki.home/10.4.0.60\ndhcp-option = option:ntp-server,10.4.0.5 # the router\n',
         ),
-        '/etc/dnsmasq.d/more.conf': plain('cache-size=500\n'),
+        '/etc/dnsmasq.d/more.conf': rootOwnedFile('cache-size=500\n'),
       },
     },
     says: {
@@ -438,7 +452,9 @@ const cases: readonly Case[] = [
   },
   {
     title: 'what only a file in dnsmasq.d says is not written a second time',
-    files: { a1: { [interfaces]: card('10.4.0.11'), '/etc/dnsmasq.d/home.conf': plain('port=53\ninterface=eth0\n') } },
+    files: {
+      a1: { [interfaces]: card('10.4.0.11'), '/etc/dnsmasq.d/home.conf': rootOwnedFile('port=53\ninterface=eth0\n') },
+    },
     says: { 'as-found/a1/etc/dnsmasq.conf': [/^$/] },
   },
   {
@@ -455,10 +471,13 @@ const cases: readonly Case[] = [
     files: {
       a1: {
         [interfaces]: card('10.4.0.11'),
-        '/etc/tinc/home/tinc.conf': plain('Name = one\nInterface = tun0\nConnectTo = one\nConnectTo = roof\n'),
-        '/etc/tinc/home/tinc-up': plain('#!/bin/bash\nifconfig $INTERFACE 10.8.0.1 netmask 255.255.255.0\n', '0755'),
-        '/etc/tinc/home/tinc-down': plain('#!/bin/sh\nifconfig $INTERFACE down\n', '0755'),
-        '/etc/tinc/home/hosts/roof': plain('Address = roof.example.net\nSubnet = 10.8.0.9\n'),
+        '/etc/tinc/home/tinc.conf': rootOwnedFile('Name = one\nInterface = tun0\nConnectTo = one\nConnectTo = roof\n'),
+        '/etc/tinc/home/tinc-up': rootOwnedFile(
+          '#!/bin/bash\nifconfig $INTERFACE 10.8.0.1 netmask 255.255.255.0\n',
+          '0755',
+        ),
+        '/etc/tinc/home/tinc-down': rootOwnedFile('#!/bin/sh\nifconfig $INTERFACE down\n', '0755'),
+        '/etc/tinc/home/hosts/roof': rootOwnedFile('Address = roof.example.net\nSubnet = 10.8.0.9\n'),
       },
     },
     says: {
@@ -479,8 +498,8 @@ const cases: readonly Case[] = [
 
 for (const { title, files, reached = {}, standing, says = {}, remarks = [] } of cases) {
   test(`${title}: the lab passes check, and its first deployment changes nothing`, () => {
-    const found = imported(files, 'proxmox', reached, [], standing)
-    assert.equal(touched(found, files), [])
+    const found = importFromFiles(files, 'proxmox', reached, [], standing)
+    assert.equal(firstDeploymentChanges(found, files), [])
     assert.equal(
       found.definition.problems.filter(({ severity }) => severity === 'error'),
       [],
@@ -501,7 +520,7 @@ for (const { title, files, reached = {}, standing, says = {}, remarks = [] } of 
 test('without ifupdown2 the file stays as it was found, so that nobody has to install it', () => {
   const files = { a1: { [interfaces]: card('10.4.0.11') } }
   const packages = (missing: readonly string[]) => {
-    const { rendering } = imported(files, 'debian', {}, missing)
+    const { rendering } = importFromFiles(files, 'debian', {}, missing)
     return rendering.hosts['a1']?.parts.flatMap(({ needs }) => Object.keys(needs.packages))
   }
   assert.equal([packages([]), packages(['/usr/share/ifupdown2/ifupdown2'])], [['ifupdown2'], []])
@@ -509,9 +528,9 @@ test('without ifupdown2 the file stays as it was found, so that nobody has to in
 
 test('what the first deployment would touch is found', () => {
   const files = cases[0]!.files
-  const found = imported(files)
-  const others = { ...files, a1: { [interfaces]: plain('auto lo\n') } }
-  assert.equal(touched(found, others), [`a1${interfaces} changes`])
+  const found = importFromFiles(files)
+  const others = { ...files, a1: { [interfaces]: rootOwnedFile('auto lo\n') } }
+  assert.equal(firstDeploymentChanges(found, others), [`a1${interfaces} changes`])
 })
 
 test.run()

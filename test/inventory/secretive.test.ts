@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { maySecret, whyPrivate } from '../../scripts/lib/inventory/secrets/secretive.ts'
+import { mayContainSecret, sensitiveFileReason } from '../../scripts/lib/inventory/secrets/detect-secrets.ts'
 
 const secret = [
   'auth_pass hunter2',
@@ -39,17 +39,21 @@ const plain = [
 ]
 
 test('a text that may hold a secret is not taken for one without', () => {
-  for (const text of secret) assert.ok(maySecret(`first\n${text}\nlast\n`), text)
-  for (const text of plain) assert.not(maySecret(`first\n${text}\nlast\n`), text)
+  for (const text of secret) assert.ok(mayContainSecret(`first\n${text}\nlast\n`), text)
+  for (const text of plain) assert.not(mayContainSecret(`first\n${text}\nlast\n`), text)
 })
 
 test('what not everybody may read on its host is not for a repository, whatever it says', () => {
-  assert.is(whyPrivate({ text: 'plain\n', mode: '0600' }, false), 'not everybody may read it there')
-  assert.is(whyPrivate({ text: 'plain\n', mode: '0640' }, false), 'not everybody may read it there')
-  assert.is(whyPrivate({ text: 'pwd=hunter2\n', mode: '0644' }, false), 'line 1 may contain a secret')
-  assert.is(whyPrivate({ text: 'plain\n', mode: '0644' }, false), null)
-  assert.is(whyPrivate({ text: 'plain\n', mode: '0600' }, true), null, 'of a format without a place for secrets')
-  assert.is(whyPrivate({ text: 'pwd=hunter2\n', mode: '0600' }, true), 'line 1 may contain a secret')
+  assert.is(sensitiveFileReason({ text: 'plain\n', mode: '0600' }, false), 'not everybody may read it there')
+  assert.is(sensitiveFileReason({ text: 'plain\n', mode: '0640' }, false), 'not everybody may read it there')
+  assert.is(sensitiveFileReason({ text: 'pwd=hunter2\n', mode: '0644' }, false), 'line 1 may contain a secret')
+  assert.is(sensitiveFileReason({ text: 'plain\n', mode: '0644' }, false), null)
+  assert.is(
+    sensitiveFileReason({ text: 'plain\n', mode: '0600' }, true),
+    null,
+    'of a format without a place for secrets',
+  )
+  assert.is(sensitiveFileReason({ text: 'pwd=hunter2\n', mode: '0600' }, true), 'line 1 may contain a secret')
 })
 
 test.run()

@@ -10,10 +10,10 @@ import { importHosts, type ImportOptions } from '../../scripts/import.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { startBench } from '../deployment/bench.ts'
-import { labIn } from '../renderers/lab-folder.ts'
-import { paper } from '../tools/paper.ts'
-import { closing } from '../tools/closing.ts'
+import { startTestBench } from '../deployment/bench.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
+import { recordingTerminal } from '../tools/paper.ts'
+import { useAndClose } from '../tools/closing.ts'
 
 const test = suite<{ folder: string; path: string | undefined }>('quorate import')
 test.before.each(async (context) => {
@@ -28,8 +28,8 @@ test.after.each(({ folder, path }) => {
 test('a host over SSH becomes a folder that check accepts, with its pinned key, and without a secret in any file', async ({
   folder,
 }) => {
-  const { rendering } = renderLab(await labIn('example'), renderers, {})
-  await closing(startBench(rendering, 20, renderers, { configured: true }), async (bench) => {
+  const { rendering } = renderLab(await loadTestLab('example'), renderers, {})
+  await useAndClose(startTestBench(rendering, 20, renderers, { configured: true }), async (bench) => {
     const { port } = bench.lab.node('pve1')
     const [, pin] = /^198\.51\.100\.11 (ssh-\S+ \S+)/m.exec(bench.lab.knownHosts) ?? []
     const other = 'gone.example.net ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ8XnXy0x2wWg5Yl2w1f8xW8m4n6b9k1s2d3f4g5h6j7\n'
@@ -46,7 +46,7 @@ test('a host over SSH becomes a folder that check accepts, with its pinned key, 
       json: true,
     }
     process.env['PATH'] = '/usr/bin:/bin'
-    const { printed, terminal } = paper()
+    const { printed, terminal } = recordingTerminal()
     assert.is(await importHosts(options, terminal), 0)
     const document = JSON.parse(printed.out) as {
       lab: string | null
@@ -60,7 +60,7 @@ test('a host over SSH becomes a folder that check accepts, with its pinned key, 
       ['keepalived.services.password', 'tinc.cluster.pve1', 'tinc.services.pve1'],
     )
     assert.is(readFileSync(join(out, 'known_hosts'), 'utf8'), `[127.0.0.1]:${port} ${pin}\n`)
-    assert.is(await check({ lab: out, json: false }, paper().terminal), 0)
+    assert.is(await check({ lab: out, json: false }, recordingTerminal().terminal), 0)
     for (const path of ['etc/keepalived/keepalived.conf', 'etc/tinc/cluster/hosts/pve1'])
       assert.is(
         readFileSync(join(out, 'as-found/pve1', path), 'utf8'),
@@ -83,7 +83,7 @@ test('a folder that holds anything is refused before a host is asked', async ({ 
   mkdirSync(join(folder, 'lab'))
   writeFileSync(join(folder, 'lab/notes.txt'), 'mine\n')
   const options = { words: ['pve1=192.0.2.1'], out: join(folder, 'lab'), user: 'root', port: '22', json: false }
-  const refused = await importHosts(options, paper().terminal).catch((error: unknown) => error)
+  const refused = await importHosts(options, recordingTerminal().terminal).catch((error: unknown) => error)
   assert.ok(refused instanceof FailureError)
   assert.match(refused.failure.what, 'it contains "notes.txt"')
   assert.ok(existsSync(join(folder, 'lab/notes.txt')))

@@ -1,36 +1,39 @@
-/** Many settings in one commit, so that few deployments try all of them. */
-import type { Course, LabName } from './courses.ts'
-import { areApart, edited, editsBetween, type Edit } from './edits.ts'
-import { journey } from './journey.ts'
-import type { LabFiles } from './lab-files.ts'
-import { renderingOf } from './state.ts'
+/** Combines many settings in one commit, so that a few deployments cover all of them. */
+import type { SettingCase, SettingsLabName } from './courses.ts'
+import { areEditsCompatible, applyLabEdits, diffLabValues, type LabValueEdit } from './edits.ts'
+import { planCommitJourney } from './journey.ts'
+import type { LabValues } from './lab-files.ts'
+import { renderLabValues } from './state.ts'
 
-export interface Batch {
-  readonly lab: LabName
+export interface SettingBatch {
+  readonly lab: SettingsLabName
   readonly keys: readonly string[]
-  /** The lab with all settings; those of the batch changed, and taken out. */
-  readonly set: LabFiles
-  readonly changed: LabFiles
-  readonly without: LabFiles
+  /** The lab with all settings, with the batch's settings changed, and with them removed. */
+  readonly set: LabValues
+  readonly changed: LabValues
+  readonly without: LabValues
 }
 
-interface Draft extends Batch {
-  readonly changes: readonly Edit[]
-  readonly outs: readonly Edit[]
+interface Draft extends SettingBatch {
+  readonly changes: readonly LabValueEdit[]
+  readonly outs: readonly LabValueEdit[]
 }
 
-/** Every course is in one batch, with as many others of its lab as can be changed and taken out beside it; alone where somebody's hands are needed for it. */
-export function batchesOf(all: readonly Course[]): readonly Batch[] {
-  const batches: Batch[] = []
-  for (const lab of new Set(all.map((course) => course.lab))) {
-    let left = all.filter((course) => course.lab === lab)
+/**
+ * Puts each case in one batch, with as many cases of the same lab as can be changed and removed together. A case that
+ * needs manual steps gets its own batch.
+ */
+export function batchSettingCases(all: readonly SettingCase[]): readonly SettingBatch[] {
+  const batches: SettingBatch[] = []
+  for (const lab of new Set(all.map((settingCase) => settingCase.lab))) {
+    let left = all.filter((settingCase) => settingCase.lab === lab)
     while (left.length > 0) {
-      const [first] = left as [Course]
-      const begun = taken(empty(first), [first])
-      const isAlone = begun.batch.keys.length === 0
+      const [first] = left as [SettingCase]
+      const started = addCompatibleCases(emptyBatch(first), [first])
+      const isAlone = started.batch.keys.length === 0
       const { batch, left: others } = isAlone
-        ? { batch: alone(first), left: left.slice(1) }
-        : taken(begun.batch, left.slice(1))
+        ? { batch: singleCaseBatch(first), left: left.slice(1) }
+        : addCompatibleCases(started.batch, left.slice(1))
       batches.push(batch)
       left = [...others]
     }
@@ -38,61 +41,72 @@ export function batchesOf(all: readonly Course[]): readonly Batch[] {
   return batches
 }
 
-function alone({ lab, key, set, changed, without }: Course): Batch {
+function singleCaseBatch({ lab, key, set, changed, without }: SettingCase): SettingBatch {
   return { lab, keys: [key], set, changed: changed ?? set, without: without ?? set }
 }
 
-function empty({ lab, set }: Course): Draft {
+function emptyBatch({ lab, set }: SettingCase): Draft {
   return { lab, set, keys: [], changed: set, without: set, changes: [], outs: [] }
 }
 
-/** Halves what does not go together, until it is known which one is in the way. */
-function taken(batch: Draft, some: readonly Course[]): { readonly batch: Draft; readonly left: readonly Course[] } {
-  if (some.length === 0) return { batch, left: [] }
-  const joined = joinedBy(batch, some)
+/** Bisects cases that do not fit together, to find the ones that conflict. */
+function addCompatibleCases(
+  batch: Draft,
+  cases: readonly SettingCase[],
+): { readonly batch: Draft; readonly left: readonly SettingCase[] } {
+  if (cases.length === 0) return { batch, left: [] }
+  const joined = mergeCases(batch, cases)
   if (joined !== null && canBeDeployed(joined)) return { batch: joined, left: [] }
-  if (some.length === 1) return { batch, left: some }
-  const half = Math.ceil(some.length / 2)
-  const first = taken(batch, some.slice(0, half))
-  const second = taken(first.batch, some.slice(half))
+  if (cases.length === 1) return { batch, left: cases }
+  const half = Math.ceil(cases.length / 2)
+  const first = addCompatibleCases(batch, cases.slice(0, half))
+  const second = addCompatibleCases(first.batch, cases.slice(half))
   return { batch: second.batch, left: [...first.left, ...second.left] }
 }
 
-/** Null where two of them change the same place. */
-function joinedBy(batch: Draft, some: readonly Course[]): Draft | null {
-  const changes = together(
+/** Returns null if two cases change the same path. */
+function mergeCases(batch: Draft, cases: readonly SettingCase[]): Draft | null {
+  const changes = mergeEdits(
     batch.changes,
-    some.map(({ set, changed }) => editsBetween(set, changed ?? set)),
+    cases.map(({ set, changed }) => diffLabValues(set, changed ?? set)),
   )
-  const outs = together(
+  const outs = mergeEdits(
     batch.outs,
-    some.map(({ set, without }) => editsBetween(set, without ?? set)),
+    cases.map(({ set, without }) => diffLabValues(set, without ?? set)),
   )
   if (changes === null || outs === null) return null
   return {
     ...batch,
-    keys: [...batch.keys, ...some.map(({ key }) => key)],
-    changed: edited(batch.set, changes),
-    without: edited(batch.set, outs),
+    keys: [...batch.keys, ...cases.map(({ key }) => key)],
+    changed: applyLabEdits(batch.set, changes),
+    without: applyLabEdits(batch.set, outs),
     changes,
     outs,
   }
 }
 
-function together(edits: readonly Edit[], more: readonly (readonly Edit[])[]): readonly Edit[] | null {
+function mergeEdits(
+  edits: readonly LabValueEdit[],
+  more: readonly (readonly LabValueEdit[])[],
+): readonly LabValueEdit[] | null {
   const all = [...edits]
-  for (const each of more.flat()) {
-    if (!all.every((edit) => areApart(edit, each))) return null
-    all.push(each)
+  for (const candidate of more.flat()) {
+    if (!all.every((edit) => areEditsCompatible(edit, candidate))) return null
+    all.push(candidate)
   }
   return all
 }
 
-function canBeDeployed({ keys, set, changed, without }: Batch): boolean {
+function canBeDeployed({ keys, set, changed, without }: SettingBatch): boolean {
   try {
-    // Its hosts are released for another name, and what else changes then nobody compares with what there was.
-    if (keys.length > 1 && renderingOf(changed).lab !== renderingOf(set).lab) return false
-    const legs = [journey(without, set), journey(set, changed), journey(changed, without)].flatMap((way) => way.legs)
+    // Renaming the lab releases its hosts, so other changes in that commit would not be compared with the previous
+    // state.
+    if (keys.length > 1 && renderLabValues(changed).lab !== renderLabValues(set).lab) return false
+    const legs = [
+      planCommitJourney(without, set),
+      planCommitJourney(set, changed),
+      planCommitJourney(changed, without),
+    ].flatMap((route) => route.legs)
     return legs.every(({ byHand }) => byHand === null)
   } catch {
     return false

@@ -1,25 +1,25 @@
 /**
- * What quorate does not change in a running corosync, and a person does as the refusal tells it: sentence by sentence. One that nobody here can follow is an
- * error, so that no refusal has a command that no test types.
+ * Follows, sentence by sentence, the manual steps in a refusal to change a running corosync. An unknown sentence is an
+ * error, so that every command in such a refusal is tested.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { sha256 } from '../../scripts/lib/bundle/canonical.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
-import type { LabFiles } from './lab-files.ts'
-import type { SimulatedLab } from './simulated-lab.ts'
-import { renderingOf } from './state.ts'
+import type { LabValues } from './lab-files.ts'
+import type { SettingsTestLab } from './simulated-lab.ts'
+import { renderLabValues } from './state.ts'
 
-interface Told {
-  readonly lab: SimulatedLab
-  readonly to: LabFiles
+interface AdviceContext {
+  readonly lab: SettingsTestLab
+  readonly to: LabValues
   readonly nodes: readonly [string, ...string[]]
 }
 
 interface Sentence {
   readonly words: RegExp
-  follow(told: Told, found: readonly string[]): Promise<unknown>
+  follow(context: AdviceContext, found: readonly string[]): Promise<unknown>
 }
 
 const sentences: readonly Sentence[] = [
@@ -31,24 +31,26 @@ const sentences: readonly Sentence[] = [
   {
     words:
       /^On one node while the cluster is quorate: in \/etc\/pve, copy corosync\.conf to corosync\.conf\.new, edit the copy to what {2}quorate render {2}writes, with a config_version one higher, look at it twice, then mv corosync\.conf\.new corosync\.conf$/,
-    follow: ({ lab, to, nodes }) => lab.type(nodes[0], edited(renderingOf(to))),
+    follow: ({ lab, to, nodes }) => lab.type(nodes[0], editCorosyncConfCommand(renderLabValues(to))),
   },
   {
     words:
       /^When \/etc\/corosync\/corosync\.conf is the same on all nodes: (systemctl stop corosync) on all nodes, then (systemctl start corosync) on all: the cluster is without quorum meanwhile$/,
     async follow({ lab, nodes }, [, stop = '', start = '']) {
-      // What the first node's /etc/pve has: a node that has not heard of it yet has two equal files as well.
+      // Compares with the first node's /etc/pve, because a node that has not received the change yet also has two equal
+      // files.
       const text = readFileSync(join(lab.bench.lab.folder(nodes[0]), 'etc/pve/corosync.conf'), 'utf8')
       const isSame = `echo '${sha256(text)}  /etc/corosync/corosync.conf' | sha256sum --status -c`
-      for (const command of [until(isSame), stop, start]) for (const node of nodes) await lab.type(node, command)
+      for (const command of [retryUntilSuccess(isSame), stop, start])
+        for (const node of nodes) await lab.type(node, command)
     },
   },
   {
     words:
       /^(?:When|Watch corosync-quorumtool -s on all nodes until) all members are there, (?:then )?arm HA again \((ha-manager crm-command arm-ha)\) and run: quorate deploy --adopt$/,
     async follow({ lab, nodes }, [, arm = '']) {
-      const areThere = `corosync-quorumtool -s | grep -q '^Nodes: *${nodes.length}$'`
-      for (const node of nodes) await lab.type(node, until(areThere))
+      const allMembersJoined = `corosync-quorumtool -s | grep -q '^Nodes: *${nodes.length}$'`
+      for (const node of nodes) await lab.type(node, retryUntilSuccess(allMembersJoined))
       await lab.type(nodes[0], arm)
     },
   },
@@ -59,33 +61,33 @@ const sentences: readonly Sentence[] = [
   },
 ]
 
-/** How to deploy afterwards; null where not one sentence is about this. */
-export async function corosyncByHand(
-  lab: SimulatedLab,
-  to: LabFiles,
-  words: string,
+/** Returns the options for the next deployment, or null if no sentence is recognized. */
+export async function followCorosyncAdvice(
+  lab: SettingsTestLab,
+  to: LabValues,
+  advice: string,
 ): Promise<Partial<DeployRequest> | null> {
-  const texts = words.replace(/\.$/, '').split('. ')
-  const known = texts.map((text) => {
-    const sentence = sentences.find((each) => each.words.test(text))
+  const texts = advice.replace(/\.$/, '').split('. ')
+  const matches = texts.map((text) => {
+    const sentence = sentences.find((candidate) => candidate.words.test(text))
     return { text, sentence, found: sentence?.words.exec(text) ?? [] }
   })
-  if (known.every(({ sentence }) => sentence === undefined)) return null
-  for (const { text, sentence, found } of known) {
+  if (matches.every(({ sentence }) => sentence === undefined)) return null
+  for (const { text, sentence, found } of matches) {
     if (sentence === undefined) throw new Error(`nobody types this: "${text}"`)
-    await sentence.follow({ lab, to, nodes: nodesIn(to) }, found)
+    await sentence.follow({ lab, to, nodes: labNodeNames(to) }, found)
   }
   return { adopt: true }
 }
 
-export function nodesIn(files: LabFiles): readonly [string, ...string[]] {
-  const hosts = Object.values(renderingOf(files).hosts)
+export function labNodeNames(files: LabValues): readonly [string, ...string[]] {
+  const hosts = Object.values(renderLabValues(files).hosts)
   const [first = '', ...others] = hosts.filter(({ kind }) => kind === 'node').map(({ host }) => host)
   return [first, ...others]
 }
 
-/** The person's own work: the file as the new commit has it, with the next number. */
-function edited({ hosts, contents }: Rendering): string {
+/** Returns shell code for the manual edit, which writes the new commit's file with the next config_version. */
+function editCorosyncConfCommand({ hosts, contents }: Rendering): string {
   const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
   const content = files.find(({ path }) => path === '/etc/pve/corosync.conf')?.content ?? ''
   const text = (contents[content] ?? []).map((part) => (typeof part === 'string' ? part : '$next')).join('')
@@ -96,7 +98,7 @@ ${text}END
 mv /etc/pve/corosync.conf.new /etc/pve/corosync.conf`
 }
 
-function until(command: string): string {
+function retryUntilSuccess(command: string): string {
   return `tries=0
 until ${command}; do
   tries=$((tries + 1))

@@ -1,58 +1,70 @@
-/** What becomes of a setting: a lab without it, the same with it, and with another value. */
+/** Builds three labs for each setting: without it, with it, and with a different value. */
 import { readFileSync } from 'node:fs'
 import type { Json } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
 import { assembleSchema } from '../../scripts/lib/definition/schema/schema.ts'
-import { everyKey, type SchemaKey } from './every-key.ts'
-import { labFilesIn, merged, valueAt, withValue, type LabFiles, type Path } from './lab-files.ts'
-import { anotherValue, placesOf } from './places.ts'
-import { isSound } from './state.ts'
+import { listAllSchemaKeys, type SchemaKey } from './every-key.ts'
+import {
+  readLabValues,
+  applyMergePatch,
+  getLabValue,
+  replaceLabValue,
+  type LabValues,
+  type LabValuePath,
+} from './lab-files.ts'
+import { alternativeValue, findKeyPaths } from './places.ts'
+import { isValidLab } from './state.ts'
 
-/** Each holds some of the settings. A key is tried where the lab beside it has another value, else in the first lab that has it. */
+/**
+ * Each lab has some of the settings. A key is tested in the lab whose "-changed" file has a value for it, or else in
+ * the first lab that has the key.
+ */
 const labs = ['servers', 'front', 'data', 'mail', 'cluster', 'pair', 'witness', 'guests', 'tunnel'] as const
-export type LabName = (typeof labs)[number]
+export type SettingsLabName = (typeof labs)[number]
 
-export interface Course {
-  /** "haproxy.backends.NAME.port". */
+export interface SettingCase {
+  /** For example "haproxy.backends.NAME.port". */
   readonly key: string
-  readonly lab: LabName
+  readonly lab: SettingsLabName
   /** The lab with all of its settings. */
-  readonly set: LabFiles
-  /** Null where there is no other value. */
-  readonly changed: LabFiles | null
-  /** Without the setting, or without the least that has to go with it; null where no lab can do without. */
-  readonly without: LabFiles | null
+  readonly set: LabValues
+  /** Null if there is no other value. */
+  readonly changed: LabValues | null
+  /** The lab without the setting and whatever must be removed with it. Null if no valid lab lacks the setting. */
+  readonly without: LabValues | null
 }
 
 interface Alongside {
-  /** Null: there is no other value. */
+  /** Null if there is no other value. */
   readonly changed?: Json
   readonly out?: Json
 }
 
-const alongside = labFilesIn('alongside.yaml') as Readonly<Record<string, Alongside>>
-const files = new Map(labs.map((lab) => [lab, { set: labFilesIn(`${lab}.yaml`), others: othersOf(lab) }] as const))
+const alongside = readLabValues('alongside.yaml') as Readonly<Record<string, Alongside>>
+const files = new Map(
+  labs.map((lab) => [lab, { set: readLabValues(`${lab}.yaml`), others: readChangedValues(lab) }] as const),
+)
 
-/** A key of the schema, and where it stands. */
-export interface Setting {
+/** A schema key and its location in a lab. */
+export interface LocatedSetting {
   readonly asked: SchemaKey
-  readonly lab: LabName
-  readonly set: LabFiles
-  readonly path: Path
-  /** What the lab beside it has there. */
+  readonly lab: SettingsLabName
+  readonly set: LabValues
+  readonly path: LabValuePath
+  /** The value at that path in the lab's "-changed" file. */
   readonly told: Json | undefined
 }
 
-/** All keys of all schemas. Throws with what to add where one stands in no lab. */
-export function settings(): readonly Setting[] {
-  return everyKey(assembleSchema(renderers)).map(settingOf)
+/** Locates every key of every schema. If no lab has a key, throws an error that says what to add. */
+export function locateAllSettings(): readonly LocatedSetting[] {
+  return listAllSchemaKeys(assembleSchema(renderers)).map(locateSetting)
 }
 
-function settingOf(asked: SchemaKey): Setting {
+function locateSetting(asked: SchemaKey): LocatedSetting {
   const { key } = asked
   const found = [...files].flatMap(([lab, { set, others }]) => {
-    const path = placesOf(asked, set).at(-1)
-    return path === undefined ? [] : [{ lab, set, path, told: valueAt(others, path) }]
+    const path = findKeyPaths(asked, set).at(-1)
+    return path === undefined ? [] : [{ lab, set, path, told: getLabValue(others, path) }]
   })
   const at = found.find(({ told }) => told !== undefined) ?? found[0]
   if (at === undefined) {
@@ -61,39 +73,40 @@ function settingOf(asked: SchemaKey): Setting {
   return { asked, ...at }
 }
 
-export function courseOf({ asked, lab, set, path, told }: Setting): Course {
+export function buildSettingCase({ asked, lab, set, path, told }: LocatedSetting): SettingCase {
   const { key } = asked
   const { changed = {}, out } = alongside[key] ?? {}
-  const value = otherValue(asked, valueAt(set, path) ?? null, told)
+  const value = changedValue(asked, getLabValue(set, path) ?? null, told)
   return {
     key,
     lab,
     set,
-    changed: value === undefined || changed === null ? null : merged(withValue(set, path, value), changed),
-    without: out === undefined ? withoutIt(set, path) : merged(set, out),
+    changed:
+      value === undefined || changed === null ? null : applyMergePatch(replaceLabValue(set, path, value), changed),
+    without: out === undefined ? removeSetting(set, path) : applyMergePatch(set, out),
   }
 }
 
-/** What the changed lab has there; else what the schema knows. */
-function otherValue(asked: SchemaKey, value: Json, told: Json | undefined): Json | undefined {
-  return told === undefined ? anotherValue(asked, value) : merged(value, told)
+/** Uses the value from the "-changed" file, or else derives one from the schema. */
+function changedValue(asked: SchemaKey, value: Json, told: Json | undefined): Json | undefined {
+  return told === undefined ? alternativeValue(asked, value) : applyMergePatch(value, told)
 }
 
-/** Takes the value out, or the least around it with which the lab is sound: a map, an entry of a list, the whole file. */
-function withoutIt(set: LabFiles, path: Path): LabFiles | null {
+/** Removes the value, or the smallest enclosing map, list entry or file whose removal leaves a valid lab. */
+function removeSetting(set: LabValues, path: LabValuePath): LabValues | null {
   for (let length = path.length; length > 0; length--) {
-    const rest = withValue(set, path.slice(0, length), undefined)
-    if (isSound(rest)) return rest
+    const rest = replaceLabValue(set, path.slice(0, length), undefined)
+    if (isValidLab(rest)) return rest
   }
   return null
 }
 
-function othersOf(lab: LabName): LabFiles {
+function readChangedValues(lab: SettingsLabName): LabValues {
   const file = new URL(`${lab}-changed.yaml`, import.meta.url)
   try {
     readFileSync(file)
   } catch {
     return {}
   }
-  return labFilesIn(`${lab}-changed.yaml`)
+  return readLabValues(`${lab}-changed.yaml`)
 }

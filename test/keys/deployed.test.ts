@@ -7,21 +7,21 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { diceOf } from '../rollout/simulator/dice.ts'
-import { batchesOf } from './batch.ts'
-import { courseOf } from './courses.ts'
-import { deployed, deployedLabs, deployedSettings } from './deployment.ts'
+import { seededDice } from '../rollout/simulator/dice.ts'
+import { batchSettingCases } from './batch.ts'
+import { buildSettingCase } from './courses.ts'
+import { deploySettingBatches, deployedLabNames, deployedSettings } from './deployment.ts'
 
 const count = 10
 
 test('what is changed together is deployed, and can be taken out and set again', async () => {
   const seed = Number(process.env['QUORATE_SEED'] ?? 1)
-  const dice = diceOf(seed)
-  const lab = dice.pick(deployedLabs)
+  const dice = seededDice(seed)
+  const lab = dice.pick(deployedLabNames)
   const known = deployedSettings(lab)
   const some = new Set(Array.from({ length: count }, () => dice.pick(known)))
-  const batches = batchesOf([...some].map(courseOf))
-  const { deployments, wrong } = await deployed(batches.slice(0, 1))
+  const batches = batchSettingCases([...some].map(buildSettingCase))
+  const { deployments, wrong } = await deploySettingBatches(batches.slice(0, 1))
   const keys = batches[0]?.keys.join(', ')
   process.stdout.write(`QUORATE_SEED=${seed}: ${deployments} deployments of the lab "${lab}" with ${keys}\n`)
   assert.equal(wrong, [])

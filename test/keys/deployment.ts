@@ -1,54 +1,56 @@
-/** Settings are set, changed and taken out on simulated hosts. */
+/** Sets, changes and removes settings on simulated hosts. */
 import { isDeepStrictEqual } from 'node:util'
 import type { DeployRequest } from '../../scripts/lib/deployment/request.ts'
-import { followed } from './as-told.ts'
-import type { Batch } from './batch.ts'
-import { settings, type LabName, type Setting } from './courses.ts'
-import { journey } from './journey.ts'
-import type { LabFiles } from './lab-files.ts'
-import { startSimulatedLab, type SimulatedLab } from './simulated-lab.ts'
-import { renderingOf } from './state.ts'
+import { followRefusalAdvice } from './as-told.ts'
+import type { SettingBatch } from './batch.ts'
+import { locateAllSettings, type SettingsLabName, type LocatedSetting } from './courses.ts'
+import { planCommitJourney } from './journey.ts'
+import type { LabValues } from './lab-files.ts'
+import { startSettingsTestLab, type SettingsTestLab } from './simulated-lab.ts'
+import { renderLabValues } from './state.ts'
 
-/** Whose settings are deployed. Those of the other labs are planned only (planned.test.ts): they are about two voters. */
-export const deployedLabs = ['front', 'cluster', 'mail', 'data', 'servers'] as const
+/** The labs whose settings are deployed. The other labs have two voters, and are only planned (planned.test.ts). */
+export const deployedLabNames = ['front', 'cluster', 'mail', 'data', 'servers'] as const
 
-export function deployedSettings(lab: LabName): readonly Setting[] {
-  return settings().filter((setting) => setting.lab === lab)
+export function deployedSettings(lab: SettingsLabName): readonly LocatedSetting[] {
+  return locateAllSettings().filter((setting) => setting.lab === lab)
 }
 
-/** Deploys each batch's settings: changed, taken out and set again. All are of one lab. Returns what went wrong. */
-export async function deployed(
-  batches: readonly Batch[],
+/**
+ * Deploys each batch's settings changed, removed and set again. All batches must belong to one lab. Returns the errors.
+ */
+export async function deploySettingBatches(
+  batches: readonly SettingBatch[],
 ): Promise<{ readonly deployments: number; readonly wrong: readonly string[] }> {
   const [first] = batches
   if (first === undefined) return { deployments: 0, wrong: [] }
-  const lab = await startSimulatedLab(
+  const lab = await startSettingsTestLab(
     first.set,
     batches.flatMap(({ changed, without }) => [changed, without]),
   )
   let deployments = 0
   const wrong: string[] = []
-  let at = first.set
-  const go = async (what: string, to: LabFiles) => {
-    if (wrong.length > 0 || isDeepStrictEqual(renderingOf(at), renderingOf(to))) return
-    for (const leg of journey(at, to).legs) {
-      const said = await deployedOnce(lab, leg.to, { acceptOutage: [...leg.acceptOutage, 'watchdog'] })
+  let current = first.set
+  const deployTransition = async (what: string, to: LabValues) => {
+    if (wrong.length > 0 || isDeepStrictEqual(renderLabValues(current), renderLabValues(to))) return
+    for (const leg of planCommitJourney(current, to).legs) {
+      const error = await deployAndVerify(lab, leg.to, { acceptOutage: [...leg.acceptOutage, 'watchdog'] })
       deployments += 1
-      if (said !== null) return void wrong.push(`${what}: ${said}`)
-      at = leg.to
+      if (error !== null) return void wrong.push(`${what}: ${error}`)
+      current = leg.to
     }
   }
   try {
-    const adopted = await deployedOnce(lab, first.set, { adopt: true })
+    const adopted = await deployAndVerify(lab, first.set, { adopt: true })
     if (adopted !== null) wrong.push(`${first.lab}, as it was set up by hand: ${adopted}`)
     for (const { keys, set, changed, without } of batches) {
       const names = keys.join(', ')
-      await go(`${names} changed`, changed)
-      const there = at
-      await go(`${names} taken out`, without)
-      // Who was let go as it is comes back as it is, and changes then.
-      if (isLetGo(there, without)) await go(`${names} as it was`, there)
-      await go(`${names} set`, set)
+      await deployTransition(`${names} changed`, changed)
+      const previous = current
+      await deployTransition(`${names} taken out`, without)
+      // Released nodes must be added back unchanged before they can be changed.
+      if (releasesNodes(previous, without)) await deployTransition(`${names} as it was`, previous)
+      await deployTransition(`${names} set`, set)
     }
   } finally {
     await lab.bench.close()
@@ -56,19 +58,28 @@ export async function deployed(
   return { deployments, wrong }
 }
 
-function isLetGo(from: LabFiles, to: LabFiles): boolean {
-  return journey(from, to).legs.some(({ byHand }) => byHand?.includes('let the nodes go as they are') === true)
+function releasesNodes(from: LabValues, to: LabValues): boolean {
+  return planCommitJourney(from, to).legs.some(
+    ({ byHand }) => byHand?.includes('let the nodes go as they are') === true,
+  )
 }
 
-/** Null where it went through, by the ways that refusals name where there are some, and the next one finds nothing to do. */
-async function deployedOnce(lab: SimulatedLab, to: LabFiles, more: Partial<DeployRequest>): Promise<string | null> {
+/**
+ * Deploys, following the advice of any refusals. Returns null if that succeeds and a second deployment has nothing to
+ * do, or else the error.
+ */
+async function deployAndVerify(
+  lab: SettingsTestLab,
+  to: LabValues,
+  more: Partial<DeployRequest>,
+): Promise<string | null> {
   let outcome = await lab.deploy(to, more)
-  let asked = more
-  for (let patience = 4; outcome.failure !== null && patience > 0; patience--) {
-    const told = await followed(lab, to, outcome.failure)
-    if (told === null) break
-    asked = { ...asked, ...told }
-    outcome = await lab.deploy(to, asked)
+  let options = more
+  for (let retriesLeft = 4; outcome.failure !== null && retriesLeft > 0; retriesLeft--) {
+    const advised = await followRefusalAdvice(lab, to, outcome.failure)
+    if (advised === null) break
+    options = { ...options, ...advised }
+    outcome = await lab.deploy(to, options)
   }
   if (outcome.exit !== 0) return `exit ${outcome.exit}: ${JSON.stringify(outcome.failure)}`
   const again = await lab.deploy(to)

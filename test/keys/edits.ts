@@ -1,37 +1,43 @@
-/** What differs between two labs, place by place, so that differences of several can be put together. */
+/** The differences between two labs as edits by path, so that several sets of differences can be combined. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Json } from '../../renderers/shared/model/lab.ts'
-import { withValue, type LabFiles, type Path } from './lab-files.ts'
-import { isMap } from '../../scripts/lib/definition/is-map.ts'
+import { replaceLabValue, type LabValues, type LabValuePath } from './lab-files.ts'
+import { isRecord } from '../../scripts/lib/definition/is-record.ts'
 
-export interface Edit {
-  readonly path: Path
-  /** Undefined: taken out. */
+export interface LabValueEdit {
+  readonly path: LabValuePath
+  /** Undefined removes the value. */
   readonly value: Json | undefined
 }
 
-/** As deep down as possible; a list that gets longer or shorter is one place. */
-export function editsBetween(from: Json | undefined, to: Json | undefined, path: Path = []): readonly Edit[] {
+/** Returns edits at the deepest possible paths. A list whose length changes is a single edit. */
+export function diffLabValues(
+  from: Json | undefined,
+  to: Json | undefined,
+  path: LabValuePath = [],
+): readonly LabValueEdit[] {
   if (isDeepStrictEqual(from, to)) return []
-  const below = (steps: readonly (string | number)[], at: (value: Json, step: string | number) => Json | undefined) =>
-    steps.flatMap((step) => editsBetween(at(from as Json, step), at(to as Json, step), [...path, step]))
+  const diffChildren = (
+    steps: readonly (string | number)[],
+    at: (value: Json, step: string | number) => Json | undefined,
+  ) => steps.flatMap((step) => diffLabValues(at(from as Json, step), at(to as Json, step), [...path, step]))
   if (Array.isArray(from) && Array.isArray(to) && from.length === to.length) {
-    return below([...from.keys()], (value, step) => (value as readonly Json[])[step as number])
+    return diffChildren([...from.keys()], (value, step) => (value as readonly Json[])[step as number])
   }
-  if (isMap(from) && isMap(to)) {
-    return below([...new Set([...Object.keys(from), ...Object.keys(to)])], (value, step) =>
+  if (isRecord(from) && isRecord(to)) {
+    return diffChildren([...new Set([...Object.keys(from), ...Object.keys(to)])], (value, step) =>
       Object.hasOwn(value as object, step) ? (value as Readonly<Record<string, Json>>)[step] : undefined,
     )
   }
   return [{ path, value: to }]
 }
 
-export function edited(files: LabFiles, edits: readonly Edit[]): LabFiles {
-  return edits.reduce((all, { path, value }) => withValue(all, path, value), files)
+export function applyLabEdits(files: LabValues, edits: readonly LabValueEdit[]): LabValues {
+  return edits.reduce((all, { path, value }) => replaceLabValue(all, path, value), files)
 }
 
-/** Both can be made, and each can be seen: they say the same, or neither stands within the other. */
-export function areApart(a: Edit, b: Edit): boolean {
+/** Two edits are compatible if they are equal or neither path contains the other, so that both take effect. */
+export function areEditsCompatible(a: LabValueEdit, b: LabValueEdit): boolean {
   const [short, long] = a.path.length <= b.path.length ? [a, b] : [b, a]
   return short.path.some((step, at) => step !== long.path[at]) || isDeepStrictEqual(a, b)
 }

@@ -1,38 +1,43 @@
-/** Every key that the schema has, and where it stands in a lab. */
-import { keysWithin, resolved, type Defs, type Schema } from '../../scripts/lib/definition/schema/schema-keys.ts'
+/** Lists every key of the schema, with the lab file that it belongs in. */
+import {
+  listSchemaKeys,
+  resolveSchemaRef,
+  type SchemaDefs,
+  type JsonSchemaNode,
+} from '../../scripts/lib/definition/schema/schema-keys.ts'
 import type { LabSchema } from '../../scripts/lib/definition/schema/schema.ts'
-import { definitionOf, topicNames } from '../../scripts/lib/definition/schema/topics.ts'
+import { resolveExplainTopic, explainTopicNames } from '../../scripts/lib/definition/schema/explain-topics.ts'
 
 export interface SchemaKey {
-  /** "haproxy.backends.NAME.port": NAME is any name that the user gives. */
+  /** For example "haproxy.backends.NAME.port", where NAME is any name that the user chooses. */
   readonly key: string
-  /** "services/haproxy.yaml", "nodes/NAME.yaml". */
+  /** For example "services/haproxy.yaml" or "nodes/NAME.yaml". */
   readonly file: string
-  readonly schema: Schema
+  readonly schema: JsonSchemaNode
 }
 
-export function everyKey(schema: LabSchema): readonly SchemaKey[] {
-  const defs = schema.$defs as Defs
-  return topicNames(schema).flatMap((topic) => {
-    const { def, file } = definitionOf(topic)
-    return below(resolved(defs[def] ?? {}, defs), topic, file, defs, [])
+export function listAllSchemaKeys(schema: LabSchema): readonly SchemaKey[] {
+  const defs = schema.$defs as SchemaDefs
+  return explainTopicNames(schema).flatMap((topic) => {
+    const { def, file } = resolveExplainTopic(topic)
+    return nestedKeys(resolveSchemaRef(defs[def] ?? {}, defs), topic, file, defs, [])
   })
 }
 
-/** `open`: the schemas that the keys stand in; one that holds itself is gone through once. */
-function below(
-  schema: Schema,
+/** `ancestors` has the enclosing schemas, so that a recursive schema is visited only once. */
+function nestedKeys(
+  schema: JsonSchemaNode,
   key: string,
   file: string,
-  defs: Defs,
-  open: readonly Schema['properties'][],
+  defs: SchemaDefs,
+  ancestors: readonly JsonSchemaNode['properties'][],
 ): readonly SchemaKey[] {
-  if (schema.properties !== undefined && open.includes(schema.properties)) return []
-  return keysWithin(schema, [], defs).flatMap((found) => {
-    const way = `${key}.${found.way}`
+  if (schema.properties !== undefined && ancestors.includes(schema.properties)) return []
+  return listSchemaKeys(schema, [], defs).flatMap((found) => {
+    const fullKey = `${key}.${found.path}`
     return [
-      { key: way, file, schema: found.schema },
-      ...below(found.schema, way, file, defs, [...open, schema.properties]),
+      { key: fullKey, file, schema: found.schema },
+      ...nestedKeys(found.schema, fullKey, file, defs, [...ancestors, schema.properties]),
     ]
   })
 }

@@ -1,58 +1,69 @@
-/** From one lab to another by commits that can be deployed: directly, or by the ways that refusals name. */
+/**
+ * Finds deployable commits that lead from one lab to another, either directly or through the workarounds that refusals
+ * suggest.
+ */
 import { renderers } from '../../renderers/index.ts'
 import type { Id } from '../../renderers/shared/model/lab.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
-import { withDeparting } from '../../scripts/lib/deployment/state/departing.ts'
-import { jumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
-import type { LabFiles } from './lab-files.ts'
-import { renderingOf } from './state.ts'
-import { wayOut } from './ways.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
+import { withDepartingNodes } from '../../scripts/lib/deployment/state/departing.ts'
+import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
+import type { LabValues } from './lab-files.ts'
+import { renderLabValues } from './state.ts'
+import { findWorkaround } from './ways.ts'
 
-export interface Leg {
-  readonly to: LabFiles
+export interface JourneyCommit {
+  readonly to: LabValues
   readonly acceptOutage: readonly Id[]
-  /** What a person does first; null where that is nothing. */
+  /** The manual steps to take first, or null if there are none. */
   readonly byHand: string | null
 }
 
-/** `refused`: how often a commit was, on the way. Throws where a refusal names no way, or one that does not lead there. */
-export interface Journey {
-  readonly legs: readonly Leg[]
+/**
+ * `refused` counts the refusals along the way. Planning throws if a refusal suggests no workaround, or one that does
+ * not work.
+ */
+export interface CommitJourney {
+  readonly legs: readonly JourneyCommit[]
   readonly refused: number
 }
 
-export function journey(from: LabFiles, to: LabFiles, patience = 3): Journey {
+export function planCommitJourney(from: LabValues, to: LabValues, maxDepth = 3): CommitJourney {
   const accepted = new Set<Id>()
   for (let refused = 0; ; refused++) {
-    const [before, after] = [renderingOf(from), renderingOf(to)]
-    const target = withDeparting(after, before.hosts)
-    const order = { last: jumpHosts(after), acceptOutage: [...accepted] }
-    const planned = plan(before, target, compare(before, target), renderers, order)
+    const [before, after] = [renderLabValues(from), renderLabValues(to)]
+    const target = withDepartingNodes(after, before.hosts)
+    const order = { last: listJumpHosts(after), acceptOutage: [...accepted] }
+    const planned = planRollout(before, target, compareRenderings(before, target), renderers, order)
     if (planned.kind === 'rollout') {
       const byHand = planned.rollout.byHand?.map(({ manual }) => manual).join('\n') ?? null
       return { legs: [{ to, acceptOutage: [...accepted], byHand }], refused }
     }
-    const way = wayOut(planned.refusals, from, to)
-    if (way.kind === 'by-hand') {
-      return { legs: [{ to, acceptOutage: [...accepted], byHand: way.commands }], refused: refused + 1 }
+    const workaround = findWorkaround(planned.refusals, from, to)
+    if (workaround.kind === 'by-hand') {
+      return { legs: [{ to, acceptOutage: [...accepted], byHand: workaround.commands }], refused: refused + 1 }
     }
-    if (way.kind === 'commits') return inCommits(from, way.commits, refused + 1, patience)
-    if (way.groups.every((group) => accepted.has(group)))
-      throw new Error(`${way.groups.join(', ')}: accepted, and refused again`)
-    for (const group of way.groups) accepted.add(group)
+    if (workaround.kind === 'commits') return planViaCommits(from, workaround.commits, refused + 1, maxDepth)
+    if (workaround.groups.every((group) => accepted.has(group)))
+      throw new Error(`${workaround.groups.join(', ')}: accepted, and refused again`)
+    for (const group of workaround.groups) accepted.add(group)
   }
 }
 
-function inCommits(from: LabFiles, commits: readonly LabFiles[], refused: number, patience: number): Journey {
-  if (patience === 0) throw new Error('the way that is named is refused in its turn, again and again')
-  const all = { legs: [] as Leg[], refused }
-  let at = from
+function planViaCommits(
+  from: LabValues,
+  commits: readonly LabValues[],
+  refused: number,
+  maxDepth: number,
+): CommitJourney {
+  if (maxDepth === 0) throw new Error('the way that is named is refused in its turn, again and again')
+  const all = { legs: [] as JourneyCommit[], refused }
+  let current = from
   for (const commit of commits) {
-    const next = journey(at, commit, patience - 1)
+    const next = planCommitJourney(current, commit, maxDepth - 1)
     all.legs.push(...next.legs)
     all.refused += next.refused
-    at = commit
+    current = commit
   }
   return all
 }

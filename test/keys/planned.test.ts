@@ -3,10 +3,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { planEdit } from '../review/everyday-lab.ts'
-import { courseOf, settings, type Course } from './courses.ts'
-import { journey } from './journey.ts'
-import type { LabFiles } from './lab-files.ts'
-import { renderingOf, soundState, stateOf } from './state.ts'
+import { buildSettingCase, locateAllSettings, type SettingCase } from './courses.ts'
+import { planCommitJourney } from './journey.ts'
+import type { LabValues } from './lab-files.ts'
+import { renderLabValues, requireValidLabState, checkLabValues } from './state.ts'
 
 /** What no host hears of: it is for people, for quorate failures, keep and upkeep, and for rehearsals. */
 const quiet = [
@@ -23,14 +23,14 @@ const quiet = [
 /** Without these there is no lab. */
 const always = ['lab.name', 'lab.platform', 'lab.management', 'lab.management.network']
 
-const all = settings().map(courseOf)
+const all = locateAllSettings().map(buildSettingCase)
 
 /** "set", "changed" and "taken out", as commits one after the other. */
 function commitsOf({
   without,
   set,
   changed,
-}: Course): readonly (readonly [what: string, from: LabFiles, to: LabFiles])[] {
+}: SettingCase): readonly (readonly [what: string, from: LabValues, to: LabValues])[] {
   return [
     ...(without === null ? [] : [['set', without, set] as const]),
     ...(changed === null ? [] : [['changed', set, changed] as const]),
@@ -50,13 +50,13 @@ test('each is set, changed and taken out, and every refusal names a way that is 
   const count = { commits: 0, refused: 0, byHand: 0 }
   for (const course of all) {
     for (const [what, from, to] of commitsOf(course)) {
-      const state = stateOf(to)
+      const state = checkLabValues(to)
       if (state.kind === 'broken') {
         wrong.push(`${course.key} ${what}: ${state.mistakes.join(' | ')}`)
         continue
       }
       try {
-        const { legs, refused } = journey(from, to)
+        const { legs, refused } = planCommitJourney(from, to)
         count.commits += 1
         count.refused += refused
         count.byHand += legs.filter(({ byHand }) => byHand !== null).length
@@ -73,10 +73,10 @@ test('each is set, changed and taken out, and every refusal names a way that is 
 
 test('each makes a difference to a host, but for those that are about no host', () => {
   // The list of flows is for the deployer. No host gets it.
-  const forHosts = (files: Parameters<typeof renderingOf>[0]) => ({ ...renderingOf(files), traffic: null })
-  const isHeard = ({ set, changed, without }: Course) =>
+  const forHosts = (files: Parameters<typeof renderLabValues>[0]) => ({ ...renderLabValues(files), traffic: null })
+  const isHeard = ({ set, changed, without }: SettingCase) =>
     [changed, without].some((other) => other !== null && !isDeepStrictEqual(forHosts(other), forHosts(set)))
-  const isQuiet = ({ key }: Course) => quiet.some((pattern) => pattern.test(key))
+  const isQuiet = ({ key }: SettingCase) => quiet.some((pattern) => pattern.test(key))
   const surprising = all.filter((course) => isHeard(course) === isQuiet(course)).map(({ key }) => key)
   assert.equal(
     surprising,
@@ -94,11 +94,13 @@ const documentation = [
 ]
 
 test('a change of each gives a step, an effect or a warning, except for those that are documentation', () => {
-  const isSilent = ({ set, changed, without }: Course) => {
+  const isSilent = ({ set, changed, without }: SettingCase) => {
     const other = [changed, without].find((files) => files !== null && !isDeepStrictEqual(files, set)) ?? null
     if (other === null) return false
     const { result, effects } = planEdit(set, other)
-    const isWarned = soundState(other).warnings.some((warning) => !soundState(set).warnings.includes(warning))
+    const isWarned = requireValidLabState(other).warnings.some(
+      (warning) => !requireValidLabState(set).warnings.includes(warning),
+    )
     if (result.kind === 'refused' || effects.length > 0 || isWarned) return false
     return result.rollout.waves.length === 0 && result.rollout.byHand === undefined
   }

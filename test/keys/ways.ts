@@ -1,30 +1,30 @@
-/** The ways out that refusals name, as a person takes them. */
+/** Interprets the workarounds that refusals suggest, as a user would. */
 import type { Id } from '../../renderers/shared/model/lab.ts'
-import type { Refusal } from '../../scripts/lib/rollout/rollout.ts'
-import { merged, type LabFiles } from './lab-files.ts'
+import type { PlanRefusal } from '../../scripts/lib/rollout/rollout.ts'
+import { applyMergePatch, type LabValues } from './lab-files.ts'
 
-export type Way =
+export type RefusalWorkaround =
   /** `deploy --accept-outage`. */
   | { readonly kind: 'accept'; readonly groups: readonly Id[] }
-  /** Commits that are deployed one after the other, in place of the one that was refused. */
-  | { readonly kind: 'commits'; readonly commits: readonly LabFiles[] }
-  /** Commands on the hosts; what they lead to is taken over afterwards. */
+  /** Commits to deploy one after the other, instead of the refused one. */
+  | { readonly kind: 'commits'; readonly commits: readonly LabValues[] }
+  /** Commands to run on the hosts. Their result is adopted afterwards. */
   | { readonly kind: 'by-hand'; readonly commands: string }
 
-interface Named {
-  /** Words of the refusal; the first group says of what. */
+interface CommitWorkaround {
+  /** Matches the refusal's text. The first capture group is passed to `commits` as `subject`. */
   readonly words: RegExp
-  commits(from: LabFiles, to: LabFiles, of: string): readonly LabFiles[]
+  commits(from: LabValues, to: LabValues, subject: string): readonly LabValues[]
 }
 
-const inCommits: readonly Named[] = [
+const commitWorkarounds: readonly CommitWorkaround[] = [
   {
     words: /[Rr]emove services\/([a-z0-9-]+)\.yaml from the lab, and run quorate deploy/,
-    commits: (_from, to, service) => [merged(to, { [`services/${service}.yaml`]: null }), to],
+    commits: (_from, to, service) => [applyMergePatch(to, { [`services/${service}.yaml`]: null }), to],
   },
   {
     words: /can be named one by one: keys: \{ HOST: on-host \}/,
-    commits: (_from, to) => [merged(to, oneKey), to],
+    commits: (_from, to) => [applyMergePatch(to, oneKey), to],
   },
   {
     words: /take the network "([^"]+)" out of the lab and run quorate deploy; then add the network again/,
@@ -33,36 +33,36 @@ const inCommits: readonly Named[] = [
   {
     words: /give the link another number in the same change/,
     commits: (_from, to) => [
-      merged(to, { 'services/corosync.yaml': { links: ['inner', { network: 'storage', number: 1 }] } }),
+      applyMergePatch(to, { 'services/corosync.yaml': { links: ['inner', { network: 'storage', number: 1 }] } }),
     ],
   },
 ]
 
-/** And without the hosts' addresses in it, and the VPN that carries it. */
-function withoutNetwork(lab: LabFiles, network: string): LabFiles {
-  const own = { [network]: null }
+/** Also removes the hosts' addresses in the network, and the VPN that carries it. */
+function withoutNetwork(lab: LabValues, network: string): LabValues {
+  const removal = { [network]: null }
   const hosts = Object.keys(lab).filter((file) => /^(?:nodes|guests)\//.test(file))
-  return merged(lab, {
-    'networks.yaml': own,
-    'services/tinc.yaml': { networks: own },
-    ...Object.fromEntries(hosts.map((file) => [file, { addresses: own }])),
+  return applyMergePatch(lab, {
+    'networks.yaml': removal,
+    'services/tinc.yaml': { networks: removal },
+    ...Object.fromEntries(hosts.map((file) => [file, { addresses: removal }])),
   })
 }
 
 const oneKey = { 'services/tinc.yaml': { networks: { backup: { keys: { n1: 'on-host' } } } } }
 
-/** Throws where a refusal names no way that is known here. */
-export function wayOut(refusals: readonly Refusal[], from: LabFiles, to: LabFiles): Way {
-  const said = refusals.flatMap(({ waysOut }) => waysOut).join('\n')
-  for (const { words, commits } of inCommits) {
-    const found = words.exec(said)
+/** Throws if the refusals suggest no known workaround. */
+export function findWorkaround(refusals: readonly PlanRefusal[], from: LabValues, to: LabValues): RefusalWorkaround {
+  const advice = refusals.flatMap(({ waysOut }) => waysOut).join('\n')
+  for (const { words, commits } of commitWorkarounds) {
+    const found = words.exec(advice)
     if (found !== null) return { kind: 'commits', commits: commits(from, to, found[1] ?? '') }
   }
   const groups = refusals.map(({ waysOut }) => /--accept-outage (\S+)/.exec(waysOut.join('\n'))?.[1])
   if (groups.every((group) => group !== undefined)) return { kind: 'accept', groups: [...new Set(groups)] }
-  if (/run: quorate deploy --adopt|run quorate deploy: it sees|quorate release /.test(said))
-    return { kind: 'by-hand', commands: said }
+  if (/run: quorate deploy --adopt|run quorate deploy: it sees|quorate release /.test(advice))
+    return { kind: 'by-hand', commands: advice }
   throw new Error(
-    `the refusal names no way that a person could take: ${refusals.map(({ why }) => why).join('; ')}\n${said}`,
+    `the refusal names no way that a person could take: ${refusals.map(({ why }) => why).join('; ')}\n${advice}`,
   )
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { top } from '../house/source-tree.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-launcher-'))
 test.after(() => rmSync(root, { recursive: true, force: true }))
@@ -28,8 +28,8 @@ const real = ['scripts/launcher.js', 'scripts/build', 'renderers/shared/template
 function checkout(): string {
   const folder = mkdtempSync(join(root, 'checkout-'))
   for (const [path, text] of Object.entries(sources)) write(folder, path, text)
-  for (const path of real) cpSync(join(top, path), join(folder, path), { recursive: true })
-  symlinkSync(join(top, 'node_modules'), join(folder, 'node_modules'))
+  for (const path of real) cpSync(join(repositoryRoot, path), join(folder, path), { recursive: true })
+  symlinkSync(join(repositoryRoot, 'node_modules'), join(folder, 'node_modules'))
   return folder
 }
 

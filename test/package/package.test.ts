@@ -23,9 +23,9 @@ import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { freshBuild } from '../../scripts/build/build.js'
-import { agentSources } from '../../scripts/lib/bench/lab-sources.ts'
-import { newKeyPair } from '../../scripts/lib/twin/embedded/server.ts'
-import { top } from '../house/source-tree.ts'
+import { generateSingleServiceLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
 
 /** What `npm pack` reads; packed from a copy, so that a build that somebody runs meanwhile is left alone. */
 const packed = [
@@ -52,17 +52,17 @@ const quiet = ['--no-audit', '--no-fund', '--loglevel', 'error']
 test.before(async () => {
   const sources = join(root, 'sources')
   mkdirSync(sources)
-  for (const name of packed) cpSync(join(top, name), join(sources, name), { recursive: true })
+  for (const name of packed) cpSync(join(repositoryRoot, name), join(sources, name), { recursive: true })
   keepBuildersOnly(sources, bundledLibraries(dirname(fileURLToPath(await freshBuild()))))
   gitIn(sources, 'init', '--initial-branch=main')
   gitIn(sources, 'add', '.')
   gitIn(sources, 'commit', '-m', 'quorate')
-  symlinkSync(join(top, 'node_modules'), join(sources, 'node_modules'))
+  symlinkSync(join(repositoryRoot, 'node_modules'), join(sources, 'node_modules'))
   execFileSync('npm', ['pack', '--silent', '--pack-destination', root], { cwd: sources })
   const tarball = readdirSync(root).find((name) => name.endsWith('.tgz')) ?? ''
 
   mkdirSync(repository)
-  cpSync(join(top, 'scripts/demo/lab'), join(repository, 'lab'), { recursive: true })
+  cpSync(join(repositoryRoot, 'scripts/demo/lab'), join(repository, 'lab'), { recursive: true })
   write('package.json', '{ "private": true }')
   write('.gitignore', 'node_modules/\n')
   execFileSync('npm', ['install', '--prefer-offline', '--ignore-scripts', ...quiet, join(root, tarball)], {
@@ -147,12 +147,12 @@ function contentsOf(folder: string): Readonly<Record<string, string>> {
 test('npx quorate works in a clean clone after npm ci, and builds itself there', () => {
   const clone = join(root, 'clone')
   mkdirSync(clone)
-  for (const name of packed) cpSync(join(top, name), join(clone, name), { recursive: true })
+  for (const name of packed) cpSync(join(repositoryRoot, name), join(clone, name), { recursive: true })
   // As `npm ci` made them for this clone: to make them once more would take longer than the rest. What lies there as a link leads into the clone.
   const modules = join(clone, 'node_modules')
   mkdirSync(modules)
-  for (const name of readdirSync(join(top, 'node_modules'))) {
-    const there = join(top, 'node_modules', name)
+  for (const name of readdirSync(join(repositoryRoot, 'node_modules'))) {
+    const there = join(repositoryRoot, 'node_modules', name)
     if (name === '.bin' || lstatSync(there).isSymbolicLink()) execFileSync('cp', ['-a', there, modules])
     else symlinkSync(there, join(modules, name))
   }
@@ -224,7 +224,7 @@ test('a repository that it makes for a new lab installs what made it, at the des
 test('it shows what changes, writes the site, and demonstrates itself', () => {
   // The demo's own lab is shown by test/demo/demo.test.ts; here the simulated hosts have to be whole.
   const demoLab = (folder: string) => contentsOf(join(folder, 'scripts/demo/lab'))
-  assert.equal(demoLab(join(repository, 'node_modules/quorate')), demoLab(top))
+  assert.equal(demoLab(join(repository, 'node_modules/quorate')), demoLab(repositoryRoot))
   assert.is(quorate('init', 'small', '--node', 'pve1=198.51.100.11/24').status, 0)
   write('small/lab/services/interfaces.yaml', 'hosts: [nodes]\n')
   for (const words of [['diff'], ['site', '--out', 'pages'], ['demo', '--lab', 'small/lab']]) {
@@ -251,8 +251,8 @@ test('without its library for SSH it says so, and takes no host for away', async
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
-  const key = newKeyPair()
-  for (const { path, text } of agentSources({ n1: '192.0.2.1' }, 'root', 0)) write(`one/lab/${path}`, text)
+  const key = generateSshKeyPair()
+  for (const { path, text } of generateSingleServiceLab({ n1: '192.0.2.1' }, 'root', 0)) write(`one/lab/${path}`, text)
   write('one/key', key.privateKey)
   // This is "deploy" with the host's address on loopback, which no lab may name.
   const words = ['bench-part', 'preview', '--lab', 'one/lab']
@@ -307,7 +307,7 @@ test('a registry of the repository adds a service; without esbuild that is said'
   assert.is(without.status, 2)
   assert.match(without.stderr, 'npm install --save-dev esbuild')
 
-  symlinkSync(join(top, 'node_modules/esbuild'), join(repository, 'node_modules/esbuild'))
+  symlinkSync(join(repositoryRoot, 'node_modules/esbuild'), join(repository, 'node_modules/esbuild'))
   const { status, stdout, stderr } = quorate('render', '--json', '--host', 'pve1')
   assert.is(status, 0, stderr)
   const rendering = JSON.parse(stdout) as { contents: Record<string, readonly string[]> }
@@ -319,7 +319,10 @@ test("the package's types fit a renderer of one's own", () => {
   write('package.json', '{ "private": true, "type": "module" }')
   write('tsconfig.json', JSON.stringify({ compilerOptions: options, include: ['renderers'] }))
   const compile = () =>
-    spawnSync(process.execPath, [join(top, 'node_modules/typescript/bin/tsc')], { cwd: repository, encoding: 'utf8' })
+    spawnSync(process.execPath, [join(repositoryRoot, 'node_modules/typescript/bin/tsc')], {
+      cwd: repository,
+      encoding: 'utf8',
+    })
   assert.is(compile().stdout, '')
   write('renderers/index.ts', motd.replace('layer: 1,', 'layer: 99,'))
   assert.match(compile().stdout, "not assignable to type 'Layer'")
@@ -376,7 +379,7 @@ test('a valid lab is checked by the precompiled validators, without loading the 
 
 test('the package holds what it needs at run time, and no sources or tests', () => {
   const installed = join(repository, 'node_modules/quorate')
-  assert.ok((statSync(join(installed, 'scripts/lib/twin/embedded/bin/systemctl')).mode & 0o111) !== 0)
+  assert.ok((statSync(join(installed, 'scripts/lib/twin/simulated/bin/systemctl')).mode & 0o111) !== 0)
   for (const name of ['lab.schema.json', 'lab/lab.yaml']) assert.ok(existsSync(join(installed, name)), name)
   for (const name of ['test', 'renderers', 'scripts/quorate.ts']) assert.not.ok(existsSync(join(installed, name)), name)
 })

@@ -1,12 +1,12 @@
-/** Pages around what quorate prints: a comment on GitHub, and a terminal. */
-import { escaped, htmlOf } from './markdown-html.ts'
+/** HTML pages that show quorate's output as a GitHub comment or in a terminal. */
+import { escapeHtmlText, githubMarkdownToHtml } from './markdown-html.ts'
 
 const font = `-apple-system, 'Segoe UI', 'Liberation Sans', sans-serif, 'Noto Color Emoji'`
 
-/** `markdown`: the comment's body. */
+/** `markdown` is the body of the comment. */
 export function commentPage(markdown: string): string {
-  return page(
-    `<article><header><b>github-actions</b> bot commented</header><section>${htmlOf(markdown)}</section></article>`,
+  return htmlPage(
+    `<article><header><b>github-actions</b> bot commented</header><section>${githubMarkdownToHtml(markdown)}</section></article>`,
     `body { font: 14px/1.5 ${font}; color: #1f2328 }
     article { border: 1px solid #d1d9e0; border-radius: 6px }
     header { background: #f6f8fa; border-bottom: 1px solid #d1d9e0; padding: 8px 16px; border-radius: 6px 6px 0 0; color: #59636e }
@@ -22,24 +22,24 @@ export function commentPage(markdown: string): string {
   )
 }
 
-/** `command`: what was typed; `columns`: where long lines are broken. */
+/** `command` is the typed command. Lines longer than `columns` are wrapped. */
 export function terminalPage(command: string, output: string, columns: number): string {
-  const lines = output.trimEnd().split('\n').map(line)
-  return page(
-    `<main><b>$ ${escaped(command)}</b>${lines.join('')}</main>`,
-    // One more than the text has: a browser rounds a character's width.
+  const lines = output.trimEnd().split('\n').map(terminalLine)
+  return htmlPage(
+    `<main><b>$ ${escapeHtmlText(command)}</b>${lines.join('')}</main>`,
+    // One column wider than the text, because browsers round the character width.
     `main { width: ${columns + 1}ch; white-space: pre-wrap; overflow-wrap: anywhere; font: 13px/1.45 'DejaVu Sans Mono', monospace;
       color: #d1d7e0; background: #151b23; padding: 18px 22px; border-radius: 8px }
     div { min-height: 1.45em } b { color: #fff }`,
   )
 }
 
-/** What does not fit goes on below the line's last column. */
-function line(text: string): string {
+/** A wrapped line continues with a hanging indent, aligned with the line's last column of text. */
+function terminalLine(text: string): string {
   const column = /^(?:.{0,20} {2,})?/.exec(text)?.[0].length ?? 0
-  return `<div style="padding-left: ${column}ch; text-indent: -${column}ch">${escaped(text)}</div>`
+  return `<div style="padding-left: ${column}ch; text-indent: -${column}ch">${escapeHtmlText(text)}</div>`
 }
 
-function page(body: string, style: string): string {
+function htmlPage(body: string, style: string): string {
   return `<!doctype html><meta charset="utf-8"><style>body { margin: 0; padding: 12px; background: #fff } ${style}</style><body>${body}`
 }

@@ -1,7 +1,10 @@
-/** Markdown as GitHub shows it in a comment, near enough for a picture; prettier's parser reads it. For text of our own only: HTML in it is kept. */
+/**
+ * Renders Markdown roughly as GitHub does in a comment, using prettier's parser. Only for trusted text, because
+ * embedded HTML is kept.
+ */
 import { parsers } from 'prettier/plugins/markdown'
 
-/** What the parser gives (mdast). */
+/** A node of the parser's syntax tree (mdast). */
 interface Node {
   readonly type: string
   readonly value?: string
@@ -12,14 +15,14 @@ interface Node {
   readonly children?: readonly Node[]
 }
 
-export function htmlOf(markdown: string): string {
+export function githubMarkdownToHtml(markdown: string): string {
   const options = { originalText: markdown } as Parameters<typeof parsers.markdown.parse>[1]
-  return shown(parsers.markdown.parse(markdown, options) as Node)
+  return renderNode(parsers.markdown.parse(markdown, options) as Node)
 }
 
-function shown(node: Node): string {
-  const inside = () => (node.children ?? []).map(shown).join('')
-  const text = escaped(node.value ?? '')
+function renderNode(node: Node): string {
+  const inside = () => (node.children ?? []).map(renderNode).join('')
+  const text = escapeHtmlText(node.value ?? '')
   switch (node.type) {
     case 'root':
       return inside()
@@ -30,17 +33,17 @@ function shown(node: Node): string {
     case 'inlineCode':
       return `<code>${text}</code>`
     case 'code':
-      return `<pre>${node.lang === 'diff' ? text.replaceAll(/^([+-]).*$/gm, coloured) : text}</pre>`
+      return `<pre>${node.lang === 'diff' ? text.replaceAll(/^([+-]).*$/gm, colourDiffLine) : text}</pre>`
     case 'heading':
       return `<h${node.depth}>${inside()}</h${node.depth}>`
     case 'link':
-      return `<a href="${escaped(node.url ?? '')}">${inside()}</a>`
+      return `<a href="${escapeHtmlText(node.url ?? '')}">${inside()}</a>`
     case 'list':
       return node.ordered === true ? `<ol>${inside()}</ol>` : `<ul>${inside()}</ul>`
     case 'table':
       return `<table>${inside()}</table>`
     default:
-      return wrapped(node.type, inside())
+      return wrapInTag(node.type, inside())
   }
 }
 
@@ -54,16 +57,16 @@ const tags: Readonly<Record<string, string>> = {
   tableCell: 'td',
 }
 
-function wrapped(type: string, inside: string): string {
+function wrapInTag(type: string, inside: string): string {
   const tag = tags[type]
   if (tag === undefined) throw new Error(`no picture can show "${type}" in Markdown: add it here`)
   return `<${tag}>${inside}</${tag}>`
 }
 
-function coloured(line: string, sign: string): string {
+function colourDiffLine(line: string, sign: string): string {
   return `<span class="${sign === '+' ? 'added' : 'removed'}">${line}</span>`
 }
 
-export function escaped(text: string): string {
+export function escapeHtmlText(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;')
 }

@@ -1,39 +1,39 @@
 /**
- * Draws docs/pictures/ from what quorate prints and writes now: npm run pictures, with Debian's chromium, fonts-dejavu-core, fonts-liberation and
- * fonts-noto-color-emoji. Look at each before you commit it.
- * Nothing in them is drawn by hand: the comment is for an edit of a lab that tests know, the rest are runs of the command line.
+ * Generates docs/pictures/ from quorate's current output. Run it with `npm run pictures`; it needs Debian's chromium,
+ * fonts-dejavu-core, fonts-liberation and fonts-noto-color-emoji. Check each picture before you commit it. Nothing is
+ * drawn by hand: the comment reviews an edit of a test lab, and the other pictures are runs of the command line.
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { chromium, type Browser } from 'playwright-core'
-import { commentBody } from '../../scripts/lib/review/markdown/comment.ts'
+import { reviewCommentBody } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
-import { run } from '../../scripts/quorate.ts'
-import { temporaryRepository } from '../bundle/temporary-repository.ts'
-import { merged } from '../keys/lab-files.ts'
+import { runCli } from '../../scripts/quorate.ts'
+import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
+import { applyMergePatch } from '../keys/lab-files.ts'
 import { docker, everydayLab, reviewEdit } from '../review/everyday-lab.ts'
 import { commentPage, terminalPage } from './frames.ts'
-import { byHand } from '../tools/paper.ts'
+import { plainCliHooks } from '../tools/paper.ts'
 
 const out = join(packageRoot, 'docs', 'pictures')
 const columns = 118
-/** Room for so many columns, in pixels. */
+/** In pixels, wide enough for `columns`. */
 const width = 1010
-/** A picture in a README is loaded by everybody who reads it. */
-const mostBytes = 150_000
+/** Kept small, because every reader of the README downloads the pictures. */
+const maxBytes = 150_000
 
-/** What a command line prints on standard output. */
-async function printed(...args: readonly string[]): Promise<string> {
+/** Runs a quorate command and returns its standard output. */
+async function captureOutput(...args: readonly string[]): Promise<string> {
   let text = ''
-  const terminal = { out: (more: string) => void (text += more), note: () => {}, colour: false, columns, live: false }
-  await run(args, terminal, byHand)
+  const terminal = { out: (chunk: string) => void (text += chunk), note: () => {}, colour: false, columns, live: false }
+  await runCli(args, terminal, plainCliHooks)
   return text
 }
 
-/** Three everyday edits in one pull request. */
-function comment(): string {
+/** The review comment for a pull request with three everyday edits. */
+function commentHtml(): string {
   const addresses = { lan: { address: '192.0.2.112', gateway: '192.0.2.1' } }
   const edits = {
     [docker]: { memory: '8GiB' },
@@ -48,27 +48,31 @@ function comment(): string {
     },
     'services/firewall.yaml': { flows: { web: { from: ['anywhere'], to: ['pve1'], tcp: [443] } } },
   }
-  return commentPage(commentBody(reviewEdit(everydayLab, merged(everydayLab, edits)), null))
+  return commentPage(reviewCommentBody(reviewEdit(everydayLab, applyMergePatch(everydayLab, edits)), null))
 }
 
-/** The plan for smaller packets in the VPN that carries the votes of the example lab. */
-async function plan(): Promise<string> {
-  const repository = await temporaryRepository()
+/** The plan for a lower MTU on the VPN that carries corosync in the example lab. */
+async function planHtml(): Promise<string> {
+  const repository = await createTemporaryRepository()
   try {
     const lab = join(repository.folder, 'lab')
     cpSync(join(packageRoot, 'lab'), lab, { recursive: true })
     await repository.commit({})
     const networks = readFileSync(join(lab, 'networks.yaml'), 'utf8')
     await repository.commit({ 'lab/networks.yaml': networks.replace('mtu: 1400', 'mtu: 1380') })
-    return terminalPage('quorate plan --base HEAD~1', await printed('plan', '--lab', lab, '--base', 'HEAD~1'), columns)
+    return terminalPage(
+      'quorate plan --base HEAD~1',
+      await captureOutput('plan', '--lab', lab, '--base', 'HEAD~1'),
+      columns,
+    )
   } finally {
     await repository.remove()
   }
 }
 
-/** The last part of the demo: a change that cuts a host off, and takes itself back. */
-async function rollout(folder: string): Promise<string> {
-  const text = await printed('demo', '--folder', join(folder, 'demo'))
+/** The last part of the demo, in which a change cuts a host off and is rolled back. */
+async function rolloutHtml(folder: string): Promise<string> {
+  const text = await captureOutput('demo', '--folder', join(folder, 'demo'))
   const part = text.slice(text.search(/^4 {2}/m), text.search(/^Look around/m))
   return terminalPage('quorate demo', `…\n${part}`, columns)
 }
@@ -86,22 +90,22 @@ async function save(name: string, shoot: (path: string) => Promise<unknown>): Pr
   await shoot(path)
   const { size } = statSync(path)
   process.stdout.write(`${name}  ${Math.ceil(size / 1000)} kB\n`)
-  if (size > mostBytes) throw new Error(`${name} has more than ${mostBytes / 1000} kB: show less of it`)
+  if (size > maxBytes) throw new Error(`${name} has more than ${maxBytes / 1000} kB: show less of it`)
 }
 
 mkdirSync(out, { recursive: true })
 const folder = mkdtempSync(join(tmpdir(), 'quorate-pictures-'))
-// Chromium has no sandbox for root.
+// Chromium's sandbox does not work as root.
 const args = process.getuid?.() === 0 ? ['--no-sandbox'] : []
 const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args })
 try {
-  await draw(browser, 'comment.png', comment())
-  await draw(browser, 'plan.png', await plan())
-  await printed('site', '--lab', join(packageRoot, 'lab'), '--out', join(folder, 'site'))
+  await draw(browser, 'comment.png', commentHtml())
+  await draw(browser, 'plan.png', await planHtml())
+  await captureOutput('site', '--lab', join(packageRoot, 'lab'), '--out', join(folder, 'site'))
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 }, colorScheme: 'light' })
   await page.goto(pathToFileURL(join(folder, 'site', 'index.html')).href)
   await save('site.png', async (path) => await page.screenshot({ path }))
-  await draw(browser, 'rollout.png', await rollout(folder))
+  await draw(browser, 'rollout.png', await rolloutHtml(folder))
 } finally {
   await browser.close()
   rmSync(folder, { recursive: true, force: true })

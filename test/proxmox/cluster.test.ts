@@ -2,20 +2,20 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { run } from '../../scripts/lib/twin/command.ts'
-import { samplePackage } from '../twin/machines/inside/sample-package.ts'
-import { bootLab, type Nodes } from './harness/nodes.ts'
-import { installersSources } from './harness/package-servers.ts'
-import { story } from './harness/story.ts'
-import { exampleIn, newUser, type User } from './harness/user.ts'
-import { webServer } from './harness/web-server.ts'
+import { runProcess } from '../../scripts/lib/twin/run-process.ts'
+import { samplePackageScript } from '../twin/machines/inside/sample-package.ts'
+import { bootLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { installerSourcesScript } from './harness/package-servers.ts'
+import { sequentialSuite } from './harness/story.ts'
+import { manualExample, createLabUser, type LabUser } from './harness/user.ts'
+import { webServerService } from './harness/web-server.ts'
 
-const test = story('three nodes')
-let user: User
-let nodes: Nodes
+const test = sequentialSuite('three nodes')
+let user: LabUser
+let nodes: ProxmoxNodes
 
 const cloudImage = 'local:import/debian-13-genericcloud-amd64.qcow2'
-const wiki = `${exampleIn('hosts.md', '# lab/guests/wiki.yaml')}survives: { node: 15m }\nbackup: daily\n`
+const wiki = `${manualExample('hosts.md', '# lab/guests/wiki.yaml')}survives: { node: 15m }\nbackup: daily\n`
 const app = (memory: string, address: string) =>
   `type: vm\nvmid: 120\nnode: pve3\nmemory: ${memory}\naddresses: { services: ${address} }\ncreate: { storage: images, disk: 4GiB, image: "${cloudImage}" }\n`
 const proxmox = `version: 9
@@ -43,7 +43,14 @@ const addresses: Readonly<Record<string, string>> = { pve1: '198.51.100.11', pve
 /** From outside, as a visitor asks. */
 async function assertServed(node: string) {
   const retry = ['--retry', '30', '--retry-delay', '2', '--retry-all-errors', '--max-time', '5']
-  const { stdout, stderr } = await run(['curl', '--noproxy', '*', '-fsS', ...retry, `http://${addresses[node]}/`])
+  const { stdout, stderr } = await runProcess([
+    'curl',
+    '--noproxy',
+    '*',
+    '-fsS',
+    ...retry,
+    `http://${addresses[node]}/`,
+  ])
   assert.is(stdout, 'hello from wiki\n', stderr)
 }
 
@@ -56,14 +63,14 @@ const inApp = (address: string, command: string) =>
   )
 
 test('three fresh nodes become a cluster, by the commands of docs/new-lab.md', async () => {
-  user = await newUser(
+  user = await createLabUser(
     Object.entries(addresses)
       .map(([name, address]) => `--node ${name}=${address}/24`)
       .join(' '),
   )
   await user.quorate('check')
   nodes = await bootLab(user.lab)
-  for (const node of nodes.names) await nodes.sh(node, installersSources)
+  for (const node of nodes.names) await nodes.sh(node, installerSourcesScript)
   await user.quorate('trust', 4)
   await user.trust(nodes)
   user.commit()
@@ -80,7 +87,7 @@ test('upkeep explains the 401 of the paid repositories', async () => {
 })
 
 test('one deployment creates a container with replication, HA and backups, and a VM', async () => {
-  const web = webServer('wiki', '10.1.0.20')
+  const web = webServerService('wiki', '10.1.0.20')
   user.commit({
     'guests/wiki.yaml': wiki,
     'guests/app.yaml': app('768MiB', '10.1.0.21'),
@@ -150,10 +157,10 @@ test('a guest that was moved is managed where it is', async () => {
 test('upkeep moves the guest away, updates and reboots its node', async () => {
   const node = await nodeOfWiki('pve2')
   const other = nodes.names.find((name) => name !== node) ?? ''
-  for (const host of nodes.names) await nodes.sh(host, `${samplePackage()}; apt-get update`)
+  for (const host of nodes.names) await nodes.sh(host, `${samplePackageScript()}; apt-get update`)
   assert.match(await nodes.sh(node, 'apt-get indextargets'), '/debian/ceph-squid/dists/trixie/no-subscription/')
   await nodes.sh(node, 'apt-get install -y quorate-sample')
-  await nodes.sh(node, samplePackage({ version: '2.0', after: 'touch /run/reboot-required' }))
+  await nodes.sh(node, samplePackageScript({ version: '2.0', after: 'touch /run/reboot-required' }))
   await nodes.sh(node, `pct exec 110 -- sh -c 'rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*'`)
   for (const job of ['110-0', '110-1']) await nodes.until(node, `pvesr run --id ${job}`, 180)
   const { twin } = nodes

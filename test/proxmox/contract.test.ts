@@ -3,7 +3,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import guestAgent from './contract/guest-agent.py'
 import realSetUp from './contract/real.sh'
-import { runSection, type Target } from './contract/runner.ts'
+import { runSection, type ContractTarget } from './contract/runner.ts'
 import { selectedSections } from './contract/table.ts'
 import { bootNodes, templateVolume } from './harness/nodes.ts'
 
@@ -13,7 +13,7 @@ const nodes = await bootNodes(sections.every((section) => section.nodes === 'one
 const prelude = `${realSetUp.text}
 address1=192.0.2.11 address2=192.0.2.12 template=${templateVolume}
 guest_agent=${Buffer.from(guestAgent.text).toString('base64')}`
-const target: Target = { name: 'real', prelude, run: (node, script) => nodes.run(node, `set +e\n${script}`) }
+const target: ContractTarget = { name: 'real', prelude, run: (node, script) => nodes.run(node, `set +e\n${script}`) }
 
 for (const section of sections) {
   test(`${section.name}: ${section.rows.length} rows`, async () => {

@@ -1,14 +1,14 @@
 /** The table of guest changes in docs/hosts.md, row by row, on one real node. The rows that need a cluster or a VM are in cluster.test.ts. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { bootLab, lanLab, templateVolume, writeLab, type Nodes } from './harness/nodes.ts'
-import { story } from './harness/story.ts'
-import { newUser, type User } from './harness/user.ts'
-import { webServer } from './harness/web-server.ts'
+import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { sequentialSuite } from './harness/story.ts'
+import { createLabUser, type LabUser } from './harness/user.ts'
+import { webServerService } from './harness/web-server.ts'
 
-const test = story('guest changes')
-let user: User
-let nodes: Nodes
+const test = sequentialSuite('guest changes')
+let user: LabUser
+let nodes: ProxmoxNodes
 
 const sh = (script: string) => nodes.sh('pve1', script)
 const config = (vmid = 110) => sh(`cat /etc/pve/lxc/${vmid}.conf`)
@@ -37,12 +37,12 @@ async function assertRefused(keys: object, create: object, message: RegExp) {
 }
 
 const webFiles = (host: string, address: string, command?: string) => {
-  const { service, files } = webServer(host, address, command)
+  const { service, files } = webServerService(host, address, command)
   return { 'services/custom.yaml': service, ...files }
 }
 
 test('a killed run is continued by the next one, and the guest is created once', async () => {
-  user = await newUser(null)
+  user = await createLabUser(null)
   writeLab(user.lab, { ...lanLab(1), 'services/proxmox.yaml': 'version: 9\n' })
   nodes = await bootLab(user.lab)
   await user.trust(nodes)

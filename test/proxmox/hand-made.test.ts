@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { parseDocument } from 'yaml'
 import { formPair, importPair } from './harness/cluster-by-hand.ts'
-import { bootNodes, templateVolume, type Nodes } from './harness/nodes.ts'
-import { story } from './harness/story.ts'
-import { newUser, type User } from './harness/user.ts'
+import { bootNodes, templateVolume, type ProxmoxNodes } from './harness/nodes.ts'
+import { sequentialSuite } from './harness/story.ts'
+import { createLabUser, type LabUser } from './harness/user.ts'
 
-const test = story('set up by hand')
-let user: User
-let nodes: Nodes
+const test = sequentialSuite('set up by hand')
+let user: LabUser
+let nodes: ProxmoxNodes
 
 const sh = (script: string) => nodes.sh('pve1', script)
 const oneLine = (text: string) => text.replaceAll(/\s+/g, ' ')
@@ -111,7 +111,7 @@ async function assertRefused(file: string, values: Readonly<Record<string, unkno
 const proxmox = 'services/proxmox.yaml'
 
 test('import describes the cluster, and the first deployment changes nothing', async () => {
-  user = await newUser(null)
+  user = await createLabUser(null)
   nodes = await bootNodes(3)
   await formPair(nodes)
   await sh(byHand)

@@ -1,19 +1,19 @@
 /** Two nodes and a quorum device, of which one node dies. The machine pve3 is the witness, and pve4 becomes the new server. */
 import * as assert from 'uvu/assert'
-import { addressOf, allowLogin } from './harness/cluster-by-hand.ts'
-import { bootNodes, lanLab, writeLab, type Nodes } from './harness/nodes.ts'
-import { story } from './harness/story.ts'
-import { newUser, type User } from './harness/user.ts'
+import { lanNodeAddress, allowLogin } from './harness/cluster-by-hand.ts'
+import { bootNodes, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { sequentialSuite } from './harness/story.ts'
+import { createLabUser, type LabUser } from './harness/user.ts'
 
-const test = story('quorum device')
-let user: User
-let nodes: Nodes
+const test = sequentialSuite('quorum device')
+let user: LabUser
+let nodes: ProxmoxNodes
 
 const votes = /Total votes: +3\n[^]*Flags: +Quorate Qdevice/
 const corosync = 'cluster: bed\nlinks: [lan]\n'
 
 test('two nodes get a quorum device', async () => {
-  user = await newUser(null)
+  user = await createLabUser(null)
   nodes = await bootNodes(4)
   await nodes.sh('pve3', 'systemctl stop pvestatd pveproxy pvedaemon pve-ha-lrm pve-ha-crm pvescheduler')
   writeLab(user.lab, { ...lanLab(2), 'services/corosync.yaml': corosync })
@@ -25,8 +25,8 @@ test('two nodes get a quorum device', async () => {
     'corosync-qnetd-certutil -i || true; chown -R coroqnetd: /etc/corosync/qnetd; systemctl start corosync-qnetd',
   )
   await allowLogin(nodes, 'pve1', 'pve3')
-  await nodes.sh('pve1', `pvecm qdevice setup ${addressOf('pve3')} --force`)
-  user.commit({ 'services/corosync.yaml': `${corosync}device: { host: ${addressOf('pve3')}, network: lan }\n` })
+  await nodes.sh('pve1', `pvecm qdevice setup ${lanNodeAddress('pve3')} --force`)
+  user.commit({ 'services/corosync.yaml': `${corosync}device: { host: ${lanNodeAddress('pve3')}, network: lan }\n` })
   await user.deploy()
   assert.match(await nodes.sh('pve2', 'pvecm status'), votes)
 })
@@ -38,7 +38,9 @@ test('a dead node is replaced, and the device votes for both', async () => {
     `systemctl stop pve-cluster; hostname pve1; sed -i s/pve4/pve1/g /etc/hostname /etc/hosts; systemctl start pve-cluster; pvecm updatecerts`,
   )
   const key = (await nodes.sh('pve4', 'ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')).split(' ')[1]
-  user.commit({ 'nodes/pve1.yaml': lanLab(1)['nodes/pve1.yaml']!.replace(addressOf('pve1'), addressOf('pve4')) })
+  user.commit({
+    'nodes/pve1.yaml': lanLab(1)['nodes/pve1.yaml']!.replace(lanNodeAddress('pve1'), lanNodeAddress('pve4')),
+  })
   await user.quorate(`trust pve1=${key} --replace pve1`)
   user.commit()
   await nodes.until('pve2', 'pvecm status | grep "Total votes: *2"', 60)

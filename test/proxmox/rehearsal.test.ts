@@ -3,15 +3,15 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { suiteWithFolder } from '../tools/folders.ts'
-import { leftBehind, rehearse } from '../twin/machines/rehearse.ts'
+import { rehearsalLeftovers, runRehearseCommand } from '../twin/machines/rehearse.ts'
 import { lanLab, writeLab } from './harness/nodes.ts'
-import { readSettings } from './harness/settings.ts'
-import { webServer } from './harness/web-server.ts'
+import { readTestBedSettings } from './harness/settings.ts'
+import { webServerService } from './harness/web-server.ts'
 
 const test = suiteWithFolder('a rehearsal on a node image')
 
 test('the real pct creates a container, which comes back after its node was switched off', async ({ folder }) => {
-  const { image } = readSettings()
+  const { image } = readTestBedSettings()
   const lab = join(folder, 'lab')
   writeLab(lab, { ...lanLab(1), 'services/proxmox.yaml': 'version: 9\n', 'services/hosts.yaml': 'network: lan\n' })
   const git = (...words: string[]) =>
@@ -19,16 +19,16 @@ test('the real pct creates a container, which comes back after its node was swit
   git('init', '--quiet')
   git('add', '--all')
   git('commit', '--message', 'base')
-  const web = webServer('wiki', '192.0.2.110')
+  const web = webServerService('wiki', '192.0.2.110')
   const wiki = 'type: lxc\nvmid: 110\nnode: pve1\naddresses: { lan: 192.0.2.110 }\ncreate: {}\n'
   writeLab(lab, { 'guests/wiki.yaml': wiki, 'services/custom.yaml': web.service, ...web.files })
-  const { exit, report, log } = await rehearse(folder, '--node-image', image.folder)
+  const { exit, report, log } = await runRehearseCommand(folder, '--node-image', image.folder)
   assert.is(exit, 0, log)
   assert.equal(report.nodeImage, { path: image.folder, version: image.version })
   assert.is(report.hosts['wiki'], 'new')
   assert.match(log, 'switching pve1 on again')
   assert.not.match(report.standIns.join('\n'), /pvecm|pct/)
-  assert.equal(leftBehind(), [])
+  assert.equal(rehearsalLeftovers(), [])
 })
 
 test.run()

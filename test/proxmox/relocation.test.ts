@@ -1,14 +1,14 @@
 /** Guests that get another node or another name in the lab, on two real nodes. */
 import * as assert from 'uvu/assert'
 import { formPair } from './harness/cluster-by-hand.ts'
-import { bootLab, lanLab, writeLab, type Nodes } from './harness/nodes.ts'
-import { story } from './harness/story.ts'
-import { newUser, type User } from './harness/user.ts'
-import { webServer } from './harness/web-server.ts'
+import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { sequentialSuite } from './harness/story.ts'
+import { createLabUser, type LabUser } from './harness/user.ts'
+import { webServerService } from './harness/web-server.ts'
 
-const test = story('relocation')
-let user: User
-let nodes: Nodes
+const test = sequentialSuite('relocation')
+let user: LabUser
+let nodes: ProxmoxNodes
 
 const container = (node: string) =>
   `type: lxc\nvmid: 110\nnode: ${node}\naddresses: { lan: 192.0.2.110 }\ncreate: { storage: local-zfs, disk: 2GiB }\n`
@@ -19,7 +19,7 @@ const assertServed = async () =>
   assert.is(await nodes.until('pve1', 'curl -sS 192.0.2.110:3000', 30), 'hello from wiki')
 
 test('a container migrates with a restart, and a VM live', async () => {
-  user = await newUser(null)
+  user = await createLabUser(null)
   writeLab(user.lab, { ...lanLab(2), 'services/proxmox.yaml': 'version: 9\ndatacenter: { bandwidth: 200 }\n' })
   nodes = await bootLab(user.lab)
   await formPair(nodes)
@@ -28,7 +28,7 @@ test('a container migrates with a restart, and a VM live', async () => {
     'pve1',
     'qm create 120 --name app --memory 64 --kvm 0 --net0 virtio,bridge=vmbr0; qm set 120 --ipconfig0 ip=192.0.2.120/24; qm start 120',
   )
-  const { service, files } = webServer('wiki', '192.0.2.110')
+  const { service, files } = webServerService('wiki', '192.0.2.110')
   user.commit({
     'services/custom.yaml': service,
     ...files,
@@ -62,8 +62,8 @@ test('a guest that a person has moved stays, and one with a directory of its nod
 
 test('a renamed container keeps running, with its files', async () => {
   const before = await nodes.sh('pve2', 'lxc-info --name 110 --pid')
-  const { service } = webServer('docs', '192.0.2.110')
-  const files = Object.entries(webServer('wiki', '192.0.2.110').files).flatMap(([path, text]) => [
+  const { service } = webServerService('docs', '192.0.2.110')
+  const files = Object.entries(webServerService('wiki', '192.0.2.110').files).flatMap(([path, text]) => [
     [path, null] as const,
     [path.replace('wiki', 'docs'), text] as const,
   ])

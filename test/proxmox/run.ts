@@ -1,6 +1,7 @@
 /**
- * `npm run test:proxmox [PATTERN …]`: runs the test files of this folder on Proxmox VE's real programs, one after the other. Each gets namespaces of its
- * own for network, mounts and processes, with no way out. The last line is "N passed, N failed, N skipped".
+ * `npm run test:proxmox [PATTERN …]` runs the test files of this folder, one at a time, against the real Proxmox VE
+ * programs. Each file gets its own network, mount and PID namespaces, without outside connectivity. The last line of
+ * output is "N passed, N failed, N skipped".
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,34 +9,39 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { closeEnclosure, openEnclosure, runEnclosed, whyNoTwin } from '../../scripts/lib/twin/machines/enclosure.ts'
-import { packagesOf } from '../../scripts/lib/twin/machines/image.ts'
-import { makeRoom } from '../../scripts/lib/twin/machines/inotify.ts'
+import {
+  removeTwinSandbox,
+  createTwinSandbox,
+  runInTwinSandbox,
+  checkTwinPrerequisites,
+} from '../../scripts/lib/twin/machines/sandbox.ts'
+import { imagePackages } from '../../scripts/lib/twin/machines/image.ts'
+import { raiseInotifyLimit } from '../../scripts/lib/twin/machines/inotify.ts'
 import { readNodeImage } from '../../scripts/lib/twin/node-image/read-node-image.ts'
-import { buildTemplate } from '../../scripts/lib/twin/node-image/template.ts'
-import { typescript } from '../tools/typescript.ts'
-import { settingsVariable, type Settings } from './harness/settings.ts'
+import { buildContainerTemplate } from '../../scripts/lib/twin/node-image/container-template.ts'
+import { nodeTypeScriptArgs } from '../tools/typescript.ts'
+import { settingsVariable, type TestBedSettings } from './harness/settings.ts'
 
 const nodePackages = ['corosync', 'haproxy', 'ifupdown2', 'keepalived', 'nftables', 'python3', 'rsync', 'tinc']
-const containerPackages = [...packagesOf([]), 'busybox', 'dnsmasq', 'iputils-ping']
+const containerPackages = [...imagePackages([]), 'busybox', 'dnsmasq', 'iputils-ping']
 
 function fail(what: string, next: string): never {
   process.stdout.write(`${what}\nnext: ${next}\n0 passed, 1 failed, 0 skipped\n`)
   process.exit(1)
 }
 
-async function prepare(): Promise<Pick<Settings, 'image' | 'template'>> {
+async function prepare(): Promise<Pick<TestBedSettings, 'image' | 'template'>> {
   const root = process.env['QUORATE_PVE_ROOT'] ?? ''
   if (root === '')
     fail('QUORATE_PVE_ROOT is not set', 'set it to a root file system with Proxmox VE installed; see CONTRIBUTING.md')
   const isInstalled = (program: string) => spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0
-  const why = await whyNoTwin((program) => Promise.resolve(isInstalled(program)))
-  if (why !== null) fail(why.what, why.next)
+  const reason = await checkTwinPrerequisites((program) => Promise.resolve(isInstalled(program)))
+  if (reason !== null) fail(reason.what, reason.next)
   const image = await readNodeImage(root, nodePackages)
   if (image.missing.length > 0) fail(`${root} has no ${image.missing.join(', ')}`, 'install all of Proxmox VE there')
-  await makeRoom()
+  await raiseInotifyLimit()
   const making = () => process.stdout.write('building a container template\n')
-  const template = await buildTemplate(containerPackages, 13, { folder: '/var/cache/quorate/images', making })
+  const template = await buildContainerTemplate(containerPackages, 13, { folder: '/var/cache/quorate/images', making })
   return { image: { ...image, packages: nodePackages }, template }
 }
 
@@ -49,11 +55,24 @@ async function runOutside(
   return exit
 }
 
-/** Returns how many passed, failed and were skipped. */
-async function runFile(file: string, prepared: Pick<Settings, 'image' | 'template'>): Promise<readonly number[]> {
-  const enclosure = await openEnclosure(import.meta.dirname)
-  const settings: Settings = { ...prepared, folder: join(enclosure.folder, 'machines'), cgroup: enclosure.cgroup }
-  const runner = typescript(join(import.meta.dirname, '../run.ts'), '--no-skips', '--dir', import.meta.dirname, file)
+/** Returns the numbers of passed, failed and skipped tests. */
+async function runFile(
+  file: string,
+  prepared: Pick<TestBedSettings, 'image' | 'template'>,
+): Promise<readonly number[]> {
+  const enclosure = await createTwinSandbox(import.meta.dirname)
+  const settings: TestBedSettings = {
+    ...prepared,
+    folder: join(enclosure.folder, 'machines'),
+    cgroup: enclosure.cgroup,
+  }
+  const runner = nodeTypeScriptArgs(
+    join(import.meta.dirname, '../run.ts'),
+    '--no-skips',
+    '--dir',
+    import.meta.dirname,
+    file,
+  )
   const argv = ['env', `${settingsVariable}=${JSON.stringify(settings)}`, process.execPath, ...runner]
   const interrupted = new AbortController()
   const interrupt = () => interrupted.abort()
@@ -65,9 +84,11 @@ async function runFile(file: string, prepared: Pick<Settings, 'image' | 'templat
     else counts = found.slice(1).map(Number)
   }
   const running =
-    file === 'rehearsal.test.ts' ? runOutside(argv, print) : runEnclosed(enclosure, argv, '', print, interrupted.signal)
+    file === 'rehearsal.test.ts'
+      ? runOutside(argv, print)
+      : runInTwinSandbox(enclosure, argv, '', print, interrupted.signal)
   const exit = await running.catch(() => null)
-  await closeEnclosure(enclosure)
+  await removeTwinSandbox(enclosure)
   process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
   if (interrupted.signal.aborted) fail('interrupted', 'run it again')
   return exit === 0 ? counts : counts.with(1, Math.max(1, counts[1] ?? 0))

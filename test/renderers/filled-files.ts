@@ -1,23 +1,28 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { standInCertificate } from '../../scripts/lib/deployment/secrets/stand-in-certificate.ts'
-import { standInSecrets } from '../../scripts/lib/deployment/secrets/secrets.ts'
-import { fill, type Secrets } from '../../scripts/lib/bundle/fill.ts'
+import { generateFakeCertificate } from '../../scripts/lib/deployment/secrets/fake-certificate.ts'
+import { createFakeSecrets } from '../../scripts/lib/deployment/secrets/sources.ts'
+import { fillPlaceholders, type SecretSource } from '../../scripts/lib/bundle/fill-placeholders.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
-import { inFolder } from '../tools/folders.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
-/** Runs `use` on a folder that holds every host's files, <folder>/<host>/<path>, with values made now, and removes it. */
+/**
+ * Writes every host's files to <folder>/<host>/<path> with generated secrets, calls `use` with the folder, and then
+ * removes the folder.
+ */
 export async function withFilledFiles(lab: Lab, use: (folder: string) => Promise<void>): Promise<void> {
-  await inFolder(async (folder) => {
-    const secrets = madeUp()
+  await withTempFolder(async (folder) => {
+    const secrets = createTestSecrets()
     for (const renderer of renderers) {
       for (const [host, settings] of Object.entries(renderer.settings(lab))) {
         for (const file of renderer.parts(host, settings).flatMap((part) => part.files)) {
           const path = join(folder, host, file.path)
           await mkdir(dirname(path), { recursive: true })
-          await writeFile(path, fill(file.text, secrets, { corosync: 5 }), { mode: Number.parseInt(file.mode, 8) })
+          await writeFile(path, fillPlaceholders(file.text, secrets, { corosync: 5 }), {
+            mode: Number.parseInt(file.mode, 8),
+          })
         }
       }
     }
@@ -25,28 +30,28 @@ export async function withFilledFiles(lab: Lab, use: (folder: string) => Promise
   })
 }
 
-/** Made once: a pair takes a tenth of a second and more. */
+/** Cached, because generating a key pair takes 100 ms or more. */
 const pairs = new Map<string, { publicKey: string; privateKey: string }>()
 
-const standIns = standInSecrets()
+const fakeValues = createFakeSecrets()
 
-/** Keys and passwords, the same for the same id. */
-function madeUp(): Secrets {
+/** Generates keys and passwords. The same id always gets the same value. */
+function createTestSecrets(): SecretSource {
   return {
-    seen: () => [],
+    usedValues: () => [],
     value(id, kind, half) {
       if (kind === 'vrrp-password') return 'abcd1234'
-      if (kind === 'x25519-key-pair') return standIns.value(id, kind, half)
+      if (kind === 'x25519-key-pair') return fakeValues.value(id, kind, half)
       if (kind === 'text') return 'a line'
-      if (kind === 'certificate-and-key') return standInCertificate()
-      const pair = pairs.get(id) ?? keyPair()
+      if (kind === 'certificate-and-key') return generateFakeCertificate()
+      const pair = pairs.get(id) ?? generateRsaPair()
       pairs.set(id, pair)
       return half === 'public' ? pair.publicKey : pair.privateKey
     },
   }
 }
 
-function keyPair() {
+function generateRsaPair() {
   return generateKeyPairSync('rsa', {
     modulusLength: 2048,
     publicKeyEncoding: { type: 'pkcs1', format: 'pem' },

@@ -5,16 +5,16 @@ import { dirname, join, relative } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { shownText } from '../../scripts/lib/bundle/text.ts'
+import { textWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab, Renderer } from '../../renderers/renderer.ts'
-import { labFolders, labIn } from './lab-folder.ts'
+import { labFolders, loadTestLab } from './lab-folder.ts'
 
 const top = new URL('../../renderers/', import.meta.url).pathname
 const names = Object.keys(labFolders) as (keyof typeof labFolders)[]
 
 for (const name of names) {
-  const lab = await labIn(name)
+  const lab = await loadTestLab(name)
   for (const renderer of renderers) {
     const folder = join(top, renderer.service, 'golden', name)
     const files = rendered(renderer, lab)
@@ -46,7 +46,7 @@ for (const name of names) {
 test('a golden that differs from what is rendered is found', async () => {
   const [renderer] = renderers.filter((one) => one.service === 'dnsmasq')
   assert.ok(renderer)
-  const lab = await labIn('example')
+  const lab = await loadTestLab('example')
   const files = rendered(renderer, { ...lab, domain: 'other.example' })
   const golden = await readTree(join(top, 'dnsmasq', 'golden', 'example'))
   assert.is.not(files['dns1/etc/dnsmasq.conf'], golden['dns1/etc/dnsmasq.conf'])
@@ -56,7 +56,7 @@ function filesOf(renderer: Renderer, lab: Lab) {
   return Object.entries(renderer.settings(lab)).flatMap(([host, settings]) =>
     renderer
       .parts(host, settings)
-      .flatMap((part) => part.files.map((file) => ({ ...file, host, shown: shownText(file.text) }))),
+      .flatMap((part) => part.files.map((file) => ({ ...file, host, shown: textWithPlaceholders(file.text) }))),
   )
 }
 

@@ -3,12 +3,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Group, Lab } from '../../renderers/renderer.ts'
-import { changed } from './changed.ts'
-import { labFolders, labIn } from './lab-folder.ts'
+import { withLabValue } from './changed.ts'
+import { labFolders, loadTestLab } from './lab-folder.ts'
 
-const example = await labIn('example')
-const pair = await labIn('pair')
-const front = await labIn('front')
+const example = await loadTestLab('example')
+const pair = await loadTestLab('pair')
+const front = await loadTestLab('front')
 
 function group(lab: Lab, id: string): Group {
   const all = renderers.flatMap((renderer) => renderer.groups(renderer.settings(lab)))
@@ -20,8 +20,8 @@ function group(lab: Lab, id: string): Group {
 test('three votes need two; two nodes by explicit choice need one; a second vote counts', () => {
   assert.is(group(example, 'corosync').minimum, 2)
   assert.is(group(pair, 'corosync').minimum, 1)
-  assert.is(group(changed(pair, ['services', 'corosync', 'twoNode'], false), 'corosync').minimum, 2)
-  const weighed = group(changed(example, ['services', 'corosync', 'votes'], { pve1: 3 }), 'corosync')
+  assert.is(group(withLabValue(pair, ['services', 'corosync', 'twoNode'], false), 'corosync').minimum, 2)
+  const weighed = group(withLabValue(example, ['services', 'corosync', 'votes'], { pve1: 3 }), 'corosync')
   assert.is(weighed.minimum, 3)
   assert.equal(
     weighed.members.map(({ votes }) => votes),
@@ -32,7 +32,10 @@ test('three votes need two; two nodes by explicit choice need one; a second vote
 test('corosync has to hold still for three times its token, to which each node after the second adds', () => {
   const soak = (service: Readonly<Record<string, number>>) => {
     const entries = Object.entries(service)
-    const lab = entries.reduce((some, [key, value]) => changed(some, ['services', 'corosync', key], value), example)
+    const lab = entries.reduce(
+      (some, [key, value]) => withLabValue(some, ['services', 'corosync', key], value),
+      example,
+    )
     return group(lab, 'corosync').soakSeconds
   }
   assert.equal([soak({ token: 10_000 }), soak({ token: 10_000, tokenCoefficient: 4000 })], [32, 42])
@@ -58,7 +61,7 @@ test('a node’s interfaces provide its physical networks and its bridges, not w
 
 test('of every member that can be asked whether it is well, one question is answered whatever becomes of the others', async () => {
   for (const name of Object.keys(labFolders) as (keyof typeof labFolders)[]) {
-    const lab = await labIn(name)
+    const lab = await loadTestLab(name)
     const members = renderers.flatMap((renderer) =>
       renderer.groups(renderer.settings(lab)).flatMap((one) => one.members),
     )
@@ -121,7 +124,7 @@ test('instances of HAProxy are changed in the order of the definition, and one o
     ],
   )
   assert.is(minimum, 1)
-  assert.is(group(changed(front, ['services', 'haproxy', 'hosts'], ['edge1']), 'haproxy').minimum, 0)
+  assert.is(group(withLabValue(front, ['services', 'haproxy', 'hosts'], ['edge1']), 'haproxy').minimum, 0)
   const places = (offers ?? []).map((offer) => (offer.kind === 'port' ? `${offer.address} ${offer.port}` : offer.kind))
   assert.equal(places, [
     '10.7.0.1 143',
@@ -152,7 +155,7 @@ test('an instance is well while a server of each backend that is needed answers 
 })
 
 test('a single resolver may be away for its restart; of two, one has to answer', () => {
-  const single = changed(example, ['services', 'dnsmasq', 'servers'], { dns1: {} })
+  const single = withLabValue(example, ['services', 'dnsmasq', 'servers'], { dns1: {} })
   assert.is(group(single, 'dnsmasq').minimum, 0)
   assert.is(group(pair, 'dnsmasq').minimum, 1)
 })
@@ -168,7 +171,7 @@ test('whoever asks for names asks all servers of its network, one after the othe
       name: 'dns1.example.lab',
     },
   ])
-  const single = changed(example, ['services', 'dnsmasq', 'servers'], { dns1: {} })
+  const single = withLabValue(example, ['services', 'dnsmasq', 'servers'], { dns1: {} })
   assert.equal(
     names(single).map(({ title }) => title),
     ['names from dns1 (10.0.1.53)'],

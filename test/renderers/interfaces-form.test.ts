@@ -1,13 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../renderers/interfaces/index.ts'
-import { sameMeaning } from '../../scripts/lib/bundle/meaning/same-meaning.ts'
-import { labIn } from './lab-folder.ts'
+import { isEquivalentConfig } from '../../scripts/lib/bundle/meaning/equivalent-config.ts'
+import { loadTestLab } from './lab-folder.ts'
 
 const { parts, settings } = interfaces
-const pve1 = settings(await labIn('example'))['pve1']!
+const pve1 = settings(await loadTestLab('example'))['pve1']!
 const syntax = parts('pve1', pve1)[0]?.files[0]?.syntax
-const same = (one: string, other: string) => sameMeaning(syntax, one, other)
+const same = (one: string, other: string) => isEquivalentConfig(syntax, one, other)
 const eth0 = 'auto eth0\niface eth0 inet static\n\taddress 10.0.0.1/24\n'
 
 test('what ifupdown2 sets up is the same, however it is written', () => {

@@ -3,13 +3,13 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { sameMeaning } from '../../scripts/lib/bundle/meaning/same-meaning.ts'
-import { inNamespace, missing } from './daemons/namespace.ts'
-import { unless } from '../tools/unless.ts'
-import { inFolder } from '../tools/folders.ts'
+import { isEquivalentConfig } from '../../scripts/lib/bundle/meaning/equivalent-config.ts'
+import { inNamespace, daemonSkipReason } from './daemons/namespace.ts'
+import { testUnlessSkipped } from '../tools/unless.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
 const syntax = { comments: '#!', between: ' ', order: 'lines', form: 'keepalived.conf' } as const
-const same = (one: string, other: string) => sameMeaning(syntax, one, other)
+const same = (one: string, other: string) => isEquivalentConfig(syntax, one, other)
 
 const script = 'vrrp_script web {\n  script "/usr/bin/true web"\n  interval 2\n}\n'
 const secure = 'global_defs {\n  script_user root\n  enable_script_security\n}\n'
@@ -78,13 +78,13 @@ done
 exit 0
 `
 
-const it = unless(missing('keepalived', 'ip'), test)
+const it = testUnlessSkipped(daemonSkipReason('keepalived', 'ip'), test)
 
 /** What changes by itself. */
 const passing = /^ *(?:State|Master router|Master priority|Last transition|Read timeout|Master down timer|fd_in) /
 
 it('keepalived says so, too', () =>
-  inFolder((folder) => {
+  withTempFolder((folder) => {
     const texts = [...alike, ...unlike].flat()
     for (const [index, text] of texts.entries()) writeFileSync(join(folder, String(index)), text)
     const { stdout, stderr } = inNamespace(asked, folder, String(texts.length))

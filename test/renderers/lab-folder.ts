@@ -1,9 +1,9 @@
-import { readSources } from '../../scripts/lib/definition/source.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
+import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 
-/** The labs that renderers are held against, by the name of their goldens. */
+/** The labs that renderers are tested with, keyed by the name of their golden files. */
 export const labFolders = {
   example: 'scripts/demo/lab',
   pair: 'test/labs/pair',
@@ -18,10 +18,10 @@ export const labFolders = {
   tunnel: 'test/labs/tunnel',
 } as const
 
-/** The lab in a folder of this repository; throws with its problems where it has an error. */
-export async function labIn(name: keyof typeof labFolders): Promise<Lab> {
+/** Loads a lab from this repository. Throws with the lab's problems if it has an error. */
+export async function loadTestLab(name: keyof typeof labFolders): Promise<Lab> {
   const folder = new URL(`../../${labFolders[name]}`, import.meta.url).pathname
-  const { lab, problems } = define(readSources(folder), labFolders[name], renderers)
+  const { lab, problems } = buildLabDefinition(readLabSources(folder), labFolders[name], renderers)
   if (lab === null) throw new Error(JSON.stringify(problems, null, 2))
   return lab
 }

@@ -2,16 +2,16 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { keepalived } from '../../renderers/keepalived/index.ts'
-import type { Instance, KeepalivedSettings } from '../../renderers/keepalived/settings.ts'
-import type { Json, Lab, Move, PerHost } from '../../renderers/renderer.ts'
-import { changed } from './changed.ts'
-import { labIn } from './lab-folder.ts'
+import type { VrrpInstance, KeepalivedSettings } from '../../renderers/keepalived/settings.ts'
+import type { Json, Lab, LockstepMove, PerHost } from '../../renderers/renderer.ts'
+import { withLabValue } from './changed.ts'
+import { loadTestLab } from './lab-folder.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 const settings = keepalived.settings(example)
 type All = PerHost<KeepalivedSettings>
 
-function moves(before: All, after: All, secrets: readonly string[] = []): readonly Move[] {
+function moves(before: All, after: All, secrets: readonly string[] = []): readonly LockstepMove[] {
   const transition = keepalived.transition(before, after, new Set(secrets))
   if (transition.kind !== 'lockstep') throw new Error(JSON.stringify(transition))
   return transition.moves
@@ -25,7 +25,7 @@ function refusal(before: All, after: All): string {
 }
 
 /** Every instance of these hosts, changed. */
-function each(all: All, change: (instance: Instance, host: string) => Instance, hosts = Object.keys(all)): All {
+function each(all: All, change: (instance: VrrpInstance, host: string) => VrrpInstance, hosts = Object.keys(all)): All {
   return Object.fromEntries(
     Object.entries(all).map(([host, { kind, instances }]) => [
       host,
@@ -35,14 +35,14 @@ function each(all: All, change: (instance: Instance, host: string) => Instance, 
 }
 
 const router = (key: string, value: Json): Lab =>
-  changed(example, ['services', 'keepalived', 'routers', 'services', key], value)
+  withLabValue(example, ['services', 'keepalived', 'routers', 'services', key], value)
 
 const kept: readonly (readonly [what: string, after: All, why: RegExp])[] = [
   ['another interval', keepalived.settings(router('interval', 2)), /interval .* from 1 s to 2 s/],
   ['no password any more', keepalived.settings(router('password', false)), /password .* is taken away/],
   [
     'another virtual address',
-    keepalived.settings(changed(example, ['networks', 'services', 'router', 0], '10.0.1.2')),
+    keepalived.settings(withLabValue(example, ['networks', 'services', 'router', 0], '10.0.1.2')),
     /from 10\.0\.1\.1\/24 to 10\.0\.1\.2\/24/,
   ],
 ]
@@ -104,7 +104,7 @@ test('who has the new settings already, from an earlier rollout, goes on', () =>
 
 test('routers with a host in common move together, as one daemon plays them; others by themselves', () => {
   const hosts = ['a', 'b', 'c', 'd']
-  const model = settings['pve1']?.instances[0] as Instance
+  const model = settings['pve1']?.instances[0] as VrrpInstance
   const plays = (names: Readonly<Record<string, readonly string[]>>, id: number): All =>
     Object.fromEntries(
       hosts.map((host) => [

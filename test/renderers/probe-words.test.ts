@@ -3,27 +3,29 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Probe } from '../../renderers/renderer.ts'
-import { loaded } from '../../renderers/corosync/loaded.ts'
-import { settings } from '../../renderers/corosync/settings.ts'
-import { fault } from '../../scripts/lib/deployment/host/probe-fault.ts'
-import { labFolders, labIn } from './lab-folder.ts'
+import { runningConfigProbe } from '../../renderers/corosync/running-config-probe.ts'
+import { corosyncSettings } from '../../renderers/corosync/settings.ts'
+import { describeProbeFailure } from '../../scripts/lib/deployment/host/probe-failure.ts'
+import { labFolders, loadTestLab } from './lab-folder.ts'
 
 async function probesOf(name: keyof typeof labFolders): Promise<readonly Probe[]> {
-  const lab = await labIn(name)
+  const lab = await loadTestLab(name)
   const ofServices = renderers.flatMap((renderer) => {
     const all = renderer.settings(lab)
     const parts = Object.entries(all).flatMap(([host, mine]) => renderer.parts(host, mine))
     const members = renderer.groups(all).flatMap((group) => group.members)
     return [...parts.flatMap(({ check, probe }) => [...check, ...probe]), ...members.flatMap(({ up }) => up)]
   })
-  return [...ofServices, ...Object.values(settings(lab)).map(({ cluster }) => loaded(cluster))]
+  return [...ofServices, ...Object.values(corosyncSettings(lab)).map(({ cluster }) => runningConfigProbe(cluster))]
 }
 
 const names = Object.keys(labFolders) as (keyof typeof labFolders)[]
 const probes = (await Promise.all(names.map(probesOf))).flat()
 
 test('no fault shows a pattern that looks ahead or behind, spans lines, or is longer than a line', () => {
-  const said = probes.flatMap((probe) => fault(probe, { exit: probe.exit[0] ?? 0, stdout: '', stderr: '' }) ?? [])
+  const said = probes.flatMap(
+    (probe) => describeProbeFailure(probe, { exit: probe.exit[0] ?? 0, stdout: '', stderr: '' }) ?? [],
+  )
   const shown = said.flatMap((text) => /did not print \/(.*)\/$/.exec(text)?.[1] ?? [])
   assert.ok(shown.length > 0 && shown.length < said.length)
   assert.equal(
@@ -89,7 +91,7 @@ for (const [title, stdout, words] of [
     const probe = probes.find((each) => title.test(each.title))
     assert.ok(probe)
     assert.is(
-      fault(probe, { exit: 0, stdout, stderr: '' }),
+      describeProbeFailure(probe, { exit: 0, stdout, stderr: '' }),
       `${probe.title}: ${probe.run.join(' ')} says that this is not so (${words})`,
     )
   })

@@ -6,23 +6,23 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Finding, Json, Lab } from '../../renderers/renderer.ts'
-import { tincName } from '../../renderers/tinc/name.ts'
+import { tincNodeName } from '../../renderers/tinc/name.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
-import { soundState } from '../keys/state.ts'
+import { requireValidLabState } from '../keys/state.ts'
 import { everydayLab } from '../review/everyday-lab.ts'
-import { changed } from './changed.ts'
-import { labIn } from './lab-folder.ts'
+import { withLabValue } from './changed.ts'
+import { loadTestLab } from './lab-folder.ts'
 
-const example = await labIn('example')
-const pair = await labIn('pair')
-const duo = await labIn('duo')
-const watched = await labIn('watched')
-const front = await labIn('front')
-const office = await labIn('office')
-const walled = await labIn('walled')
-const trinity = await labIn('trinity')
-const basics = await labIn('basics')
-const visited = await labIn('visited')
+const example = await loadTestLab('example')
+const pair = await loadTestLab('pair')
+const duo = await loadTestLab('duo')
+const watched = await loadTestLab('watched')
+const front = await loadTestLab('front')
+const office = await loadTestLab('office')
+const walled = await loadTestLab('walled')
+const trinity = await loadTestLab('trinity')
+const basics = await loadTestLab('basics')
+const visited = await loadTestLab('visited')
 
 function findings(service: string, lab: Lab): readonly Finding[] {
   const renderer = renderers.find((one) => one.service === service)
@@ -63,10 +63,13 @@ type Planted = readonly [
 const nfsAt = (server: string) => ({ nfs: { server, export: '/vz' }, content: ['iso'] })
 const madeOf = (guest: string, ...path: readonly string[]) => ['hosts', guest, 'guest', 'create', ...path]
 /** With a container that a deployment makes. */
-const making = changed(office, madeOf('files1'), {})
+const making = withLabValue(office, madeOf('files1'), {})
 const lossOf = (guest: string) => ['hosts', guest, 'guest', 'lossMinutes']
 /** With guests that are to live on when their node dies. */
-const [livingDesk, livingFiles] = [changed(office, lossOf('desk1'), 15), changed(office, lossOf('files1'), 15)]
+const [livingDesk, livingFiles] = [
+  withLabValue(office, lossOf('desk1'), 15),
+  withLabValue(office, lossOf('files1'), 15),
+]
 
 const services = (...path: readonly (string | number)[]) => ['services', ...path]
 const dns = (...path: readonly (string | number)[]) => services('dnsmasq', ...path)
@@ -87,20 +90,22 @@ const door = (...path: readonly (string | number)[]) => services('sshd', ...path
 const guests = (...path: readonly (string | number)[]) => services('zerotier', ...path)
 const kernel = (...path: readonly (string | number)[]) => services('sysctl', ...path)
 /** The deployer is somebody else than root. */
-const byAlice = changed(basics, ['management', 'user'], 'alice')
+const byAlice = withLabValue(basics, ['management', 'user'], 'alice')
 
 /** One node stands behind a router. */
-const hidden = changed(
+const hidden = withLabValue(
   example,
   ['hosts', 'pve3', 'addresses', 'public', 'addresses'],
   [{ ip: '192.168.1.13', prefix: 24, family: 4 }],
 )
 const forwarding = '/etc/sysctl.d/60-forwarding.conf'
 
-const tunnel = await labIn('tunnel')
+const tunnel = await loadTestLab('tunnel')
 
-const { lab: everyday } = soundState(everydayLab)
-const conflicted = changed(everyday, ['files'], { 'nodes/etc/motd': '<<<<<<< HEAD\na\n=======\nb\n>>>>>>> main\n' })
+const { lab: everyday } = requireValidLabState(everydayLab)
+const conflicted = withLabValue(everyday, ['files'], {
+  'nodes/etc/motd': '<<<<<<< HEAD\na\n=======\nb\n>>>>>>> main\n',
+})
 const ownItem = (path: string) => ({ title: 'Own', hosts: ['nodes'], layer: 'router', files: [path] })
 
 const planted: readonly Planted[] = [
@@ -319,8 +324,8 @@ const planted: readonly Planted[] = [
   [
     'device-without-address',
     'corosync',
-    changed(
-      changed(duo, ['hosts', 'left', 'addresses', 'cable'], undefined),
+    withLabValue(
+      withLabValue(duo, ['hosts', 'left', 'addresses', 'cable'], undefined),
       ['hosts', 'right', 'addresses', 'cable'],
       undefined,
     ),
@@ -383,7 +388,7 @@ const planted: readonly Planted[] = [
   [
     'port-untold',
     'tinc',
-    changed(example, nets('cluster', 'additions'), false),
+    withLabValue(example, nets('cluster', 'additions'), false),
     nets('cluster'),
     { port: 700, additions: false, options: { Port: 700 } },
     /pve1 listens at port 700/,
@@ -391,7 +396,7 @@ const planted: readonly Planted[] = [
   [
     'detours-unsaid',
     'tinc',
-    changed(example, nets('cluster', 'additions'), false),
+    withLabValue(example, nets('cluster', 'additions'), false),
     nets('cluster', 'detours'),
     true,
     /"detours" does nothing in the VPN "cluster"/,
@@ -418,7 +423,7 @@ const planted: readonly Planted[] = [
   [
     'port-not-set-up',
     'interfaces',
-    changed(example, services('interfaces'), undefined),
+    withLabValue(example, services('interfaces'), undefined),
     ['hosts', 'pve1', 'addresses', 'public', 'port'],
     'eno1.20',
     /nothing sets up eno1\.20 on pve1/,
@@ -537,7 +542,7 @@ const planted: readonly Planted[] = [
   [
     'leads-nowhere',
     'haproxy',
-    changed(front, proxy('frontends', 'moved', 'listen', 0, 'certificate'), 'front'),
+    withLabValue(front, proxy('frontends', 'moved', 'listen', 0, 'certificate'), 'front'),
     proxy('frontends', 'moved', 'redirect'),
     'https',
     /"moved" leads to no/,
@@ -573,7 +578,7 @@ const planted: readonly Planted[] = [
   [
     'range-holds-static-address',
     'dnsmasq',
-    changed(example, ['networks', 'services', 'virtual'], { ingress: ['10.0.1.80'] }),
+    withLabValue(example, ['networks', 'services', 'virtual'], { ingress: ['10.0.1.80'] }),
     dns('servers', 'dns1', 'ranges', 0),
     '10.0.1.80-10.0.1.99',
     /10\.0\.1\.80, which is the virtual address "ingress"/,
@@ -645,7 +650,7 @@ const planted: readonly Planted[] = [
   [
     'port-of-dnsmasq',
     'dnsmasq',
-    changed(example, dns('additions'), false),
+    withLabValue(example, dns('additions'), false),
     dns('options'),
     ['port=5353'],
     /"port=5353": clients ask at port 53/,
@@ -987,7 +992,7 @@ const planted: readonly Planted[] = [
   [
     'survives-without-memory',
     'proxmox',
-    changed(livingDesk, ['hosts', 'rack1', 'memoryMiB'], 1024),
+    withLabValue(livingDesk, ['hosts', 'rack1', 'memoryMiB'], 1024),
     ['hosts', 'rack2', 'memoryMiB'],
     1024,
     /not enough memory/,
@@ -1010,7 +1015,7 @@ const planted: readonly Planted[] = [
   [
     'backups-without-key',
     'proxmox',
-    changed(office, pve('backups'), { storage: 'safe' }),
+    withLabValue(office, pve('backups'), { storage: 'safe' }),
     pve('storage', 'safe'),
     { pbs: {}, content: ['backup'] },
     /has no key/,
@@ -1045,7 +1050,7 @@ const planted: readonly Planted[] = [
 
 for (const [rule, service, lab, path, value, message] of planted) {
   test(`${service}: ${rule} is found at ${path.join('.')} = ${JSON.stringify(value)}`, () => {
-    const found = findings(service, changed(lab, path, value))
+    const found = findings(service, withLabValue(lab, path, value))
     const match = found.find((one) => one.rule === rule && message.test(one.message))
     assert.ok(match, JSON.stringify(found, null, 2))
     assert.ok(match.help.length > 5, match.help)
@@ -1055,12 +1060,12 @@ for (const [rule, service, lab, path, value, message] of planted) {
 
 test('no two legal names of hosts become one to tinc', () => {
   const name = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,6}[a-z0-9])?$/)
-  fc.assert(fc.property(name, name, (a, b) => a === b || tincName(a) !== tincName(b)))
+  fc.assert(fc.property(name, name, (a, b) => a === b || tincNodeName(a) !== tincNodeName(b)))
 })
 
 test('a network that tinc names wrongly is one mistake, where it is named', () => {
   const { cluster, ...others } = (example.services['tinc'] as { networks: Record<string, Json> }).networks
-  const lab = changed(example, services('tinc', 'networks'), { ...others, clutser: cluster! })
+  const lab = withLabValue(example, services('tinc', 'networks'), { ...others, clutser: cluster! })
   assert.equal(
     findings('tinc', lab).map(({ rule, help }) => [rule, help]),
     [['unknown-network', 'did you mean "cluster"?']],
@@ -1068,7 +1073,7 @@ test('a network that tinc names wrongly is one mistake, where it is named', () =
 })
 
 test('a way for VPNs that is not there is one mistake, however many use it', () => {
-  const found = findings('tinc', changed(example, services('tinc', 'over'), 'publik'))
+  const found = findings('tinc', withLabValue(example, services('tinc', 'over'), 'publik'))
   assert.equal(
     found.map(({ rule, at }) => [rule, at.path.join('.')]),
     [['unknown-network', 'over']],
@@ -1097,7 +1102,7 @@ test('sshd has to listen where the nodes of Proxmox VE connect to each other', (
     proxmox: { version: 9, datacenter: { migration: { network: 'cluster' } } },
   }
   for (const [service, value] of Object.entries(settings)) {
-    const found = findings('sshd', changed(lab, services(service), value))
+    const found = findings('sshd', withLabValue(lab, services(service), value))
     assert.equal(
       found.map(({ rule, help }) => [rule, help]),
       [['sshd-between-nodes', 'add cluster']],
@@ -1106,7 +1111,7 @@ test('sshd has to listen where the nodes of Proxmox VE connect to each other', (
 })
 
 test('a name that is nearly right is suggested', () => {
-  const [finding] = findings('tinc', changed(example, nets('cluster', 'options'), { ConectTo: 'x' }))
+  const [finding] = findings('tinc', withLabValue(example, nets('cluster', 'options'), { ConectTo: 'x' }))
   assert.match(finding?.help ?? '', 'did you mean "ConnectTo"?')
 })
 

@@ -2,10 +2,10 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { statementsIn, type Statement } from '../../renderers/shared/formats/braces.ts'
-import { stanzasIn } from '../../renderers/shared/formats/stanza.ts'
-import { variablesIn } from '../../renderers/shared/formats/tinc-conf.ts'
-import { upIn } from '../../renderers/shared/formats/tinc-script.ts'
+import { parseBracedConfig, type BracedConfigStatement } from '../../renderers/shared/formats/parse-braced-config.ts'
+import { parseInterfacesFile } from '../../renderers/shared/formats/parse-interfaces.ts'
+import { parseTincVariables } from '../../renderers/shared/formats/parse-tinc-conf.ts'
+import { parseTincUp } from '../../renderers/shared/formats/parse-tinc-up.ts'
 
 const word = fc.stringMatching(/^[a-z0-9./:_-]{1,8}$/)
 const line = fc
@@ -13,14 +13,14 @@ const line = fc
   .map((words) => words.join(' '))
 const text = fc.array(line, { maxLength: 12 }).map((lines) => lines.join('\n'))
 
-function wordsOf(statements: readonly Statement[]): readonly string[] {
+function wordsOf(statements: readonly BracedConfigStatement[]): readonly string[] {
   return statements.flatMap((one) => [...one.text.split(' '), ...wordsOf(one.body ?? [])]).filter(Boolean)
 }
 
 test('every word between braces is kept, in its order, however the braces stand', () => {
   fc.assert(
     fc.property(text, (some) => {
-      assert.equal(wordsOf(statementsIn(some, /#/)), some.split(/[\s{}]+/).filter(Boolean))
+      assert.equal(wordsOf(parseBracedConfig(some, /#/)), some.split(/[\s{}]+/).filter(Boolean))
     }),
   )
 })
@@ -28,7 +28,7 @@ test('every word between braces is kept, in its order, however the braces stand'
 test('every word of a file of interfaces is kept', () => {
   fc.assert(
     fc.property(text, (some) => {
-      const words = stanzasIn(some).flatMap(({ kind, words: own, options }) => [
+      const words = parseInterfacesFile(some).flatMap(({ kind, words: own, options }) => [
         kind,
         ...own,
         ...options.flatMap(({ key, value }) => [key, ...value.split(' ')]),
@@ -41,7 +41,8 @@ test('every word of a file of interfaces is kept', () => {
 
 test('a variable of tinc is the same with "=", with blanks around it, and without', () => {
   const forms = ['Name = a b', 'Name=a b', 'Name a b', '  Name  =  a b  ', 'Name\ta b']
-  for (const form of forms) assert.equal(variablesIn(`# x\n${form}\n`), [{ name: 'Name', value: 'a b', line: 2 }])
+  for (const form of forms)
+    assert.equal(parseTincVariables(`# x\n${form}\n`), [{ name: 'Name', value: 'a b', line: 2 }])
 })
 
 test('tinc-up is understood as people write it, and every other line is named', () => {
@@ -53,15 +54,15 @@ test('tinc-up is understood as people write it, and every other line is named', 
     'ip route add 10.9.0.0/16 via 10.0.0.1',
   ]
   const found = { addresses: ['10.0.0.11/24', 'fd00::1/64'], bridge: 'vmbr1', mtu: 1400, isUp: true, others: [5] }
-  assert.equal(upIn(lines.join('\n')), found)
-  assert.equal(upIn('ifconfig $INTERFACE 0.0.0.0 up\nbrctl addif vmbr1 $INTERFACE').others, [])
+  assert.equal(parseTincUp(lines.join('\n')), found)
+  assert.equal(parseTincUp('ifconfig $INTERFACE 0.0.0.0 up\nbrctl addif vmbr1 $INTERFACE').others, [])
 })
 
 test('whatever is in a file, nothing throws', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (some) => {
-      for (const read of [stanzasIn, variablesIn, upIn]) read(some)
-      statementsIn(some, /[#!]/)
+      for (const read of [parseInterfacesFile, parseTincVariables, parseTincUp]) read(some)
+      parseBracedConfig(some, /[#!]/)
     }),
   )
 })

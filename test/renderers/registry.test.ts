@@ -5,14 +5,14 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { canonicalJson } from '../../scripts/lib/bundle/canonical.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { readSources } from '../../scripts/lib/definition/source.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
 import { renderers } from '../../renderers/index.ts'
-import { quiet, serviceOf, template, type Lab, type Renderer } from '../../renderers/renderer.ts'
-import { changed } from './changed.ts'
-import { labIn } from './lab-folder.ts'
+import { noEffect, serviceDefinition, template, type Lab, type Renderer } from '../../renderers/renderer.ts'
+import { withLabValue } from './changed.ts'
+import { loadTestLab } from './lab-folder.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 const top = new URL('../../', import.meta.url)
 
 for (const { service, schema } of renderers) {
@@ -26,9 +26,9 @@ for (const { service, schema } of renderers) {
 }
 
 test('a new service is one folder and one line: nothing else has to know it', async () => {
-  const sources = readSources(new URL('lab', top).pathname)
+  const sources = readLabSources(new URL('lab', top).pathname)
   const more = [...sources, { path: 'services/toy.yaml', text: 'greeting: hello\n' }]
-  const { lab, problems } = define(more, 'lab', [...renderers, toy])
+  const { lab, problems } = buildLabDefinition(more, 'lab', [...renderers, toy])
   assert.equal(problems, [])
   assert.ok(lab)
   const { rendering } = renderLab(lab, [...renderers, toy], {})
@@ -48,13 +48,13 @@ test('keys in any order give the same settings, parts and groups', () => {
 
 test('no text of the lab, whatever it holds, adds a line of its own to a file', () => {
   for (const path of textsOf(example).filter(([first]) => first !== 'files')) {
-    const lab = changed(example, path, 'x\nevil = 1')
+    const lab = withLabValue(example, path, 'x\nevil = 1')
     assert.not.match(linesOf(lab), /^\s*evil = 1/m, path.join('.'))
   }
 })
 
 test('a renderer that prints a value unguarded would be found', () => {
-  const lab = changed(example, ['files', 'nodes/etc/sysctl.d/60-forwarding.conf'], 'x\nevil = 1')
+  const lab = withLabValue(example, ['files', 'nodes/etc/sysctl.d/60-forwarding.conf'], 'x\nevil = 1')
   assert.match(linesOf(lab), /^evil = 1/m)
 })
 
@@ -130,7 +130,7 @@ const toy: Renderer<ToySettings> = {
   problems: () => [],
   settings: (lab) =>
     Object.fromEntries(
-      Object.keys(lab.hosts).map((host) => [host, serviceOf<ToySettings>(lab, 'toy') ?? { greeting: '' }]),
+      Object.keys(lab.hosts).map((host) => [host, serviceDefinition<ToySettings>(lab, 'toy') ?? { greeting: '' }]),
     ),
   parts: (_host, settings) => [
     {
@@ -145,10 +145,10 @@ const toy: Renderer<ToySettings> = {
           store: 'disk',
           text: template({ name: 'toy.njk', text: 'say {{ greeting }}\n' }, settings),
           from: [{ file: 'services/toy.yaml', path: ['greeting'] }],
-          onChange: quiet,
+          onChange: noEffect,
         },
       ],
-      onRemove: quiet,
+      onRemove: noEffect,
       needs: { packages: {}, directories: [] },
       check: [],
       probe: [],

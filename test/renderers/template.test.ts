@@ -2,15 +2,15 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
-  compiledModule,
+  compileTemplateModule,
   template,
   TemplateError,
-  type Hole,
+  type Placeholder,
   type Template,
 } from '../../renderers/shared/templates/template.ts'
 
-const secret: Hole = { secret: 'tinc.cluster.pve1', kind: 'rsa-key-pair', half: 'private' }
-const serial: Hole = { serial: 'corosync' }
+const secret: Placeholder = { secret: 'tinc.cluster.pve1', kind: 'rsa-key-pair', half: 'private' }
+const serial: Placeholder = { serial: 'corosync' }
 
 function render(text: string, values: object = {}) {
   return template({ name: 'x.njk', text }, values)
@@ -36,7 +36,7 @@ test('a hole is a segment of its own, as often as it is printed, wherever it sta
 
 test('what a build has compiled prints the same, and says where a name is missing', async () => {
   const file = { name: 'x.njk', text: '{% for one in list %}\n{{ one | upper }} "{{ hole }}"\n{% endfor %}\n' }
-  const module = `data:text/javascript,${encodeURIComponent(compiledModule(file))}`
+  const module = `data:text/javascript,${encodeURIComponent(compileTemplateModule(file))}`
   const { default: built } = (await import(module)) as { readonly default: Template }
   const values = { list: ['a', 'b'], hole: secret }
   const inAFolder = { ...built, name: 'built.njk' }

@@ -2,15 +2,15 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import type { Json, Lab, Transition } from '../../renderers/renderer.ts'
-import { changed } from './changed.ts'
-import { labIn } from './lab-folder.ts'
+import type { Json, Lab, RolloutTransition } from '../../renderers/renderer.ts'
+import { withLabValue } from './changed.ts'
+import { loadTestLab } from './lab-folder.ts'
 
-const example = await labIn('example')
-const pair = await labIn('pair')
-const front = await labIn('front')
+const example = await loadTestLab('example')
+const pair = await loadTestLab('pair')
+const front = await loadTestLab('front')
 
-function move(service: string, before: Lab | null, after: Lab): Transition {
+function move(service: string, before: Lab | null, after: Lab): RolloutTransition {
   const renderer = renderers.find((one) => one.service === service)
   if (renderer === undefined) throw new Error(service)
   return renderer.transition(before === null ? {} : renderer.settings(before), renderer.settings(after))
@@ -45,7 +45,7 @@ const refused: readonly Change[] = [
 
 for (const [what, service, lab, path, value] of refused) {
   test(`${what}: refused, with the reason and what a person can do`, () => {
-    const transition = move(service, lab, changed(lab, path, value))
+    const transition = move(service, lab, withLabValue(lab, path, value))
     assert.is(transition.kind, 'refuse')
     if (transition.kind !== 'refuse') return
     assert.ok(transition.why.length > 20)
@@ -80,7 +80,7 @@ const rolling: readonly Change[] = [
 
 for (const [what, service, lab, path, value] of rolling) {
   test(`${what}: host by host`, () => {
-    assert.is(move(service, lab, changed(lab, path, value)).kind, 'rolling')
+    assert.is(move(service, lab, withLabValue(lab, path, value)).kind, 'rolling')
   })
 }
 
@@ -95,13 +95,13 @@ for (const { service } of renderers) {
 
 test('corosync.conf cannot change on some nodes only, nor when one of them holds what a reload cannot change', () => {
   const renderer = renderers.find((one) => one.service === 'corosync')
-  const [old, now] = [example, changed(example, ['services', 'corosync', 'token'], 5000)].map((lab) =>
+  const [old, now] = [example, withLabValue(example, ['services', 'corosync', 'token'], 5000)].map((lab) =>
     renderer?.settings(lab),
   )
   const mixed = { ...old, pve2: now?.['pve2'] ?? null }
   assert.is(renderer?.transition(old ?? {}, mixed).kind, 'refuse')
   assert.is(renderer?.transition(mixed, now ?? {}).kind, 'rolling', 'an earlier run did not get through')
-  const other = renderer?.settings(changed(example, ['services', 'corosync', 'cluster'], 'other'))
+  const other = renderer?.settings(withLabValue(example, ['services', 'corosync', 'cluster'], 'other'))
   assert.is(renderer?.transition({ ...old, pve2: other?.['pve2'] ?? null }, old ?? {}).kind, 'refuse')
 })
 
@@ -121,13 +121,13 @@ test('a node joins corosync and leaves it again, and on Proxmox VE the plan says
       kind: 'rolling',
       first: `pve3 ${word} the cluster right before (pvecm)`,
     })
-    const both = move('corosync', before, changed(after, ['services', 'corosync', 'crypto'], false))
+    const both = move('corosync', before, withLabValue(after, ['services', 'corosync', 'crypto'], false))
     assert.match(both.kind === 'refuse' ? both.why : both.kind, 'encryption', 'what is refused anyway is not hidden')
   }
   const { pve2: __, ...others } = example.hosts
   const swapped = move('corosync', without, { ...example, hosts: others })
   assert.match(swapped.kind === 'refuse' ? swapped.manual : '', 'Let nodes leave first')
-  const moved = changed(example, ['hosts', 'pve1', 'addresses', 'cluster', 'addresses', 0, 'ip'], '10.0.0.77')
+  const moved = withLabValue(example, ['hosts', 'pve1', 'addresses', 'cluster', 'addresses', 0, 'ip'], '10.0.0.77')
   const both = move('corosync', platform(without, 'debian'), platform(moved, 'debian'))
   assert.match(both.kind === 'refuse' ? both.why : '', 'link 0 ("cluster") is the only link, and it changes')
 })
@@ -141,7 +141,7 @@ test('tinc: who is no peer any more is cut off by those that it leaves', () => {
 })
 
 test('a VPN that runs is plugged into a bridge host by host', () => {
-  const bare = changed(example, ['networks', 'services', 'bridge'], null)
+  const bare = withLabValue(example, ['networks', 'services', 'bridge'], null)
   for (const service of ['interfaces', 'tinc']) assert.is(move(service, bare, example).kind, 'rolling')
 })
 
@@ -177,7 +177,7 @@ test('tinc: a new peer interrupts nothing, a changed one counts as an interrupti
   const moved = move(
     'tinc',
     example,
-    changed(example, ['hosts', 'pve1', 'addresses', 'public', 'addresses', 0, 'ip'], '198.51.100.12'),
+    withLabValue(example, ['hosts', 'pve1', 'addresses', 'public', 'addresses', 0, 'ip'], '198.51.100.12'),
   )
   if (moved.kind !== 'rolling') throw new Error('refused')
   assert.equal(moved.effects?.['pve2']?.['tinc.cluster'], {
@@ -206,8 +206,12 @@ test('what root is told to run by is another word for another file, also where o
   const renderer = renderers.find((one) => one.service === 'haproxy')
   const wordOf = (lab: Lab) =>
     renderer!.parts('edge1', renderer!.settings(lab)['edge1']!)[0]?.probe.find(({ run }) => run[0] === 'curl')?.stdout
-  const moved = changed(front, ['services', 'haproxy', 'frontends', 'web', 'routes', 'files.front.example'], 'wiki')
-  const ordered = changed(front, ['services', 'haproxy', 'hosts'], ['edge1', 'edge2'])
+  const moved = withLabValue(
+    front,
+    ['services', 'haproxy', 'frontends', 'web', 'routes', 'files.front.example'],
+    'wiki',
+  )
+  const ordered = withLabValue(front, ['services', 'haproxy', 'hosts'], ['edge1', 'edge2'])
   assert.match(wordOf(front) ?? '', /^\^[0-9a-f]{32}\$$/)
   assert.is.not(wordOf(moved), wordOf(front))
   assert.is(wordOf(ordered), wordOf(front))

@@ -3,9 +3,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
-import { labIn } from './lab-folder.ts'
+import { loadTestLab } from './lab-folder.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 
 /** Rules broken by files of the nodes in an item of that layer; the deployer comes as root, to 22 or to `ports`. */
 function broken(

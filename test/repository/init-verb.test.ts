@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import * as assert from 'uvu/assert'
 import { init, type InitOptions } from '../../scripts/init.ts'
-import type { Keyboard } from '../../scripts/cli/keyboard.ts'
+import type { KeyboardInput } from '../../scripts/cli/prompts.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
@@ -14,7 +14,7 @@ async function ran(options: Partial<InitOptions> & { readonly words: readonly st
   const printed = { out: '', note: '' }
   const out = (text: string) => void (printed.out += text)
   const note = (text: string) => void (printed.note += text)
-  const keyboard: Keyboard = Object.assign(new PassThrough(), { isTTY: typed !== null })
+  const keyboard: KeyboardInput = Object.assign(new PassThrough(), { isTTY: typed !== null })
   ;(keyboard as PassThrough).end(typed ?? '')
   const terminal = { colour: false, columns: 100, live: false, out, note }
   await init({ node: [], json: false, ...options }, terminal, keyboard)

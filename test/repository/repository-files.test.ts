@@ -5,28 +5,31 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { renderers } from '../../renderers/index.ts'
-import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
-import { fixesOf } from '../../scripts/lib/analysis/fixes.ts'
-import { renderFolder } from '../../scripts/lib/bundle/lab-rendering.ts'
-import { answered, type Given } from '../../scripts/lib/repository/answered.ts'
-import { repositoryFiles, workflowFiles } from '../../scripts/lib/repository/repository-files.ts'
+import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { renderLabFolder } from '../../scripts/lib/bundle/load-lab.ts'
+import { collectInitAnswers, type InitOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
+import { generateRepositoryFiles, shippedWorkflowPaths } from '../../scripts/lib/repository/repository-files.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
-import { ruleIn } from '../../scripts/lib/secrets/sops-rule.ts'
-import { openEditor } from '../definition/editor.ts'
-import { filesBelow } from '../house/source-tree.ts'
-import { inFolder } from '../tools/folders.ts'
+import { parseSopsCreationRule } from '../../scripts/lib/secrets/creation-rule.ts'
+import { openYamlEditor } from '../definition/editor.ts'
+import { readSourceTree } from '../house/source-tree.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
 const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24,2001:db8:2::12/64', 'pve3=192.0.2.13/24,192.0.2.254']
 
-async function filesFor(given: Partial<Given> = {}) {
-  return await repositoryFiles(await answered({ node: trio, ...given }, 'lab', renderers, null), renderers)
+async function filesFor(given: Partial<InitOptionValues> = {}) {
+  return await generateRepositoryFiles(
+    await collectInitAnswers({ node: trio, ...given }, 'lab', renderers, null),
+    renderers,
+  )
 }
 
 async function written<Result>(
   files: Readonly<Record<string, string>>,
   look: (folder: string) => Promise<Result>,
 ): Promise<Result> {
-  return await inFolder(async (folder) => {
+  return await withTempFolder(async (folder) => {
     for (const [path, text] of Object.entries(files)) {
       await mkdir(dirname(join(folder, path)), { recursive: true })
       await writeFile(join(folder, path), text)
@@ -35,14 +38,14 @@ async function written<Result>(
   })
 }
 
-const every: readonly Partial<Given>[] = ['proxmox', 'debian'].flatMap((platform) =>
+const every: readonly Partial<InitOptionValues>[] = ['proxmox', 'debian'].flatMap((platform) =>
   [1, 2, 3].flatMap((count) => [{}, { vpn: 'none' }].map((vpn) => ({ platform, node: trio.slice(0, count), ...vpn }))),
 )
 
 test('whatever is answered, the lab has no problem, and every host is rendered', async () => {
   for (const given of every) {
     await written(await filesFor(given), async (folder) => {
-      const { definition, rendering } = await renderFolder(join(folder, 'lab'), folder, renderers)
+      const { definition, rendering } = await renderLabFolder(join(folder, 'lab'), folder, renderers)
       assert.equal(definition.problems, [], JSON.stringify(given))
       assert.is(Object.keys(rendering?.hosts ?? {}).length, given.node?.length)
     })
@@ -50,7 +53,7 @@ test('whatever is answered, the lab has no problem, and every host is rendered',
 })
 
 test('three nodes, or two with a witness, make a cluster; their VPN comes first, and beneath it what does not fail with it', async () => {
-  const clusterIn = async (given: Partial<Given>) =>
+  const clusterIn = async (given: Partial<InitOptionValues>) =>
     parse((await filesFor(given))['lab/services/corosync.yaml'] ?? 'null') as unknown
   const links = [
     { network: 'cluster', priority: 20 },
@@ -82,10 +85,10 @@ test('the line between any two of three nodes may break; two have no way round i
     const texts = ['tinc', 'keepalived'].map((service) => files[`lab/services/${service}.yaml`]).join('')
     assert.is(services === null ? !/detours|missed/.test(texts) : services.test(texts), true, texts)
     await written(files, async (folder) => {
-      const { definition, rendering } = await renderFolder(join(folder, 'lab'), folder, renderers)
-      const lines = aftermaths(definition.lab!, rendering!, renderers, ['line'])
+      const { definition, rendering } = await renderLabFolder(join(folder, 'lab'), folder, renderers)
+      const lines = analyzeFailures(definition.lab!, rendering!, renderers, ['line'])
       assert.is(lines.length, services === null ? 1 : 3)
-      assert.equal(fixesOf(lines, definition.located).lines, [])
+      assert.equal(collectFailureFixes(lines, definition.locate).linkProblems, [])
       if (services !== null) assert.ok(lines.every(({ groups }) => groups.length === 0))
     })
   }
@@ -100,7 +103,7 @@ test('the cluster has a name that pvecm takes', async () => {
 
 test('an editor finds the schema of every file where the package is installed, and underlines nothing but mistakes', async () => {
   const files = await filesFor()
-  const editor = openEditor()
+  const editor = openYamlEditor()
   const definitions = Object.entries(files).filter(([path]) => path.startsWith('lab/'))
   assert.ok(definitions.length > 5)
   await written(files, async (folder) => {
@@ -116,10 +119,10 @@ test('an editor finds the schema of every file where the package is installed, a
 
 test("the workflows are quorate's own, and all of them but those of its own tests", async () => {
   const files = await filesFor()
-  const own = filesBelow('.github').filter(({ path }) => !/\/(?:ci|nightly)\.yml$/.test(path))
+  const own = readSourceTree('.github').filter(({ path }) => !/\/(?:ci|nightly)\.yml$/.test(path))
   assert.equal(
     own.map(({ path }) => path),
-    workflowFiles,
+    shippedWorkflowPaths,
   )
   for (const { path, text } of own) assert.is(files[path], text, path)
 })
@@ -128,7 +131,7 @@ test('every one of them is in the package', async () => {
   const { files } = JSON.parse(await readFile(join(packageRoot, 'package.json'), 'utf8')) as { files: string[] }
   const isPacked = (path: string) => files.some((entry) => path === entry || path.startsWith(`${entry}/`))
   assert.equal(
-    workflowFiles.filter((path) => !isPacked(path)),
+    shippedWorkflowPaths.filter((path) => !isPacked(path)),
     [],
   )
 })
@@ -142,9 +145,9 @@ test('quorate is pinned to the exact version that wrote it', async () => {
 test('.sops.yaml names those who may read the secrets, as SOPS and quorate read it', async () => {
   const [anna, ben] = ['q', 'p'].map((letter) => `age1${letter.repeat(58)}`) as [string, string]
   const text = (await filesFor({ recipients: `${anna}, ${ben}` }))['.sops.yaml'] ?? ''
-  assert.equal(ruleIn(text, 'lab/secrets.yaml'), { recipients: [ben, anna], otherKeys: [], fault: null })
-  assert.match(ruleIn(text, 'lab/other.yaml').fault ?? '', 'no rule')
-  assert.equal(ruleIn((await filesFor())['.sops.yaml'] ?? '', 'lab/secrets.yaml').recipients, [])
+  assert.equal(parseSopsCreationRule(text, 'lab/secrets.yaml'), { recipients: [ben, anna], otherKeys: [], fault: null })
+  assert.match(parseSopsCreationRule(text, 'lab/other.yaml').fault ?? '', 'no rule')
+  assert.equal(parseSopsCreationRule((await filesFor())['.sops.yaml'] ?? '', 'lab/secrets.yaml').recipients, [])
 })
 
 test('Dependabot looks wherever a version is pinned', async () => {

@@ -6,13 +6,13 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import type { Migration } from '../../scripts/lib/definition/format.ts'
+import type { FormatMigration } from '../../scripts/lib/definition/format-migrations.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { answered } from '../../scripts/lib/repository/answered.ts'
-import { repositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
-import { upgradeRepository } from '../../scripts/lib/repository/upgraded.ts'
+import { collectInitAnswers } from '../../scripts/lib/repository/collect-answers.ts'
+import { generateRepositoryFiles } from '../../scripts/lib/repository/repository-files.ts'
+import { upgradeRepository } from '../../scripts/lib/repository/upgrade-repository.ts'
 import { writeRepository } from '../../scripts/lib/repository/write-repository.ts'
-import { upgrade, upgradeText } from '../../scripts/upgrade.ts'
+import { upgrade, formatUpgradeResult } from '../../scripts/upgrade.ts'
 import { assertContract } from '../contracts/contract.ts'
 
 const workflow = '.github/workflows/deploy.yml'
@@ -22,8 +22,8 @@ const action = '.github/actions/deployed.sh'
 const test = suite<{ folder: string }>('upgrade')
 test.before.each(async (context) => {
   context.folder = join(await mkdtemp(join(tmpdir(), 'quorate-test-')), 'lab')
-  const answers = await answered({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
-  await writeRepository(context.folder, await repositoryFiles(answers, renderers))
+  const answers = await collectInitAnswers({ node: ['pve1=198.51.100.11/24'] }, 'lab', renderers, null)
+  await writeRepository(context.folder, await generateRepositoryFiles(answers, renderers))
   commit(context.folder)
 })
 test.after.each(async ({ folder }) => rm(join(folder, '..'), { recursive: true, force: true }))
@@ -99,7 +99,7 @@ test('files of the lab are written anew by migrations, once, and not while one o
   folder,
 }) => {
   const lab = join(folder, 'lab')
-  const titled: Migration = {
+  const titled: FormatMigration = {
     what: 'every node has a title',
     change: (document, def) => void (def === 'node' && document.set('title', 'a node')),
   }
@@ -133,7 +133,7 @@ test('a lab in a format that is not known yet is left alone', async ({ folder })
 })
 
 test('a person reads what is different, and what to do next', () => {
-  const text = upgradeText({ from: 1, to: 2, changes: ['a port has a name'], files: ['lab/lab.yaml'] })
+  const text = formatUpgradeResult({ from: 1, to: 2, changes: ['a port has a name'], files: ['lab/lab.yaml'] })
   assert.is(
     text,
     `the lab's files go from format 1 to 2; 1 file updated:

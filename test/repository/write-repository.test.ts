@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { writeRepository } from '../../scripts/lib/repository/write-repository.ts'
-import { refusalOf } from '../tools/failure-of.ts'
+import { expectFailureMessage } from '../tools/failure-of.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
 const test = suiteWithFolder('writing a repository')
@@ -12,7 +12,7 @@ const files = { 'a.txt': 'a', '.hidden/deep/b.txt': 'b' }
 const names = async (folder: string) => (await readdir(folder)).toSorted()
 
 function refusedFor(folder: string, wanted: Readonly<Record<string, string>> = files) {
-  return refusalOf(writeRepository(folder, wanted))
+  return expectFailureMessage(writeRepository(folder, wanted))
 }
 
 test('a new folder is made with all files and a git repository on "main", and nothing beside it', async ({

@@ -4,30 +4,30 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { announce } from '../../scripts/announce.ts'
-import type { Revert } from '../../scripts/lib/review/github/revert-branch.ts'
-import { labOf, startGitLab, type GitLab } from '../deployment/labs/git-lab.ts'
-import { deployedScript } from '../workflows/deployed-script.ts'
-import { standIn, type StandIn } from './github-stand-in.ts'
-import { assertWhole } from './markdown-rules.ts'
-import { nasty } from './reviews.ts'
-import { paper } from '../tools/paper.ts'
+import type { RevertBranchState } from '../../scripts/lib/review/github/revert-branch.ts'
+import { buildGitLabFiles, startGitLab, type GitLab } from '../deployment/labs/git-lab.ts'
+import { runDeployedScript } from '../workflows/deployed-script.ts'
+import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
+import { assertSafeMarkdown } from './markdown-rules.ts'
+import { hostileTexts } from './reviews.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
 const token = 'ghs_poisonousToken'
 const probe = '  probe: [{ title: it is well, run: [systemctl, is-active, missing.service], withinSeconds: 1 }]\n'
 const items = (isBad: boolean) =>
   `banner:\n  title: A banner\n  hosts: [nodes]\n  layer: monitoring\n  files: [/etc/motd.d/banner]\n${isBad ? probe : ''}`
 const holding = (text: string, isBad = false) =>
-  labOf(['n1', 'n2'], items(isBad), { 'nodes/etc/motd.d/banner': `${text}\n` })
+  buildGitLabFiles(['n1', 'n2'], items(isBad), { 'nodes/etc/motd.d/banner': `${text}\n` })
 
 interface Context {
   lab: GitLab
-  github: StandIn
+  github: FakeGithub
 }
 
 const test = suite<Context>('after the merge')
 test.before.each(async (context) => {
   context.lab = await startGitLab(holding('one'))
-  context.github = await standIn(token)
+  context.github = await startFakeGithub(token)
   const { git, folder } = context.lab.repository
   git('init', '-q', '--bare', join(folder, 'node_modules/bare.git'))
   git('remote', 'add', 'origin', join(folder, 'node_modules/bare.git'))
@@ -60,7 +60,7 @@ async function run(context: Context, { by, breaksOff = false }: { by?: string; b
   for (const ref of git('for-each-ref', '--format=%(refname)', 'refs/quorate').split('\n').filter(Boolean)) {
     git('update-ref', '-d', ref)
   }
-  const script = (...args: readonly string[]) => deployedScript(folder, ...args)
+  const script = (...args: readonly string[]) => runDeployedScript(folder, ...args)
   const begun = script('begin', commit)
   assert.is(begun.status, 0)
   assert.is(script('fetch').status, 0)
@@ -70,7 +70,7 @@ async function run(context: Context, { by, breaksOff = false }: { by?: string; b
   const { exit, out } = await lab.deploy({ json: true, ...(by === undefined ? {} : { at: by }) })
   const outcome = join(folder, 'node_modules/outcome.json')
   rmSync(outcome, { force: true })
-  let revert: Revert = 'none'
+  let revert: RevertBranchState = 'none'
   if (!breaksOff) {
     writeFileSync(outcome, out)
     assert.is(script('move', 'deployed', before.deployed, local('deployed')).status, 0)
@@ -78,7 +78,7 @@ async function run(context: Context, { by, breaksOff = false }: { by?: string; b
   }
   if (exit !== 0 || breaksOff) {
     script('fetch')
-    revert = script('revert', commit).printed as Revert
+    revert = script('revert', commit).printed as RevertBranchState
   }
   const held = breaksOff || local('unfinished') !== '' ? 'yes' : 'no'
   await tell(context, { outcome, commit, revert, held, ...(breaksOff ? { exit: '' } : { exit: String(exit) }) })
@@ -86,7 +86,7 @@ async function run(context: Context, { by, breaksOff = false }: { by?: string; b
 }
 
 async function tell({ github }: Context, options: Omit<Parameters<typeof announce>[0], 'dryRun' | 'json'>) {
-  const { terminal } = paper()
+  const { terminal } = recordingTerminal()
   await announce({ dryRun: false, json: false, ...options }, terminal, {
     GITHUB_API_URL: github.url,
     GITHUB_SERVER_URL: 'https://github.example',
@@ -121,7 +121,7 @@ test('a failing deployment is told, held and prepared to be taken back, until a 
   const branch = `quorate/revert-${two.slice(0, 12)}`
   assert.is.not(at(context, `refs/heads/${branch}`), '')
 
-  const words = nasty
+  const words = hostileTexts
     .filter((text) => !text.includes('\u0000'))
     .join(' ')
     .replaceAll('\n', ' ')
@@ -139,7 +139,7 @@ test('a failing deployment is told, held and prepared to be taken back, until a 
   const waiting = afterMerge.comments.filter((comment) => comment.issue === issue?.number)
   assert.is(waiting.length, 1)
   assert.match(waiting[0]?.body ?? '', 'It would also deploy 2 commits')
-  for (const { body } of [...afterMerge.issues, ...afterMerge.comments]) assertWhole(body, 65_536)
+  for (const { body } of [...afterMerge.issues, ...afterMerge.comments]) assertSafeMarkdown(body, 65_536)
   assert.not.match(JSON.stringify(afterMerge), token)
   assert.not.ok(existsSync(join(context.lab.repository.folder, 'owned')))
 

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
-import { temporaryRepository } from '../bundle/temporary-repository.ts'
-import { top } from '../house/source-tree.ts'
-import { annotationsOf } from '../../scripts/lib/review/github/annotations.ts'
-import { typescript } from '../tools/typescript.ts'
+import { createTemporaryRepository } from '../bundle/temporary-repository.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { buildGitHubAnnotations } from '../../scripts/lib/review/github/annotations.ts'
+import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 
 const problem: Problem = {
   severity: 'error',
@@ -22,7 +22,7 @@ const problem: Problem = {
 }
 
 test('a problem becomes an annotation on its line, with what to do', () => {
-  assert.equal(annotationsOf([problem]), [
+  assert.equal(buildGitHubAnnotations([problem]), [
     {
       severity: 'error',
       title: 'address-outside-network',
@@ -37,7 +37,7 @@ test('a problem becomes an annotation on its line, with what to do', () => {
 
 test('of more than GitHub shows, the last one says how many there are besides; warnings are counted apart', () => {
   const problems = Array.from({ length: 13 }, (_, index) => ({ ...problem, line: index + 1 }))
-  const annotations = annotationsOf([...problems, { ...problem, severity: 'warning' }])
+  const annotations = buildGitHubAnnotations([...problems, { ...problem, severity: 'warning' }])
   assert.is(annotations.length, 11)
   assert.match(annotations[9]?.message ?? '', '3 more (error)')
   assert.is(annotations[10]?.severity, 'warning')
@@ -45,17 +45,17 @@ test('of more than GitHub shows, the last one says how many there are besides; w
 })
 
 test('ten are all shown', () => {
-  const annotations = annotationsOf(Array.from({ length: 10 }, () => problem))
+  const annotations = buildGitHubAnnotations(Array.from({ length: 10 }, () => problem))
   assert.is(annotations.length, 10)
   assert.not.match(annotations[9]?.message ?? '', /\d more \(/)
 })
 
 test('text of others cannot give a workflow command of its own', () => {
   const hostile = { ...problem, message: 'x\n::set-output name=a::b', file: 'lab/a,line=1::b.yaml', rule: 'a:b' }
-  const [annotation] = annotationsOf([hostile])
-  const script = `import { annotator } from './scripts/lib/review/github/github.ts'\nconst annotate = await annotator()\nannotate([${JSON.stringify(annotation)}])`
-  const words = typescript('--eval', script)
-  const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' })
+  const [annotation] = buildGitHubAnnotations([hostile])
+  const script = `import { createAnnotationPrinter } from './scripts/lib/review/github/workflow-commands.ts'\nconst annotate = await createAnnotationPrinter()\nannotate([${JSON.stringify(annotation)}])`
+  const words = nodeTypeScriptArgs('--eval', script)
+  const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: repositoryRoot, encoding: 'utf8' })
   assert.is(stdout.split('\n').length, 2, stderr)
   assert.match(
     stdout,
@@ -65,17 +65,21 @@ test('text of others cannot give a workflow command of its own', () => {
 
 /** What a verb prints on standard output in a workflow, for a lab of which two nodes have one id. */
 async function printedInWorkflow(...words: readonly string[]): Promise<string> {
-  const repository = await temporaryRepository()
+  const repository = await createTemporaryRepository()
   try {
-    await cp(join(top, 'scripts/demo/lab'), join(repository.folder, 'lab'), { recursive: true })
+    await cp(join(repositoryRoot, 'scripts/demo/lab'), join(repository.folder, 'lab'), { recursive: true })
     await repository.commit({})
     const node = await repository.read('lab/nodes/pve1.yaml')
     await repository.write({ 'lab/nodes/pve1.yaml': node.replace('id: 1', 'id: 2') })
-    const { status, stdout, stderr } = spawnSync(process.execPath, [join(top, 'scripts/launcher.js'), ...words], {
-      cwd: repository.folder,
-      env: { PATH: process.env['PATH'], HOME: repository.folder, GITHUB_ACTIONS: 'true' },
-      encoding: 'utf8',
-    })
+    const { status, stdout, stderr } = spawnSync(
+      process.execPath,
+      [join(repositoryRoot, 'scripts/launcher.js'), ...words],
+      {
+        cwd: repository.folder,
+        env: { PATH: process.env['PATH'], HOME: repository.folder, GITHUB_ACTIONS: 'true' },
+        encoding: 'utf8',
+      },
+    )
     assert.is(status, 1, stderr)
     return stdout
   } finally {
@@ -98,9 +102,9 @@ for (const words of [['check'], ['render', '--out', 'out'], ['diff', '--base', '
 
 test("what the log is not to show is given to GitHub's runner, each value in a command of its own", () => {
   const script =
-    "import { hideInLog } from './scripts/lib/review/github/github.ts'\nawait hideInLog(['hunter2', '50%\\r::x'])"
-  const words = typescript('--eval', script)
-  const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: top, encoding: 'utf8' })
+    "import { maskInWorkflowLog } from './scripts/lib/review/github/workflow-commands.ts'\nawait maskInWorkflowLog(['hunter2', '50%\\r::x'])"
+  const words = nodeTypeScriptArgs('--eval', script)
+  const { stdout, stderr } = spawnSync(process.execPath, words, { cwd: repositoryRoot, encoding: 'utf8' })
   assert.is(stdout, '::add-mask::hunter2\n::add-mask::50%25%0D::x\n', stderr)
 })
 

@@ -5,25 +5,25 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { announce, type AnnounceOptions } from '../../scripts/announce.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import type { DriftDocument } from '../../scripts/lib/review/github/drift-announcement.ts'
+import type { DriftDocument } from '../../scripts/lib/review/github/announce-drift.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { commit, endings } from './endings.ts'
-import { standIn, type StandIn } from './github-stand-in.ts'
-import { assertWhole } from './markdown-rules.ts'
-import { nasty } from './reviews.ts'
-import { paper } from '../tools/paper.ts'
+import { commit, sampleEndings } from './endings.ts'
+import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
+import { assertSafeMarkdown } from './markdown-rules.ts'
+import { hostileTexts } from './reviews.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
 const token = 'ghs_poisonousToken'
 const bot = { login: 'github-actions[bot]' }
 
 interface Context {
-  github: StandIn
+  github: FakeGithub
   folder: string
 }
 
 const test = suite<Context>('announce')
 test.before.each(async (context) => {
-  context.github = await standIn(token)
+  context.github = await startFakeGithub(token)
   context.folder = await mkdtemp(join(tmpdir(), 'quorate-announce-'))
   const merged = { number: 8, merged_at: '2026-01-01T10:00:00Z', merge_commit_sha: commit, commits: [commit] }
   context.github.afterMerge.merged.push(merged)
@@ -35,7 +35,7 @@ test.after.each(async ({ github, folder }) => {
 
 /** Runs the verb; the token is in nothing that it prints or throws. */
 async function called({ github }: Context, options: Partial<AnnounceOptions>, over: NodeJS.ProcessEnv = {}) {
-  const { printed, terminal } = paper()
+  const { printed, terminal } = recordingTerminal()
   const environment = {
     GITHUB_API_URL: github.url,
     GITHUB_SERVER_URL: 'https://github.example',
@@ -57,7 +57,7 @@ async function called({ github }: Context, options: Partial<AnnounceOptions>, ov
 
 /** As the workflow calls it after a deployment. */
 async function ended(context: Context, name: string, options: Partial<AnnounceOptions> = {}) {
-  const { outcome, exit } = endings[name]!
+  const { outcome, exit } = sampleEndings[name]!
   const file = join(context.folder, 'outcome.json')
   await writeFile(file, outcome === null ? '' : JSON.stringify(outcome))
   const told = { outcome: file, commit, ...(exit === null ? {} : { exit }), ...options }
@@ -88,7 +88,7 @@ test('a failure is told on the merged pull request and in one issue, which the n
     [[10, 'The deployment of 9e8d7c6 to example needs a person', 'open']],
   )
   const { body } = afterMerge.issues[0]!
-  assertWhole(body, 65_536)
+  assertSafeMarkdown(body, 65_536)
   assert.match(body, /^<!-- quorate deployment of example -->\n### ↩️ rolled back/)
   assert.match(body, '| `pve2` | ↩️ as before: taken back |')
   assert.match(body, 'https://github.example/o/r/compare/quorate/revert-9e8d7c600000?expand=1')
@@ -208,7 +208,7 @@ test('words of others call nobody and break nothing, whatever is told', async (c
   await ended(context, 'reverted')
   await ended(context, 'hostile')
   const { issues, comments } = context.github.afterMerge
-  for (const { body } of [...issues, ...comments]) assertWhole(body, 65_536)
+  for (const { body } of [...issues, ...comments]) assertSafeMarkdown(body, 65_536)
   for (const { title } of issues) assert.not.match(title, /evil|someone/)
 })
 
@@ -247,10 +247,12 @@ test('one issue is open while there is drift, is brought up to date, and is clos
 })
 
 test("paths and hosts of anybody's choice stay in their cells", async (context) => {
-  const files = nasty.map((text) => ({ path: `/${text}`, kind: 'edited' as const }))
-  const hosts = Object.fromEntries(nasty.map((name) => [name, { ...away, drift: files, why: nasty.join(' ') }]))
+  const files = hostileTexts.map((text) => ({ path: `/${text}`, kind: 'edited' as const }))
+  const hosts = Object.fromEntries(
+    hostileTexts.map((name) => [name, { ...away, drift: files, why: hostileTexts.join(' ') }]),
+  )
   await drifted(context, hosts)
-  assertWhole(context.github.afterMerge.issues[0]?.body ?? '', 65_536)
+  assertSafeMarkdown(context.github.afterMerge.issues[0]?.body ?? '', 65_536)
 })
 
 test('a drift document that is none is refused, and nothing is closed', async (context) => {

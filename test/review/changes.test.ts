@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert'
 import { stripVTControlCharacters } from 'node:util'
 import type { FileDiff } from '../../scripts/lib/bundle/diff.ts'
 import { changesMarkdown } from '../../scripts/lib/review/markdown/changes-markdown.ts'
-import { changesText } from '../../scripts/lib/review/text/changes-text.ts'
-import { visible } from '../../scripts/lib/review/visible.ts'
+import { formatFileDiffs } from '../../scripts/lib/review/text/changes-text.ts'
+import { escapeInvisibleChars } from '../../scripts/lib/review/escape-invisible.ts'
 
 function diff(over: Partial<FileDiff> = {}): FileDiff {
   const hunks = '@@ -1,2 +1,2 @@\n same\n-old\n+new\n'
@@ -27,12 +27,12 @@ const young = diff({ kind: 'new', hosts: ['pve3'], added: 2, removed: 0, hunks: 
 const colourless = { colour: false }
 
 test('no changes are no changes', () => {
-  assert.is(changesText([], colourless), 'no changes\n')
+  assert.is(formatFileDiffs([], colourless), 'no changes\n')
   assert.is(changesMarkdown([]), 'no changes\n')
 })
 
 test('a terminal shows each difference once, under its hosts', () => {
-  const text = changesText([diff({ notes: ['mode 0644 → 0600'] }), young], colourless)
+  const text = formatFileDiffs([diff({ notes: ['mode 0644 → 0600'] }), young], colourless)
   assert.is(
     text,
     [
@@ -54,17 +54,17 @@ test('a terminal shows each difference once, under its hosts', () => {
 })
 
 test('colour adds nothing but colour', () => {
-  const coloured = changesText([diff(), young], { colour: true })
+  const coloured = formatFileDiffs([diff(), young], { colour: true })
   assert.is.not(coloured, stripVTControlCharacters(coloured))
-  assert.is(stripVTControlCharacters(coloured), changesText([diff(), young], colourless))
+  assert.is(stripVTControlCharacters(coloured), formatFileDiffs([diff(), young], colourless))
 })
 
 test('a difference without lines says why', () => {
   const large = diff({ hunks: null, added: 20_000, removed: 1 })
-  assert.match(changesText([large], colourless), /1 line before, 20000 lines after/)
+  assert.match(formatFileDiffs([large], colourless), /1 line before, 20000 lines after/)
   assert.match(changesMarkdown([large]), /1 line before, 20000 lines after/)
   assert.match(
-    changesText([diff({ hunks: '', added: 0, removed: 0, notes: ['owner a:a → b:b'] })], colourless),
+    formatFileDiffs([diff({ hunks: '', added: 0, removed: 0, notes: ['owner a:a → b:b'] })], colourless),
     /same text/,
   )
 })
@@ -104,7 +104,7 @@ test('no line can leave its fence: between fence and fence there is what the dif
       const [, ticks = '', inside = '', after = ''] =
         /\n\n(`{3,})diff\n([^]*?)\n {0,3}\1`*\n([^]*)$/.exec(markdown) ?? []
       assert.ok(ticks.length >= 3)
-      assert.equal(inside.split('\n'), ['@@ -1 +1 @@', ...lines.map(visible)])
+      assert.equal(inside.split('\n'), ['@@ -1 +1 @@', ...lines.map(escapeInvisibleChars)])
       assert.not.match(after, /somebody|script|http/)
     }),
   )
@@ -125,11 +125,11 @@ test('what hides, turns the direction of reading or moves the cursor is written 
     0, 7, 13, 27, 0x7f, 0x85, 0xa0, 0xad, 0x200b, 0x200f, 0x202e, 0x2028, 0x2066, 0x3164, 0xfeff, 0xfe0f, 0xe000,
     0xe0041,
   ]) {
-    const shown = visible(`a${String.fromCodePoint(code)}b`)
+    const shown = escapeInvisibleChars(`a${String.fromCodePoint(code)}b`)
     assert.is(shown, `a‹U+${code.toString(16).toUpperCase().padStart(4, '0')}›b`)
   }
-  assert.is(visible('\ta b ä 中 é → '), '\ta b ä 中 é → ')
-  assert.match(changesText([diff({ hunks: '@@ -1 +1 @@\n+\u001b]0;x\u0007\n' })], colourless), /‹U\+001B›/)
+  assert.is(escapeInvisibleChars('\ta b ä 中 é → '), '\ta b ä 中 é → ')
+  assert.match(formatFileDiffs([diff({ hunks: '@@ -1 +1 @@\n+\u001b]0;x\u0007\n' })], colourless), /‹U\+001B›/)
 })
 
 test.run()

@@ -6,19 +6,19 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { comment, type CommentOptions } from '../../scripts/comment.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import type { Review } from '../../scripts/lib/review/markdown/comment.ts'
+import type { PullRequestReview } from '../../scripts/lib/review/markdown/review-comment.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { top } from '../house/source-tree.ts'
-import { standIn, type StandIn } from './github-stand-in.ts'
-import { head, reviews } from './reviews.ts'
-import { paper } from '../tools/paper.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
+import { sampleHeadCommit, sampleReviews } from './reviews.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
 const token = 'ghs_poisonousToken'
 const second = '7'.repeat(40)
 
-const test = suite<{ github: StandIn; folder: string }>('comment')
+const test = suite<{ github: FakeGithub; folder: string }>('comment')
 test.before.each(async (context) => {
-  context.github = await standIn(token)
+  context.github = await startFakeGithub(token)
   context.folder = await mkdtemp(join(tmpdir(), 'quorate-comment-'))
   await mkdir(join(context.folder, 'review'))
 })
@@ -34,10 +34,10 @@ interface Call {
 }
 
 /** Runs the verb; the token is in nothing that it prints or throws. */
-async function called({ github, folder }: { github: StandIn; folder: string }, call: Call = {}) {
-  const { printed, terminal } = paper()
+async function called({ github, folder }: { github: FakeGithub; folder: string }, call: Call = {}) {
+  const { printed, terminal } = recordingTerminal()
   const file = join(folder, 'event.json')
-  await writeFile(file, JSON.stringify(call.event ?? pullRequestEvent(head)))
+  await writeFile(file, JSON.stringify(call.event ?? pullRequestEvent(sampleHeadCommit)))
   const environment = {
     GITHUB_API_URL: github.url,
     GITHUB_TOKEN: token,
@@ -78,8 +78,8 @@ function pull(number: number, sha: string, from = 'fork/r') {
 }
 
 /** Puts into the folder what check, diff, plan and rehearse would have printed. */
-async function leave(folder: string, name: string, over: Partial<Review> = {}): Promise<void> {
-  const { lab, problems, changes, code, plan, rehearsal } = { ...(await reviews[name]!()), ...over }
+async function leave(folder: string, name: string, over: Partial<PullRequestReview> = {}): Promise<void> {
+  const { lab, problems, changes, code, plan, rehearsal } = { ...(await sampleReviews[name]!()), ...over }
   const documents = {
     problems: problems === null ? null : { format: 1, lab, files: 1, problems },
     changes:
@@ -94,7 +94,7 @@ async function leave(folder: string, name: string, over: Partial<Review> = {}): 
   }
 }
 
-const sent = ({ asked }: StandIn) => asked.filter((what) => !what.startsWith('GET '))
+const sent = ({ asked }: FakeGithub) => asked.filter((what) => !what.startsWith('GET '))
 
 test('opening a pull request makes a comment, pushing twice changes the same one, and the same again sends nothing', async (context) => {
   const { github, folder } = context
@@ -107,7 +107,7 @@ test('opening a pull request makes a comment, pushing twice changes the same one
   await leave(folder, 'password')
   assert.match((await called(context, { event: pullRequestEvent(second) })).note, 'the comment was updated')
   await leave(folder, 'smaller-packets')
-  await called(context, { event: pullRequestEvent(head) })
+  await called(context, { event: pullRequestEvent(sampleHeadCommit) })
   assert.match((await called(context)).note, 'the comment is unchanged')
   assert.is(github.comments.length, 1)
   assert.match(github.comments[0]?.body ?? '', /^<!-- quorate review of example -->\n/)
@@ -167,18 +167,21 @@ test('a lab whose definition breaks keeps its comment, and so does one that is f
 test("after a fork's run, the pull request is the one that GitHub says stands at the run's commit, whatever the fork wrote", async (context) => {
   const { github, folder } = context
   await leave(folder, 'smaller-packets')
-  github.pulls.push(pull(4, second), pull(5, head), pull(6, head, 'fork/another'))
-  const event = followingEvent(head)
+  github.pulls.push(pull(4, second), pull(5, sampleHeadCommit), pull(6, sampleHeadCommit, 'fork/another'))
+  const event = followingEvent(sampleHeadCommit)
   assert.match((await called(context, { event })).note, 'was created')
   assert.match(github.comments[0]?.body ?? '', 'in the [artifact](https://github.example/o/r/actions/runs/7)')
   assert.match(github.comments[0]?.body ?? '', '`a1b2c3d → 9e8d7c6`')
   const late = await called(context, { event: followingEvent('8'.repeat(40)), options: { json: true } })
   assert.match(late.note, 'no open pull request has this commit as its latest')
   assertContract('comment', JSON.parse(late.out))
-  github.pulls.push(pull(7, head))
+  github.pulls.push(pull(7, sampleHeadCommit))
   const both = await called(context, { event })
-  assert.equal([both.exit, both.failure?.what], [4, `2 open pull requests have ${head} as their latest commit: 5, 7`])
-  const other = await called(context, { event: followingEvent(head, { event: 'push' }) })
+  assert.equal(
+    [both.exit, both.failure?.what],
+    [4, `2 open pull requests have ${sampleHeadCommit} as their latest commit: 5, 7`],
+  )
+  const other = await called(context, { event: followingEvent(sampleHeadCommit, { event: 'push' }) })
   assert.equal([other.exit, other.failure?.what], [2, 'nothing says which pull request this is about'])
 })
 
@@ -218,7 +221,7 @@ test('a pull request can be named', async (context) => {
 test('with --dry-run the comment is printed, nobody is asked, and no token is needed', async (context) => {
   const { github, folder } = context
   await leave(folder, 'smaller-packets')
-  const call = { options: { dryRun: true }, environment: { GITHUB_TOKEN: '' }, event: followingEvent(head) }
+  const call = { options: { dryRun: true }, environment: { GITHUB_TOKEN: '' }, event: followingEvent(sampleHeadCommit) }
   const { out } = await called(context, call)
   assert.match(out, /^<!-- quorate review of example -->\n.*\n### ✅ Configures tinc on 3 hosts/)
   assertContract('comment', JSON.parse((await called(context, { options: { dryRun: true, json: true } })).out))
@@ -231,7 +234,7 @@ test('later steps of a job are told the verdict and how many hosts change, and w
     await writeFile(file, '')
     const { status, stderr } = spawnSync(
       process.execPath,
-      [join(top, 'scripts/launcher.js'), 'comment', '--review', join(context.folder, 'review'), '--dry-run'],
+      [join(repositoryRoot, 'scripts/launcher.js'), 'comment', '--review', join(context.folder, 'review'), '--dry-run'],
       { env: { PATH: process.env['PATH'], GITHUB_ACTIONS: 'true', GITHUB_OUTPUT: file }, encoding: 'utf8' },
     )
     assert.is(status, 0, stderr)
@@ -256,7 +259,7 @@ test('a comment by another name than was looked for is told, because it would no
   assert.match(note, 'it is by github-actions[bot], not by my-app[bot]')
 })
 
-const faults: readonly (readonly [what: string, fault: StandIn['fault'], says: string, next: string])[] = [
+const faults: readonly (readonly [what: string, fault: FakeGithub['fault'], says: string, next: string])[] = [
   [
     'no permission',
     { fits: /^POST/, status: 403, json: { message: `Resource not accessible ${token}` } },

@@ -3,13 +3,25 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { defineEffect } from '../../renderers/renderer.ts'
 import type { FileDiff } from '../../scripts/lib/bundle/diff.ts'
-import { commentBody, mostCharacters, type Review } from '../../scripts/lib/review/markdown/comment.ts'
-import { rendering } from '../rollout/sketch.ts'
-import { assertWhole as assertMarkdown } from './markdown-rules.ts'
-import { broken } from './rehearsal-reports.ts'
-import { head, nasty, nothingKnown, problem, requirement, reviewOf, reviews } from './reviews.ts'
+import {
+  reviewCommentBody,
+  maxCommentChars,
+  type PullRequestReview,
+} from '../../scripts/lib/review/markdown/review-comment.ts'
+import { sketchRendering } from '../rollout/sketch.ts'
+import { assertSafeMarkdown as assertMarkdown } from './markdown-rules.ts'
+import { failedRehearsal } from './rehearsal-reports.ts'
+import {
+  sampleHeadCommit,
+  hostileTexts,
+  blankReview,
+  sampleProblem,
+  sampleRequirement,
+  reviewRenderings,
+  sampleReviews,
+} from './reviews.ts'
 import { assertGolden } from '../tools/golden.ts'
-import { runs } from '../tools/cases.ts'
+import { propertyRuns } from '../tools/cases.ts'
 
 /** Without what changes with every letter of the configuration. */
 function undigested(text: string): string {
@@ -20,12 +32,12 @@ function undigested(text: string): string {
 
 /** Everything that has to hold of any body. */
 function assertWhole(body: string): void {
-  assertMarkdown(body, mostCharacters)
+  assertMarkdown(body, maxCommentChars)
 }
 
-for (const [name, make] of Object.entries(reviews)) {
+for (const [name, make] of Object.entries(sampleReviews)) {
   test(`the comment on a pull request: ${name}`, async () => {
-    const body = commentBody(await make(), null)
+    const body = reviewCommentBody(await make(), null)
     assertWhole(body)
     assertComment(name, body)
   })
@@ -36,9 +48,9 @@ function assertComment(name: string, body: string): void {
 }
 
 const anyText = fc.oneof(
-  fc.constantFrom(...nasty, '', ' '),
+  fc.constantFrom(...hostileTexts, '', ' '),
   fc.string({ unit: 'binary', maxLength: 40 }),
-  fc.nat({ max: 5 }).map((size) => nasty.join(' ').repeat(size * 4)),
+  fc.nat({ max: 5 }).map((size) => hostileTexts.join(' ').repeat(size * 4)),
 )
 
 const anyDiff: fc.Arbitrary<FileDiff> = fc.record({
@@ -58,7 +70,7 @@ const anyDiff: fc.Arbitrary<FileDiff> = fc.record({
   ),
 })
 
-const anyReview: fc.Arbitrary<Review> = fc
+const anyReview: fc.Arbitrary<PullRequestReview> = fc
   .record({
     lab: fc.option(anyText),
     code: fc.array(anyText, { maxLength: 60 }),
@@ -70,7 +82,7 @@ const anyReview: fc.Arbitrary<Review> = fc
     isRefused: fc.boolean(),
     interrupts: fc.array(anyText, { maxLength: 30 }),
   })
-  .map(({ lab, code, problems, diffs, subjects, sentences, severity, isRefused, interrupts }): Review => {
+  .map(({ lab, code, problems, diffs, subjects, sentences, severity, isRefused, interrupts }): PullRequestReview => {
     const ahead = subjects.map((subject) => ({ commit: subject, subject }))
     const step = {
       part: subjects[0] ?? 'p',
@@ -129,11 +141,11 @@ const anyReview: fc.Arbitrary<Review> = fc
       waysOut: sentences,
     }))
     return {
-      ...nothingKnown,
+      ...blankReview,
       lab,
       code,
-      problems: problems.map((over) => problem({ severity, ...over })),
-      requirements: sentences.map((text) => requirement({ text, kept: isRefused })),
+      problems: problems.map((over) => sampleProblem({ severity, ...over })),
+      requirements: sentences.map((text) => sampleRequirement({ text, kept: isRefused })),
       changes: {
         base: subjects[0] ?? null,
         changes: [],
@@ -143,21 +155,21 @@ const anyReview: fc.Arbitrary<Review> = fc
       plan: isRefused
         ? { kind: 'refused', refusals }
         : { kind: 'rollout', rollout: { format: 1, digest: 'f'.repeat(64), lab: 'x', waves }, effects },
-      rehearsal: { ...broken, violations: sentences, notRehearsed: sentences },
+      rehearsal: { ...failedRehearsal, violations: sentences, notRehearsed: sentences },
     }
   })
 
 test('whatever a review holds, the comment is short enough, its fences, tables and clicks are closed, and it calls nobody', () => {
   fc.assert(
-    fc.property(anyReview, (review) => assertWhole(commentBody(review, null))),
-    runs(40),
+    fc.property(anyReview, (review) => assertWhole(reviewCommentBody(review, null))),
+    propertyRuns(40),
   )
 })
 
 test('a change of two thousand hosts fits: hosts are counted, and what is left out is named, counted and linked', () => {
   const names = Array.from({ length: 2000 }, (_, index) => `host${String(index).padStart(4, '0')}`)
   const side = (version: string) => ({
-    ...rendering(
+    ...sketchRendering(
       names.flatMap((host, index) => [
         { host, part: 'motd', files: { '/etc/motd': version } },
         { host, part: 'own', files: { [`/etc/own-${index}`]: `${version} ${index}` } },
@@ -168,7 +180,7 @@ test('a change of two thousand hosts fits: hosts are counted, and what is left o
       ...names.map((_, index) => [`${version} ${index}`, [`${version} ${'x'.repeat(200)} ${index}\n`]]),
     ]) as Record<string, readonly string[]>,
   })
-  const body = commentBody(reviewOf(side('old'), side('new')), null)
+  const body = reviewCommentBody(reviewRenderings(side('old'), side('new')), null)
   assertWhole(body)
   assert.match(body, /^### ✅ Configures .* on 2000 hosts\./m)
   assert.match(body, /`host0023`\*\* and 1,976 more hosts &nbsp; `\/etc\/motd` \+1 −1/)
@@ -192,7 +204,7 @@ test('a very long line and a very long difference are shortened, and say so', ()
     notes: [],
   }
   const changes = { base: null, changes: [], diffs: [diff], sinceDeployed: null }
-  const body = commentBody({ ...nothingKnown, lab: 'a', problems: [], changes }, null)
+  const body = reviewCommentBody({ ...blankReview, lab: 'a', problems: [], changes }, null)
   assertWhole(body)
   assert.match(body, '… and 99,702 more characters')
   assert.match(body, /<details><summary>\d+ lines<\/summary>\n\n```diff\n@@ -0,0/)
@@ -200,7 +212,7 @@ test('a very long line and a very long difference are shortened, and say so', ()
 })
 
 test('the riskiest change comes first: votes, then the way in, then what is away, then the layer', async () => {
-  const body = commentBody(await reviews['smaller-packets']!(), null)
+  const body = reviewCommentBody(await sampleReviews['smaller-packets']!(), null)
   const changes = body.slice(body.indexOf('<summary>3 files'))
   const warned = changes.split('\n').filter((line) => line.startsWith('**`'))
   const order = warned.map((line) => (line.includes('⚠️') ? 'risky' : 'quiet'))
@@ -216,35 +228,38 @@ test('a change that differs between hosts only in a hash is shown once, and own 
     ...['a', 'b'].map((host) => diff(host, '/etc/rules', 'changed', `comment "${host.repeat(16)}"`)),
     diff('a', '/usr/local/sbin/quorate-health', 'new', 'import json'),
   ]
-  const body = commentBody({ ...nothingKnown, changes: { base: null, changes: [], diffs, sinceDeployed: null } }, null)
+  const body = reviewCommentBody(
+    { ...blankReview, changes: { base: null, changes: [], diffs, sinceDeployed: null } },
+    null,
+  )
   assert.equal(body.match(/.*\/etc\/rules`/g), ['**`a`** · **`b`** &nbsp; `/etc/rules`'])
   assert.match(body, /^(?![^]*import json)[^]*quorate-health/)
 })
 
 test('what the rehearsal found against the rollout is there without a click', async () => {
-  const body = commentBody(await reviews['password']!(), null)
+  const body = reviewCommentBody(await sampleReviews['password']!(), null)
   const [above = '', inside] = body.slice(body.indexOf('#### Rehearsal')).split('<details>')
   assert.match(above, 'not complete again after pve1 was killed')
   assert.not.match(inside ?? '', 'not complete again after')
 })
 
 test('a later push that changes nothing on the hosts is told so in the verdict, and says since when', async () => {
-  const first = await reviews['smaller-packets']!()
-  const body = commentBody(first, null)
+  const first = await sampleReviews['smaller-packets']!()
+  const body = reviewCommentBody(first, null)
   const second = '7'.repeat(40)
   const third = '8'.repeat(40)
-  const again = commentBody({ ...first, head: second }, body)
+  const again = reviewCommentBody({ ...first, head: second }, body)
   const same = /^### .*the hosts get the same as with `9e8d7c6`: what was pushed since changes nothing there$/m
   assert.not.match(body, same)
   assert.match(again, same)
   assertComment('pushed-again', again)
-  assert.match(commentBody({ ...first, head: third }, again), same, 'and so on')
-  assert.is(commentBody({ ...first, head: second }, again), again, 'the same run again says the same')
-  assert.is(commentBody({ ...first, head }, body), body)
+  assert.match(reviewCommentBody({ ...first, head: third }, again), same, 'and so on')
+  assert.is(reviewCommentBody({ ...first, head: second }, again), again, 'the same run again says the same')
+  assert.is(reviewCommentBody({ ...first, head: sampleHeadCommit }, body), body)
   const code = ['scripts/deploy.ts']
-  assert.not.match(commentBody({ ...first, code, head: second }, body), same, 'code is not known to do the same')
-  const other = await reviews['password']!()
-  assert.not.match(commentBody({ ...other, head: second }, body), same)
+  assert.not.match(reviewCommentBody({ ...first, code, head: second }, body), same, 'code is not known to do the same')
+  const other = await sampleReviews['password']!()
+  assert.not.match(reviewCommentBody({ ...other, head: second }, body), same)
 })
 
 test.run()

@@ -1,46 +1,50 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
-import { mostCharacters } from '../../scripts/lib/review/markdown/comment.ts'
+import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import { maxCommentChars } from '../../scripts/lib/review/markdown/review-comment.ts'
 import {
-  closingText,
-  deploymentBody,
-  deploymentSummary,
-  deploymentTitle,
-  statusText,
-} from '../../scripts/lib/review/github/deployment-announcement.ts'
-import { endOf, isWell } from '../../scripts/lib/review/text/deployment-end.ts'
-import { reverts } from '../../scripts/lib/review/github/revert-branch.ts'
-import { stateOf } from '../../scripts/lib/review/markdown/outcome-markdown.ts'
+  deploymentIssueClosingComment,
+  deploymentReportBody,
+  deploymentSummaryMarkdown,
+  deploymentIssueTitle,
+  commitStatusDescription,
+} from '../../scripts/lib/review/github/deployment-report.ts'
+import { classifyDeployment, isDeploymentSuccessful } from '../../scripts/lib/review/text/deployment-status.ts'
+import { revertBranchStates } from '../../scripts/lib/review/github/revert-branch.ts'
+import { hostOutcomeLabel } from '../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { around, commit, endings } from './endings.ts'
-import { assertWhole } from './markdown-rules.ts'
+import { sampleSurroundings, commit, sampleEndings } from './endings.ts'
+import { assertSafeMarkdown } from './markdown-rules.ts'
 import { assertGolden } from '../tools/golden.ts'
 
-for (const [name, ending] of Object.entries(endings)) {
+for (const [name, ending] of Object.entries(sampleEndings)) {
   test(`what is told of a deployment: ${name}`, async () => {
-    const summary = deploymentSummary(ending, around)
-    assertWhole(summary, mostCharacters)
-    assertWhole(deploymentBody(ending, around, null), mostCharacters)
-    assert.not.match(deploymentTitle(ending) + closingText(ending), /evil|someone|\n./)
-    assert.ok(statusText(endOf(ending)).length <= 140)
+    const summary = deploymentSummaryMarkdown(ending, sampleSurroundings)
+    assertSafeMarkdown(summary, maxCommentChars)
+    assertSafeMarkdown(deploymentReportBody(ending, sampleSurroundings, null), maxCommentChars)
+    assert.not.match(deploymentIssueTitle(ending) + deploymentIssueClosingComment(ending), /evil|someone|\n./)
+    assert.ok(commitStatusDescription(classifyDeployment(ending)).length <= 140)
     assertGolden(`review/golden/deployment-${name}.md.txt`, summary)
   })
 }
 
 test('where nothing is held nobody is told that later commits wait', () => {
-  const summary = deploymentSummary(endings['untouched']!, { ...around, isHeld: false })
+  const summary = deploymentSummaryMarkdown(sampleEndings['untouched']!, { ...sampleSurroundings, isHeld: false })
   assert.match(summary, 'later commits can be deployed:')
   assert.not.match(summary, /refs\/quorate\/unfinished|as `at`/)
 })
 
 test('what is announced keeps the contract of what deploy prints', () => {
-  const outcomes = Object.values(endings).flatMap(({ outcome }) => outcome ?? [])
+  const outcomes = Object.values(sampleEndings).flatMap(({ outcome }) => outcome ?? [])
   for (const outcome of outcomes) assertContract('outcome', outcome)
 })
 
 test('only a deployment that says that all is well counts as well', () => {
-  const kinds = Object.entries(endings).map(([name, ending]) => [name, endOf(ending).kind, isWell(endOf(ending))])
+  const kinds = Object.entries(sampleEndings).map(([name, ending]) => [
+    name,
+    classifyDeployment(ending).kind,
+    isDeploymentSuccessful(classifyDeployment(ending)),
+  ])
   assert.equal(kinds, [
     ['applied', 'deployed', true],
     ['nothing', 'nothing', true],
@@ -52,13 +56,17 @@ test('only a deployment that says that all is well counts as well', () => {
     ['hostile', 'held', false],
   ])
   for (const exit of ['0', '3', '4', '5', '130', '', null]) {
-    assert.is(endOf({ outcome: null, commit, exit }).kind, 'unknown', 'an exit code alone says nothing of hosts')
+    assert.is(
+      classifyDeployment({ outcome: null, commit, exit }).kind,
+      'unknown',
+      'an exit code alone says nothing of hosts',
+    )
   }
 })
 
 test('each host is as before, updated, partly updated, up to date, or needs a person', () => {
   const begun = [{ id: 1, outcome: 'unknown', detail: '' }] as const
-  const says = (host: Parameters<typeof stateOf>[0]) => stateOf(host, begun)
+  const says = (host: Parameters<typeof hostOutcomeLabel>[0]) => hostOutcomeLabel(host, begun)
   assert.match(says({ outcome: 'applied', detail: '' }), /✅ updated/)
   assert.match(says({ outcome: 'applied', detail: '', notBegun: [2] }), 'partly updated')
   assert.match(says({ outcome: 'reverted', detail: '', notBegun: [2] }), 'as before')
@@ -67,25 +75,31 @@ test('each host is as before, updated, partly updated, up to date, or needs a pe
   assert.match(says({ outcome: 'unchanged', detail: '', behind: true }), 'as before: not updated')
   assert.match(says({ outcome: 'applied', detail: '', behind: true }), 'partly updated')
   assert.match(says({ outcome: 'unknown', detail: '' }), 'a person has to look')
-  assert.match(stateOf({ outcome: 'unknown', detail: '' }, []), 'nothing was written')
+  assert.match(hostOutcomeLabel({ outcome: 'unknown', detail: '' }, []), 'nothing was written')
 })
 
 test('with 2,000 hosts it stays within what GitHub takes, and those that need a person are on top', () => {
-  const { outcome } = endings['person']!
+  const { outcome } = sampleEndings['person']!
   const names = Array.from({ length: 2000 }, (_, index) => `host${index}`)
-  const hosts: Outcome['hosts'] = Object.fromEntries(
+  const hosts: DeployOutcome['hosts'] = Object.fromEntries(
     names.map((name) => [name, { outcome: name === 'host1999' ? 'unknown' : 'applied', detail: 'step 1 confirmed' }]),
   )
   const steps = names.map((_, index) => ({ id: index + 1, outcome: 'confirmed' as const, detail: 'confirmed' }))
-  const many = deploymentBody({ ...endings['person']!, outcome: { ...outcome!, hosts, steps } }, around, null)
-  assert.ok(many.length < mostCharacters)
+  const many = deploymentReportBody(
+    { ...sampleEndings['person']!, outcome: { ...outcome!, hosts, steps } },
+    sampleSurroundings,
+    null,
+  )
+  assert.ok(many.length < maxCommentChars)
   assert.match(many, /\| --- \| --- \| --- \|\n\| `host1999` \| ❌/)
   assert.match(many, /… and 1,\d{3} more hosts: in the artifact/)
   assert.match(many, /… and 1,\d{3} more steps: in the artifact/)
 })
 
 test('the branch that takes it back is named as far as it is there', () => {
-  const words = reverts.map((revert) => deploymentSummary(endings['reverted']!, { ...around, revert }))
+  const words = revertBranchStates.map((revert) =>
+    deploymentSummaryMarkdown(sampleEndings['reverted']!, { ...sampleSurroundings, revert }),
+  )
   assert.equal(
     words.map((text) => /quorate\/revert-9e8d7c600000/.test(text)),
     [true, true, false, false],

@@ -1,13 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Event } from '../../scripts/lib/deployment/event.ts'
-import type { Outcome } from '../../scripts/lib/deployment/outcome.ts'
-import { deploymentLines, outcomeText } from '../../scripts/lib/review/text/deployment-text.ts'
+import type { DeployEvent } from '../../scripts/lib/deployment/event.ts'
+import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import { createProgressFormatter, formatDeploymentOutcome } from '../../scripts/lib/review/text/deployment-text.ts'
 
 const now = () => Date.UTC(2026, 0, 1, 21, 4, 11)
 const rollout = { format: 1, digest: '3f9c2ab1'.padEnd(64, '0'), lab: 'lab', waves: [] } as const
 const at = { step: 1, steps: 5, hosts: ['pve3'], takingBack: false } as const
-const events: readonly Event[] = [
+const events: readonly DeployEvent[] = [
   { kind: 'inspected', hosts: ['pve1', 'pve2', 'pve3'], away: [], drifted: 0 },
   { kind: 'lease', hosts: ['pve1', 'pve2', 'pve3'], fence: 41, seconds: 600 },
   { kind: 'planned', rollout, steps: 5 },
@@ -31,26 +31,26 @@ const expected = `21:04:11  inspect   3 hosts · no drift
 `
 
 test('a rollout reads as one line per step and turn, and what had happened before a failure is not lost', () => {
-  const text = deploymentLines({ now, groups: false })
+  const text = createProgressFormatter({ now, groups: false })
   assert.is(events.map((event) => text.lines(event)).join('') + text.close(), expected)
 })
 
 test('on GitHub the rollout is a group that is closed', () => {
-  const text = deploymentLines({ now, groups: true })
+  const text = createProgressFormatter({ now, groups: true })
   const printed = events.map((event) => text.lines(event)).join('') + text.close()
   assert.is(printed.split('::group::rollout 3f9c2ab1, 5 steps\n').length, 2)
   assert.ok(printed.endsWith('::endgroup::\n'))
 })
 
 test('what a host says cannot add a line, a colour or a workflow command', () => {
-  const text = deploymentLines({ now, groups: true })
+  const text = createProgressFormatter({ now, groups: true })
   const printed = text.lines({ kind: 'failed', ...at, why: 'a\n::error::b\u001b[31m\u202e' })
   assert.is(printed.split('\n').length, 2)
   assert.not.match(printed, /\u001b|\u202e|\n::/)
 })
 
 test('a failure says why, where, what stands and what to do', () => {
-  const outcome: Outcome = {
+  const outcome: DeployOutcome = {
     format: 1,
     lab: 'lab',
     rollout: null,
@@ -70,7 +70,7 @@ test('a failure says why, where, what stands and what to do', () => {
     },
   }
   assert.is(
-    outcomeText(outcome, true),
+    formatDeploymentOutcome(outcome, true),
     `error: rolled back: everything this run had changed is as before (exit 3)
   why   no address
   where step 3
@@ -80,7 +80,7 @@ test('a failure says why, where, what stands and what to do', () => {
   pve2  reverted   step 3 taken back
 `,
   )
-  assert.match(outcomeText({ ...outcome, failure: null, exit: 0 }, true), /^1 unchanged, 1 reverted\n/)
+  assert.match(formatDeploymentOutcome({ ...outcome, failure: null, exit: 0 }, true), /^1 unchanged, 1 reverted\n/)
 })
 
 test.run()

@@ -6,23 +6,23 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { announce } from '../../scripts/announce.ts'
 import { driftDocument } from '../../scripts/drift.ts'
-import { stateOfLab } from '../../scripts/lib/deployment/drift.ts'
+import { queryLabStatus } from '../../scripts/lib/deployment/drift.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { startBench } from '../deployment/bench.ts'
-import { smallRendering, web } from '../deployment/labs/small-lab.ts'
-import { standIn } from './github-stand-in.ts'
-import { paper } from '../tools/paper.ts'
+import { startTestBench } from '../deployment/bench.ts'
+import { renderSmallLab, webRenderer } from '../deployment/labs/small-lab.ts'
+import { startFakeGithub } from './github-stand-in.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
 test('one issue is open from the first edit on a host until every file is as deployed again', async () => {
-  const wanted = smallRendering({ body: 'one', more: true })
-  const bench = await startBench(wanted, 20, [web])
-  const github = await standIn('ghs_token')
+  const wanted = renderSmallLab({ body: 'one', more: true })
+  const bench = await startTestBench(wanted, 20, [webRenderer])
+  const github = await startFakeGithub('ghs_token')
   const folder = await mkdtemp(join(tmpdir(), 'quorate-drift-'))
   const look = async () => {
-    const document = driftDocument(await stateOfLab(wanted, [], bench.connect))
+    const document = driftDocument(await queryLabStatus(wanted, [], bench.connect))
     assertContract('drift', document)
     await writeFile(join(folder, 'drift.json'), JSON.stringify(document))
-    const { terminal } = paper()
+    const { terminal } = recordingTerminal()
     const environment = { GITHUB_API_URL: github.url, GITHUB_TOKEN: 'ghs_token', GITHUB_REPOSITORY: 'o/r' }
     await announce({ drift: join(folder, 'drift.json'), dryRun: false, json: false }, terminal, environment)
     return github.afterMerge.issues.map(({ state, body }) => [state, body.match(/^\| `n.*$/gm) ?? []])

@@ -1,24 +1,24 @@
-/** Deployments that are over, as they are announced. */
-import { heldOutcome } from '../../scripts/lib/deployment/run/after-failure/hold.ts'
-import type { HostOutcome, Outcome } from '../../scripts/lib/deployment/outcome.ts'
-import type { Surroundings } from '../../scripts/lib/review/github/deployment-announcement.ts'
-import type { Ending } from '../../scripts/lib/review/text/deployment-end.ts'
-import { nasty } from './reviews.ts'
+/** Sample results of finished deployments, as input for their announcements. */
+import { buildHeldOutcome } from '../../scripts/lib/deployment/run/after-failure/unfinished-deployment.ts'
+import type { HostOutcome, DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import type { DeploymentReportContext } from '../../scripts/lib/review/github/deployment-report.ts'
+import type { DeploymentExitInfo } from '../../scripts/lib/review/text/deployment-status.ts'
+import { hostileTexts } from './reviews.ts'
 
-export const deployed = 'a1b2c3d'.padEnd(40, '0')
+export const deployedCommit = 'a1b2c3d'.padEnd(40, '0')
 export const commit = '9e8d7c6'.padEnd(40, '0')
 const later = '5f6a7b8'.padEnd(40, '0')
 
-export const around: Surroundings = {
+export const sampleSurroundings: DeploymentReportContext = {
   run: 'https://github.example/o/r/actions/runs/7',
   repository: 'https://github.example/o/r',
   revert: 'made',
   isHeld: true,
 }
 
-const fine: HostOutcome = { outcome: 'unchanged', detail: 'up to date' }
+const upToDate: HostOutcome = { outcome: 'unchanged', detail: 'up to date' }
 
-const applied: Outcome = {
+const applied: DeployOutcome = {
   format: 1,
   lab: 'example',
   rollout: '3f9c2ab1'.padEnd(64, '0'),
@@ -27,13 +27,13 @@ const applied: Outcome = {
   hosts: {
     pve1: { outcome: 'applied', detail: 'step 1 confirmed' },
     pve2: { outcome: 'applied', detail: 'steps 2, 3 confirmed' },
-    pve3: fine,
+    pve3: upToDate,
   },
   steps: [1, 2, 3].map((id) => ({ id, outcome: 'confirmed', detail: 'confirmed' })),
   failure: null,
 }
 
-const reverted: Outcome = {
+const reverted: DeployOutcome = {
   ...applied,
   exit: 3,
   hosts: {
@@ -62,7 +62,7 @@ const reverted: Outcome = {
   logs: ['pve2: journalctl -u keepalived --since "2026-01-01 10:00:00"'],
 }
 
-const person: Outcome = {
+const needsOperator: DeployOutcome = {
   ...reverted,
   exit: 4,
   hosts: {
@@ -100,46 +100,59 @@ const carries = [
   { commit, subject: 'a password' },
 ]
 
-function hostile(): Outcome {
-  const words = nasty.join(' ')
+function hostileOutcome(): DeployOutcome {
+  const joined = hostileTexts.join(' ')
   return {
-    ...person,
-    lab: nasty.join(''),
-    hosts: Object.fromEntries(nasty.map((text) => [text, { outcome: 'unknown', detail: words } as const])),
-    steps: nasty.map((text, index) => ({ id: index + 1, outcome: 'unknown', detail: text, faults: [words, text] })),
-    failure: { code: 'group-unhealthy', what: words, where: nasty.join(''), now: words, next: words },
-    logs: nasty,
-    failedFiles: nasty,
-    edits: nasty.map((text) => ({
+    ...needsOperator,
+    lab: hostileTexts.join(''),
+    hosts: Object.fromEntries(hostileTexts.map((text) => [text, { outcome: 'unknown', detail: joined } as const])),
+    steps: hostileTexts.map((text, index) => ({
+      id: index + 1,
+      outcome: 'unknown',
+      detail: text,
+      faults: [joined, text],
+    })),
+    failure: { code: 'group-unhealthy', what: joined, where: hostileTexts.join(''), now: joined, next: joined },
+    logs: hostileTexts,
+    failedFiles: hostileTexts,
+    edits: hostileTexts.map((text) => ({
       host: text,
-      path: `/${words}`,
+      path: `/${joined}`,
       kind: 'foreign',
       from: 'wanted',
-      hunks: `${words}\n`,
+      hunks: `${joined}\n`,
       why: null,
     })),
-    held: { unfinished: commit, deployed, carries: nasty.map((text) => ({ commit: later, subject: text })) },
+    held: {
+      unfinished: commit,
+      deployed: deployedCommit,
+      carries: hostileTexts.map((text) => ({ commit: later, subject: text })),
+    },
   }
 }
 
-const ended = (outcome: Outcome): Ending => ({ outcome, commit: outcome.commit, exit: String(outcome.exit) })
-const unchanged = { ...applied, hosts: { pve1: fine, pve2: fine, pve3: fine }, steps: [] }
+const toEnding = (outcome: DeployOutcome): DeploymentExitInfo => ({
+  outcome,
+  commit: outcome.commit,
+  exit: String(outcome.exit),
+})
+const unchanged = { ...applied, hosts: { pve1: upToDate, pve2: upToDate, pve3: upToDate }, steps: [] }
 
-/** By what each is about. */
-export const endings: Readonly<Record<string, Ending>> = {
-  applied: ended(applied),
-  nothing: ended(unchanged),
-  reverted: ended({ ...reverted, failedFiles: ['pve2:/etc/keepalived/keepalived.conf'] }),
-  person: ended(person),
-  held: ended(
-    heldOutcome(
+/** Keyed by scenario. */
+export const sampleEndings: Readonly<Record<string, DeploymentExitInfo>> = {
+  applied: toEnding(applied),
+  nothing: toEnding(unchanged),
+  reverted: toEnding({ ...reverted, failedFiles: ['pve2:/etc/keepalived/keepalived.conf'] }),
+  person: toEnding(needsOperator),
+  held: toEnding(
+    buildHeldOutcome(
       'example',
       later,
-      { unfinished: commit, deployed, carries },
+      { unfinished: commit, deployed: deployedCommit, carries },
       'the hosts do not say that it was taken back completely',
     ),
   ),
   'broke-off': { outcome: null, commit, exit: null },
   untouched: { outcome: null, commit, exit: 'skipped' },
-  hostile: ended(hostile()),
+  hostile: toEnding(hostileOutcome()),
 }

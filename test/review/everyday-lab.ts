@@ -1,21 +1,21 @@
-/** A small Proxmox VE cluster with two guests, and the review of an edit to a lab. */
+/** A small Proxmox VE cluster with two guests, and functions that plan and review an edit to a lab. */
 import { renderers } from '../../renderers/index.ts'
 import { planWithEffects } from '../../scripts/lib/analysis/plan-with-effects.ts'
-import { reachChange } from '../../scripts/lib/analysis/reach.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { diffReachability } from '../../scripts/lib/analysis/reachability.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import { diffChanges } from '../../scripts/lib/bundle/diff.ts'
-import { findRenames, renameInRendering } from '../../scripts/lib/bundle/renames.ts'
-import type { Review } from '../../scripts/lib/review/markdown/comment.ts'
-import type { LabFiles } from '../keys/lab-files.ts'
-import { soundState } from '../keys/state.ts'
-import { base, nothingKnown } from './reviews.ts'
+import { findGuestRenames, renameGuestsInRendering } from '../../scripts/lib/bundle/guest-renames.ts'
+import type { PullRequestReview } from '../../scripts/lib/review/markdown/review-comment.ts'
+import type { LabValues } from '../keys/lab-files.ts'
+import { requireValidLabState } from '../keys/state.ts'
+import { sampleBaseCommit, blankReview } from './reviews.ts'
 
 export const [wiki, docker, proxmox] = ['guests/wiki.yaml', 'guests/docker.yaml', 'services/proxmox.yaml']
 
 const lan = (last: number) => ({ address: `192.0.2.${last}`, gateway: '192.0.2.1' })
 const node = (id: number) => ({ id, addresses: { lan: { port: 'eno1', ...lan(10 + id) } } })
 
-export const everydayLab: LabFiles = {
+export const everydayLab: LabValues = {
   'lab.yaml': { name: 'home', platform: 'proxmox', debian: 13, management: { network: 'lan' } },
   'networks.yaml': { lan: { carrier: 'physical', subnets: ['192.0.2.0/24'], bridge: 'vmbr0' } },
   ...Object.fromEntries([1, 2, 3].map((id) => [`nodes/pve${id}.yaml`, node(id)])),
@@ -53,23 +53,37 @@ export const everydayLab: LabFiles = {
   },
 }
 
-export function planEdit(from: LabFiles, to: LabFiles) {
-  const [old, next] = [soundState(from), soundState(to)]
-  const renames = findRenames(old.rendering.hosts, next.rendering.hosts)
-  const [before, after] = [renameInRendering(old.rendering, renames), next.rendering]
-  const labs = { labs: [old.lab, next.lab], formerLab: old.lab }
-  const sides = { before, after, changes: compare(before, after), ...labs, renames, renderers, isReencrypted: false }
+export function planEdit(from: LabValues, to: LabValues) {
+  const [old, next] = [requireValidLabState(from), requireValidLabState(to)]
+  const renames = findGuestRenames(old.rendering.hosts, next.rendering.hosts)
+  const [before, after] = [renameGuestsInRendering(old.rendering, renames), next.rendering]
+  const labs = { labs: [old.lab, next.lab], baseLab: old.lab }
+  const sides = {
+    before,
+    after,
+    changes: compareRenderings(before, after),
+    ...labs,
+    renames,
+    renderers,
+    isReencrypted: false,
+  }
   return { ...sides, ...planWithEffects(sides) }
 }
 
-export function reviewEdit(from: LabFiles, to: LabFiles): Review {
-  const { before, after, changes, formerLab, result, effects } = planEdit(from, to)
-  const reach = reachChange(formerLab, soundState(to).lab, renderers)
+export function reviewEdit(from: LabValues, to: LabValues): PullRequestReview {
+  const { before, after, changes, baseLab, result, effects } = planEdit(from, to)
+  const reach = diffReachability(baseLab, requireValidLabState(to).lab, renderers)
   return {
-    ...nothingKnown,
+    ...blankReview,
     lab: after.lab,
     problems: [],
-    changes: { base, changes, diffs: diffChanges(before, after, changes), sinceDeployed: null, reach },
+    changes: {
+      base: sampleBaseCommit,
+      changes,
+      diffs: diffChanges(before, after, changes),
+      sinceDeployed: null,
+      reach,
+    },
     plan: result.kind === 'refused' ? result : { kind: 'rollout', rollout: result.rollout, effects },
   }
 }

@@ -1,16 +1,16 @@
-/** What the stand-in remembers of issues, statuses and deployments. */
+/** The issues, statuses and deployments that the fake GitHub server stores. */
 
-export interface AfterMerge {
+export interface AfterMergeState {
   readonly issues: StoredIssue[]
   readonly comments: { readonly id: number; readonly issue: number; body: string; readonly user: { login: string } }[]
   readonly statuses: { readonly sha: string; readonly state: string; readonly context: string; description: string }[]
   readonly deployments: { readonly id: number; readonly ref: string; readonly environment: string; states: string[] }[]
-  /** Pull requests, as they are listed for a commit. */
+  /** Pull requests, in the form in which GitHub lists them for a commit. */
   readonly merged: {
     readonly number: number
     readonly merged_at: string | null
     readonly merge_commit_sha: string | null
-    /** Of which commits it is listed. */
+    /** The commits for which the pull request is listed. */
     readonly commits: readonly string[]
   }[]
 }
@@ -24,84 +24,92 @@ export interface StoredIssue {
   readonly pull_request?: object
 }
 
-interface Answer {
+interface ApiResponse {
   readonly status: number
   readonly json: unknown
   readonly isList: boolean
 }
 
-/** Comments of these have ids from here on. */
-const firstComment = 1000
+/** Comments on these issues get ids from this value up. */
+const firstCommentId = 1000
 
-/** Null: it is about something else. Issues have numbers from 10 on; comments on any but number 5 are kept here. */
-export function answerAfterMerge(what: string, body: object, login: string, kept: AfterMerge): Answer | null {
-  const said = (status: number, json: unknown): Answer => ({ status, json, isList: Array.isArray(json) })
+/**
+ * Returns null for a request that is handled elsewhere. Issue numbers start at 10. Comments are stored here, except
+ * those on number 5.
+ */
+export function handleAfterMergeRequest(
+  request: string,
+  body: object,
+  login: string,
+  store: AfterMergeState,
+): ApiResponse | null {
+  const respond = (status: number, json: unknown): ApiResponse => ({ status, json, isList: Array.isArray(json) })
   const sent = body as Readonly<Record<string, string>>
-  if ((sent['description'] ?? '').length > 140) return said(422, { message: 'description is too long' })
-  const [, method, path = ''] = /^([A-Z]+) \/repos\/o\/r(\/.*)$/.exec(what) ?? []
+  if ((sent['description'] ?? '').length > 140) return respond(422, { message: 'description is too long' })
+  const [, method, path = ''] = /^([A-Z]+) \/repos\/o\/r(\/.*)$/.exec(request) ?? []
   const [, first, id = '', last] = /^\/(\w+)(?:\/(\w+))?(?:\/(\w+))?$/.exec(path) ?? []
-  const about = `${method} ${first} ${last ?? (id === '' ? '' : 'one')}`.trim()
-  switch (about) {
+  const route = `${method} ${first} ${last ?? (id === '' ? '' : 'one')}`.trim()
+  switch (route) {
     case 'GET issues':
-      return said(
+      return respond(
         200,
-        kept.issues.filter(({ state }) => state === 'open'),
+        store.issues.filter(({ state }) => state === 'open'),
       )
     case 'POST issues': {
-      const made = { title: '', ...sent, body: sent['body'] ?? '', state: 'open' as const, user: { login } }
-      kept.issues.push({ ...made, number: 10 + kept.issues.length })
-      return said(201, kept.issues.at(-1))
+      const created = { title: '', ...sent, body: sent['body'] ?? '', state: 'open' as const, user: { login } }
+      store.issues.push({ ...created, number: 10 + store.issues.length })
+      return respond(201, store.issues.at(-1))
     }
     case 'PATCH issues one': {
-      const issue = kept.issues.find(({ number }) => String(number) === id)
-      return issue === undefined ? said(404, { message: 'Not Found' }) : said(200, Object.assign(issue, sent))
+      const issue = store.issues.find(({ number }) => String(number) === id)
+      return issue === undefined ? respond(404, { message: 'Not Found' }) : respond(200, Object.assign(issue, sent))
     }
     case 'GET commits pulls':
-      return said(
+      return respond(
         200,
-        kept.merged.filter(({ commits }) => commits.includes(id)),
+        store.merged.filter(({ commits }) => commits.includes(id)),
       )
     case 'GET issues comments':
       return id === '5'
         ? null
-        : said(
+        : respond(
             200,
-            kept.comments.filter(({ issue }) => String(issue) === id),
+            store.comments.filter(({ issue }) => String(issue) === id),
           )
     case 'POST issues comments': {
       if (id === '5') return null
-      const made = {
-        id: firstComment + kept.comments.length,
+      const created = {
+        id: firstCommentId + store.comments.length,
         issue: Number(id),
         body: sent['body'] ?? '',
         user: { login },
       }
-      kept.comments.push(made)
-      return said(201, made)
+      store.comments.push(created)
+      return respond(201, created)
     }
     case 'POST statuses one':
-      kept.statuses.push({ sha: id, state: '', context: '', description: '', ...sent })
-      return said(201, {})
+      store.statuses.push({ sha: id, state: '', context: '', description: '', ...sent })
+      return respond(201, {})
     case 'POST deployments': {
-      const made = { id: 500 + kept.deployments.length, ref: '', environment: '', ...sent, states: [] }
-      kept.deployments.push(made)
-      return said(201, made)
+      const created = { id: 500 + store.deployments.length, ref: '', environment: '', ...sent, states: [] }
+      store.deployments.push(created)
+      return respond(201, created)
     }
     case 'POST deployments statuses':
-      kept.deployments.find((each) => String(each.id) === id)?.states.push(sent['state'] ?? '')
-      return said(201, {})
+      store.deployments.find((deployment) => String(deployment.id) === id)?.states.push(sent['state'] ?? '')
+      return respond(201, {})
     default:
-      return changedComment(method, path, sent, kept, said)
+      return updateComment(method, path, sent, store, respond)
   }
 }
 
-function changedComment(
+function updateComment(
   method: string | undefined,
   path: string,
   sent: Readonly<Record<string, string>>,
-  { comments }: AfterMerge,
-  said: (status: number, json: unknown) => Answer,
-): Answer | null {
+  { comments }: AfterMergeState,
+  respond: (status: number, json: unknown) => ApiResponse,
+): ApiResponse | null {
   const comment = comments.find(({ id }) => path === `/issues/comments/${id}`)
-  return method === 'PATCH' && comment !== undefined ? said(200, Object.assign(comment, sent)) : null
+  return method === 'PATCH' && comment !== undefined ? respond(200, Object.assign(comment, sent)) : null
 }

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { verdictOn } from './github-contract.ts'
+import { validateGithubRequest } from './github-contract.ts'
 
 const none = new URLSearchParams()
 const listing = '/repos/o/r/issues/5/comments'
@@ -15,7 +15,7 @@ test('what GitHub describes is sound', () => {
     ['POST', '/repos/o/r/deployments', '', { ref: 'main', auto_merge: false, required_contexts: [], payload: {} }],
   ]
   for (const [method, path, query, body] of sound) {
-    assert.equal(verdictOn(method, path, new URLSearchParams(query), body), { status: null, breaches: [] })
+    assert.equal(validateGithubRequest(method, path, new URLSearchParams(query), body), { status: null, breaches: [] })
   }
 })
 
@@ -32,7 +32,7 @@ const broken: readonly (readonly [what: string, method: string, path: string, qu
 ]
 for (const [what, method, path, query, body] of broken) {
   test(`a request that GitHub would refuse, or do nothing with, is refused: ${what}`, () => {
-    const { status, breaches } = verdictOn(method, path, new URLSearchParams(query), body)
+    const { status, breaches } = validateGithubRequest(method, path, new URLSearchParams(query), body)
     assert.equal([status, breaches.length > 0], [422, true])
   })
 }
@@ -43,7 +43,7 @@ test('a path or a method that GitHub does not have is not found', () => {
     ['PUT', listing],
     ['GET', '/user/x'],
   ] as const) {
-    assert.is(verdictOn(method, path, none, undefined).status, 404)
+    assert.is(validateGithubRequest(method, path, none, undefined).status, 404)
   }
 })
 

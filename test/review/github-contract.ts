@@ -1,4 +1,7 @@
-/** Holds what is sent to GitHub against an excerpt of GitHub's own OpenAPI description: github-openapi.json says where that is from. */
+/**
+ * Validates requests to GitHub against an excerpt of GitHub's OpenAPI description. github-openapi.json names its
+ * source.
+ */
 import { readFileSync } from 'node:fs'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 
@@ -22,25 +25,35 @@ type Paths = Readonly<Record<string, Readonly<Record<string, Operation>>>>
 const { paths } = JSON.parse(readFileSync(new URL('github-openapi.json', import.meta.url), 'utf8')) as { paths: Paths }
 const ajv = new Ajv2020({ strict: false, allErrors: true, coerceTypes: false, validateFormats: false })
 
-/** What a request breaks. `status`: what GitHub would answer it with; null where it breaks nothing. */
-export interface Verdict {
+/**
+ * The violations in a request. `status` is the error status that GitHub would return, or null if the request is valid.
+ */
+export interface RequestValidation {
   readonly status: 404 | 422 | null
   readonly breaches: readonly string[]
 }
 
-/** `path`: below the API's address, without a query. `body`: what the JSON says; undefined where none was sent. */
-export function verdictOn(method: string, path: string, query: URLSearchParams, body: unknown): Verdict {
-  const known = Object.entries(paths).find(([template, { [method.toLowerCase()]: operation }]) => {
-    return operation !== undefined && fits(template, path)
+/** `path` is relative to the API URL and has no query. `body` is the parsed JSON, or undefined if none was sent. */
+export function validateGithubRequest(
+  method: string,
+  path: string,
+  query: URLSearchParams,
+  body: unknown,
+): RequestValidation {
+  const match = Object.entries(paths).find(([template, { [method.toLowerCase()]: operation }]) => {
+    return operation !== undefined && matchesTemplate(template, path)
   })
-  const operation = known?.[1][method.toLowerCase()]
+  const operation = match?.[1][method.toLowerCase()]
   if (operation === undefined) return { status: 404, breaches: [`GitHub's description has no ${method} ${path}`] }
-  const breaches = [...queryBreaches(operation, query), ...bodyBreaches(operation, body)]
-  return { status: breaches.length === 0 ? null : 422, breaches: breaches.map((each) => `${method} ${path}: ${each}`) }
+  const breaches = [...queryViolations(operation, query), ...bodyViolations(operation, body)]
+  return {
+    status: breaches.length === 0 ? null : 422,
+    breaches: breaches.map((violation) => `${method} ${path}: ${violation}`),
+  }
 }
 
-/** Only the name of a ref may hold slashes. */
-function fits(template: string, path: string): boolean {
+/** Only a ref name may contain slashes. */
+function matchesTemplate(template: string, path: string): boolean {
   const pattern = template
     .replaceAll(/[.]/g, '\\.')
     .replaceAll('{ref}', '.+')
@@ -48,22 +61,24 @@ function fits(template: string, path: string): boolean {
   return new RegExp(`^${pattern}$`).test(path)
 }
 
-function queryBreaches({ parameters }: Operation, query: URLSearchParams): readonly string[] {
+function queryViolations({ parameters }: Operation, query: URLSearchParams): readonly string[] {
   return [...query].flatMap(([name, value]) => {
-    const parameter = parameters.find((each) => each.in === 'query' && each.name === name)
+    const parameter = parameters.find((candidate) => candidate.in === 'query' && candidate.name === name)
     if (parameter === undefined) return [`there is no parameter ${name}`]
     const isNumber = 'type' in parameter.schema && parameter.schema.type === 'integer'
-    return breachesOf(parameter.schema, isNumber ? Number(value) : value).map((breach) => `${name}: ${breach}`)
+    return schemaViolations(parameter.schema, isNumber ? Number(value) : value).map(
+      (violation) => `${name}: ${violation}`,
+    )
   })
 }
 
-function bodyBreaches({ requestBody }: Operation, body: unknown): readonly string[] {
+function bodyViolations({ requestBody }: Operation, body: unknown): readonly string[] {
   if (requestBody === undefined) return body === undefined ? [] : ['it takes no body']
   if (body === undefined) return requestBody.required === true ? ['it wants a body'] : []
-  return breachesOf(requestBody.content['application/json'].schema, body)
+  return schemaViolations(requestBody.content['application/json'].schema, body)
 }
 
-function breachesOf(schema: object, value: unknown): readonly string[] {
+function schemaViolations(schema: object, value: unknown): readonly string[] {
   const validate = ajv.compile(asJsonSchema(schema) as object)
   if (validate(value)) return []
   return (validate.errors ?? []).map(
@@ -72,8 +87,8 @@ function breachesOf(schema: object, value: unknown): readonly string[] {
 }
 
 /**
- * JSON Schema of OpenAPI 3.0's. What GitHub does not name it takes without a word, and does nothing with it: here that is a breach, because it is a
- * typing error.
+ * Converts an OpenAPI 3.0 schema to JSON Schema. GitHub silently ignores unknown properties, but here they are
+ * violations because they indicate a typo.
  */
 function asJsonSchema(schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(asJsonSchema)
@@ -87,6 +102,6 @@ function asJsonSchema(schema: unknown): unknown {
           properties: Object.fromEntries(Object.entries(properties).map(([key, value]) => [key, asJsonSchema(value)])),
         }
       : {}
-  const whole = { ...named, ...rest }
-  return nullable === true ? { anyOf: [{ type: 'null' }, whole] } : whole
+  const converted = { ...named, ...rest }
+  return nullable === true ? { anyOf: [{ type: 'null' }, converted] } : converted
 }

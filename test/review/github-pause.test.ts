@@ -1,9 +1,9 @@
 /** GitHub turns away who asks too much at once, and says when to come again. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { openGitHub } from '../../scripts/lib/review/github/github-api.ts'
+import { createGitHubClient } from '../../scripts/lib/review/github/github-api.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { standIn, type StandIn } from './github-stand-in.ts'
+import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
 
 const secondary = {
   message: 'You have exceeded a secondary rate limit. Please wait a few minutes before you try again.',
@@ -11,8 +11,8 @@ const secondary = {
 const path = '/repos/o/r/issues/5/comments'
 
 /** Writes a comment to a GitHub that answers the first `times` requests with `fault`. */
-async function written(fault: Omit<NonNullable<StandIn['fault']>, 'fits'>, times: number) {
-  const github = await standIn('token')
+async function written(fault: Omit<NonNullable<FakeGithub['fault']>, 'fits'>, times: number) {
+  const github = await startFakeGithub('token')
   const pauses: number[] = []
   github.fault = { ...fault, fits: /^POST/ }
   const pause = async (ms: number) => {
@@ -20,7 +20,7 @@ async function written(fault: Omit<NonNullable<StandIn['fault']>, 'fits'>, times
     if (pauses.length === times) github.fault = null
   }
   try {
-    const error = await openGitHub(github.url, 'token', pause)
+    const error = await createGitHubClient(github.url, 'token', pause)
       .send('POST', path, { body: 'a' })
       .then(
         () => null,

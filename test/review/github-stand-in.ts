@@ -1,28 +1,31 @@
-/** GitHub's REST API for comments, as far as quorate speaks it, with a memory; on loopback, in this process. */
+/**
+ * A stateful fake of the parts of GitHub's REST API that quorate uses for comments. It runs in this process, on
+ * loopback.
+ */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { verdictOn } from './github-contract.ts'
-import { answerAfterMerge, type AfterMerge } from './github-after-merge.ts'
+import { validateGithubRequest } from './github-contract.ts'
+import { handleAfterMergeRequest, type AfterMergeState } from './github-after-merge.ts'
 
-export interface StandIn {
+export interface FakeGithub {
   readonly url: string
   readonly comments: StoredComment[]
   readonly pulls: StoredPull[]
-  readonly afterMerge: AfterMerge
-  /** What pull request 5 touches. */
+  readonly afterMerge: AfterMergeState
+  /** The files that pull request 5 changes. */
   readonly files: { readonly filename: string; readonly previous_filename?: string }[]
-  /** "GET /user", in order. */
+  /** The requests received, in order, such as "GET /user". */
   readonly asked: string[]
-  /** Answers the next requests that this fits: status, JSON, headers. */
+  /** The status, JSON and headers to return for all further requests that match `fits`. */
   fault: {
     readonly fits: RegExp
     readonly status: number
     readonly json: unknown
     readonly headers?: Record<string, string>
   } | null
-  /** Null: a token of a workflow, which may not ask who it is. */
+  /** Null simulates a workflow token, which may not query its own user. */
   login: string | null
-  /** Throws where something was asked that GitHub's own description has not, or takes in no such form. */
+  /** Throws if any request did not conform to GitHub's OpenAPI description. */
   close(): Promise<void>
 }
 
@@ -37,13 +40,13 @@ export interface StoredPull {
   readonly head: { readonly sha: string; readonly repo: { readonly full_name: string } | null; readonly ref: string }
 }
 
-export async function standIn(token: string): Promise<StandIn> {
+export async function startFakeGithub(token: string): Promise<FakeGithub> {
   const server = createServer((request, response) => {
-    void answer(request, response)
+    void handleRequest(request, response)
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const breaches: string[] = []
-  const state: StandIn = {
+  const state: FakeGithub = {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/api/v3`,
     comments: [],
     pulls: [],
@@ -59,66 +62,73 @@ export async function standIn(token: string): Promise<StandIn> {
     },
   }
 
-  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async function handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const chunks: Buffer[] = []
     for await (const chunk of request) chunks.push(chunk as Buffer)
     const text = Buffer.concat(chunks).toString()
-    const say = (status: number, json: unknown, headers: Record<string, string> = {}) => {
+    const respond = (status: number, json: unknown, headers: Record<string, string> = {}) => {
       response.writeHead(status, { 'content-type': 'application/json', connection: 'close', ...headers })
       response.end(typeof json === 'string' ? json : JSON.stringify(json))
     }
     const url = new URL(request.url ?? '', state.url)
-    const what = `${request.method} ${url.pathname.replace('/api/v3', '')}`
-    state.asked.push(what)
-    if (request.headers.authorization !== `Bearer ${token}`) return say(401, { message: 'Bad credentials' })
+    const requestLine = `${request.method} ${url.pathname.replace('/api/v3', '')}`
+    state.asked.push(requestLine)
+    if (request.headers.authorization !== `Bearer ${token}`) return respond(401, { message: 'Bad credentials' })
     const sent = text === '' ? undefined : (JSON.parse(text) as { body?: string })
-    const verdict = verdictOn(request.method ?? '', url.pathname.replace('/api/v3', ''), url.searchParams, sent)
-    breaches.push(...verdict.breaches)
-    if (verdict.status !== null) return say(verdict.status, { message: verdict.breaches.join('; ') })
-    if (state.fault?.fits.test(what) === true) return say(state.fault.status, state.fault.json, state.fault.headers)
-    say(...known(what, url, sent ?? {}))
+    const validation = validateGithubRequest(
+      request.method ?? '',
+      url.pathname.replace('/api/v3', ''),
+      url.searchParams,
+      sent,
+    )
+    breaches.push(...validation.breaches)
+    if (validation.status !== null) return respond(validation.status, { message: validation.breaches.join('; ') })
+    if (state.fault?.fits.test(requestLine) === true)
+      return respond(state.fault.status, state.fault.json, state.fault.headers)
+    respond(...route(requestLine, url, sent ?? {}))
   }
 
-  function known(what: string, url: URL, sent: { body?: string }): [number, unknown, Record<string, string>?] {
+  function route(requestLine: string, url: URL, sent: { body?: string }): [number, unknown, Record<string, string>?] {
     const login = state.login ?? 'github-actions[bot]'
-    const after = answerAfterMerge(what, sent, login, state.afterMerge)
-    if (after !== null) return after.isList ? page(after.json as readonly unknown[], url) : [after.status, after.json]
-    if (what === 'GET /user')
+    const after = handleAfterMergeRequest(requestLine, sent, login, state.afterMerge)
+    if (after !== null)
+      return after.isList ? paginate(after.json as readonly unknown[], url) : [after.status, after.json]
+    if (requestLine === 'GET /user')
       return state.login === null ? [403, { message: 'Resource not accessible by integration' }] : [200, { login }]
-    if (what === 'GET /repos/o/r/issues/5/comments') return page(state.comments.map(shown), url)
-    if (/^GET \/repos\/o\/r\/pulls\/\d+\/files$/.test(what)) return page(state.files, url)
-    if (what === 'GET /repos/o/r/pulls') return page(state.pulls.filter(atBranch(url)), url)
-    const pull = state.pulls.find(({ number }) => what === `GET /repos/o/r/pulls/${number}`)
+    if (requestLine === 'GET /repos/o/r/issues/5/comments') return paginate(state.comments.map(withHtmlUrl), url)
+    if (/^GET \/repos\/o\/r\/pulls\/\d+\/files$/.test(requestLine)) return paginate(state.files, url)
+    if (requestLine === 'GET /repos/o/r/pulls') return paginate(state.pulls.filter(matchesBranch(url)), url)
+    const pull = state.pulls.find(({ number }) => requestLine === `GET /repos/o/r/pulls/${number}`)
     if (pull !== undefined) return [200, pull]
     if ((sent.body ?? '').length > 65_536)
       return [
         422,
         { message: 'Validation Failed', errors: [{ message: 'body is too long (maximum is 65536 characters)' }] },
       ]
-    if (what === 'POST /repos/o/r/issues/5/comments') {
-      const made = { id: state.comments.length + 1, body: sent.body ?? '', user: { login } }
-      state.comments.push(made)
-      return [201, shown(made)]
+    if (requestLine === 'POST /repos/o/r/issues/5/comments') {
+      const created = { id: state.comments.length + 1, body: sent.body ?? '', user: { login } }
+      state.comments.push(created)
+      return [201, withHtmlUrl(created)]
     }
-    const changed = state.comments.find(({ id }) => what === `PATCH /repos/o/r/issues/comments/${id}`)
+    const changed = state.comments.find(({ id }) => requestLine === `PATCH /repos/o/r/issues/comments/${id}`)
     if (changed === undefined) return [404, { message: 'Not Found' }]
     changed.body = sent.body ?? ''
-    return [200, shown(changed)]
+    return [200, withHtmlUrl(changed)]
   }
   return state
 }
 
-/** GitHub takes the owner of the branch and its name together. */
-function atBranch(url: URL): (pull: StoredPull) => boolean {
+/** GitHub's `head` filter has the form "owner:branch". */
+function matchesBranch(url: URL): (pull: StoredPull) => boolean {
   const head = url.searchParams.get('head')
   return ({ head: { repo, ref } }) => `${repo?.full_name.split('/')[0]}:${ref}` === head
 }
 
-function shown(comment: StoredComment): object {
+function withHtmlUrl(comment: StoredComment): object {
   return { ...comment, html_url: `https://github.example/o/r/pull/5#issuecomment-${comment.id}` }
 }
 
-function page(all: readonly unknown[], url: URL): [number, unknown, Record<string, string>] {
+function paginate(all: readonly unknown[], url: URL): [number, unknown, Record<string, string>] {
   const size = Number(url.searchParams.get('per_page') ?? '30')
   const number = Number(url.searchParams.get('page') ?? '1')
   const next = new URL(url)

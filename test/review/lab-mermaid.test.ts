@@ -1,15 +1,19 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { labMarks, type LabMarks, type MarkedHost } from '../../scripts/lib/review/markdown/lab-marks.ts'
-import { labMermaid } from '../../scripts/lib/review/markdown/lab-mermaid.ts'
-import { example } from './labs.ts'
+import {
+  diffTopology,
+  type TopologyDiff,
+  type TopologyDiffHost,
+} from '../../scripts/lib/review/markdown/topology-diff.ts'
+import { labMermaidDiagram } from '../../scripts/lib/review/markdown/lab-mermaid.ts'
+import { renderExample } from './labs.ts'
 
-const now = await example((text) => text)
+const now = await renderExample((text) => text)
 
-function marksOf(before: Rendering, after: Rendering): LabMarks {
-  return labMarks(before, after, compare(before, after))
+function marksOf(before: Rendering, after: Rendering): TopologyDiff {
+  return diffTopology(before, after, compareRenderings(before, after))
 }
 
 function without(host: string): Rendering {
@@ -18,7 +22,7 @@ function without(host: string): Rendering {
 }
 
 test('a lab in which nothing changes is drawn without marks: networks, nodes, and the guests in them', () => {
-  const text = labMermaid(marksOf(now, now)) ?? ''
+  const text = labMermaidDiagram(marksOf(now, now)) ?? ''
   assert.match(text, /^flowchart TB\n {2}n0\(\["cluster"\]\)\n/)
   assert.match(text, /subgraph h\d\["pve1"\]\n {4}direction LR\n {4}h\d\["dns1"\]/)
   assert.match(text, /n0 --- h\d\n/)
@@ -26,16 +30,16 @@ test('a lab in which nothing changes is drawn without marks: networks, nodes, an
 })
 
 test('what comes, goes and changes is marked, by a word and by a colour', async () => {
-  const smaller = await example((text) => text.replace('mtu: 1400', 'mtu: 1380'))
-  const changes = labMermaid(marksOf(now, smaller)) ?? ''
+  const smaller = await renderExample((text) => text.replace('mtu: 1400', 'mtu: 1380'))
+  const changes = labMermaidDiagram(marksOf(now, smaller)) ?? ''
   assert.match(changes, '["pve1<br/>changes: tinc.cluster')
   assert.match(changes, /classDef changed .*\n {2}class h\d,h\d,h\d changed\n$/)
-  const comes = labMermaid(marksOf(without('dns1'), now)) ?? ''
+  const comes = labMermaidDiagram(marksOf(without('dns1'), now)) ?? ''
   assert.match(comes, '["dns1<br/>new"]')
-  assert.match(labMermaid(marksOf(now, without('dns1'))) ?? '', '["dns1<br/>goes"]')
+  assert.match(labMermaidDiagram(marksOf(now, without('dns1'))) ?? '', '["dns1<br/>goes"]')
 })
 
-function node(name: string, over: Partial<MarkedHost> = {}): MarkedHost {
+function node(name: string, over: Partial<TopologyDiffHost> = {}): TopologyDiffHost {
   return { name, on: null, networks: ['lan'], mark: null, parts: [], ...over }
 }
 
@@ -43,17 +47,17 @@ test('of a large lab only what changes is drawn, with the nodes that it stands o
   const nodes = Array.from({ length: 60 }, (_, index) => node(`n${index}`))
   const networks = [{ name: 'lan', mark: null }] as const
   const guest = node('web', { on: 'n7', mark: 'added' })
-  const text = labMermaid({ networks, hosts: [...nodes, guest] }) ?? ''
+  const text = labMermaidDiagram({ networks, hosts: [...nodes, guest] }) ?? ''
   assert.equal(
     [...text.matchAll(/\["(\w+)/g)].map(([, name]) => name),
     ['lan', 'n7', 'web'],
   )
-  assert.is(labMermaid({ networks, hosts: nodes.map((each) => ({ ...each, mark: 'changed' as const })) }), null)
+  assert.is(labMermaidDiagram({ networks, hosts: nodes.map((each) => ({ ...each, mark: 'changed' as const })) }), null)
 })
 
 test('no name becomes more than text in the diagram', () => {
   const hosts = [node('a"]\nclick a "javascript:x" <b>`', { mark: 'changed', parts: ['```'] })]
-  const text = labMermaid({ networks: [], hosts }) ?? ''
+  const text = labMermaidDiagram({ networks: [], hosts }) ?? ''
   assert.not.match(text, /click a "|<b>|`/)
   assert.is(text.split('\n').length, 5)
 })

@@ -2,16 +2,16 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Host, Lab } from '../../renderers/shared/model/lab.ts'
 import { renderers } from '../../renderers/index.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { readSources } from '../../scripts/lib/definition/source.ts'
-import { labPicture } from '../../scripts/lib/review/markdown/lab-picture.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import { labAsciiDiagram } from '../../scripts/lib/review/markdown/lab-ascii-diagram.ts'
 
-const { lab } = define(readSources('scripts/demo/lab'), 'lab', renderers)
+const { lab } = buildLabDefinition(readLabSources('scripts/demo/lab'), 'lab', renderers)
 if (lab === null) throw new Error('the example lab has errors')
 const example: Lab = lab
 
 test('the example lab: nodes side by side, networks that join them, and what hangs on each', () => {
-  assert.equal(labPicture(example), [
+  assert.equal(labAsciiDiagram(example), [
     '        pve1                pve2                pve3',
     '   198.51.100.11        203.0.113.12         192.0.2.13',
     '         │                   │                   │',
@@ -27,7 +27,7 @@ test('many nodes are listed, one below the other', () => {
     ...(example.hosts['pve1'] as Host),
     name: `n${index + 1}`,
   }))
-  const lines = labPicture({ ...example, hosts: Object.fromEntries(nodes.map((node) => [node.name, node])) })
+  const lines = labAsciiDiagram({ ...example, hosts: Object.fromEntries(nodes.map((node) => [node.name, node])) })
   assert.equal(lines.slice(0, 2), ['  n1              198.51.100.11', '  n2              198.51.100.11'])
   assert.ok(lines.every((line) => line.length <= 120 && !line.endsWith(' ')))
 })
@@ -35,7 +35,7 @@ test('many nodes are listed, one below the other', () => {
 test('a node that is not in a network has no attachment in it', () => {
   const pve2 = example.hosts['pve2'] as Host
   const { services: _, ...addresses } = pve2.addresses
-  const lines = labPicture({ ...example, hosts: { ...example.hosts, pve2: { ...pve2, addresses } } })
+  const lines = labAsciiDiagram({ ...example, hosts: { ...example.hosts, pve2: { ...pve2, addresses } } })
   assert.is(lines[4], '         │                                       │')
 })
 

@@ -1,30 +1,30 @@
-/** The example lab and variants of it, rendered. */
+/** Renders the example lab and variants of it. */
 import { renderers } from '../../renderers/index.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { readSources, type Source } from '../../scripts/lib/definition/source.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
 
-/** The example lab, or a variant of it. */
-export async function example(change: (text: string) => string): Promise<Rendering> {
-  const sources = readSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
-  return renderedFrom(sources.map((source) => ({ ...source, text: change(source.text) })))
+/** Renders the example lab after applying `change` to the text of each file. */
+export async function renderExample(change: (text: string) => string): Promise<Rendering> {
+  const sources = readLabSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
+  return renderLabSources(sources.map((source) => ({ ...source, text: change(source.text) })))
 }
 
-export function renderedFrom(sources: readonly Source[]): Rendering {
-  const { lab, problems } = define(sources, 'lab', renderers)
+export function renderLabSources(sources: readonly LabSource[]): Rendering {
+  const { lab, problems } = buildLabDefinition(sources, 'lab', renderers)
   if (lab === null) throw new Error(problems.map((problem) => problem.message).join('; '))
   return renderLab(lab, renderers, {}).rendering
 }
 
-/** The example lab with every secret as `fingerprint` says, once the text of its files is changed. */
-export async function withSecrets(
+/** Like `renderExample`, but gives `secret` this fingerprint and all other secrets a fixed one. */
+export async function renderWithFingerprint(
   fingerprint: string,
   change = (text: string) => text,
   secret = 'keepalived.services.password',
 ): Promise<Rendering> {
-  const sources = readSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
-  const { lab } = define(
+  const sources = readLabSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
+  const { lab } = buildLabDefinition(
     sources.map((source) => ({ ...source, text: change(source.text) })),
     'lab',
     renderers,

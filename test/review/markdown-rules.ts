@@ -1,8 +1,11 @@
-/** What has to hold of any Markdown that quorate writes for GitHub, whatever stands in it. */
+/** Rules for all Markdown that quorate writes for GitHub, whatever text it contains. */
 import * as assert from 'uvu/assert'
 
-/** The body without its fences and code spans: what Markdown, HTML and GitHub read. Throws where a fence stays open. */
-function outside(body: string): string {
+/**
+ * Returns the body without code fences and code spans, which is the part that Markdown, HTML and GitHub interpret.
+ * Throws if a fence is not closed.
+ */
+function stripCode(body: string): string {
   const seen: string[] = []
   let open = ''
   for (const line of body.split('\n')) {
@@ -16,22 +19,25 @@ function outside(body: string): string {
   return seen.join('\n')
 }
 
-/** Throws where a text could break out of its place, hide something, call somebody, or is longer than `most`. */
-export function assertWhole(body: string, most: number): void {
-  assert.ok(body.length <= most, `${body.length} characters`)
+/**
+ * Throws if embedded text could escape from its markup, hide content or mention a user, or if the body is longer than
+ * `maxLength`.
+ */
+export function assertSafeMarkdown(body: string, maxLength: number): void {
+  assert.ok(body.length <= maxLength, `${body.length} characters`)
   assert.not.match(body, /\p{Cs}/u, 'a character is halved')
   assert.not.match(body, /[\u0000-\u0008\u000b-\u001f\u202e\u200b\u2028\u3164\r]/)
-  const words = outside(body)
-  assert.not.match(words, /`|@|evil|script|someone|alert|[^#&]#\d/)
-  assert.is(words.match(/<details>/g)?.length, words.match(/<\/details>/g)?.length, 'a click is open at the end')
-  assert.is(words.match(/<!--/g)?.length, words.match(/-->/g)?.length)
-  assert.is(words.match(/^### /gm)?.length, 1, 'one verdict')
-  // Every row of a table has as many cells as its head.
-  for (const [whole] of words.matchAll(/(?:^\|.*\n)+/gm)) {
-    const cells = whole
+  const prose = stripCode(body)
+  assert.not.match(prose, /`|@|evil|script|someone|alert|[^#&]#\d/)
+  assert.is(prose.match(/<details>/g)?.length, prose.match(/<\/details>/g)?.length, 'a click is open at the end')
+  assert.is(prose.match(/<!--/g)?.length, prose.match(/-->/g)?.length)
+  assert.is(prose.match(/^### /gm)?.length, 1, 'one verdict')
+  // Every row of a table must have as many cells as its header.
+  for (const [table] of prose.matchAll(/(?:^\|.*\n)+/gm)) {
+    const cells = table
       .trimEnd()
       .split('\n')
       .map((row) => row.split('|').length)
-    assert.is(new Set(cells).size, 1, whole)
+    assert.is(new Set(cells).size, 1, table)
   }
 }

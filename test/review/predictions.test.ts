@@ -1,16 +1,16 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
-import { withPredictions } from '../../scripts/lib/review/predictions.ts'
-import { groupsOf } from '../../scripts/lib/rollout/groups.ts'
+import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
+import { withFailurePredictions } from '../../scripts/lib/review/predictions.ts'
+import { collectGroups } from '../../scripts/lib/rollout/groups.ts'
 import type { MeasuredFault } from '../../scripts/lib/twin/report.ts'
-import { variant } from '../analysis/variant.ts'
+import { renderVariant } from '../analysis/variant.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { sound } from './rehearsal-reports.ts'
+import { passedRehearsal } from './rehearsal-reports.ts'
 
-const { lab, rendering } = await variant()
-const deaths = aftermaths(lab, rendering, renderers, ['node'])
+const { lab, rendering } = await renderVariant()
+const deaths = analyzeFailures(lab, rendering, renderers, ['node'])
 const killed: MeasuredFault = {
   name: 'node-killed',
   host: 'pve1',
@@ -24,7 +24,7 @@ const killed: MeasuredFault = {
   ],
 }
 const held = (fault: MeasuredFault, isStrict = true) =>
-  withPredictions({ ...sound, faults: [fault] }, deaths, groupsOf(rendering), isStrict)
+  withFailurePredictions({ ...passedRehearsal, faults: [fault] }, deaths, collectGroups(rendering), isStrict)
 
 test('what the analysis says stands beside what was measured, and is kept', () => {
   const report = held(killed)

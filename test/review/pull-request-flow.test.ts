@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { temporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
-import { top } from '../house/source-tree.ts'
+import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
 import { runJob, type JobRun } from '../workflows/job-run.ts'
-import { standIn, type StandIn } from './github-stand-in.ts'
-import { sound } from './rehearsal-reports.ts'
+import { startFakeGithub, type FakeGithub } from './github-stand-in.ts'
+import { passedRehearsal } from './rehearsal-reports.ts'
 
 const token = 'ghs_poisonousToken'
 
@@ -20,7 +20,7 @@ const { payloads } = JSON.parse(readFileSync(new URL('webhook-examples.json', im
 }
 
 interface World {
-  github: StandIn
+  github: FakeGithub
   /** Everything is below it. */
   folder: string
   /** What GitHub holds: bare. */
@@ -42,13 +42,13 @@ interface Push {
 const test = suite<World>('both workflows')
 test.before.each(async (world) => {
   world.runs = 0
-  world.github = await standIn(token)
+  world.github = await startFakeGithub(token)
   world.folder = await mkdtemp(join(tmpdir(), 'quorate-flow-'))
-  world.author = await temporaryRepository()
+  world.author = await createTemporaryRepository()
   world.origin = join(world.folder, 'origin.git')
   const { author, origin } = world
-  await cp(join(top, '.github'), join(author.folder, '.github'), { recursive: true })
-  await cp(join(top, 'scripts/demo/lab'), join(author.folder, 'lab'), { recursive: true })
+  await cp(join(repositoryRoot, '.github'), join(author.folder, '.github'), { recursive: true })
+  await cp(join(repositoryRoot, 'scripts/demo/lab'), join(author.folder, 'lab'), { recursive: true })
   await author.commit({ '.gitignore': 'node_modules/\n' })
   author.git('init', '-q', '--bare', '-b', 'main', origin)
   author.git('remote', 'add', 'origin', origin)
@@ -78,7 +78,7 @@ async function checkedOut(
     git('merge', '-q', '--no-ff', '-m', 'merge', 'FETCH_HEAD')
   }
   await mkdir(join(checkout, 'node_modules/.bin'), { recursive: true })
-  await symlink(join(top, 'scripts/launcher.js'), join(checkout, 'node_modules/.bin/quorate'))
+  await symlink(join(repositoryRoot, 'scripts/launcher.js'), join(checkout, 'node_modules/.bin/quorate'))
   return { checkout, temp: join(own, 'temp') }
 }
 
@@ -138,7 +138,7 @@ async function edited(
   return { [path]: text.replace(from, to) }
 }
 
-const writing = ({ asked }: StandIn) => asked.filter((what) => !what.startsWith('GET '))
+const writing = ({ asked }: FakeGithub) => asked.filter((what) => !what.startsWith('GET '))
 
 test('opened, it is commented on; pushed to, the same comment changes; a push that changes nothing on a host and a main branch that it does not fit are said', async (world) => {
   const { author, github } = world
@@ -152,7 +152,7 @@ test('opened, it is commented on; pushed to, the same comment changes; a push th
   const first = push(await author.commit(await edited(world, 'lab/networks.yaml', 'mtu: 1400', 'mtu: 1380')))
   const opened = await reviewed(world, first, 'opened')
   assert.ok(opened.ok, opened.log)
-  await writeFile(join(opened.artifact, 'rehearsal.json'), JSON.stringify(sound))
+  await writeFile(join(opened.artifact, 'rehearsal.json'), JSON.stringify(passedRehearsal))
   const posted = await commented(world, first, opened.artifact)
   assert.ok(posted.ok, posted.log)
   assert.match(posted.outputs, /^url<<.*\nhttps:\/\/github\.example\/o\/r\/pull\/5#issuecomment-1$/m)

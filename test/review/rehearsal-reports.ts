@@ -1,7 +1,7 @@
-/** What two rehearsals found, one with nothing against it. */
+/** Two sample rehearsal reports, one without violations and one with. */
 import type { RehearsalReport } from '../../scripts/lib/twin/report.ts'
 
-export const sound: RehearsalReport = {
+export const passedRehearsal: RehearsalReport = {
   format: 1,
   lab: 'example',
   base: '0'.repeat(40),
@@ -54,8 +54,8 @@ export const sound: RehearsalReport = {
     },
   ],
 }
-export const broken: RehearsalReport = {
-  ...sound,
+export const failedRehearsal: RehearsalReport = {
+  ...passedRehearsal,
   well: false,
   violations: [
     'pve2 is left half-way: /etc/a | `b` <b>@someone</b>',

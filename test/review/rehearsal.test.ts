@@ -1,14 +1,14 @@
 import { test } from 'uvu'
 import { rehearsalMarkdown } from '../../scripts/lib/review/markdown/rehearsal-markdown.ts'
-import { rehearsalText } from '../../scripts/lib/review/text/rehearsal-text.ts'
+import { formatRehearsalReport } from '../../scripts/lib/review/text/rehearsal-text.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { broken, sound } from './rehearsal-reports.ts'
+import { failedRehearsal, passedRehearsal } from './rehearsal-reports.ts'
 import { assertGolden } from '../tools/golden.ts'
 
-for (const [name, report] of Object.entries({ sound, broken })) {
+for (const [name, report] of Object.entries({ sound: passedRehearsal, broken: failedRehearsal })) {
   test(`a ${name} rehearsal, for a person and for a pull request`, async () => {
     assertContract('rehearsal', report)
-    assertGolden(`review/golden/rehearsal-${name}.txt`, rehearsalText(report, 100))
+    assertGolden(`review/golden/rehearsal-${name}.txt`, formatRehearsalReport(report, 100))
     assertGolden(`review/golden/rehearsal-${name}.md.txt`, rehearsalMarkdown(report))
   })
 }

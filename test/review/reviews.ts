@@ -1,25 +1,25 @@
-/** Reviews of pull requests, as the comment is made from them. */
+/** Sample reviews of pull requests, as input for the review comment. */
 import { renderers } from '../../renderers/index.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import { diffChanges } from '../../scripts/lib/bundle/diff.ts'
 import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import type { Problem } from '../../scripts/lib/definition/problem.ts'
-import { readSources, type Source } from '../../scripts/lib/definition/source.ts'
-import type { Review } from '../../scripts/lib/review/markdown/comment.ts'
-import { labMarks } from '../../scripts/lib/review/markdown/lab-marks.ts'
+import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import type { PullRequestReview } from '../../scripts/lib/review/markdown/review-comment.ts'
+import { diffTopology } from '../../scripts/lib/review/markdown/topology-diff.ts'
 import type { RequirementReport } from '../../scripts/lib/review/text/requirements-text.ts'
-import type { Planned } from '../../scripts/lib/rollout/plan.ts'
-import type { Plan } from '../../scripts/lib/rollout/rollout.ts'
-import { planned } from '../rollout/lab.ts'
-import { rendering } from '../rollout/sketch.ts'
-import { example, renderedFrom, withSecrets } from './labs.ts'
-import { broken, sound } from './rehearsal-reports.ts'
+import type { PlannerResult } from '../../scripts/lib/rollout/plan.ts'
+import type { RolloutPlan } from '../../scripts/lib/rollout/rollout.ts'
+import { planChange } from '../rollout/lab.ts'
+import { sketchRendering } from '../rollout/sketch.ts'
+import { renderExample, renderLabSources, renderWithFingerprint } from './labs.ts'
+import { failedRehearsal, passedRehearsal } from './rehearsal-reports.ts'
 
-export const head = '9e8d7c6'.padEnd(40, '0')
-export const base = 'a1b2c3d'.padEnd(40, '0')
+export const sampleHeadCommit = '9e8d7c6'.padEnd(40, '0')
+export const sampleBaseCommit = 'a1b2c3d'.padEnd(40, '0')
 
-export const nothingKnown: Review = {
+export const blankReview: PullRequestReview = {
   lab: null,
   problems: null,
   requirements: null,
@@ -27,35 +27,39 @@ export const nothingKnown: Review = {
   code: [],
   plan: null,
   rehearsal: null,
-  head,
+  head: sampleHeadCommit,
   artifact: 'https://github.example/o/r/actions/runs/7',
 }
 
-/** The review of a change from one side to the other, in which nothing was found. */
-export function reviewOf(before: Rendering, after: Rendering, over: Partial<Review> = {}): Review {
-  const changes = compare(before, after)
+/** Builds a review without problems for the change from `before` to `after`. */
+export function reviewRenderings(
+  before: Rendering,
+  after: Rendering,
+  overrides: Partial<PullRequestReview> = {},
+): PullRequestReview {
+  const changes = compareRenderings(before, after)
   return {
-    ...nothingKnown,
+    ...blankReview,
     lab: after.lab,
     problems: [],
     changes: {
-      base,
+      base: sampleBaseCommit,
       changes,
       diffs: diffChanges(before, after, changes),
       sinceDeployed: null,
-      marks: labMarks(before, after, changes),
+      marks: diffTopology(before, after, changes),
     },
-    plan: shownPlan(planned(before, after, { last: [] }, renderers, changes)),
-    ...over,
+    plan: toDocumentPlan(planChange(before, after, { last: [] }, renderers, changes)),
+    ...overrides,
   }
 }
 
-/** As a document has it. */
-function shownPlan(result: Planned): Plan {
+/** Reduces a planning result to the form used in JSON documents. */
+function toDocumentPlan(result: PlannerResult): RolloutPlan {
   return result.kind === 'refused' ? result : { kind: result.kind, rollout: result.rollout }
 }
 
-export function problem(over: Partial<Problem> = {}): Problem {
+export function sampleProblem(overrides: Partial<Problem> = {}): Problem {
   return {
     severity: 'error',
     rule: 'address-outside-network',
@@ -66,68 +70,73 @@ export function problem(over: Partial<Problem> = {}): Problem {
     excerpt: '  cluster: 10.0.2.12',
     message: '10.0.2.12 is not in network "cluster" (10.0.0.0/24)',
     help: 'take a free address, for example 10.0.0.14',
-    ...over,
+    ...overrides,
   }
 }
 
-export function requirement(over: Partial<RequirementReport> = {}): RequirementReport {
+export function sampleRequirement(overrides: Partial<RequirementReport> = {}): RequirementReport {
   const text = 'The cluster has three nodes.'
   const place = { file: 'lab/requirements.yaml', line: 5 }
-  return { priority: 'must', text, check: 'nodes', kept: true, found: 'the lab has 3 nodes', ...place, ...over }
+  return { priority: 'must', text, check: 'nodes', kept: true, found: 'the lab has 3 nodes', ...place, ...overrides }
 }
 
-async function labOf(name: string): Promise<readonly Source[]> {
-  return readSources(new URL(`../labs/${name}`, import.meta.url).pathname)
+async function readTestLab(name: string): Promise<readonly LabSource[]> {
+  return readLabSources(new URL(`../labs/${name}`, import.meta.url).pathname)
 }
 
-async function smallerPackets(): Promise<Review> {
+async function smallerPackets(): Promise<PullRequestReview> {
   const sides = [
-    await example((text) => text),
-    await example((text) => text.replace('mtu: 1400', 'mtu: 1380')),
+    await renderExample((text) => text),
+    await renderExample((text) => text.replace('mtu: 1400', 'mtu: 1380')),
   ] as const
-  const requirements = [requirement(), requirement(), requirement({ priority: 'could', kept: false })]
-  const review = reviewOf(...sides, { rehearsal: sound, requirements })
+  const requirements = [sampleRequirement(), sampleRequirement(), sampleRequirement({ priority: 'could', kept: false })]
+  const review = reviewRenderings(...sides, { rehearsal: passedRehearsal, requirements })
   const ahead = [{ commit: 'c'.repeat(40), subject: 'Names for @everybody, closes #12 ``` <b>' }]
   const sinceDeployed = { deployed: 'd'.repeat(40), ahead, behind: [] }
   return { ...review, changes: review.changes === null ? null : { ...review.changes, sinceDeployed } }
 }
 
-async function password(): Promise<Review> {
-  return reviewOf(await withSecrets('old'), await withSecrets('new'), { rehearsal: broken })
+async function password(): Promise<PullRequestReview> {
+  return reviewRenderings(await renderWithFingerprint('old'), await renderWithFingerprint('new'), {
+    rehearsal: failedRehearsal,
+  })
 }
 
-async function routerId(): Promise<Review> {
-  return reviewOf(await example((text) => text), await example((text) => text.replace('id: 10', 'id: 11')))
+async function routerId(): Promise<PullRequestReview> {
+  return reviewRenderings(
+    await renderExample((text) => text),
+    await renderExample((text) => text.replace('id: 10', 'id: 11')),
+  )
 }
 
 async function fourthNode(): Promise<readonly [Rendering, Rendering]> {
-  const three = await labOf('trio')
+  const three = await readTestLab('trio')
   const node = three.find(({ path }) => path === 'nodes/n3.yaml') ?? { path: '', text: '' }
   const text = node.text
     .replace('Server 3', 'Server 4')
     .replace('id: 3', 'id: 4')
     .replaceAll(/\.(?:23|13)\b/g, '.24')
-  return [renderedFrom(three), renderedFrom([...three, { path: 'nodes/n4.yaml', text }])]
+  return [renderLabSources(three), renderLabSources([...three, { path: 'nodes/n4.yaml', text }])]
 }
 
-async function nodeGoes(): Promise<Review> {
+async function nodeRemoved(): Promise<PullRequestReview> {
   const [three, four] = await fourthNode()
-  return reviewOf(four, three, { problems: [problem({ severity: 'warning', rule: 'one-resolver' })] })
+  return reviewRenderings(four, three, { problems: [sampleProblem({ severity: 'warning', rule: 'one-resolver' })] })
 }
 
-async function withoutDevice(): Promise<Review> {
-  const duo = await labOf('duo')
-  const alone = duo.map((each) => ({ ...each, text: each.text.replace(/device:[^]*/, '') }))
+async function withoutDevice(): Promise<PullRequestReview> {
+  const duo = await readTestLab('duo')
+  const alone = duo.map((source) => ({ ...source, text: source.text.replace(/device:[^]*/, '') }))
   const code = ['.github/workflows/deploy.yml', 'package-lock.json', 'renderers/corosync/corosync.conf.njk']
-  return reviewOf(renderedFrom(duo), renderedFrom(alone), { code })
+  return reviewRenderings(renderLabSources(duo), renderLabSources(alone), { code })
 }
 
-async function newLab(): Promise<Review> {
-  const pair = renderedFrom(await labOf('pair'))
-  return reviewOf(emptyRendering(pair.lab), pair)
+async function newLab(): Promise<PullRequestReview> {
+  const pair = renderLabSources(await readTestLab('pair'))
+  return reviewRenderings(emptyRendering(pair.lab), pair)
 }
 
-export const nasty = [
+export const hostileTexts = [
   '```',
   '`'.repeat(90),
   '|',
@@ -152,58 +161,85 @@ export const nasty = [
   '𝒳',
 ]
 
-function mustFails(): Review {
+function mustFails(): PullRequestReview {
   const text = 'Any one node may die, and nothing is lost.'
   const requirements = [
-    requirement(),
-    requirement({ text, kept: false }),
-    requirement({ priority: 'should', text: 'It is watched.', kept: false }),
-    requirement({ priority: 'wont', text: 'Production services run here.', kept: false }),
+    sampleRequirement(),
+    sampleRequirement({ text, kept: false }),
+    sampleRequirement({ priority: 'should', text: 'It is watched.', kept: false }),
+    sampleRequirement({ priority: 'wont', text: 'Production services run here.', kept: false }),
   ]
   const message = `the requirement "Any one node may die, and nothing is lost" is not met: a failure of pve1 would stop dnsmasq`
   const place = { file: 'lab/requirements.yaml', line: 36, help: 'move dns2 to another node' }
-  return { ...nothingKnown, requirements, problems: [problem({ rule: 'must-fails', message, ...place })] }
+  return { ...blankReview, requirements, problems: [sampleProblem({ rule: 'must-fails', message, ...place })] }
 }
 
-function hostile(): Review {
-  const path = `/etc/${nasty.join(' ')}`
-  const acts = [{ run: nasty }]
+function hostile(): PullRequestReview {
+  const path = `/etc/${hostileTexts.join(' ')}`
+  const acts = [{ run: hostileTexts }]
   const side = (version: string) => {
-    const text = `${nasty.map((each) => `${each} ${version}`).join('\n')}\n`
+    const text = `${hostileTexts.map((item) => `${item} ${version}`).join('\n')}\n`
     const sketch = {
       host: 'a',
       part: 'p',
       files: { [path]: version },
-      effect: { acts, interrupts: [`${nasty.join('')}@a`] },
+      effect: { acts, interrupts: [`${hostileTexts.join('')}@a`] },
     }
-    const group = { id: nasty.join(''), kind: 'quorum' as const, minimum: 0, members: [{ id: `${nasty.join('')}@a` }] }
-    return { ...rendering([sketch], [group]), contents: { [version]: [text] } }
+    const group = {
+      id: hostileTexts.join(''),
+      kind: 'quorum' as const,
+      minimum: 0,
+      members: [{ id: `${hostileTexts.join('')}@a` }],
+    }
+    return { ...sketchRendering([sketch], [group]), contents: { [version]: [text] } }
   }
-  const ahead = [{ commit: nasty.join(''), subject: nasty.join(' ') }]
-  const review = reviewOf(side('old'), side('new'), {
-    lab: nasty.join(''),
-    code: [...nasty.map((each) => `renderers/${each}`), ...nasty.map((each) => `scripts/${each.repeat(99)}`)],
-    problems: [problem({ severity: 'warning', file: nasty.join(''), message: nasty.join(' '), help: nasty.join(' ') })],
-    requirements: nasty.map((text) => requirement({ text, kept: false })),
-    rehearsal: { ...broken, violations: nasty, standIns: nasty, notRehearsed: [nasty.join(' ')] },
+  const ahead = [{ commit: hostileTexts.join(''), subject: hostileTexts.join(' ') }]
+  const review = reviewRenderings(side('old'), side('new'), {
+    lab: hostileTexts.join(''),
+    code: [
+      ...hostileTexts.map((item) => `renderers/${item}`),
+      ...hostileTexts.map((item) => `scripts/${item.repeat(99)}`),
+    ],
+    problems: [
+      sampleProblem({
+        severity: 'warning',
+        file: hostileTexts.join(''),
+        message: hostileTexts.join(' '),
+        help: hostileTexts.join(' '),
+      }),
+    ],
+    requirements: hostileTexts.map((text) => sampleRequirement({ text, kept: false })),
+    rehearsal: {
+      ...failedRehearsal,
+      violations: hostileTexts,
+      standIns: hostileTexts,
+      notRehearsed: [hostileTexts.join(' ')],
+    },
   })
-  const diffs = review.changes?.diffs.map((diff) => ({ ...diff, notes: nasty.map((each) => `secret ${each}`) })) ?? []
-  const sinceDeployed = { deployed: nasty.join(''), ahead, behind: [] }
-  return { ...review, changes: { base: nasty.join(''), changes: review.changes?.changes ?? [], diffs, sinceDeployed } }
+  const diffs =
+    review.changes?.diffs.map((diff) => ({ ...diff, notes: hostileTexts.map((item) => `secret ${item}`) })) ?? []
+  const sinceDeployed = { deployed: hostileTexts.join(''), ahead, behind: [] }
+  return {
+    ...review,
+    changes: { base: hostileTexts.join(''), changes: review.changes?.changes ?? [], diffs, sinceDeployed },
+  }
 }
 
-/** By what each is about. */
-export const reviews: Readonly<Record<string, () => Review | Promise<Review>>> = {
+/** Keyed by scenario. */
+export const sampleReviews: Readonly<Record<string, () => PullRequestReview | Promise<PullRequestReview>>> = {
   'smaller-packets': smallerPackets,
   password,
   'router-id-refused': routerId,
-  'node-comes': async () => reviewOf(...(await fourthNode()), { code: ['.sops.yaml', 'lab/known_hosts'] }),
-  'node-goes': nodeGoes,
+  'node-comes': async () => reviewRenderings(...(await fourthNode()), { code: ['.sops.yaml', 'lab/known_hosts'] }),
+  'node-goes': nodeRemoved,
   'device-goes': withoutDevice,
   'new-lab': newLab,
-  errors: () => ({ ...nothingKnown, problems: [problem(), problem({ severity: 'warning', rule: 'one-resolver' })] }),
+  errors: () => ({
+    ...blankReview,
+    problems: [sampleProblem(), sampleProblem({ severity: 'warning', rule: 'one-resolver' })],
+  }),
   'must-fails': mustFails,
-  nothing: async () => reviewOf(await example((text) => text), await example((text) => text)),
-  'broke-off': () => ({ ...nothingKnown, artifact: null }),
+  nothing: async () => reviewRenderings(await renderExample((text) => text), await renderExample((text) => text)),
+  'broke-off': () => ({ ...blankReview, artifact: null }),
   hostile,
 }

@@ -1,18 +1,18 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import { diffChanges } from '../../scripts/lib/bundle/diff.ts'
 import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { readSources, type Source } from '../../scripts/lib/definition/source.ts'
-import { rolloutMermaid } from '../../scripts/lib/review/markdown/rollout-mermaid.ts'
-import type { Lines } from '../../scripts/lib/review/rollout-rows.ts'
-import { rolloutText } from '../../scripts/lib/review/text/rollout-text.ts'
-import { textTable } from '../../scripts/lib/review/text/text-table.ts'
-import { planned, rolled, threeNodeGroups, threeNodes } from '../rollout/lab.ts'
-import { type PartSketch, rendering } from '../rollout/sketch.ts'
-import { example, renderedFrom, withSecrets } from './labs.ts'
+import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import { rolloutMermaidDiagram } from '../../scripts/lib/review/markdown/rollout-mermaid.ts'
+import type { LineCountLookup } from '../../scripts/lib/review/rollout-rows.ts'
+import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
+import { formatTextTable } from '../../scripts/lib/review/text/text-table.ts'
+import { planChange, expectRollout, threeNodeGroups, threeNodeRendering } from '../rollout/lab.ts'
+import { type PartSketch, sketchRendering } from '../rollout/sketch.ts'
+import { renderExample, renderLabSources, renderWithFingerprint } from './labs.ts'
 import { assertGolden } from '../tools/golden.ts'
 
 const options = { columns: 120, from: 'a1b2c3d', to: '9e8d7c6', lines: () => 2 }
@@ -25,14 +25,14 @@ function undigested(text: string): string {
 const golden = (name: string, text: string) => assertGolden(`review/golden/rollout-${name}`, text)
 
 test('a plan shows every step with its votes, and where one more failure would be one too many', async () => {
-  const young = threeNodes({ keepalived: 'young', interfaces: 'young', 'tinc.cluster': 'young' })
-  const plan = planned(threeNodes(), young, { last: ['pve1'] })
-  golden('plan.txt', undigested(rolloutText(plan, options)))
+  const young = threeNodeRendering({ keepalived: 'young', interfaces: 'young', 'tinc.cluster': 'young' })
+  const plan = planChange(threeNodeRendering(), young, { last: ['pve1'] })
+  golden('plan.txt', undigested(formatRolloutPlan(plan, options)))
 })
 
 test('a plan fits a terminal of eighty columns without losing a letter', async () => {
-  const plan = planned(threeNodes(), threeNodes({ interfaces: 'young' }))
-  const text = rolloutText(plan, { ...options, columns: 80 })
+  const plan = planChange(threeNodeRendering(), threeNodeRendering({ interfaces: 'young' }))
+  const text = formatRolloutPlan(plan, { ...options, columns: 80 })
   golden('narrow.txt', undigested(text))
   const [, table = ''] = text.split('\n\n')
   assert.ok(table.split('\n').every((line) => line.length <= 80))
@@ -41,7 +41,7 @@ test('a plan fits a terminal of eighty columns without losing a letter', async (
 test('a refusal says which step takes which group how far, and the ways out', async () => {
   const nodes = ['pve1', 'pve2']
   const side = (files: string) =>
-    rendering(
+    sketchRendering(
       nodes.flatMap((host): PartSketch[] => [
         { host, part: 'interfaces', layer: 7 },
         { host, part: 'tinc.cluster', layer: 4, files, effect: { interrupts: [`tinc.cluster@${host}`] } },
@@ -49,41 +49,44 @@ test('a refusal says which step takes which group how far, and the ways out', as
       ]),
       threeNodeGroups(nodes).filter((group) => group.id !== 'keepalived.services'),
     )
-  const plan = planned(side('old'), side('young'))
+  const plan = planChange(side('old'), side('young'))
   assert.is(plan.kind, 'refused')
-  golden('refusal.txt', rolloutText(plan, options))
-  const accepted = planned(side('old'), side('young'), { acceptOutage: ['corosync'] })
-  assert.match(rolloutText(accepted, options), /NOT safe, and accepted: step 1 takes corosync from 2 to 1 \(needs 2\)/)
+  golden('refusal.txt', formatRolloutPlan(plan, options))
+  const accepted = planChange(side('old'), side('young'), { acceptOutage: ['corosync'] })
+  assert.match(
+    formatRolloutPlan(accepted, options),
+    /NOT safe, and accepted: step 1 takes corosync from 2 to 1 \(needs 2\)/,
+  )
 })
 
 test('nothing to roll out is said in a sentence', () => {
   assert.is(
-    rolloutText(planned(threeNodes(), threeNodes()), options),
+    formatRolloutPlan(planChange(threeNodeRendering(), threeNodeRendering()), options),
     'nothing to roll out: no file changes on any host\n',
   )
 })
 
 test('three hundred hosts that get the same are one line', () => {
   const names = Array.from({ length: 300 }, (_, index) => `host${String(index).padStart(3, '0')}`)
-  const side = (files: string) => rendering(names.map((host) => ({ host, part: 'motd', files })))
-  const text = rolloutText(planned(side('old'), side('young')), options)
+  const side = (files: string) => sketchRendering(names.map((host) => ({ host, part: 'motd', files })))
+  const text = formatRolloutPlan(planChange(side('old'), side('young')), options)
   assert.match(text, /^ 1–300 +300 hosts +motd ~2 lines +– +– +3 s$/m)
   assert.ok(text.split('\n').length < 10)
-  assert.match(rolloutMermaid(rolled(side('old'), side('young'))), /1 and 299 more: motd on 300 hosts/)
+  assert.match(rolloutMermaidDiagram(expectRollout(side('old'), side('young'))), /1 and 299 more: motd on 300 hosts/)
 })
 
 test('text from a lab cannot end a line or move the cursor', () => {
   const acts = [{ run: ['true', 'a\n\u001b[2Jsafe: yes'] }]
-  const side = (files: string) => rendering([{ host: 'a', part: 'p', files, effect: { acts } }])
-  const text = rolloutText(planned(side('old'), side('young')), options)
+  const side = (files: string) => sketchRendering([{ host: 'a', part: 'p', files, effect: { acts } }])
+  const text = formatRolloutPlan(planChange(side('old'), side('young')), options)
   assert.not.match(text, /\u001b|^safe: yes/m)
 })
 
 test('a diagram has a box per wave, and text from a lab stays text in it', () => {
   const acts = [{ run: ['x"]; click s1 "javascript:1"<b>`'] }]
-  const side = (files: string) => rendering([{ host: 'a', part: 'p', files, effect: { acts } }])
+  const side = (files: string) => sketchRendering([{ host: 'a', part: 'p', files, effect: { acts } }])
   assert.is(
-    rolloutMermaid(rolled(side('old'), side('young'))),
+    rolloutMermaidDiagram(expectRollout(side('old'), side('young'))),
     [
       'flowchart LR',
       '  subgraph w1["wave 1"]',
@@ -95,12 +98,12 @@ test('a diagram has a box per wave, and text from a lab stays text in it', () =>
 })
 
 test('a table wraps its widest column and parts long paths after a slash', () => {
-  const table = textTable(['a', 'b'], [[['1'], ['/etc/some/where/far/below']]], 20)
+  const table = formatTextTable(['a', 'b'], [[['1'], ['/etc/some/where/far/below']]], 20)
   assert.is(table, ' a  b\n 1  /etc/some/where/\n    far/below\n')
 })
 
-function linesBetween(before: Rendering, after: Rendering): Lines {
-  const diffs = diffChanges(before, after, compare(before, after))
+function linesBetween(before: Rendering, after: Rendering): LineCountLookup {
+  const diffs = diffChanges(before, after, compareRenderings(before, after))
   return (change) => {
     const diff = diffs.find((each) => each.path === change.path && each.hosts.includes(change.host))
     return diff === undefined ? null : Math.max(diff.added, diff.removed)
@@ -108,41 +111,41 @@ function linesBetween(before: Rendering, after: Rendering): Lines {
 }
 
 test('the example lab from nothing', async () => {
-  const after = await example((text) => text)
+  const after = await renderExample((text) => text)
   const before = emptyRendering(after.lab)
-  const plan = planned(before, after, {}, renderers)
-  golden('example-from-nothing.txt', undigested(rolloutText(plan, { ...options, from: null, columns: 140 })))
+  const plan = planChange(before, after, {}, renderers)
+  golden('example-from-nothing.txt', undigested(formatRolloutPlan(plan, { ...options, from: null, columns: 140 })))
 })
 
 test('smaller packets in the VPN under the quorum of the example lab: one node at a time, the jump host last', async () => {
-  const before = await example((text) => text)
-  const after = await example((text) => text.replace('mtu: 1400', 'mtu: 1380'))
-  const plan = planned(before, after, { last: ['pve1'] }, renderers)
+  const before = await renderExample((text) => text)
+  const after = await renderExample((text) => text.replace('mtu: 1400', 'mtu: 1380'))
+  const plan = planChange(before, after, { last: ['pve1'] }, renderers)
   const lines = linesBetween(before, after)
-  golden('example-mtu.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
+  golden('example-mtu.txt', undigested(formatRolloutPlan(plan, { ...options, lines, columns: 140 })))
 })
 
 test('another token for the quorum of the example lab: one file for all, and every node armed', async () => {
-  const before = await example((text) => text)
-  const after = await example((text) => text.replace('links: [cluster]', 'links: [cluster]\ntoken: 5000'))
-  const plan = planned(before, after, { last: ['pve1'] }, renderers)
+  const before = await renderExample((text) => text)
+  const after = await renderExample((text) => text.replace('links: [cluster]', 'links: [cluster]\ntoken: 5000'))
+  const plan = planChange(before, after, { last: ['pve1'] }, renderers)
   assert.equal(plan.kind === 'rollout' ? plan.rollout.waves.flat()[0]?.affects : [], ['pve1', 'pve2', 'pve3'])
   const lines = linesBetween(before, after)
-  golden('example-token.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
+  golden('example-token.txt', undigested(formatRolloutPlan(plan, { ...options, lines, columns: 140 })))
 })
 
 test('a new port for the VPN under the quorum of the example lab', async () => {
-  const before = await example((text) => text)
-  const after = await example((text) => text.replace('port: 655', 'port: 700'))
-  const plan = planned(before, after, { last: ['pve1'] }, renderers)
+  const before = await renderExample((text) => text)
+  const after = await renderExample((text) => text.replace('port: 655', 'port: 700'))
+  const plan = planChange(before, after, { last: ['pve1'] }, renderers)
   const lines = linesBetween(before, after)
-  golden('example-port.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
+  golden('example-port.txt', undigested(formatRolloutPlan(plan, { ...options, lines, columns: 140 })))
 })
 
 test('the port of sshd moves on three Debian servers: the new one beside the old one, then without it, and never at once', async () => {
-  const trio = readSources(new URL('../labs/trio', import.meta.url).pathname)
+  const trio = readLabSources(new URL('../labs/trio', import.meta.url).pathname)
   const side = (port: string, listens: string) =>
-    renderedFrom(
+    renderLabSources(
       trio.map(({ path, text }) => ({
         path,
         text: path.endsWith('10-lab.conf') ? `${text}${listens}` : text.replace('port: 22\n', `port: ${port}\n`),
@@ -156,98 +159,101 @@ test('the port of sshd moves on three Debian servers: the new one beside the old
     ['port-only.txt', both, young],
     ['port-at-once.txt', old, young],
   ] as const) {
-    const plan = planned(before, after, {}, renderers)
-    const text = rolloutText(plan, { ...options, lines: linesBetween(before, after) })
+    const plan = planChange(before, after, {}, renderers)
+    const text = formatRolloutPlan(plan, { ...options, lines: linesBetween(before, after) })
     golden(name, undigested(text))
   }
 })
 
 test('another VRRP password in the example lab: the backups stop, the master changes alone, the backups start', async () => {
-  const sides = [await withSecrets('old'), await withSecrets('new')] as const
-  const plan = planned(...sides, { last: ['pve1'] }, renderers)
-  const text = rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
+  const sides = [await renderWithFingerprint('old'), await renderWithFingerprint('new')] as const
+  const plan = planChange(...sides, { last: ['pve1'] }, renderers)
+  const text = formatRolloutPlan(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
   golden('example-password.txt', undigested(text))
 })
 
 test('another key of a host in the example lab: its peers get the public half first, and only it restarts', async () => {
   const same = (text: string) => text
   const sides = [
-    await withSecrets('old', same, 'tinc.cluster.pve2'),
-    await withSecrets('new', same, 'tinc.cluster.pve2'),
+    await renderWithFingerprint('old', same, 'tinc.cluster.pve2'),
+    await renderWithFingerprint('new', same, 'tinc.cluster.pve2'),
   ] as const
-  const plan = planned(...sides, { last: ['pve1'] }, renderers)
-  const text = rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
+  const plan = planChange(...sides, { last: ['pve1'] }, renderers)
+  const text = formatRolloutPlan(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
   golden('example-key.txt', undigested(text))
 })
 
 test('another router id in the example lab: the address is away for seconds, so somebody has to accept it', async () => {
-  const sides = [await example((text) => text), await example((text) => text.replace('id: 10', 'id: 11'))] as const
-  const shown = (plan: ReturnType<typeof planned>) =>
-    undigested(rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 }))
-  golden('example-router-id-refused.txt', shown(planned(...sides, { last: ['pve1'] }, renderers)))
-  const accepted = planned(...sides, { last: ['pve1'], acceptOutage: ['keepalived.services'] }, renderers)
+  const sides = [
+    await renderExample((text) => text),
+    await renderExample((text) => text.replace('id: 10', 'id: 11')),
+  ] as const
+  const shown = (plan: ReturnType<typeof planChange>) =>
+    undigested(formatRolloutPlan(plan, { ...options, lines: linesBetween(...sides), columns: 140 }))
+  golden('example-router-id-refused.txt', shown(planChange(...sides, { last: ['pve1'] }, renderers)))
+  const accepted = planChange(...sides, { last: ['pve1'], acceptOutage: ['keepalived.services'] }, renderers)
   golden('example-router-id.txt', shown(accepted))
 })
 
 test('a link of corosync goes to other addresses: it becomes another number, in one version, while the other link stays', async () => {
-  const duo = readSources(new URL('../labs/duo', import.meta.url).pathname)
-  const edit = (file: string, from: string, to: string) => (source: Source) =>
+  const duo = readLabSources(new URL('../labs/duo', import.meta.url).pathname)
+  const edit = (file: string, from: string, to: string) => (source: LabSource) =>
     source.path === file ? { ...source, text: source.text.replace(from, to) } : source
   const moved = duo
     .map(edit('nodes/left.yaml', 'address: 192.0.2.11/24', 'address: [192.0.2.111/24, 192.0.2.11/24]'))
     .map(edit('services/corosync.yaml', 'number: 2', 'number: 3'))
-  const sides = [renderedFrom(duo), renderedFrom(moved)] as const
-  const plan = planned(...sides, { last: [] }, renderers)
-  const text = rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
+  const sides = [renderLabSources(duo), renderLabSources(moved)] as const
+  const plan = planChange(...sides, { last: [] }, renderers)
+  const text = formatRolloutPlan(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
   golden('corosync-link.txt', undigested(text))
   const inPlace = duo.map(edit('nodes/left.yaml', '192.0.2.11/24', '192.0.2.111/24'))
-  const refusal = planned(sides[0], renderedFrom(inPlace), { last: [] }, renderers)
-  golden('corosync-address-refused.txt', rolloutText(refusal, options))
+  const refusal = planChange(sides[0], renderLabSources(inPlace), { last: [] }, renderers)
+  golden('corosync-address-refused.txt', formatRolloutPlan(refusal, options))
   const both = moved.map(edit('nodes/left.yaml', 'address: 10.5.0.11/24', 'address: 10.5.0.111/24'))
-  const two = planned(sides[0], renderedFrom(both), { last: [] }, renderers)
-  golden('corosync-two-links-refused.txt', rolloutText(two, options))
+  const two = planChange(sides[0], renderLabSources(both), { last: [] }, renderers)
+  golden('corosync-two-links-refused.txt', formatRolloutPlan(two, options))
 })
 
 test('two nodes and a quorum device: from nothing, an interface, and by the same way without the device', async () => {
-  const duo = readSources(new URL('../labs/duo', import.meta.url).pathname)
-  const after = renderedFrom(duo)
-  const first = planned(emptyRendering(after.lab), after, {}, renderers)
-  golden('duo-from-nothing.txt', undigested(rolloutText(first, { ...options, from: null, columns: 140 })))
-  const mtu = (sources: readonly Source[]) =>
-    renderedFrom(
+  const duo = readLabSources(new URL('../labs/duo', import.meta.url).pathname)
+  const after = renderLabSources(duo)
+  const first = planChange(emptyRendering(after.lab), after, {}, renderers)
+  golden('duo-from-nothing.txt', undigested(formatRolloutPlan(first, { ...options, from: null, columns: 140 })))
+  const mtu = (sources: readonly LabSource[]) =>
+    renderLabSources(
       sources.map((each) => ({
         ...each,
         text: each.text.replace('title: The switch', 'title: The switch\n  mtu: 1400'),
       })),
     )
-  const plan = planned(after, mtu(duo), {}, renderers)
+  const plan = planChange(after, mtu(duo), {}, renderers)
   const lines = linesBetween(after, mtu(duo))
-  golden('duo-interface.txt', undigested(rolloutText(plan, { ...options, lines, columns: 140 })))
+  golden('duo-interface.txt', undigested(formatRolloutPlan(plan, { ...options, lines, columns: 140 })))
   const alone = duo.map((each) => ({ ...each, text: each.text.replace(/device:[^]*/, '') }))
-  const refused = planned(renderedFrom(alone), mtu(alone), {}, renderers)
-  golden('duo-without-device.txt', rolloutText(refused, options))
-  const removed = planned(after, renderedFrom(alone), {}, renderers)
-  golden('duo-device-goes.txt', rolloutText(removed, options))
+  const refused = planChange(renderLabSources(alone), mtu(alone), {}, renderers)
+  golden('duo-without-device.txt', formatRolloutPlan(refused, options))
+  const removed = planChange(after, renderLabSources(alone), {}, renderers)
+  golden('duo-device-goes.txt', formatRolloutPlan(removed, options))
 })
 
 test('a node joins a cluster on Proxmox VE once its VPN is there, and one that leaves goes before the VPN does', async () => {
-  const three = readSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
+  const three = readLabSources(new URL('../../scripts/demo/lab', import.meta.url).pathname)
   const node = three.find(({ path }) => path === 'nodes/pve3.yaml') ?? { path: '', text: '' }
   const fourth = node.text
     .replace('id: 3', 'id: 4')
     .replaceAll(/\.13\b/g, '.14')
     .replaceAll('::13', '::14')
   const four = [...three, { path: 'nodes/pve4.yaml', text: fourth }]
-  const sides = [renderedFrom(three), renderedFrom(four)] as const
+  const sides = [renderLabSources(three), renderLabSources(four)] as const
   const shown = { ...options, lines: linesBetween(...sides), columns: 140 }
-  const joins = planned(...sides, { last: ['pve1'] }, renderers)
-  golden('pve-joins.txt', undigested(rolloutText(joins, shown)))
-  const leaves = planned(sides[1], sides[0], { last: ['pve1'] }, renderers)
-  golden('pve-leaves.txt', undigested(rolloutText(leaves, shown)))
+  const joins = planChange(...sides, { last: ['pve1'] }, renderers)
+  golden('pve-joins.txt', undigested(formatRolloutPlan(joins, shown)))
+  const leaves = planChange(sides[1], sides[0], { last: ['pve1'] }, renderers)
+  golden('pve-leaves.txt', undigested(formatRolloutPlan(leaves, shown)))
 })
 
 test('a fourth node comes to three Debian servers, and goes again', async () => {
-  const three = readSources(new URL('../labs/trio', import.meta.url).pathname)
+  const three = readLabSources(new URL('../labs/trio', import.meta.url).pathname)
   const node = three.find(({ path }) => path === 'nodes/n3.yaml') ?? { path: '', text: '' }
   const fourth = node.text
     .replace('Server 3', 'Server 4')
@@ -258,9 +264,9 @@ test('a fourth node comes to three Debian servers, and goes again', async () => 
     ['trio-comes.txt', three, four],
     ['trio-goes.txt', four, three],
   ] as const) {
-    const sides = [renderedFrom(before), renderedFrom(after)] as const
-    const plan = planned(...sides, { last: [] }, renderers)
-    const text = rolloutText(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
+    const sides = [renderLabSources(before), renderLabSources(after)] as const
+    const plan = planChange(...sides, { last: [] }, renderers)
+    const text = formatRolloutPlan(plan, { ...options, lines: linesBetween(...sides), columns: 140 })
     golden(name, undigested(text))
   }
 })

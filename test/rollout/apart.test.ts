@@ -1,16 +1,16 @@
 /** Which hosts a rollout leaves apart. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Effect, Layer } from '../../renderers/renderer.ts'
-import { cellsService } from '../../scripts/lib/bench/cells-service.ts'
-import { benchCells, labSources } from '../../scripts/lib/bench/lab-sources.ts'
+import type { HostEffect, RolloutLayer } from '../../renderers/renderer.ts'
+import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { splitIntoBenchCells, generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { apart } from '../../scripts/lib/rollout/ordering/apart.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { partitionHostsIntoCells } from '../../scripts/lib/rollout/ordering/partition-hosts.ts'
 import { renderers } from '../../renderers/index.ts'
-import { planned, threeNodes } from './lab.ts'
-import { rendering, type GroupSketch, type PartSketch } from './sketch.ts'
+import { planChange, threeNodeRendering } from './lab.ts'
+import { sketchRendering, type GroupSketch, type PartSketch } from './sketch.ts'
 
 const hosts = ['a1', 'a2', 'b1', 'b2', 'c1']
 const quorums = ['a', 'b'].map((cell): GroupSketch => ({
@@ -23,25 +23,25 @@ const quorums = ['a', 'b'].map((cell): GroupSketch => ({
 /** Every host has two parts, one after the other. */
 function lab(
   text: string,
-  layer: Layer = 1,
+  layer: RolloutLayer = 1,
   more: readonly GroupSketch[] = [],
-  effect: Partial<Effect> = {},
+  effect: Partial<HostEffect> = {},
 ): Rendering {
   const parts = hosts.flatMap((host): PartSketch[] => [
     { host, part: 'first', layer, files: text, effect },
     { host, part: 'second', layer: 2, files: text },
   ])
-  return rendering(parts, [...quorums, ...more])
+  return sketchRendering(parts, [...quorums, ...more])
 }
 
 function rolloutFrom(before: Rendering, after: Rendering) {
-  const result = planned(before, after)
+  const result = planChange(before, after)
   if (result.kind === 'rollout') return result
   return assert.unreachable(JSON.stringify(result.refusals)) as never
 }
 
 function cellsFrom(before: Rendering, after: Rendering) {
-  return apart(before.hosts, after, rolloutFrom(before, after).strands)
+  return partitionHostsIntoCells(before.hosts, after, rolloutFrom(before, after).strands)
 }
 
 const own = { a1: ['a1', 'a2'], b1: ['b1', 'b2'], c1: ['c1'] }
@@ -49,7 +49,9 @@ const own = { a1: ['a1', 'a2'], b1: ['b1', 'b2'], c1: ['c1'] }
 test('hosts with a quorum in common are one cell, whatever changes; one with nobody is its own', () => {
   assert.equal(cellsFrom(lab('old'), lab('new')), own)
   assert.equal(cellsFrom(lab('old'), lab('old')), own)
-  assert.equal(cellsFrom(threeNodes(), threeNodes({ interfaces: 'young' })), { pve1: ['pve1', 'pve2', 'pve3'] })
+  assert.equal(cellsFrom(threeNodeRendering(), threeNodeRendering({ interfaces: 'young' })), {
+    pve1: ['pve1', 'pve2', 'pve3'],
+  })
 })
 
 test('what lets somebody in, or shuts them out, is for everybody to wait for', () => {
@@ -80,12 +82,12 @@ test('every step is in one strand, in the order of the waves', () => {
 })
 
 test('three hundred hosts fall into the cells that they were made in', () => {
-  const registry = [...renderers, cellsService]
+  const registry = [...renderers, benchCellsRenderer]
   const sides = ([0, 1] as const).map((edition) => {
-    const defined = define(labSources({ hosts: 300, shape: 'cells', edition }), 'lab', registry)
+    const defined = buildLabDefinition(generateSyntheticLab({ hosts: 300, shape: 'cells', edition }), 'lab', registry)
     return renderLab(defined.lab!, registry, {}).rendering
   }) as [Rendering, Rendering]
-  const cells = benchCells(300).map((cell) => cell.hosts)
+  const cells = splitIntoBenchCells(300).map((cell) => cell.hosts)
   assert.equal(Object.values(cellsFrom(...sides)), cells)
 })
 

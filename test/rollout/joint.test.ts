@@ -1,9 +1,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { rolloutSeconds } from '../../scripts/lib/rollout/duration.ts'
-import { jointsOf, together } from '../../scripts/lib/rollout/steps/joint.ts'
-import { planned, rolled, shape } from './lab.ts'
-import { type PartSketch, rendering } from './sketch.ts'
+import { estimateRolloutSeconds } from '../../scripts/lib/rollout/duration.ts'
+import { mergeWaveSteps, listMergedStepIds } from '../../scripts/lib/rollout/steps/merge-steps.ts'
+import { planChange, expectRollout, rolloutShape } from './lab.ts'
+import { type PartSketch, sketchRendering } from './sketch.ts'
 
 const unit = (name: string, how: 'reload' | 'restart') => ({ unit: `${name}.service`, do: how }) as const
 
@@ -18,17 +18,17 @@ function side(files: string) {
     { host: 'b', part: 'web', layer: 1 },
   ]
   const members = ['a', 'b'].map((host) => ({ id: `web@${host}` }))
-  return rendering(parts, [{ id: 'web', minimum: 1, members }])
+  return sketchRendering(parts, [{ id: 'web', minimum: 1, members }])
 }
 
 test('steps on one host that interrupt the same are one, with the units told once', () => {
-  const rollout = rolled(side('old'), side('young'))
-  assert.equal(shape(rollout), [
+  const rollout = expectRollout(side('old'), side('young'))
+  assert.equal(rolloutShape(rollout), [
     ['motd@a', 'motd@b'],
     ['web@a', 'web.unit@a'],
   ])
-  assert.equal(together(rollout), [[3, 4]])
-  const [web, ...others] = jointsOf(rollout.waves[1] ?? [])
+  assert.equal(listMergedStepIds(rollout), [[3, 4]])
+  const [web, ...others] = mergeWaveSteps(rollout.waves[1] ?? [])
   assert.equal(others, [])
   assert.equal([web?.id, web?.ids, web?.parts], [3, [3, 4], ['web', 'web.unit']])
   assert.equal(web?.writes[0]?.acts, [unit('web', 'restart')])
@@ -40,32 +40,32 @@ test('steps on one host that interrupt the same are one, with the units told onc
 })
 
 test('a step that goes alone is as it was', () => {
-  const [wave = []] = rolled(side('old'), side('young')).waves
+  const [wave = []] = expectRollout(side('old'), side('young')).waves
   const { service: _, part, ...step } = wave[0]!
-  assert.equal(jointsOf(wave)[0], { ...step, ids: [1], parts: [part] })
+  assert.equal(mergeWaveSteps(wave)[0], { ...step, ids: [1], parts: [part] })
 })
 
 test("what several hosts get in one step is never taken for one host's", () => {
-  const [first, second] = rolled(side('old'), side('young')).waves[1] ?? []
+  const [first, second] = expectRollout(side('old'), side('young')).waves[1] ?? []
   const wide = { ...first!, writes: [...first!.writes, { ...first!.writes[0]!, host: 'b' }] }
   assert.equal(
-    jointsOf([wide, second!]).map(({ writes }) => writes.map(({ host }) => host)),
+    mergeWaveSteps([wide, second!]).map(({ writes }) => writes.map(({ host }) => host)),
     [['a', 'b'], ['a']],
   )
 })
 
 test('a rollout takes as long as the longest step of each wave, and a unit that was told something is watched', () => {
-  const rollout = rolled(side('old'), side('young'))
+  const rollout = expectRollout(side('old'), side('young'))
   const [quiet = 0, told = 0] = rollout.waves.map(([step]) => step?.seconds)
   assert.is(told - quiet, 12)
-  assert.is(rolloutSeconds(rollout), quiet + told)
+  assert.is(estimateRolloutSeconds(rollout), quiet + told)
 })
 
 test('what is put together stays in one strand', () => {
-  const result = planned(side('old'), side('young'))
+  const result = planChange(side('old'), side('young'))
   assert.ok(result.kind === 'rollout')
   const numbers = result.strands.map((strand) => strand.flat().map(({ id }) => id))
-  for (const ids of together(result.rollout))
+  for (const ids of listMergedStepIds(result.rollout))
     assert.is(numbers.filter((own) => own.some((id) => ids.includes(id))).length, 1)
 })
 

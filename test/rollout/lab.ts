@@ -1,64 +1,64 @@
-/** Plans for small labs, and the three-node lab that most tests of the planner are about. */
-import type { PerHost, Renderer, Transition } from '../../renderers/renderer.ts'
-import type { Change } from '../../scripts/lib/bundle/change.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+/** Helpers that plan small labs, and the three-node lab that most planner tests use. */
+import type { PerHost, Renderer, RolloutTransition } from '../../renderers/renderer.ts'
+import type { FileChange } from '../../scripts/lib/bundle/file-change.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { Order } from '../../scripts/lib/rollout/planner-options.ts'
-import { plan, type Planned } from '../../scripts/lib/rollout/plan.ts'
-import type { Refusal, Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { type GroupSketch, type PartSketch, rendering } from './sketch.ts'
+import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
+import { planRollout, type PlannerResult } from '../../scripts/lib/rollout/plan.ts'
+import type { PlanRefusal, Rollout } from '../../scripts/lib/rollout/rollout.ts'
+import { type GroupSketch, type PartSketch, sketchRendering } from './sketch.ts'
 
-/** A renderer that only knows how to get from old to new. */
-export function renderer(service: string, transition: Transition, version = 1): Renderer {
+/** Returns a renderer that defines nothing but its transition. */
+export function transitionOnlyRenderer(service: string, transition: RolloutTransition, version = 1): Renderer {
   const rest = { schema: {}, problems: () => [], settings: () => ({}), parts: () => [], groups: () => [] }
   return { ...rest, service, version, transition: () => transition }
 }
 
-export function planned(
+export function planChange(
   before: Rendering,
   after: Rendering,
-  order: Partial<Order> = {},
+  order: Partial<PlannerOptions> = {},
   renderers: readonly Renderer[] = [],
-  changes: readonly Change[] = compare(before, after),
-): Planned {
-  return plan(before, after, changes, renderers, { last: [], ...order })
+  changes: readonly FileChange[] = compareRenderings(before, after),
+): PlannerResult {
+  return planRollout(before, after, changes, renderers, { last: [], ...order })
 }
 
-export function rolled(...input: Parameters<typeof planned>): Rollout {
-  const result = planned(...input)
+export function expectRollout(...input: Parameters<typeof planChange>): Rollout {
+  const result = planChange(...input)
   if (result.kind === 'rollout') return result.rollout
   throw new Error(`refused: ${result.refusals.map((refusal) => refusal.why).join('; ')}`)
 }
 
-export function refusals(...input: Parameters<typeof planned>): readonly Refusal[] {
-  const result = planned(...input)
+export function expectRefusals(...input: Parameters<typeof planChange>): readonly PlanRefusal[] {
+  const result = planChange(...input)
   if (result.kind === 'refused') return result.refusals
   throw new Error('it was not refused')
 }
 
-/** "part@host" per step, wave by wave. */
-export function shape(rollout: Rollout): readonly (readonly string[])[] {
+/** Returns "part@host" for each step, grouped by wave. */
+export function rolloutShape(rollout: Rollout): readonly (readonly string[])[] {
   return rollout.waves.map((wave) =>
     wave.map((step) => `${step.part}@${step.writes.map(({ host }) => host).join('+')}`),
   )
 }
 
-/** Three nodes: interfaces carry a VPN, the VPN carries corosync. `text`: what is in the files of each service. */
-export function threeNodes(text: PerHost<string> = {}): Rendering {
+/** Three nodes whose interfaces carry a VPN, which carries corosync. `text` has the file content for each service. */
+export function threeNodeRendering(text: PerHost<string> = {}): Rendering {
   const nodes = ['pve1', 'pve2', 'pve3']
   const parts = nodes.flatMap((host): PartSketch[] => [
-    { host, part: 'interfaces', layer: 7, ...told('interfaces', host, text, 'ifreload') },
-    { host, part: 'tinc.cluster', layer: 4, ...told('tinc.cluster', host, text, 'restart') },
-    { host, part: 'corosync', layer: 8, reach: 'cluster', ...told('corosync', host, text, 'reload') },
-    { host, part: 'keepalived', layer: 3, ...told('keepalived', host, text, 'reload') },
+    { host, part: 'interfaces', layer: 7, ...filesAndEffect('interfaces', host, text, 'ifreload') },
+    { host, part: 'tinc.cluster', layer: 4, ...filesAndEffect('tinc.cluster', host, text, 'restart') },
+    { host, part: 'corosync', layer: 8, reach: 'cluster', ...filesAndEffect('corosync', host, text, 'reload') },
+    { host, part: 'keepalived', layer: 3, ...filesAndEffect('keepalived', host, text, 'reload') },
   ])
-  return rendering(parts, threeNodeGroups(nodes))
+  return sketchRendering(parts, threeNodeGroups(nodes))
 }
 
-function told(part: string, host: string, text: PerHost<string>, how: 'ifreload' | 'restart' | 'reload') {
-  const interrupts = how === 'reload' ? [] : [`${part}@${host}`]
-  const act = how === 'ifreload' ? { run: ['ifreload', '-a'] } : ({ unit: `${part}.service`, do: how } as const)
-  return { files: text[part] ?? 'text', effect: { acts: [act], interrupts, maxSeconds: how === 'reload' ? 0 : 5 } }
+function filesAndEffect(part: string, host: string, text: PerHost<string>, action: 'ifreload' | 'restart' | 'reload') {
+  const interrupts = action === 'reload' ? [] : [`${part}@${host}`]
+  const act = action === 'ifreload' ? { run: ['ifreload', '-a'] } : ({ unit: `${part}.service`, do: action } as const)
+  return { files: text[part] ?? 'text', effect: { acts: [act], interrupts, maxSeconds: action === 'reload' ? 0 : 5 } }
 }
 
 export function threeNodeGroups(nodes: readonly string[]): readonly GroupSketch[] {

@@ -1,9 +1,9 @@
 /** Hosts that have to change together, as old and new do not understand each other: one step, with numbers for what it takes. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Move } from '../../renderers/renderer.ts'
+import type { LockstepMove } from '../../renderers/renderer.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { refusals, renderer, rolled, shape, threeNodes } from './lab.ts'
+import { expectRefusals, transitionOnlyRenderer, expectRollout, rolloutShape, threeNodeRendering } from './lab.ts'
 
 const stop = [{ unit: 'keepalived.service', do: 'stop' }] as const
 const other = (host: string) => ({
@@ -12,7 +12,7 @@ const other = (host: string) => ({
   maxSeconds: 6,
 })
 const reload = { acts: [{ unit: 'keepalived.service', do: 'reload' }] as const, interrupts: [], maxSeconds: 1 }
-const move: Move = {
+const move: LockstepMove = {
   part: 'keepalived',
   why: 'the password changes',
   inCharge: 'pve1',
@@ -20,14 +20,14 @@ const move: Move = {
   effects: { pve1: reload, pve2: other('pve2'), pve3: other('pve3') },
   apartSeconds: 2,
 }
-const old = threeNodes()
-const young = threeNodes({ keepalived: 'young', interfaces: 'young' })
-const way = (moves: readonly Move[]) => [renderer('keepalived', { kind: 'lockstep', moves })]
+const old = threeNodeRendering()
+const young = threeNodeRendering({ keepalived: 'young', interfaces: 'young' })
+const way = (moves: readonly LockstepMove[]) => [transitionOnlyRenderer('keepalived', { kind: 'lockstep', moves })]
 
 test('the hosts of a move are one step, the one in charge first; all others go as ever', () => {
-  const rollout = rolled(old, young, { last: ['pve1'] }, way([move]))
+  const rollout = expectRollout(old, young, { last: ['pve1'] }, way([move]))
   assertContract('rollout', { format: 1, kind: 'rollout', rollout })
-  assert.equal(shape(rollout), [
+  assert.equal(rolloutShape(rollout), [
     ['keepalived@pve1+pve2+pve3'],
     ['interfaces@pve2'],
     ['interfaces@pve3'],
@@ -36,7 +36,7 @@ test('the hosts of a move are one step, the one in charge first; all others go a
 })
 
 test('it is counted as what it is: one of three is left, and nobody more may fail', () => {
-  const [step] = rolled(old, young, {}, way([move])).waves.flat()
+  const [step] = expectRollout(old, young, {}, way([move])).waves.flat()
   assert.equal(step?.groups, [
     { group: 'keepalived.services', kind: 'pool', before: 3, during: 1, needs: 1, margin: 0 },
   ])
@@ -53,7 +53,7 @@ test('it is counted as what it is: one of three is left, and nobody more may fai
 
 test('where the one in charge is away too, somebody has to accept that, and is told for how long', () => {
   const away = { ...move, effects: { ...move.effects, pve1: { ...other('pve1'), maxSeconds: 5 } } }
-  const [refusal] = refusals(old, young, {}, way([away]))
+  const [refusal] = expectRefusals(old, young, {}, way([away]))
   assert.is(refusal?.group, 'keepalived.services')
   assert.is(
     refusal?.why,
@@ -62,22 +62,22 @@ test('where the one in charge is away too, somebody has to accept that, and is t
   assert.equal(refusal?.waysOut, [
     'accept the outage for this change with  deploy --accept-outage keepalived.services  (6 s at most)',
   ])
-  const accepted = rolled(old, young, { acceptOutage: ['keepalived.services'] }, way([away]))
+  const accepted = expectRollout(old, young, { acceptOutage: ['keepalived.services'] }, way([away]))
   assert.is(accepted.waves.flat()[0]?.groups[0]?.margin, -1)
 })
 
 test('hosts outside of the move change one by one, and nobody stops who has nothing to write', () => {
   const { pve3: _, ...effects } = move.effects
   const small = { ...move, stop: { pve2: stop }, effects }
-  const only = threeNodes({ keepalived: 'young' })
+  const only = threeNodeRendering({ keepalived: 'young' })
   assert.equal(
-    shape(rolled(old, only, {}, way([small])))
+    rolloutShape(expectRollout(old, only, {}, way([small])))
       .flat()
       .toSorted(),
     ['keepalived@pve1+pve2', 'keepalived@pve3'],
   )
   const mixed = { ...only, hosts: { ...only.hosts, pve1: old.hosts['pve1'], pve2: old.hosts['pve2'] } } as typeof only
-  const [step] = rolled(
+  const [step] = expectRollout(
     mixed,
     only,
     {},

@@ -2,8 +2,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { refusals, rolled, shape } from './lab.ts'
-import { type PartSketch, rendering } from './sketch.ts'
+import { expectRefusals, expectRollout, rolloutShape } from './lab.ts'
+import { type PartSketch, sketchRendering } from './sketch.ts'
 
 /** Two hosts of which one has the address, and another one whose file says `told`. `held`: null where nobody has any. */
 function lab(held: string | null, told: string): Rendering {
@@ -22,25 +22,31 @@ function lab(held: string | null, told: string): Rendering {
     offers: [{ kind: 'address', title: 'the router', network: 'lan', address: held ?? '' } as const],
     members: ['a', 'b'].map((host) => ({ id: `router@${host}` })),
   }
-  const made = rendering(parts, held === null ? [] : [router])
+  const made = sketchRendering(parts, held === null ? [] : [router])
   const texts = parts.flatMap(({ files }) => (typeof files === 'string' ? [files] : []))
   return { ...made, contents: Object.fromEntries(texts.map((text) => [text, [text]])) }
 }
 
 test('who sends others to an address comes after the hosts that hold it', () => {
-  const order = shape(rolled(lab('10.0.0.1', 'go by 10.0.0.1'), lab('10.0.0.2', 'go by 10.0.0.2'))).flat()
+  const order = rolloutShape(expectRollout(lab('10.0.0.1', 'go by 10.0.0.1'), lab('10.0.0.2', 'go by 10.0.0.2'))).flat()
   assert.equal(order, ['router@a', 'router@b', 'dhcp@c'])
-  const other = shape(rolled(lab('10.0.0.1', 'go by 10.0.0.1'), lab('10.0.0.2', 'go by 10.0.0.20'))).flat()
+  const other = rolloutShape(
+    expectRollout(lab('10.0.0.1', 'go by 10.0.0.1'), lab('10.0.0.2', 'go by 10.0.0.20')),
+  ).flat()
   assert.is(other[0], 'dhcp@c', 'another address that begins alike')
 })
 
 test('the last host does not give up unseen an address that files still name, and does where none names it', () => {
-  const [refusal] = refusals(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by 10.0.0.1'))
+  const [refusal] = expectRefusals(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by 10.0.0.1'))
   assert.match(refusal?.why ?? '', 'no host has 10.0.0.1, and files of the lab still name it (/etc/dhcp on c)')
   assert.match(refusal?.waysOut.join() ?? '', '--accept-outage router')
-  const accepted = rolled(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by 10.0.0.1'), { acceptOutage: ['router'] })
+  const accepted = expectRollout(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by 10.0.0.1'), {
+    acceptOutage: ['router'],
+  })
   assert.is(accepted.waves.flat().length, 2)
-  const because = rolled(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by itself')).waves.flat().at(-1)?.because
+  const because = expectRollout(lab('10.0.0.1', 'go by 10.0.0.1'), lab(null, 'go by itself'))
+    .waves.flat()
+    .at(-1)?.because
   assert.match(because?.join() ?? '', 'no host has 10.0.0.1 afterwards')
 })
 

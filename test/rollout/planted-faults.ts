@@ -1,9 +1,10 @@
 /**
- * Rules of the planner, each turned off or round: what is wrong then, the code, and what takes the place of its part between « and ». The code is found
- * by its shape (same-shape.ts), so that renaming and moving it changes nothing here. Several places stand in a line each.
+ * Mutations that each disable or invert one rule of the planner. A row has the resulting bug, the code, and the
+ * replacement for the part between « and ». The code is matched by shape (same-shape.ts), so renaming or moving it
+ * needs no change here. A mutation of several locations has one line for each.
  */
 // prettier-ignore
-export const plantedFaults: readonly (readonly [name: string, code: string, instead: string])[] = [
+export const plannerMutations: readonly (readonly [name: string, code: string, instead: string])[] = [
   ['what is carried does not fall', 'if (lacks(member, away, reading)) «queue.push(member.id)»', 'void member'],
   ['a member keeps up without all that it needs', 'ways.length > 0 && «ways.every((id) => away.has(id))»', 'false'],
   ['steps of one group go together', 'if (!isNewGroup(world, group)) «claims.set(`word ${group}`, company)»', 'void group'],

@@ -5,27 +5,33 @@ import { compileFunction } from 'node:vm'
 import { build } from 'esbuild'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Change } from '../../scripts/lib/bundle/change.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import type { FileChange } from '../../scripts/lib/bundle/file-change.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
-import { plantedFaults } from './planted-faults.ts'
-import { replacedByShape } from './same-shape.ts'
-import { judged } from './simulator/judged.ts'
-import { randomLab } from './simulator/random-lab.ts'
-import type { Case } from './simulator/lab-case.ts'
-import { type PartSketch, rendering } from './sketch.ts'
+import { plannerMutations } from './planted-faults.ts'
+import { replaceByShape } from './same-shape.ts'
+import { planAndSimulate } from './simulator/judged.ts'
+import { randomPlannerCase } from './simulator/random-lab.ts'
+import type { PlannerCase } from './simulator/lab-case.ts'
+import { type PartSketch, sketchRendering } from './sketch.ts'
 
 /** Labs in which a planted fault has to show. */
 const tried = 1000
 
 test('the order in which hosts and changes are listed makes no difference', () => {
   for (let seed = 0; seed < 100; seed += 1) {
-    const lab = randomLab(seed)
-    const changes = compare(lab.before, lab.after)
-    const turned = plan(shuffled(lab.before, seed), shuffled(lab.after, seed + 1), rotated(changes, seed), [], lab)
-    assert.equal(turned, plan(lab.before, lab.after, changes, [], lab), `seed ${seed}`)
+    const lab = randomPlannerCase(seed)
+    const changes = compareRenderings(lab.before, lab.after)
+    const turned = planRollout(
+      shuffled(lab.before, seed),
+      shuffled(lab.after, seed + 1),
+      rotated(changes, seed),
+      [],
+      lab,
+    )
+    assert.equal(turned, planRollout(lab.before, lab.after, changes, [], lab), `seed ${seed}`)
   }
 })
 
@@ -39,7 +45,7 @@ function rotated<T>(items: readonly T[], turn: number): readonly T[] {
 }
 
 /** Those that are too rare to wait for, and the first of those that are drawn by chance. */
-const labs: Case[] = [twoWays([]), twoWays(['a2']), deadMaster()]
+const labs: PlannerCase[] = [twoWays([]), twoWays(['a2']), deadMaster()]
 
 /** Seeds in the order in which they are tried. Those that few faults wait for come early, which only saves time. */
 const turns = [...new Set([0, 1, 2, 117, 147, 158, 224, 427, 478, 909, 929, ...Array(tried).keys()])]
@@ -47,9 +53,9 @@ const turns = [...new Set([0, 1, 2, 117, 147, 158, 224, 427, 478, 909, 929, ...A
 test('the simulator finds every fault that is planted in the planner', async () => {
   const planner = await plannerSource()
   assert.not(isFound(loaded(planner), 200), 'a planner without a planted fault')
-  const missed = plantedFaults.filter(([name, code, instead]) => {
+  const missed = plannerMutations.filter(([name, code, instead]) => {
     const faulty = code.split('\n').reduce((source, place) => {
-      const [one = '', ...more] = replacedByShape(source, place, instead)
+      const [one = '', ...more] = replaceByShape(source, place, instead)
       assert.ok(one !== '' && more.length === 0, `"${name}": the planner has not exactly one place like ${place}`)
       return one
     }, planner)
@@ -59,12 +65,14 @@ test('the simulator finds every fault that is planted in the planner', async () 
 })
 
 /** Whether a lab shows what is wrong with a planner. */
-function isFound(planner: typeof plan, most = tried): boolean {
-  return turns.slice(0, most).some((seed) => judged(planner, (labs[seed] ??= randomLab(seed))).faults.length > 0)
+function isFound(planner: typeof planRollout, most = tried): boolean {
+  return turns
+    .slice(0, most)
+    .some((seed) => planAndSimulate(planner, (labs[seed] ??= randomPlannerCase(seed))).faults.length > 0)
 }
 
 /** A guest with a foot on either of two nodes, which promise nothing: too rare a lab to wait for. */
-function twoWays(lost: readonly string[]): Case {
+function twoWays(lost: readonly string[]): PlannerCase {
   const side = (files: string) => {
     const nodes = ['a1', 'a2'].map((host): PartSketch => {
       const text = lost.includes(host) ? 'old' : files
@@ -72,7 +80,7 @@ function twoWays(lost: readonly string[]): Case {
     })
     const foot = { id: 'foot@a3', needs: [['net:lan@a1', 'net:lan@a2']], provides: ['net:lan@a3'] }
     const serve = { id: 'serve@a3', needs: [['net:lan@a3']] }
-    return rendering(
+    return sketchRendering(
       [...nodes, { host: 'a3', part: 'serve' }],
       [
         { id: 'foot', minimum: 0, members: [foot] },
@@ -84,7 +92,7 @@ function twoWays(lost: readonly string[]): Case {
 }
 
 /** The router's master is lost, and the one that took over comes last. */
-function deadMaster(): Case {
+function deadMaster(): PlannerCase {
   const hosts = ['a1', 'a2', 'a3', 'a4']
   const side = (young: string) => {
     const parts = hosts.flatMap((host): PartSketch[] => [
@@ -93,7 +101,7 @@ function deadMaster(): Case {
     ])
     const nets = hosts.map((host) => ({ id: `net@${host}`, provides: [`net:lan@${host}`] }))
     const routers = hosts.toReversed().map((host) => ({ id: `router@${host}`, needs: [[`net:lan@${host}`]] }))
-    return rendering(parts, [
+    return sketchRendering(parts, [
       { id: 'net', minimum: 2, members: nets },
       { id: 'router', minimum: 1, members: routers },
     ])
@@ -108,8 +116,8 @@ async function plannerSource(): Promise<string> {
   return (await build({ entryPoints, ...options })).outputFiles[0]?.text ?? ''
 }
 
-function loaded(source: string): typeof plan {
-  const module = { exports: { plan } }
+function loaded(source: string): typeof planRollout {
+  const module = { exports: { plan: planRollout } }
   compileFunction(`'use strict';${source}`, ['module', 'require'])(module, createRequire(import.meta.url))
   return module.exports.plan
 }
@@ -117,13 +125,13 @@ function loaded(source: string): typeof plan {
 test('a rollout for three hundred hosts is planned without going through every pair', () => {
   const names = Array.from({ length: 300 }, (_, index) => `host${index}`)
   const side = (text: string): Rendering => wide(names, text)
-  const changes: readonly Change[] = compare(side('old'), side('young'))
-  const result = plan(side('old'), side('young'), changes, [], { last: [] })
+  const changes: readonly FileChange[] = compareRenderings(side('old'), side('young'))
+  const result = planRollout(side('old'), side('young'), changes, [], { last: [] })
   assert.is(result.kind === 'rollout' && result.rollout.waves.length, 1)
 })
 
 function wide(names: readonly string[], text: string): Rendering {
-  return rendering(names.map((host) => ({ host, part: 'motd', files: text })))
+  return sketchRendering(names.map((host) => ({ host, part: 'motd', files: text })))
 }
 
 test.run()

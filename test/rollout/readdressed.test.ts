@@ -2,21 +2,21 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { Order } from '../../scripts/lib/rollout/planner-options.ts'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
+import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { guestLab } from '../deployment/labs/guest-lab.ts'
+import { renderGuestLab } from '../deployment/labs/guest-lab.ts'
 
 const container = (vmid: number, end: number) =>
   `type: lxc\nvmid: ${vmid}\nnode: pve1\naddresses: { public: 192.0.2.${end} }\ncreate: {}\n`
 
-const planOf = (before: Rendering, after: Rendering, order: Partial<Order> = {}) =>
-  plan(before, after, compare(before, after), renderers, { last: [], ...order })
+const planOf = (before: Rendering, after: Rendering, order: Partial<PlannerOptions> = {}) =>
+  planRollout(before, after, compareRenderings(before, after), renderers, { last: [], ...order })
 
-function wavesOf(before: Rendering, after: Rendering, order: Partial<Order> = {}) {
+function wavesOf(before: Rendering, after: Rendering, order: Partial<PlannerOptions> = {}) {
   const result = planOf(before, after, order)
   if (result.kind === 'refused') throw new Error(result.refusals.map(({ why }) => why).join('; '))
   assertContract('rollout', { format: 1, kind: 'rollout', rollout: result.rollout })
@@ -28,7 +28,7 @@ const namesOf = (waves: readonly (readonly Step[])[]) =>
 
 test('the NIC comes first, then the files of the guest, then the proxy in front of it', () => {
   const lab = (end: number) =>
-    guestLab({
+    renderGuestLab({
       'guests/wiki.yaml': container(110, end),
       'guests/front.yaml': container(101, 53),
       'services/hosts.yaml': 'network: public\nhosts: [wiki]\n',
@@ -42,7 +42,7 @@ backends: { wiki: { network: public, port: 8080, servers: { wiki: {} } } }
 
 test('of two name servers that both move, the second keeps its address until the first serves at its new one', () => {
   const lab = (end: number) =>
-    guestLab({
+    renderGuestLab({
       'guests/wiki.yaml': null,
       'guests/dns1.yaml': container(111, end + 1),
       'guests/dns2.yaml': container(112, end + 2),
@@ -58,7 +58,7 @@ test('of two name servers that both move, the second keeps its address until the
 })
 
 const vm = (addresses: string, networks = '') =>
-  guestLab({
+  renderGuestLab({
     'networks.yaml': `public: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0${networks} }
 inner: { carrier: physical, subnets: [10.0.3.0/24], bridge: vmbr1 }
 `,
@@ -70,7 +70,7 @@ inner: { carrier: physical, subnets: [10.0.3.0/24], bridge: vmbr1 }
 test('a VM is restarted for another address or gateway and for an added or removed NIC, but not for another MTU', () => {
   const one = vm('public: 192.0.2.110')
   const two = vm('public: 192.0.2.110, inner: 10.0.3.110')
-  const restarts = (before: Rendering, after: Rendering, order: Partial<Order> = {}) =>
+  const restarts = (before: Rendering, after: Rendering, order: Partial<PlannerOptions> = {}) =>
     wavesOf(before, after, order).flatMap((wave) => wave.flatMap((step) => step.restarts ?? []))
   assert.equal(restarts(one, vm('public: 192.0.2.120')), ['wiki'])
   assert.equal(restarts(one, vm('public: { address: 192.0.2.110, gateway: 192.0.2.1 }')), ['wiki'])

@@ -2,19 +2,19 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import type { Order } from '../../scripts/lib/rollout/planner-options.ts'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
-import { rolloutText } from '../../scripts/lib/review/text/rollout-text.ts'
-import { guestLab, labFile } from '../deployment/labs/guest-lab.ts'
+import type { PlannerOptions } from '../../scripts/lib/rollout/planner-options.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
+import { formatRolloutPlan } from '../../scripts/lib/review/text/rollout-text.ts'
+import { renderGuestLab, guestLabYaml } from '../deployment/labs/guest-lab.ts'
 
 const dns = (vmid: number, more: string) =>
   `type: lxc\nvmid: ${vmid}\nnode: pve${vmid - 110}\naddresses: { public: 192.0.2.${vmid} }\ncreate: { ${more} }\n`
 
 /** Two name servers in containers, one on each node. */
 const lab = (more: string, files: Readonly<Record<string, string | null>> = {}) =>
-  guestLab({
+  renderGuestLab({
     'guests/wiki.yaml': null,
     'guests/dns1.yaml': dns(111, more),
     'guests/dns2.yaml': dns(112, more),
@@ -23,8 +23,8 @@ const lab = (more: string, files: Readonly<Record<string, string | null>> = {}) 
   })
 const old = lab('cores: 1')
 
-function planned(before: Rendering, after: Rendering, order: Partial<Order> = {}) {
-  const result = plan(before, after, compare(before, after), renderers, { last: [], ...order })
+function planned(before: Rendering, after: Rendering, order: Partial<PlannerOptions> = {}) {
+  const result = planRollout(before, after, compareRenderings(before, after), renderers, { last: [], ...order })
   if (result.kind === 'refused') throw new Error(result.refusals.map(({ why }) => why).join('; '))
   return result.rollout
 }
@@ -43,7 +43,7 @@ test('guests of one group restart one after the other, and the plan names all th
   )
   assert.equal(first?.writes[0]?.acts, [{ run: ['pct', 'reboot', '111'] }])
   const names = { columns: 200, from: null, to: null, lines: () => null }
-  const text = rolloutText({ kind: 'rollout', rollout }, names)
+  const text = formatRolloutPlan({ kind: 'rollout', rollout }, names)
   assert.match(text, /pct reboot 111 +dns1: dnsmasq/)
   assert.match(text, /dns1 is restarted, with all that it runs: it gets features only when it starts\./)
 })
@@ -68,7 +68,7 @@ test('where restarts are postponed, or are a person’s, the plan says what wait
 
 test('a guest has its restart before its services change: they may need what it brings', () => {
   const after = lab('cores: 1, features: [keyctl, nesting]', {
-    'lab.yaml': `${labFile}domain: lab.example\n`,
+    'lab.yaml': `${guestLabYaml}domain: lab.example\n`,
   })
   const steps = planned(old, after).waves.flat()
   const restart = steps.findIndex(({ restarts }) => restarts?.includes('dns1'))
@@ -78,7 +78,7 @@ test('a guest has its restart before its services change: they may need what it 
 
 test('a guest that another node has from now on is no change to anybody', () => {
   const after = lab('cores: 1', { 'guests/dns1.yaml': dns(111, 'cores: 1').replace('pve1', 'pve2') })
-  const changes = compare(old, after).filter(({ kind }) => kind === 'removed')
+  const changes = compareRenderings(old, after).filter(({ kind }) => kind === 'removed')
   assert.equal(changes, [])
 })
 

@@ -2,27 +2,31 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { closing } from '../../scripts/lib/review/text/rollout-text.ts'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
+import { formatRolloutNotes } from '../../scripts/lib/review/text/rollout-text.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { everyService, services, type Files } from '../deployment/labs/every-service.ts'
-import { guestLab } from '../deployment/labs/guest-lab.ts'
+import { renderAllServicesLab, removableServiceFiles, type LabFileOverrides } from '../deployment/labs/every-service.ts'
+import { renderGuestLab } from '../deployment/labs/guest-lab.ts'
 
 function rolloutOf(before: Rendering, after: Rendering): Rollout {
-  const result = plan(before, after, compare(before, after), renderers, { last: [] })
+  const result = planRollout(before, after, compareRenderings(before, after), renderers, { last: [] })
   if (result.kind === 'refused') throw new Error(JSON.stringify(result.refusals))
   return result.rollout
 }
 
-const notes = (rollout: Rollout) => Array.from(closing(rollout).matchAll(/cannot undo (.*)\.$/gm), ([, what]) => what)
-const lab = everyService()
-const changed = (files: Files) => rolloutOf(lab, everyService([1, 2], files))
+const notes = (rollout: Rollout) =>
+  Array.from(formatRolloutNotes(rollout).matchAll(/cannot undo (.*)\.$/gm), ([, what]) => what)
+const lab = renderAllServicesLab()
+const changed = (files: LabFileOverrides) => rolloutOf(lab, renderAllServicesLab([1, 2], files))
 
-function item(layer: string, path: string, onChange: string): Files {
+function item(layer: string, path: string, onChange: string): LabFileOverrides {
   const text = `extra: { title: Extra, hosts: [n1], layer: ${layer}, files: [${path}], onChange: [${onChange}] }\n`
-  return { 'services/custom.yaml': `${services['custom']}${text}`, [`files/nodes${path}`]: 'net.ipv4.tcp_ecn = 1\n' }
+  return {
+    'services/custom.yaml': `${removableServiceFiles['custom']}${text}`,
+    [`files/nodes${path}`]: 'net.ipv4.tcp_ecn = 1\n',
+  }
 }
 
 test('every service but custom declares what its steps change', () => {
@@ -69,10 +73,10 @@ for (const [files, expected] of [
     [`what the "up" commands in /etc/network/interfaces ${besides.replace('changes', 'change')}`],
   ],
   [
-    { 'services/prometheus.yaml': `${services['prometheus']}retention: 2d\n` },
+    { 'services/prometheus.yaml': `${removableServiceFiles['prometheus']}retention: 2d\n` },
     ['the deletion of metrics that are older than 2d'],
   ],
-  [{ 'services/prometheus.yaml': `${services['prometheus']}retention: 1y\n` }, []],
+  [{ 'services/prometheus.yaml': `${removableServiceFiles['prometheus']}retention: 1y\n` }, []],
 ] as const) {
   test(`the plan lists ${JSON.stringify(expected)} as irreversible for ${Object.values(files).join(' ').slice(-70).trim()}`, () => {
     assert.equal(notes(changed(files)), expected)
@@ -81,7 +85,7 @@ for (const [files, expected] of [
 
 test('the plan says that a rollback neither shrinks nor deletes the disks of a guest', () => {
   const wiki = (create: string) =>
-    guestLab({
+    renderGuestLab({
       'guests/wiki.yaml': `type: lxc\nvmid: 110\nnode: pve1\nwork: wiki\naddresses: { public: 192.0.2.110 }\ncreate: { ${create} }\n`,
     })
   assert.equal(notes(rolloutOf(wiki('disk: 8GiB'), wiki('disk: 8GiB, cores: 4'))), [])

@@ -1,4 +1,7 @@
-/** Finds a piece of source code by its shape: whatever its variables, functions and keys are called, and however its lines are broken. */
+/**
+ * Finds a piece of source code by its shape, regardless of line breaks and of the names of variables, functions and
+ * keys.
+ */
 
 interface Token {
   readonly text: string
@@ -10,25 +13,25 @@ const keywords = new Set('const else false for if new null of return true undefi
 
 const isName = (text: string) => /^\.?[a-z_$]/i.test(text) && !keywords.has(text)
 
-/** Without comments. */
-function tokensOf(source: string): readonly Token[] {
+/** Skips comments. */
+function tokenize(source: string): readonly Token[] {
   return [...source.matchAll(token)]
     .map(({ 0: text, index: at }) => ({ text: text.replaceAll('"', "'"), at }))
     .filter(({ text }) => !/^\/[*/]/.test(text))
 }
 
 /**
- * The source once for every place that looks like `pattern`, with what stands between « and » there replaced by `instead`. In that, a name of the
- * pattern stands for what it is called in the source.
+ * Returns one copy of the source for each match of `pattern`, with the part between « and » replaced by `replacement`.
+ * Names from the pattern that appear in `replacement` are translated to their names in the source.
  */
-export function replacedByShape(source: string, pattern: string, instead: string): readonly string[] {
-  const marked = tokensOf(pattern).map(({ text }) => text)
+export function replaceByShape(source: string, pattern: string, replacement: string): readonly string[] {
+  const marked = tokenize(pattern).map(({ text }) => text)
   const [from, to] = [marked.indexOf('«'), marked.indexOf('»') - 2]
-  const wanted = marked.filter((text) => text !== '«' && text !== '»')
-  const tokens = tokensOf(source)
+  const patternTokens = marked.filter((text) => text !== '«' && text !== '»')
+  const tokens = tokenize(source)
   return tokens.flatMap((_, start) => {
     const names = new Map<string, string>()
-    const isSame = wanted.every((text, index) => {
+    const isSame = patternTokens.every((text, index) => {
       const found = tokens[start + index]?.text ?? ''
       if (!isName(text) || !isName(found)) return text === found
       if (!names.has(text)) names.set(text, found)
@@ -36,7 +39,7 @@ export function replacedByShape(source: string, pattern: string, instead: string
     })
     const [first, last] = [tokens[start + from], tokens[start + to]]
     if (!isSame || first === undefined || last === undefined) return []
-    const renamed = instead.replaceAll(token, (text) => names.get(text) ?? text)
+    const renamed = replacement.replaceAll(token, (text) => names.get(text) ?? text)
     return [source.slice(0, first.at) + renamed + source.slice(last.at + last.text.length)]
   })
 }

@@ -2,15 +2,15 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Json } from '../../renderers/renderer.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { readSources } from '../../scripts/lib/definition/source.ts'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
-import { changed } from '../renderers/changed.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
+import { withLabValue } from '../renderers/changed.ts'
 
-const { lab } = define(readSources('scripts/demo/lab'), 'lab', renderers)
+const { lab } = buildLabDefinition(readLabSources('scripts/demo/lab'), 'lab', renderers)
 const all = [
   'keepalived.services.password',
   ...['pve1', 'pve2', 'pve3'].flatMap((node) => [`tinc.cluster.${node}`, `tinc.services.${node}`]),
@@ -24,7 +24,7 @@ function withSecrets(young: Readonly<Record<string, string>>, from = lab): Rende
 }
 
 function planned(before: Rendering, after: Rendering) {
-  return plan(before, after, compare(before, after), renderers, { last: [] })
+  return planRollout(before, after, compareRenderings(before, after), renderers, { last: [] })
 }
 
 test('the example lab has the secrets that this test changes', () => {
@@ -46,7 +46,7 @@ test('a shared secret whose service does not move all its hosts together is refu
     each.service === 'keepalived' ? { ...each, transition: () => ({ kind: 'rolling' }) as const } : each,
   )
   const [before, after] = [withSecrets({}), withSecrets(password)]
-  const result = plan(before, after, compare(before, after), without, { last: [] })
+  const result = planRollout(before, after, compareRenderings(before, after), without, { last: [] })
   if (result.kind !== 'refused') throw new Error('it was planned')
   assert.is(result.refusals.length, 1)
   assert.match(result.refusals[0]?.why ?? '', 'keepalived.services.password changed, and pve1, pve2, pve3 share it')
@@ -73,7 +73,8 @@ test('a changed VPN key is changed in one step: its peers get the public half, t
 
 test('a key that its host makes from now on, or no more, is another key: one host at a time', () => {
   if (lab === null) throw new Error('the example lab has errors')
-  const made = (keys: Json) => withSecrets({}, changed(lab, ['services', 'tinc', 'networks', 'cluster', 'keys'], keys))
+  const made = (keys: Json) =>
+    withSecrets({}, withLabValue(lab, ['services', 'tinc', 'networks', 'cluster', 'keys'], keys))
   const one = made({ pve2: 'on-host' })
   for (const result of [planned(withSecrets({}), one), planned(one, withSecrets({}))]) {
     if (result.kind !== 'rollout') throw new Error(result.refusals[0]?.why)
@@ -86,7 +87,7 @@ test('a key that its host makes from now on, or no more, is another key: one hos
   const whole = planned(withSecrets({}), made('on-host'))
   if (whole.kind !== 'refused') throw new Error('it was planned')
   assert.match(whole.refusals[0]?.waysOut.join(' ') ?? '', 'keys: { HOST: on-host }')
-  assert.equal(compare(made({ pve1: 'on-host', pve2: 'on-host', pve3: 'on-host' }), made('on-host')), [])
+  assert.equal(compareRenderings(made({ pve1: 'on-host', pve2: 'on-host', pve3: 'on-host' }), made('on-host')), [])
 })
 
 test('a host that was set up anew gets other keys in all its VPNs, one after the other', () => {
@@ -115,7 +116,7 @@ test('a server in the place of a dead one has other keys and another address, an
     hosts: Object.fromEntries(Object.entries(whole.hosts).filter(([host]) => host !== 'pve2')),
   }
   const path = ['hosts', 'pve2', 'addresses', 'public', 'addresses', 0, 'ip']
-  const elsewhere = withSecrets({ 'tinc.cluster.pve2': 'new' }, changed(lab, path, '203.0.113.77'))
+  const elsewhere = withSecrets({ 'tinc.cluster.pve2': 'new' }, withLabValue(lab, path, '203.0.113.77'))
   const result = planned(before, elsewhere)
   if (result.kind !== 'rollout') throw new Error(result.refusals[0]?.why)
   const step = result.rollout.waves.flat().find(({ part }) => part === 'tinc.cluster')
@@ -126,13 +127,13 @@ test('a server in the place of a dead one has other keys and another address, an
     pve2: { unit, do: 'restart' },
     pve3: { unit, do: 'reload' },
   })
-  const two = changed(changed(lab, path, '203.0.113.77'), ['hosts', 'pve3', ...path.slice(2)], '192.0.2.77')
+  const two = withLabValue(withLabValue(lab, path, '203.0.113.77'), ['hosts', 'pve3', ...path.slice(2)], '192.0.2.77')
   const both = planned(before, withSecrets({ 'tinc.cluster.pve2': 'new' }, two))
   assert.is(both.kind, 'refused', 'another host that moves with it')
 })
 
 test('a certificate that hosts share is renewed on one after the other, and each is told to read it', async () => {
-  const front = define(readSources('test/labs/front'), 'lab', renderers).lab
+  const front = buildLabDefinition(readLabSources('test/labs/front'), 'lab', renderers).lab
   if (front === null) throw new Error('the lab "front" has errors')
   const sides = ['old', 'new'].map(
     (fingerprint) => renderLab(front, renderers, { 'haproxy.certificates.front': fingerprint }).rendering,

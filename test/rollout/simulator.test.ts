@@ -11,17 +11,17 @@
 import { env } from 'node:process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
-import { judged } from './simulator/judged.ts'
-import { type Case, told } from './simulator/lab-case.ts'
-import { randomLab } from './simulator/random-lab.ts'
-import { smallLabs } from './simulator/small-labs.ts'
-import { someOf, isEveryCase } from '../tools/cases.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
+import { planAndSimulate } from './simulator/judged.ts'
+import { type PlannerCase, formatPlannerCase } from './simulator/lab-case.ts'
+import { randomPlannerCase } from './simulator/random-lab.ts'
+import { enumerateSmallCases } from './simulator/small-labs.ts'
+import { sampleCases, isExhaustiveRun } from '../tools/cases.ts'
 
-const cases = isEveryCase ? 20_000 : 1_000
+const cases = isExhaustiveRun ? 20_000 : 1_000
 
-function report(what: string, lab: Case, faults: readonly string[]): string {
-  return [what, ...faults.slice(0, 5), told(lab)].join('\n')
+function report(what: string, lab: PlannerCase, faults: readonly string[]): string {
+  return [what, ...faults.slice(0, 5), formatPlannerCase(lab)].join('\n')
 }
 
 test('no lab that is drawn by chance breaks a rollout, and nothing is refused for which a safe order exists', () => {
@@ -30,13 +30,13 @@ test('no lab that is drawn by chance breaks a rollout, and nothing is refused fo
   const seen = { rollout: 0, refused: 0 }
   let inTurn = 0
   for (const seed of seeds) {
-    const lab = randomLab(seed)
-    const { result, faults } = judged(plan, lab)
+    const lab = randomPlannerCase(seed)
+    const { result, faults } = planAndSimulate(planRollout, lab)
     seen[result.kind] += 1
     if (result.kind === 'rollout' && result.rollout.waves.flat().some(({ lockstep }) => lockstep !== undefined))
       inTurn += 1
     if (faults.length > 0) throw new Error(report(`QUORATE_SEED=${seed}`, lab, faults))
-    if (only !== undefined) process.stdout.write(`${told(lab)}\n${JSON.stringify(result, null, 2)}\n`)
+    if (only !== undefined) process.stdout.write(`${formatPlannerCase(lab)}\n${JSON.stringify(result, null, 2)}\n`)
   }
   // Labs that are all refused, or never, would show little.
   if (only === undefined) assert.ok(inTurn > cases / 20, `${inTurn} with hosts that change in turn`)
@@ -46,9 +46,9 @@ test('no lab that is drawn by chance breaks a rollout, and nothing is refused fo
 for (const nodes of [1, 2, 3, 4]) {
   test(`labs of ${nodes} nodes with a quorum on a VPN: nothing breaks them`, () => {
     let count = 0
-    for (const lab of someOf([...smallLabs(nodes)], nodes < 4 ? 1 : 7)) {
+    for (const lab of sampleCases([...enumerateSmallCases(nodes)], nodes < 4 ? 1 : 7)) {
       count += 1
-      const { faults } = judged(plan, lab)
+      const { faults } = planAndSimulate(planRollout, lab)
       if (faults.length > 0) throw new Error(report(`lab ${count} of ${nodes} nodes`, lab, faults))
     }
     assert.ok(count > 0)

@@ -1,21 +1,23 @@
-/** Builds small renderings: says only what a test is about. */
-import type { Effect, Group, Json, Layer, Member } from '../../renderers/renderer.ts'
+/** Builds small renderings from only the details that a test cares about. */
+import type { HostEffect, Group, Json, RolloutLayer, GroupMember } from '../../renderers/renderer.ts'
 import type { Bundle, FileManifest, PartManifest, Rendering } from '../../scripts/lib/bundle/rendering.ts'
 
 export interface PartSketch {
   readonly host: string
   readonly part: string
-  readonly layer?: Layer
+  readonly layer?: RolloutLayer
   readonly reach?: 'host' | 'cluster'
   readonly store?: 'disk' | 'pmxcfs'
-  /** Content by path; a plain text is the content of /etc/<part>. */
+  /** Content by path. A plain string is the content of /etc/<part>. */
   readonly files?: Readonly<Record<string, string>> | string
-  readonly effect?: Partial<Effect>
-  readonly onRemove?: Partial<Effect>
+  readonly effect?: Partial<HostEffect>
+  readonly onRemove?: Partial<HostEffect>
   readonly version?: number
-  /** Its files are as they were found on the host. */
+  /** Marks the part's files as found on the host. */
   readonly asFound?: true
-  /** What its service is set to on the host: where that is equal on both sides, a part that is missing was left unfinished. */
+  /**
+   * The service's settings on the host. If they are equal before and after, a missing part counts as left unfinished.
+   */
   readonly settings?: Json
 }
 
@@ -25,24 +27,27 @@ export interface GroupSketch {
   readonly minimum: number
   readonly agree?: Group['agree']
   readonly offers?: NonNullable<Group['offers']>
-  readonly members: readonly (Partial<Member> & { readonly id: string })[]
+  readonly members: readonly (Partial<GroupMember> & { readonly id: string })[]
 }
 
-const quiet: Effect = { acts: [], interrupts: [], maxSeconds: 0 }
+const quiet: HostEffect = { acts: [], interrupts: [], maxSeconds: 0 }
 
-export function rendering(parts: readonly PartSketch[], groups: readonly GroupSketch[] = []): Rendering {
-  const whole = groups.map(groupOf)
-  const hosts = new Set([...parts.map(({ host }) => host), ...whole.flatMap((group) => group.members.map(hostOf))])
-  const bundles = [...hosts].map((host) => [host, bundle(host, parts, whole)] as const)
+export function sketchRendering(parts: readonly PartSketch[], groups: readonly GroupSketch[] = []): Rendering {
+  const fullGroups = groups.map(buildGroup)
+  const hosts = new Set([
+    ...parts.map(({ host }) => host),
+    ...fullGroups.flatMap((group) => group.members.map(memberHost)),
+  ])
+  const bundles = [...hosts].map((host) => [host, sketchBundle(host, parts, fullGroups)] as const)
   return { format: 1, lab: 'test', hosts: Object.fromEntries(bundles), contents: {}, secrets: {} }
 }
 
-function hostOf(member: { readonly host: string }): string {
+function memberHost(member: { readonly host: string }): string {
   return member.host
 }
 
-function groupOf(sketch: GroupSketch): Group {
-  const members = sketch.members.map((member): Member => ({
+function buildGroup(sketch: GroupSketch): Group {
+  const members = sketch.members.map((member): GroupMember => ({
     host: member.id.split('@')[1] ?? '',
     votes: 1,
     needs: [],
@@ -53,9 +58,9 @@ function groupOf(sketch: GroupSketch): Group {
   return { kind: 'pool', soakSeconds: 0, agree: [], ...sketch, members }
 }
 
-function bundle(host: string, parts: readonly PartSketch[], groups: readonly Group[]): Bundle {
-  const own = parts.filter((part) => part.host === host)
-  const services = own.map(({ part, version, settings }) => [
+function sketchBundle(host: string, parts: readonly PartSketch[], groups: readonly Group[]): Bundle {
+  const hostParts = parts.filter((part) => part.host === host)
+  const services = hostParts.map(({ part, version, settings }) => [
     part.split('.')[0],
     { version: version ?? 1, settings: settings ?? {} },
   ])
@@ -67,12 +72,12 @@ function bundle(host: string, parts: readonly PartSketch[], groups: readonly Gro
     platform: 'debian',
     way: { addresses: [], port: 22, user: 'root', via: [] },
     services: Object.fromEntries(services) as Bundle['services'],
-    parts: own.map(partOf),
+    parts: hostParts.map(buildPart),
     groups: groups.filter((group) => group.members.some((member) => member.host === host)),
   }
 }
 
-function partOf(sketch: PartSketch): PartManifest {
+function buildPart(sketch: PartSketch): PartManifest {
   const given = sketch.files ?? 'text'
   const files = typeof given === 'string' ? { [`/etc/${sketch.part}`]: given } : given
   return {

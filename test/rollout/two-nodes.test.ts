@@ -4,23 +4,23 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { worldOf } from '../../scripts/lib/rollout/world.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { buildPlannerModel } from '../../scripts/lib/rollout/planner-model.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
-import { changed } from '../renderers/changed.ts'
-import { labIn } from '../renderers/lab-folder.ts'
-import { planned, rolled } from './lab.ts'
+import { withLabValue } from '../renderers/changed.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
+import { planChange, expectRollout } from './lab.ts'
 
-const witnessed = await labIn('duo')
-const plain = changed(witnessed, ['services', 'corosync', 'device'], undefined)
-const duo = changed(plain, ['services', 'corosync', 'twoNode'], true)
+const witnessed = await loadTestLab('duo')
+const plain = withLabValue(witnessed, ['services', 'corosync', 'device'], undefined)
+const duo = withLabValue(plain, ['services', 'corosync', 'twoNode'], true)
 const rendered = (lab: Lab) => renderLab(lab, renderers, {}).rendering
 /** Smaller packets: ifreload takes both links of a node away. */
-const slower = (lab: Lab) => rendered(changed(lab, ['networks', 'lan', 'mtu'], 1400))
-const patient = (lab: Lab) => rendered(changed(lab, ['services', 'corosync', 'token'], 5000))
+const slower = (lab: Lab) => rendered(withLabValue(lab, ['networks', 'lan', 'mtu'], 1400))
+const patient = (lab: Lab) => rendered(withLabValue(lab, ['services', 'corosync', 'token'], 5000))
 
 function margins(lab: Lab, after: typeof slower, order = {}) {
-  const steps = rolled(rendered(lab), after(lab), order, renderers).waves.flat()
+  const steps = expectRollout(rendered(lab), after(lab), order, renderers).waves.flat()
   return steps.map(({ writes, groups }) => {
     const { before, during, needs, margin } = groups.find(({ group }) => group === 'corosync') ?? {}
     return [writes.map(({ host }) => host).join('+'), before, during, needs, margin]
@@ -36,8 +36,8 @@ test('with two_node one vote is enough while the other node is away for a moment
 })
 
 test('with two_node nothing takes the one away while the other is missing: alone it waits for it', () => {
-  const changes = compare(rendered(duo), slower(duo)).filter(({ host }) => host === 'left')
-  const plan = planned(rendered(duo), slower(duo), { lost: ['right'] }, renderers, changes)
+  const changes = compareRenderings(rendered(duo), slower(duo)).filter(({ host }) => host === 'left')
+  const plan = planChange(rendered(duo), slower(duo), { lost: ['right'] }, renderers, changes)
   assert.is(plan.kind, 'refused')
   const [refusal] = plan.kind === 'refused' ? plan.refusals : []
   assert.match(refusal?.why ?? '', 'takes corosync from 1 to 0 of 2 votes (needs 1)')
@@ -45,7 +45,7 @@ test('with two_node nothing takes the one away while the other is missing: alone
 })
 
 test('two nodes without two_node are refused, and the way out names the key', () => {
-  const plan = planned(rendered(plain), slower(plain), {}, renderers)
+  const plan = planChange(rendered(plain), slower(plain), {}, renderers)
   assert.is(plan.kind, 'refused')
   const [refusal] = plan.kind === 'refused' ? plan.refusals : []
   assert.match(refusal?.why ?? '', 'takes corosync from 2 to 1 of 2 votes (needs 2)')
@@ -62,7 +62,7 @@ test('with a quorum device two of three votes stay: the way of the node that is 
 
 test('a node that stays and loses its way to the device costs the device’s vote, as rule 4 has it', () => {
   const step = (away: readonly string[]) => world.interruption(away)
-  const world = worldOf(rendered(witnessed), rendered(witnessed))
+  const world = buildPlannerModel(rendered(witnessed), rendered(witnessed))
   assert.ok(step(['net:lan@left']).has('qdevice@192.0.2.53'))
   assert.not.ok(step(['net:lan@left']).has('corosync@left'), 'the cable carries it')
   assert.not.ok(step(['net:lan@left', 'net:cable@left']).has('qdevice@192.0.2.53'), 'nobody asks it from there')
@@ -71,8 +71,8 @@ test('a node that stays and loses its way to the device costs the device’s vot
 
 test('with a node missing, the other one and the device are just enough, and nothing is taken from them', () => {
   const order = { lost: ['right'] }
-  const only = (after: Rendering) => compare(rendered(witnessed), after).filter(({ host }) => host === 'left')
-  const plan = planned(rendered(witnessed), slower(witnessed), order, renderers, only(slower(witnessed)))
+  const only = (after: Rendering) => compareRenderings(rendered(witnessed), after).filter(({ host }) => host === 'left')
+  const plan = planChange(rendered(witnessed), slower(witnessed), order, renderers, only(slower(witnessed)))
   assert.is(plan.kind, 'refused')
   const [refusal] = plan.kind === 'refused' ? plan.refusals : []
   assert.match(refusal?.why ?? '', 'takes corosync from 2 to 1 of 3 votes (needs 2)')

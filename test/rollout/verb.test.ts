@@ -4,22 +4,22 @@ import { fileURLToPath } from 'node:url'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { plan, type PlanOptions } from '../../scripts/plan.ts'
-import { temporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
+import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { paper } from '../tools/paper.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 
 const test = suite<{ repository: TemporaryRepository }>('plan')
 test.before.each(async (context) => {
-  context.repository = await temporaryRepository()
+  context.repository = await createTemporaryRepository()
   await cp(exampleLab, join(context.repository.folder, 'lab'), { recursive: true })
   await context.repository.commit({ '.gitignore': 'node_modules/\n' })
 })
 test.after.each(async ({ repository }) => repository.remove())
 
 async function printed(repository: TemporaryRepository, options: Partial<PlanOptions> = {}) {
-  const { printed: said, terminal } = paper({ columns: 120 })
+  const { printed: said, terminal } = recordingTerminal({ columns: 120 })
   const lab = join(repository.folder, 'lab')
   const exit = await plan({ lab, format: 'text', json: false, ...options }, terminal)
   return { exit, ...said }

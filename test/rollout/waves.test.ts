@@ -1,22 +1,25 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { alone, type Claims } from '../../scripts/lib/rollout/safety/claims.ts'
+import { exclusiveClaimMode, type StepClaims } from '../../scripts/lib/rollout/safety/claims.ts'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
-import { strandsOf } from '../../scripts/lib/rollout/ordering/strands.ts'
+import { splitIntoIndependentStrands } from '../../scripts/lib/rollout/ordering/strands.ts'
 import { packIntoWaves } from '../../scripts/lib/rollout/ordering/pack-into-waves.ts'
 
 /** The definition, pair by pair; the planner keeps the latest wave per claim instead. */
-function clash(a: Claims, b: Claims): boolean {
+function clash(a: StepClaims, b: StepClaims): boolean {
   return [...a].some(([key, company]) => {
     const other = b.get(key)
-    return other !== undefined && (company === alone || other === alone || company !== other)
+    return other !== undefined && (company === exclusiveClaimMode || other === exclusiveClaimMode || company !== other)
   })
 }
 
 const claims = fc
-  .dictionary(fc.constantFrom('host', 'group', 'cell', 'member'), fc.constantFrom(alone, 'layer 1', 'layer 2'))
-  .map((each): Claims => new Map(Object.entries(each)))
+  .dictionary(
+    fc.constantFrom('host', 'group', 'cell', 'member'),
+    fc.constantFrom(exclusiveClaimMode, 'layer 1', 'layer 2'),
+  )
+  .map((each): StepClaims => new Map(Object.entries(each)))
 
 test('each step is in the first wave after every earlier step that it clashes with', () => {
   fc.assert(
@@ -46,7 +49,7 @@ test('steps of different strands neither clash nor ask for the same group, and n
       const byWave = [...new Set(numbers)]
         .toSorted((a, b) => a - b)
         .map((wave) => inOrder.filter((each) => each.wave === wave))
-      const strands = strandsOf(
+      const strands = splitIntoIndependentStrands(
         byWave.map((wave) => wave.map((each) => each.step)),
         byWave.flat().map((each) => each.claims),
       )
@@ -65,7 +68,10 @@ test('steps of different strands neither clash nor ask for the same group, and n
 })
 
 test('steps that claim nothing in common go together', () => {
-  assert.equal(packIntoWaves([new Map([['host a', alone]]), new Map([['host b', alone]])]), [0, 0])
+  assert.equal(
+    packIntoWaves([new Map([['host a', exclusiveClaimMode]]), new Map([['host b', exclusiveClaimMode]])]),
+    [0, 0],
+  )
 })
 
 test('the same company goes together, different company one after the other', () => {

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { generateIdentity, generateHybridIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { secretValues } from '../../scripts/lib/deployment/secrets/secret-values.ts'
-import { ageLines, sopsText } from './sops-writer.ts'
-import { refusalOf } from '../tools/failure-of.ts'
+import { decryptSecretsFile } from '../../scripts/lib/deployment/secrets/decrypt.ts'
+import { ageLines, writeSopsText } from './sops-writer.ts'
+import { expectFailureMessage } from '../tools/failure-of.ts'
 
 const variables = ['HOME', 'XDG_CONFIG_HOME', 'PATH', 'SOPS_AGE_KEY', 'SOPS_AGE_KEY_FILE', 'SOPS_AGE_KEY_CMD']
 const test = suite<{ folder: string; before: readonly (string | undefined)[] }>('age')
@@ -31,16 +31,16 @@ async function encryptedFor(folder: string, ...identities: readonly string[]): P
   const key = randomBytes(32)
   const recipients = await Promise.all(identities.map(identityToRecipient))
   const path = join(folder, 'secrets.yaml')
-  await writeFile(path, sopsText([['a', 'hunter2secret']], { key, age: await ageLines(recipients, key) }))
+  await writeFile(path, writeSopsText([['a', 'hunter2secret']], { key, age: await ageLines(recipients, key) }))
   return path
 }
 
 async function isRead(path: string): Promise<void> {
-  assert.equal([...(await secretValues(path))], [['a', 'hunter2secret']])
+  assert.equal([...(await decryptSecretsFile(path))], [['a', 'hunter2secret']])
 }
 
 function refused(path: string) {
-  return refusalOf(secretValues(path))
+  return expectFailureMessage(decryptSecretsFile(path))
 }
 
 test('each of several recipients reads the file, one with a post-quantum identity too', async ({ folder }) => {
@@ -101,7 +101,7 @@ test("somebody else's identity is told from a damaged data key; neither message 
   const age = await ageLines([await identityToRecipient(mine)], key)
   const cut = age.filter((_, index) => index !== 4)
   const path = join(folder, 'secrets.yaml')
-  await writeFile(path, sopsText([['a', 'x']], { key, age: cut }))
+  await writeFile(path, writeSopsText([['a', 'x']], { key, age: cut }))
   const damaged = await refused(path)
   assert.match(damaged, /the data key for age1\S+ in the part "sops" of the secrets was changed or cut off/)
   process.env['SOPS_AGE_KEY'] = mine.slice(0, -1)

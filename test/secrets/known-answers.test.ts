@@ -1,9 +1,9 @@
 /** Values that SOPS itself encrypted, from the files that its own tests read (getsops/sops, MPL-2.0: functional-tests/res, example.yaml). */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { ciphertext, plaintext } from '../../scripts/lib/secrets/ciphertext.ts'
-import { openedValues } from '../../scripts/lib/secrets/open-file.ts'
-import { sopsFile } from '../../scripts/lib/secrets/sops-file.ts'
+import { parseSopsCiphertext, decryptSopsValue } from '../../scripts/lib/secrets/ciphertext.ts'
+import { decryptSopsFile } from '../../scripts/lib/secrets/decrypt-file.ts'
+import { parseSopsFile } from '../../scripts/lib/secrets/sops-file.ts'
 
 /** comments.enc.yaml's, written by SOPS 3.6.1; opened with the PGP key that is published with it. */
 const ofComments = Buffer.from('61bec946f5783fd4cea3d1b1ce407fce2b6e81fc301cc539c422015e27f6d1be', 'hex')
@@ -20,7 +20,7 @@ sops:
 const ofExample = Buffer.from('8c68886c50b5b72965a3cb99c5172e1d74a8aca27b39ee880b535d6907e59f68', 'hex')
 
 test('a file that SOPS wrote is read, and its MAC is the one that is worked out here', () => {
-  const values = openedValues(sopsFile(comments, 'secrets.yaml'), ofComments)
+  const values = decryptSopsFile(parseSopsFile(comments, 'secrets.yaml'), ofComments)
   assert.equal(
     [...values],
     [
@@ -48,10 +48,10 @@ for (const [purpose, text, expected] of [
   ],
 ] as const) {
   test(`a value that SOPS encrypted for ${purpose} opens for that only`, () => {
-    const sealed = ciphertext(text)!
-    assert.is(plaintext(sealed, ofExample, purpose)?.toString(), expected)
-    assert.is(plaintext(sealed, ofExample, 'app2:db:user:'), null)
-    assert.is(plaintext(sealed, ofComments, purpose), null)
+    const sealed = parseSopsCiphertext(text)!
+    assert.is(decryptSopsValue(sealed, ofExample, purpose)?.toString(), expected)
+    assert.is(decryptSopsValue(sealed, ofExample, 'app2:db:user:'), null)
+    assert.is(decryptSopsValue(sealed, ofComments, purpose), null)
   })
 }
 

@@ -9,15 +9,15 @@ import { fileURLToPath } from 'node:url'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { sopsSecrets } from '../../scripts/lib/deployment/secrets/secrets.ts'
+import { loadSopsSecrets } from '../../scripts/lib/deployment/secrets/sources.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { keptSecrets } from '../../scripts/lib/inventory/secrets/kept-secrets.ts'
-import { labSecrets } from '../../scripts/lib/secrets/lab-secrets.ts'
+import { encryptImportedSecrets } from '../../scripts/lib/inventory/secrets/encrypt-secrets.ts'
+import { inspectLabSecrets } from '../../scripts/lib/secrets/lab-secrets.ts'
 import { checkSecrets } from '../../scripts/secrets/check.ts'
 import { edit } from '../../scripts/secrets/edit.ts'
 import { rotate } from '../../scripts/secrets/rotate.ts'
 import { set } from '../../scripts/secrets/set.ts'
-import { sopsSkip } from './sops-skip.ts'
+import { sopsSkipReason } from './sops-skip.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 const password = 'keepalived.services.password'
@@ -39,7 +39,10 @@ all.after.each(async ({ folder, environment }) => {
   await rm(folder, { recursive: true, force: true })
 })
 
-const test = sopsSkip === null ? all : (name: string, ..._rest: readonly unknown[]) => all.skip(`${name} (${sopsSkip})`)
+const test =
+  sopsSkipReason === null
+    ? all
+    : (name: string, ..._rest: readonly unknown[]) => all.skip(`${name} (${sopsSkipReason})`)
 
 async function encryptedFor(folder: string, identities: readonly string[]): Promise<void> {
   const recipients = await Promise.all(identities.map((identity) => identityToRecipient(identity)))
@@ -59,8 +62,8 @@ async function given(lab: string, id: string, value: string): Promise<void> {
 
 /** As a deployment has them. */
 async function valueOf(lab: string, id: string): Promise<string> {
-  const { declared } = await labSecrets(lab)
-  const secrets = await sopsSecrets(lab, { [id]: { ...declared[id]!, fingerprint: '' } })
+  const { declared } = await inspectLabSecrets(lab)
+  const secrets = await loadSopsSecrets(lab, { [id]: { ...declared[id]!, fingerprint: '' } })
   return secrets.value(id, declared[id]!.kind, id === password ? 'whole' : 'private')
 }
 
@@ -75,8 +78,8 @@ test('an import keeps a secret that no file of the lab holds yet', async ({ lab 
     value: 'found there',
     at: { host: 'pve1', path: '/etc/rancher/k3s/config.yaml', line: 0 },
   }
-  assert.equal(await keptSecrets(lab, [found]), { kept: [found.id], unset: [] })
-  const secrets = await sopsSecrets(lab, { [found.id]: { kind: 'text', fingerprint: '' } })
+  assert.equal(await encryptImportedSecrets(lab, [found]), { kept: [found.id], unset: [] })
+  const secrets = await loadSopsSecrets(lab, { [found.id]: { kind: 'text', fingerprint: '' } })
   assert.is(secrets.value(found.id, 'text', 'whole'), found.value)
 })
 

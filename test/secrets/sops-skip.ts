@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
 
-/** Why the program sops cannot be asked here; null where it can. */
-export const sopsSkip =
+/** Why tests that run sops are skipped here, or null if sops is installed. */
+export const sopsSkipReason =
   spawnSync('sops', ['--version', '--disable-version-check']).status === 0 ? null : 'the program sops is not installed'

@@ -1,27 +1,27 @@
-/** A stand-in for the program sops: notes how it was called, puts a prepared file where it was told to, and ends as it is told to. */
+/** A test double for the sops program. It records its calls, writes a prepared file and exits with a given code. */
 import { existsSync } from 'node:fs'
 import { chmod, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-export interface StandIn {
+export interface FakeSops {
   /** The arguments of each call. */
   calls(): Promise<readonly (readonly string[])[]>
-  /** What the last call read on standard input. */
+  /** The standard input of the last call. */
   read(): Promise<string>
 }
 
 interface Behaviour {
-  /** What it prints on standard output. */
+  /** Text for standard output. */
   readonly prints?: string
-  /** What it says on standard error; "$(cat)" stands for what it reads. */
+  /** Text for standard error. The double's standard input is appended to it. */
   readonly says?: string
   readonly code?: number
-  /** The text that it leaves in this file. */
+  /** A file for the double to write. */
   readonly writes?: { readonly path: string; readonly text: string }
 }
 
-/** Puts it first on PATH, where only it is found and the shell that it is written in. Below `folder`. */
-export async function standInSops(folder: string, behaviour: Behaviour = {}): Promise<StandIn> {
+/** Installs the test double below `folder` and makes its directory the only entry of PATH. */
+export async function installFakeSops(folder: string, behaviour: Behaviour = {}): Promise<FakeSops> {
   const bin = join(folder, 'stand-in')
   await rm(bin, { recursive: true, force: true })
   await mkdir(bin)

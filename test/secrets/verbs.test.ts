@@ -9,16 +9,16 @@ import { fileURLToPath } from 'node:url'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Keyboard } from '../../scripts/cli/keyboard.ts'
+import type { KeyboardInput } from '../../scripts/cli/prompts.ts'
 import { checkSecrets } from '../../scripts/secrets/check.ts'
 import { edit } from '../../scripts/secrets/edit.ts'
 import { rotate } from '../../scripts/secrets/rotate.ts'
 import { set } from '../../scripts/secrets/set.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { ageLines, sopsText, type SopsOptions, type Tree } from './sops-writer.ts'
-import { standInSops } from './stand-in-sops.ts'
-import { failureOf } from '../tools/failure-of.ts'
-import { paper } from '../tools/paper.ts'
+import { ageLines, writeSopsText, type SopsOptions, type SopsEntries } from './sops-writer.ts'
+import { installFakeSops } from './stand-in-sops.ts'
+import { expectFailure } from '../tools/failure-of.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
 const exampleLab = fileURLToPath(new URL('../../scripts/demo/lab', import.meta.url))
 const mine = await identityToRecipient(await generateIdentity())
@@ -26,7 +26,7 @@ const others = await identityToRecipient(await generateIdentity())
 const password = 'keepalived.services.password'
 const pem = '-----BEGIN RSA PRIVATE KEY-----\nMIIEhunter2\n-----END RSA PRIVATE KEY-----\n'
 const hosts = ['pve1', 'pve2', 'pve3'].map((host) => [host, pem] as const)
-const all: Tree = [
+const all: SopsEntries = [
   ['keepalived', [['services', [['password', 'hunter2s']]]]],
   [
     'tinc',
@@ -51,9 +51,13 @@ test.after.each(async ({ folder, path }) => {
   await rm(folder, { recursive: true, force: true })
 })
 
-async function textFor(recipients: readonly string[], tree: Tree = all, over: SopsOptions = {}): Promise<string> {
+async function textFor(
+  recipients: readonly string[],
+  tree: SopsEntries = all,
+  over: SopsOptions = {},
+): Promise<string> {
   const key = randomBytes(32)
-  return sopsText(tree, { key, age: await ageLines(recipients, key), ...over })
+  return writeSopsText(tree, { key, age: await ageLines(recipients, key), ...over })
 }
 
 async function furnish(lab: string, text: string, recipients = `${mine}, ${others}`): Promise<void> {
@@ -63,7 +67,7 @@ async function furnish(lab: string, text: string, recipients = `${mine}, ${other
 }
 
 async function checked(lab: string) {
-  const { printed, terminal } = paper()
+  const { printed, terminal } = recordingTerminal()
   const exit = await checkSecrets({ lab, json: true }, terminal)
   const document = JSON.parse(printed.out) as { secrets: { id: string; set: boolean }[]; problems: { rule: string }[] }
   assertContract('secrets', document)
@@ -71,7 +75,7 @@ async function checked(lab: string) {
   return { exit, document, rules: document.problems.map(({ rule }) => rule) }
 }
 
-function piped(text: string): Keyboard {
+function piped(text: string): KeyboardInput {
   return PassThrough.from([text])
 }
 
@@ -80,7 +84,7 @@ test('check without a key: all is there, and encrypted for those whom .sops.yaml
   const { exit, rules, document } = await checked(lab)
   assert.equal({ exit, rules }, { exit: 0, rules: [] })
   assert.equal(document.secrets.length, 7)
-  const { printed, terminal } = paper()
+  const { printed, terminal } = recordingTerminal()
   await checkSecrets({ lab, json: false }, terminal)
   assert.match(printed.out, `set    ${password}  vrrp-password`)
   assert.match(printed.out, '7 secrets, all set, encrypted for 2 recipients; no problems')
@@ -129,11 +133,13 @@ test('a key that its host makes is not asked for, is told of where it is there a
   assert.equal({ exit: found.exit, rules: [...new Set(found.rules)] }, { exit: 0, rules: ['secret-made-on-host'] })
   await furnish(lab, await textFor([mine, others], [first!, ['tinc', [['services', hosts]]]]))
   assert.equal((await checked(lab)).rules, [])
-  const { printed, terminal } = paper()
+  const { printed, terminal } = recordingTerminal()
   await checkSecrets({ lab, json: false }, terminal)
   assert.match(printed.out, /^host   tinc\.cluster\.pve1 +rsa-key-pair, made on pve1$/m)
   assert.match(printed.out, '4 secrets, all set')
-  const no = await failureOf(async () => set({ lab, json: false, words: ['tinc.cluster.pve1'] }, terminal, piped(pem)))
+  const no = await expectFailure(async () =>
+    set({ lab, json: false, words: ['tinc.cluster.pve1'] }, terminal, piped(pem)),
+  )
   assert.match(no.message, 'pve1 makes the key "tinc.cluster.pve1" by itself')
 })
 
@@ -145,8 +151,8 @@ test('check warns where no .sops.yaml says for whom', async ({ folder, lab }) =>
 
 test('set gives the value to sops on standard input, never as an argument', async ({ folder, lab }) => {
   await furnish(lab, await textFor([mine, others]))
-  const sops = await standInSops(folder)
-  const { printed, terminal } = paper()
+  const sops = await installFakeSops(folder)
+  const { printed, terminal } = recordingTerminal()
   assert.is(await set({ lab, json: true, words: [password] }, terminal, piped('hunter2s\n')), 0)
   assert.equal(await sops.calls(), [
     ['set', '--value-stdin', join(lab, 'secrets.yaml'), '["keepalived"]["services"]["password"]'],
@@ -158,13 +164,13 @@ test('set gives the value to sops on standard input, never as an argument', asyn
 
 test('set asks a person, shows nothing of what is typed, and takes back what they erase', async ({ folder, lab }) => {
   await furnish(lab, await textFor([mine, others]))
-  const sops = await standInSops(folder)
+  const sops = await installFakeSops(folder)
   const raw: boolean[] = []
   const keyboard = Object.assign(PassThrough.from(['hun', 'x\u007fter2', 's\rnever read']), {
     isTTY: true,
     setRawMode: (on: boolean) => raw.push(on),
-  }) as unknown as Keyboard
-  const { printed, terminal } = paper()
+  }) as unknown as KeyboardInput
+  const { printed, terminal } = recordingTerminal()
   assert.is(await set({ lab, json: false, words: [password] }, terminal, keyboard), 0)
   assert.is(await sops.read(), '"hunter2s"')
   assert.equal(raw, [true, false])
@@ -173,10 +179,10 @@ test('set asks a person, shows nothing of what is typed, and takes back what the
 
 test('set keeps the lines of a key', async ({ folder, lab }) => {
   await furnish(lab, await textFor([mine, others]))
-  const sops = await standInSops(folder)
+  const sops = await installFakeSops(folder)
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
-  assert.is(await set({ lab, json: false, words: ['tinc.cluster.pve1'] }, paper().terminal, piped(key)), 0)
+  assert.is(await set({ lab, json: false, words: ['tinc.cluster.pve1'] }, recordingTerminal().terminal, piped(key)), 0)
   assert.is(JSON.parse(await sops.read()), key)
 })
 
@@ -184,18 +190,22 @@ test('the first secret makes the file, encrypted before it is written', async ({
   await furnish(lab, '')
   await rm(join(lab, 'secrets.yaml'))
   const made = await textFor([mine, others], [first!])
-  const sops = await standInSops(folder, { prints: made })
-  assert.is(await set({ lab, json: false, words: [password] }, paper().terminal, piped('hunter2s')), 0)
+  const sops = await installFakeSops(folder, { prints: made })
+  assert.is(await set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('hunter2s')), 0)
   assert.is(await readFile(join(lab, 'secrets.yaml'), 'utf8'), made)
   assert.equal(JSON.parse(await sops.read()), { keepalived: { services: { password: 'hunter2s' } } })
   assert.equal((await sops.calls())[0]?.slice(0, 2), ['encrypt', '--filename-override'])
   await rm(join(lab, 'secrets.yaml'))
-  await standInSops(folder, { prints: made.replace(/ENC\[.*?\]/, 'hunter2s') })
-  const clear = await failureOf(async () => set({ lab, json: false, words: [password] }, paper().terminal, piped('x')))
+  await installFakeSops(folder, { prints: made.replace(/ENC\[.*?\]/, 'hunter2s') })
+  const clear = await expectFailure(async () =>
+    set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('x')),
+  )
   assert.match(clear.message, /would leave the secret "keepalived.services.password" in clear/)
   assert.not.ok(existsSync(join(lab, 'secrets.yaml')))
   await rm(join(folder, '.sops.yaml'))
-  const unsaid = await failureOf(async () => set({ lab, json: false, words: [password] }, paper().terminal, piped('x')))
+  const unsaid = await expectFailure(async () =>
+    set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('x')),
+  )
   assert.match(unsaid.message, /there is no \.sops\.yaml that says for whom/)
 })
 
@@ -216,8 +226,10 @@ const wrong: readonly (readonly [
 for (const [exit, says, id, value, metadata] of wrong) {
   test(`set refuses before sops is called: ${says.source}`, async ({ folder, lab }) => {
     await furnish(lab, await textFor([mine, others], all, { metadata }))
-    const sops = await standInSops(folder)
-    const failure = await failureOf(async () => set({ lab, json: false, words: [id] }, paper().terminal, piped(value)))
+    const sops = await installFakeSops(folder)
+    const failure = await expectFailure(async () =>
+      set({ lab, json: false, words: [id] }, recordingTerminal().terminal, piped(value)),
+    )
     assert.is(failure.exit, exit)
     assert.match(failure.message, says)
     assert.not.match(failure.message, /hunter2/)
@@ -227,9 +239,11 @@ for (const [exit, says, id, value, metadata] of wrong) {
 
 test('what sops says is passed on without the value', async ({ folder, lab }) => {
   await furnish(lab, await textFor([mine, others]))
-  await standInSops(folder, { says: 'cannot do this with', code: 128 })
+  await installFakeSops(folder, { says: 'cannot do this with', code: 128 })
   const words = [password]
-  const failure = await failureOf(async () => set({ lab, json: false, words }, paper().terminal, piped('hunter2s')))
+  const failure = await expectFailure(async () =>
+    set({ lab, json: false, words }, recordingTerminal().terminal, piped('hunter2s')),
+  )
   assert.is(failure.exit, 4)
   assert.match(failure.message, /sops did not set the secret: cannot do this with "\*\*\*"/)
 })
@@ -237,11 +251,11 @@ test('what sops says is passed on without the value', async ({ folder, lab }) =>
 test('without sops it is said how to install it, exit 4', async ({ lab }) => {
   await furnish(lab, await textFor([mine, others]))
   for (const change of [
-    async () => await set({ lab, json: false, words: [password] }, paper().terminal, piped('hunter2s')),
-    async () => await edit({ lab, json: false }, paper().terminal),
-    async () => await rotate({ lab, json: false }, paper().terminal),
+    async () => await set({ lab, json: false, words: [password] }, recordingTerminal().terminal, piped('hunter2s')),
+    async () => await edit({ lab, json: false }, recordingTerminal().terminal),
+    async () => await rotate({ lab, json: false }, recordingTerminal().terminal),
   ]) {
-    const failure = await failureOf(change)
+    const failure = await expectFailure(change)
     assert.is(failure.exit, 4)
     assert.match(failure.message, /"sops" is not installed .* from https:\/\/github\.com\/getsops\/sops\/releases/)
   }
@@ -250,26 +264,26 @@ test('without sops it is said how to install it, exit 4', async ({ lab }) => {
 test('edit looks at what came of it', async ({ folder, lab }) => {
   const path = join(lab, 'secrets.yaml')
   await furnish(lab, await textFor([mine, others]))
-  const sops = await standInSops(folder, { writes: { path, text: await textFor([mine, others], [first!]) } })
-  const { printed, terminal } = paper()
+  const sops = await installFakeSops(folder, { writes: { path, text: await textFor([mine, others], [first!]) } })
+  const { printed, terminal } = recordingTerminal()
   assert.is(await edit({ lab, json: true }, terminal), 1)
   assert.equal(await sops.calls(), [['edit', path]])
   assert.match(printed.note, /the secret "tinc\.cluster\.pve1" has no value/)
   assertContract('secrets-change', JSON.parse(printed.out))
   await furnish(lab, await textFor([mine, others]))
-  await standInSops(folder, { code: 200 })
-  const second = paper()
+  await installFakeSops(folder, { code: 200 })
+  const second = recordingTerminal()
   assert.is(await edit({ lab, json: false }, second.terminal), 0)
   assert.is(second.printed.out, 'nothing was changed\n')
-  await standInSops(folder, { code: 128 })
-  assert.is((await failureOf(async () => edit({ lab, json: false }, paper().terminal))).exit, 4)
+  await installFakeSops(folder, { code: 128 })
+  assert.is((await expectFailure(async () => edit({ lab, json: false }, recordingTerminal().terminal))).exit, 4)
 })
 
 test('rotate takes those out that are not named any more before it makes a new key', async ({ folder, lab }) => {
   const path = join(lab, 'secrets.yaml')
   await furnish(lab, await textFor([mine, others]), mine)
-  const sops = await standInSops(folder)
-  const { printed, terminal } = paper()
+  const sops = await installFakeSops(folder)
+  const { printed, terminal } = recordingTerminal()
   assert.is(await rotate({ lab, json: false }, terminal), 0)
   assert.equal(await sops.calls(), [
     ['updatekeys', '--yes', path],
@@ -277,10 +291,13 @@ test('rotate takes those out that are not named any more before it makes a new k
   ])
   assert.match(printed.out, /a new data key, for 1 recipient/)
   await rm(join(folder, '.sops.yaml'))
-  await standInSops(folder, { code: 1, says: 'no key' })
-  assert.match((await failureOf(async () => rotate({ lab, json: false }, paper().terminal))).message, /no key/)
+  await installFakeSops(folder, { code: 1, says: 'no key' })
+  assert.match(
+    (await expectFailure(async () => rotate({ lab, json: false }, recordingTerminal().terminal))).message,
+    /no key/,
+  )
   await rm(path)
-  assert.is((await failureOf(async () => rotate({ lab, json: false }, paper().terminal))).exit, 1)
+  assert.is((await expectFailure(async () => rotate({ lab, json: false }, recordingTerminal().terminal))).exit, 1)
 })
 
 test.run()

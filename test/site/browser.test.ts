@@ -8,12 +8,12 @@ import { chromium, type Browser, type BrowserContext, type Page } from 'playwrig
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
-import { sitePages } from '../../scripts/lib/site/pages.ts'
+import { generateSitePages } from '../../scripts/lib/site/generate-pages.ts'
 import { writeSite } from '../../scripts/lib/site/write-site.ts'
-import { sound } from '../review/rehearsal-reports.ts'
-import { mixed } from './live-states.ts'
-import { documentationOf, planFrom, sizedLab } from './sized-lab.ts'
-import { someOf } from '../tools/cases.ts'
+import { passedRehearsal } from '../review/rehearsal-reports.ts'
+import { mixedLiveState } from './live-states.ts'
+import { buildSiteInput, planBetween, sizedLab } from './sized-lab.ts'
+import { sampleCases } from '../tools/cases.ts'
 
 const program = ['/usr/bin/chromium', '/usr/bin/chromium-browser'].find((path) => existsSync(path))
 
@@ -31,9 +31,13 @@ const test = suite<Context>('the site in a browser')
 test.before(async (context) => {
   if (program === undefined) return
   context.folder = mkdtempSync(join(tmpdir(), 'quorate-site-'))
-  const all = documentationOf(sizedLab(3, 7))
-  const more = { plan: planFrom(emptyRendering('example'), all.rendering), rehearsal: sound, live: mixed }
-  await writeSite(sitePages({ ...all, ...more }), join(context.folder, 'site'))
+  const all = buildSiteInput(sizedLab(3, 7))
+  const more = {
+    plan: planBetween(emptyRendering('example'), all.rendering),
+    rehearsal: passedRehearsal,
+    live: mixedLiveState,
+  }
+  await writeSite(generateSitePages({ ...all, ...more }), join(context.folder, 'site'))
   // Chromium has no sandbox for root.
   const args = process.getuid?.() === 0 ? ['--no-sandbox'] : []
   context.browser = await chromium.launch({ executablePath: program, args })
@@ -92,7 +96,7 @@ check(
 )
 
 check('axe finds nothing serious on pages of any kind', async (context) => {
-  for (const file of someOf(axed, 3)) {
+  for (const file of sampleCases(axed, 3)) {
     await context.page.goto(urlOf(context, file))
     assert.equal(await violations(context.page), [], file)
   }
@@ -101,7 +105,11 @@ check('axe finds nothing serious on pages of any kind', async (context) => {
 check('in the dark the colours are others, and as easy to tell apart', async (context) => {
   const { page } = context
   await page.emulateMedia({ colorScheme: 'dark' })
-  for (const file of someOf(['index.html', 'failures.html', 'services.html', 'rehearsal.html', 'rollout.html'], 3, 1)) {
+  for (const file of sampleCases(
+    ['index.html', 'failures.html', 'services.html', 'rehearsal.html', 'rollout.html'],
+    3,
+    1,
+  )) {
     await page.goto(urlOf(context, file))
     assert.equal(await violations(page, ['color-contrast']), [], file)
   }

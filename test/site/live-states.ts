@@ -1,8 +1,8 @@
-/** What hosts may have said when they were asked. */
-import type { HostState } from '../../scripts/lib/deployment/drift.ts'
-import type { Live } from '../../scripts/lib/site/live.ts'
+/** Sample states, as hosts would report them. */
+import type { HostDriftStatus } from '../../scripts/lib/deployment/drift.ts'
+import type { LiveLabState } from '../../scripts/lib/site/live-state.ts'
 
-export const well: HostState = {
+export const healthyHostState: HostDriftStatus = {
   reachable: true,
   why: null,
   commit: 'a1b2c3d'.padEnd(40, '0'),
@@ -14,12 +14,16 @@ export const well: HostState = {
   generations: [],
 }
 const unknown = { commit: null, deployedAt: null, ha: null }
-export function said(hosts: Live['state']['hosts']): Live {
+export function sampleLiveState(hosts: LiveLabState['state']['hosts']): LiveLabState {
   return { at: '2026-01-03T10:20:30.400Z', state: { format: 1, lab: 'example', hosts } }
 }
 
-export const mixed = said({
-  pve1: well,
-  pve2: { ...well, drift: [{ path: '/etc/hosts<b>', kind: 'edited' }], pending: ['step 3 is <i>armed</i>'] },
-  pve3: { ...well, ...unknown, reachable: false, why: 'timed out <script>' },
+export const mixedLiveState = sampleLiveState({
+  pve1: healthyHostState,
+  pve2: {
+    ...healthyHostState,
+    drift: [{ path: '/etc/hosts<b>', kind: 'edited' }],
+    pending: ['step 3 is <i>armed</i>'],
+  },
+  pve3: { ...healthyHostState, ...unknown, reachable: false, why: 'timed out <script>' },
 })

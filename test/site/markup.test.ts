@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { filled, html } from '../../scripts/lib/site/markup.ts'
+import { fillHtmlTemplate, html } from '../../scripts/lib/site/markup.ts'
 
 test('a value is text, whatever is in it, between tags and in an attribute', () => {
   const hostile = `</script><img src=x onerror="alert('1')"> & more`
@@ -18,8 +18,8 @@ test('what turns the direction of reading, hides or controls is shown as a chara
 
 test("a value cannot stand in another value's place", () => {
   const file = { text: '<p><!-- a --></p><p><!-- b --></p>' }
-  assert.is(filled(file, { a: '<!-- b --> $&', b: 1 }).toString(), '<p>&lt;!-- b --&gt; $&amp;</p><p>1</p>')
-  assert.throws(() => filled(file, { a: 1 }), 'nothing was given for <!-- b -->')
+  assert.is(fillHtmlTemplate(file, { a: '<!-- b --> $&', b: 1 }).toString(), '<p>&lt;!-- b --&gt; $&amp;</p><p>1</p>')
+  assert.throws(() => fillHtmlTemplate(file, { a: 1 }), 'nothing was given for <!-- b -->')
 })
 
 test.run()

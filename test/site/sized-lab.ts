@@ -1,26 +1,29 @@
-/** The demo's lab with more nodes and guests. */
+/** The demo lab with more nodes and guests. */
 import { join } from 'node:path'
 import { renderers } from '../../renderers/index.ts'
 import type { Renderer } from '../../renderers/renderer.ts'
-import { aftermaths } from '../../scripts/lib/analysis/aftermath.ts'
-import { evaluate } from '../../scripts/lib/analysis/evaluate.ts'
-import { compare } from '../../scripts/lib/bundle/compare.ts'
+import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
+import { evaluateRequirements } from '../../scripts/lib/analysis/evaluate-requirements.ts'
+import { compareRenderings } from '../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../scripts/lib/definition/definition.ts'
-import { readSources, type Source } from '../../scripts/lib/definition/source.ts'
-import { requirementReports } from '../../scripts/lib/review/text/requirements-text.ts'
-import { jumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
-import { plan } from '../../scripts/lib/rollout/plan.ts'
-import type { Plan } from '../../scripts/lib/rollout/rollout.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { readLabSources, type LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import { buildRequirementReports } from '../../scripts/lib/review/text/requirements-text.ts'
+import { listJumpHosts } from '../../scripts/lib/rollout/planner-options.ts'
+import { planRollout } from '../../scripts/lib/rollout/plan.ts'
+import type { RolloutPlan } from '../../scripts/lib/rollout/rollout.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
-import type { Documentation } from '../../scripts/lib/site/documentation.ts'
+import type { SiteData } from '../../scripts/lib/site/site-data.ts'
 
-const example = readSources(join(packageRoot, 'scripts/demo/lab'))
+const example = readLabSources(join(packageRoot, 'scripts/demo/lab'))
 
-/** Its files, with nodes from pve4 on and guests spread over all nodes, up to these numbers. */
-export function sizedLab(nodes: number, guests: number): readonly Source[] {
-  const moreNodes = numbers(4, nodes).map((id) => ({
+/**
+ * Returns the lab's files, extended to these numbers of nodes and guests. Added nodes start at pve4, and added guests
+ * are spread over all nodes.
+ */
+export function sizedLab(nodes: number, guests: number): readonly LabSource[] {
+  const moreNodes = range(4, nodes).map((id) => ({
     path: `nodes/pve${id}.yaml`,
     text: `title: Rented server ${id}
 id: ${id}
@@ -30,7 +33,7 @@ addresses:
   services: 10.0.1.${10 + id}
 `,
   }))
-  const moreGuests = numbers(3, guests).map((number) => ({
+  const moreGuests = range(3, guests).map((number) => ({
     path: `guests/app${number}.yaml`,
     text: `title: Application ${number}
 type: ${number % 3 === 0 ? 'vm' : 'lxc'}
@@ -43,13 +46,13 @@ addresses:
   return [...example, ...moreNodes, ...moreGuests].toSorted((a, b) => (a.path < b.path ? -1 : 1))
 }
 
-/** All that its site is made from. */
-export function documentationOf(sources: readonly Source[], registry: readonly Renderer[] = renderers): Documentation {
-  const definition = define(sources, 'lab', registry)
-  const { lab, title, problems, located } = definition
+/** Builds all the data from which the lab's site is generated. */
+export function buildSiteInput(sources: readonly LabSource[], registry: readonly Renderer[] = renderers): SiteData {
+  const definition = buildLabDefinition(sources, 'lab', registry)
+  const { lab, title, problems, locate } = definition
   if (lab === null) throw new Error(problems.map(({ file, line, message }) => `${file}:${line} ${message}`).join('\n'))
   const { rendering } = renderLab(lab, registry, definition.secrets.fingerprints)
-  const evaluated = evaluate(definition.requirements, lab, rendering, registry)
+  const evaluated = evaluateRequirements(definition.requirements, lab, rendering, registry)
   return {
     lab,
     title,
@@ -57,20 +60,20 @@ export function documentationOf(sources: readonly Source[], registry: readonly R
     rendering,
     renderers: registry,
     problems,
-    requirements: requirementReports(evaluated, located),
-    failures: aftermaths(lab, rendering, registry),
-    located,
+    requirements: buildRequirementReports(evaluated, locate),
+    failures: analyzeFailures(lab, rendering, registry),
+    located: locate,
     live: null,
     plan: null,
     rehearsal: null,
   }
 }
 
-/** The rollout from one to the other, or why there is none. */
-export function planFrom(before: Rendering, after: Rendering): Plan {
-  return plan(before, after, compare(before, after), renderers, { last: jumpHosts(after) })
+/** Returns the rollout from `before` to `after`, or the reason why it is refused. */
+export function planBetween(before: Rendering, after: Rendering): RolloutPlan {
+  return planRollout(before, after, compareRenderings(before, after), renderers, { last: listJumpHosts(after) })
 }
 
-function numbers(first: number, last: number): readonly number[] {
+function range(first: number, last: number): readonly number[] {
   return Array.from({ length: Math.max(0, last - first + 1) }, (_, index) => first + index)
 }

@@ -9,8 +9,8 @@ import { FailureError } from '../../scripts/lib/failure.ts'
 import { packageRoot } from '../../scripts/lib/roots.ts'
 import { site, type SiteOptions } from '../../scripts/site.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { ageLines, sopsText } from '../secrets/sops-writer.ts'
-import { paper } from '../tools/paper.ts'
+import { ageLines, writeSopsText } from '../secrets/sops-writer.ts'
+import { recordingTerminal } from '../tools/paper.ts'
 
 const password = 'P0i%>~9z'
 const test = suite<{ folder: string }>('site')
@@ -56,7 +56,7 @@ test('a secret is in no page, also where its key is at hand', async ({ folder })
   const identity = await generateIdentity()
   const key = new Uint8Array(32).fill(7)
   const age = await ageLines([await identityToRecipient(identity)], key)
-  const secrets = sopsText([['keepalived', [['services', [['password', password]]]]]], { key, age })
+  const secrets = writeSopsText([['keepalived', [['services', [['password', password]]]]]], { key, age })
   await writeFile(join(folder, 'lab/secrets.yaml'), secrets)
   const before = process.env['SOPS_AGE_KEY']
   process.env['SOPS_AGE_KEY'] = identity
@@ -108,7 +108,7 @@ test('with --live and no way to the hosts it is not written, and says what is mi
 
 test('without --out nothing is written', async ({ folder }) => {
   const { out: _, ...nowhere } = { lab: join(folder, 'lab'), out: '', live: false, json: false }
-  const { terminal } = paper()
+  const { terminal } = recordingTerminal()
   await site(nowhere, terminal).then(
     () => assert.unreachable(),
     (error: Error) => assert.match(error.message, '--out DIR'),

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { writeSite } from '../../scripts/lib/site/write-site.ts'
-import { refusalOf } from '../tools/failure-of.ts'
+import { expectFailureMessage } from '../tools/failure-of.ts'
 
 const test = suite<{ folder: string; out: string }>('writing a site')
 test.before.each(async (context) => {
@@ -31,12 +31,12 @@ test('written again, pages that are gone are gone, and nothing is left beside th
 
 test('a folder with anything that was not written here is left as it is', async ({ folder, out }) => {
   await writeFile(join(folder, 'letter.txt'), 'mine')
-  assert.match(await refusalOf(writeSite([index], folder)), /letter\.txt/)
-  assert.match(await refusalOf(writeSite([index], join(folder, 'letter.txt'))), 'EEXIST')
+  assert.match(await expectFailureMessage(writeSite([index], folder)), /letter\.txt/)
+  assert.match(await expectFailureMessage(writeSite([index], join(folder, 'letter.txt'))), 'EEXIST')
   assert.equal(await readdir(folder), ['letter.txt'])
   await writeSite([index], out)
   await writeFile(join(out, 'CNAME'), 'lab.example.com')
-  assert.match(await refusalOf(writeSite([{ ...index, text: 'newer' }], out)), /"CNAME"/)
+  assert.match(await expectFailureMessage(writeSite([{ ...index, text: 'newer' }], out)), /"CNAME"/)
   assert.is(await readFile(join(out, 'index.html'), 'utf8'), 'new')
 })
 
@@ -50,19 +50,19 @@ test('a marker that somebody forged has nothing removed but pages', async ({ out
     await mkdir(out, { recursive: true })
     await make(join(out, name))
     await writeFile(join(out, '.quorate-site.json'), JSON.stringify({ format: 1, files: [name, 3] }))
-    assert.match(await refusalOf(writeSite([index], out)), name)
+    assert.match(await expectFailureMessage(writeSite([index], out)), name)
   }
   await rm(out, { recursive: true })
   await mkdir(out)
   await writeFile(join(out, '.quorate-site.json'), 'no JSON')
   await writeFile(join(out, 'index.html'), 'mine')
-  assert.match(await refusalOf(writeSite([index], out)), 'index.html')
+  assert.match(await expectFailureMessage(writeSite([index], out)), 'index.html')
 })
 
 test('where writing fails the old site stays', async ({ out }) => {
   await writeSite([index], out)
   const tooLong = { file: `${'a'.repeat(300)}.html`, text: '' }
-  assert.match(await refusalOf(writeSite([{ ...index, text: 'newer' }, tooLong], out)), 'ENAMETOOLONG')
+  assert.match(await expectFailureMessage(writeSite([{ ...index, text: 'newer' }, tooLong], out)), 'ENAMETOOLONG')
   assert.is(await readFile(join(out, 'index.html'), 'utf8'), 'new')
   assert.equal(await readdir(join(out, '..')), ['out'])
 })

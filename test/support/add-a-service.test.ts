@@ -6,10 +6,10 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Renderer } from '../../renderers/renderer.ts'
-import { filesBelow, top } from '../house/source-tree.ts'
-import { isEveryCase } from '../tools/cases.ts'
+import { readSourceTree, repositoryRoot } from '../house/source-tree.ts'
+import { isExhaustiveRun } from '../tools/cases.ts'
 
-const page = readFileSync(join(top, 'docs/add-a-service.md'), 'utf8')
+const page = readFileSync(join(repositoryRoot, 'docs/add-a-service.md'), 'utf8')
 const copy = mkdtempSync(join(tmpdir(), 'quorate-service-'))
 test.after(() => rmSync(copy, { recursive: true, force: true }))
 
@@ -67,9 +67,9 @@ function addService({ name, variable, type }: (typeof services)[number]): void {
 }
 
 test("the page's commands generate the service's type and goldens, and render its file", () => {
-  for (const name of new Set(filesBelow('.').map(({ path }) => path.split('/')[0] ?? '')))
-    cpSync(join(top, name), join(copy, name), { recursive: true })
-  symlinkSync(join(top, 'node_modules'), join(copy, 'node_modules'))
+  for (const name of new Set(readSourceTree('.').map(({ path }) => path.split('/')[0] ?? '')))
+    cpSync(join(repositoryRoot, name), join(copy, name), { recursive: true })
+  symlinkSync(join(repositoryRoot, 'node_modules'), join(copy, 'node_modules'))
   for (const service of services) addService(service)
   run(blockAfter('Generate the derived files'))
   for (const { name, type } of services) {
@@ -91,12 +91,12 @@ test('the tests that every service has to satisfy pass afterwards', () => {
   run(
     'npm run test:unit -- house/house definition/errors definition/schema definition/explanation rollout/rollback.test',
   )
-  if (!isEveryCase) return
+  if (!isExhaustiveRun) return
   run('npm run test:types && npm run test:lint')
   run('npm run test:unit -- keys/planned renderers/registry renderers/groups services/basics services/rollback-state')
 })
 
-/** The type checker fails if this differs from the interface, which includes SpecialServices. */
+/** The type checker fails if this differs from the interface, which includes OptionalRendererHooks. */
 const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer[Name] ? 'no' : 'yes' } = {
   service: 'yes',
   version: 'yes',

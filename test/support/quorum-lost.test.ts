@@ -7,18 +7,18 @@ import { dirname, join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireRendering } from '../../scripts/lib/bundle/lab-rendering.ts'
+import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../scripts/lib/definition/registry.ts'
+import { loadRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { parseKnownHosts } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { startEmbeddedLab, type EmbeddedLab } from '../../scripts/lib/twin/embedded/lab.ts'
+import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { top } from '../house/source-tree.ts'
-import { removeHosts } from '../deployment/remove-hosts.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
-import { connector } from '../../scripts/lib/deployment/ssh/connector.ts'
+import { createSshConnector } from '../../scripts/lib/deployment/ssh/connector.ts'
 
-const steps = stepsOf(readFileSync(join(top, 'docs/quorum-lost.md'), 'utf8'))
+const steps = stepsOf(readFileSync(join(repositoryRoot, 'docs/quorum-lost.md'), 'utf8'))
 const who = { GIT_AUTHOR_NAME: 'you', GIT_AUTHOR_EMAIL: 'you@localhost' }
 const committer = { GIT_COMMITTER_NAME: 'you', GIT_COMMITTER_EMAIL: 'you@localhost' }
 
@@ -27,7 +27,7 @@ interface Desk {
   /** Everything is below it. */
   readonly folder: string
   readonly rendering: Rendering
-  readonly lab: EmbeddedLab
+  readonly lab: SimulatedLab
   /** Runs a line as root of a host; what it printed, and its exit code. */
   on(
     host: string,
@@ -75,18 +75,23 @@ import(${JSON.stringify(createRequire(import.meta.url).resolve('age-encryption')
 
 async function rendered(): Promise<Rendering> {
   const quiet = { note: () => {}, colour: false, warnings: false }
-  return await requireRendering('lab', '.', await loadRenderers(top), quiet)
+  return await requireRendering('lab', '.', await loadRenderers(repositoryRoot), quiet)
 }
 
 async function startDesk(folder: string, rendering: Rendering): Promise<Desk & { close(): Promise<void> }> {
-  const lab = await startEmbeddedLab({ rendering, folder: join(folder, 'hosts'), pace: 20 })
+  const lab = await startSimulatedLab({ rendering, folder: join(folder, 'hosts'), pace: 20 })
   const leave = enter(lab, rendering)
   const agent = await startAgent(folder, lab.privateKey)
   const before = process.env['SSH_AUTH_SOCK']
   process.env['SSH_AUTH_SOCK'] = agent.socket
   const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const identity = { privateKey: lab.privateKey }
-  const connect = connector({ ways, identity, knownHosts: parseKnownHosts(lab.knownHosts), dial: lab.dial })
+  const connect = createSshConnector({
+    routes: ways,
+    identity,
+    knownHosts: parseKnownHosts(lab.knownHosts),
+    dial: lab.dial,
+  })
   return {
     folder,
     rendering,
@@ -180,7 +185,7 @@ const whole = async () => {
     await first.lab.clock.sleep(30_000)
 
     await open.pop()?.close()
-    removeHosts(join(folder, 'hosts/pve2'))
+    removeHostFolders(join(folder, 'hosts/pve2'))
     // The new server's address is in the page's first command.
     const node = readFileSync('lab/nodes/pve2.yaml', 'utf8')
     const [, old = '', fresh = ''] = /'s\/([\d.]+)\/([\d.]+)\/'/.exec(steps.map(({ line }) => line).join('\n')) ?? []
@@ -204,7 +209,7 @@ const whole = async () => {
   } finally {
     for (const each of open) await each.close()
     process.chdir(here)
-    removeHosts(folder)
+    removeHostFolders(folder)
   }
 }
 if (hasAgent) test(name, whole)

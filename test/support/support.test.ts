@@ -14,11 +14,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { requireRendering } from '../../scripts/lib/bundle/lab-rendering.ts'
+import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../scripts/lib/definition/registry.ts'
-import { startEmbeddedLab, type EmbeddedLab } from '../../scripts/lib/twin/embedded/lab.ts'
-import { top } from '../house/source-tree.ts'
+import { loadRenderers } from '../../scripts/lib/definition/load-renderers.ts'
+import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 
 /** In the order in which they are typed: each goes on with the lab that the one before has left. */
@@ -37,7 +37,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   'npx quorate demo --lab lab': 'test/demo/own-lab.test.ts',
 }
 
-const read = (page: string) => readFileSync(join(top, page), 'utf8')
+const read = (page: string) => readFileSync(join(repositoryRoot, page), 'utf8')
 const steps = pages.flatMap((page) => stepsOf(read(page)))
 
 /** Everything that the tasks speak of, the node that comes later too. */
@@ -48,11 +48,11 @@ async function wholeLab(folder: string): Promise<Rendering> {
   for (const { task, line } of steps)
     if (task === '3. Add what you run' && !line.startsWith('npx')) execFileSync('bash', ['-euc', line], { cwd: whole })
   const quiet = { note: () => {}, colour: false, warnings: false }
-  return await requireRendering(join(whole, 'lab'), top, await loadRenderers(top), quiet)
+  return await requireRendering(join(whole, 'lab'), repositoryRoot, await loadRenderers(repositoryRoot), quiet)
 }
 
 /** What is there before a task. */
-const before: Readonly<Record<string, (lab: EmbeddedLab) => void>> = {
+const before: Readonly<Record<string, (lab: SimulatedLab) => void>> = {
   // An installer's own files.
   '6. Deploy': (lab) => {
     for (const [host, address] of [
@@ -73,7 +73,7 @@ const before: Readonly<Record<string, (lab: EmbeddedLab) => void>> = {
 }
 
 /** A shell's command; the one for a host's shell is done in its folder. */
-function inShell(line: string, lab: EmbeddedLab): void {
+function inShell(line: string, lab: SimulatedLab): void {
   const [, folder] = /^cd (\S+)$/.exec(line) ?? []
   if (folder !== undefined) return process.chdir(folder)
   const [, host = '', path = ''] = /^ssh root@(\w+) rm (\/\S+)$/.exec(line) ?? []
@@ -84,8 +84,8 @@ function inShell(line: string, lab: EmbeddedLab): void {
 }
 
 const written = ['README.md', 'SUPPORT.md', 'SECURITY.md', 'CONTRIBUTING.md', 'CHANGELOG.md']
-const documents = [...written, ...readdirSync(join(top, 'docs')).map((name) => `docs/${name}`)].filter((path) =>
-  path.endsWith('.md'),
+const documents = [...written, ...readdirSync(join(repositoryRoot, 'docs')).map((name) => `docs/${name}`)].filter(
+  (path) => path.endsWith('.md'),
 )
 
 test('every page with commands for a shell is typed', () => {
@@ -94,7 +94,7 @@ test('every page with commands for a shell is typed', () => {
   const others = documents.filter((path) => !known.includes(path)).flatMap((path) => stepsOf(read(path)))
   const unknown = others.filter(({ line }) => elsewhere[line] === undefined)
   assert.equal(unknown, [])
-  const gone = Object.values(elsewhere).filter((path) => !existsSync(join(top, path)))
+  const gone = Object.values(elsewhere).filter((path) => !existsSync(join(repositoryRoot, path)))
   assert.equal(gone, [])
 })
 
@@ -115,7 +115,7 @@ test('every link leads to a file, and to a heading of it', () => {
   const broken = documents.flatMap((path) =>
     [...read(path).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)]+))?\)/g)].flatMap(([link, to = '', anchor]) => {
       const target = to === '' ? path : join(dirname(path), to)
-      if (!existsSync(join(top, target))) return [`${path}: ${link}`]
+      if (!existsSync(join(repositoryRoot, target))) return [`${path}: ${link}`]
       if (anchor === undefined) return []
       const headings = [...read(target).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => anchorOf(heading))
       return headings.includes(anchor) ? [] : [`${path}: ${link}`]
@@ -148,7 +148,7 @@ const typed = async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-support-'))
   const [here, socketBefore] = [process.cwd(), process.env['SSH_AUTH_SOCK']]
   const rendering = await wholeLab(folder)
-  const lab = await startEmbeddedLab({ rendering, folder: join(folder, 'hosts'), pace: 40 })
+  const lab = await startSimulatedLab({ rendering, folder: join(folder, 'hosts'), pace: 40 })
   const agent = await startAgent(folder, lab.privateKey)
   const leave = enter(lab, rendering)
   try {

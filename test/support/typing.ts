@@ -5,11 +5,11 @@ import { createRequire, syncBuiltinESMExports } from 'node:module'
 import type * as Net from 'node:net'
 import { join } from 'node:path'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { fingerprintOf } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { sshKeyFingerprint } from '../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { wallClock } from '../../scripts/lib/deployment/wall-clock.ts'
-import type { EmbeddedLab } from '../../scripts/lib/twin/embedded/lab.ts'
-import { run } from '../../scripts/quorate.ts'
-import { byHand } from '../tools/paper.ts'
+import type { SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
+import { runCli } from '../../scripts/quorate.ts'
+import { plainCliHooks } from '../tools/paper.ts'
 
 export interface Step {
   /** The heading that it stands under. */
@@ -53,12 +53,12 @@ export async function quorate(words: readonly string[]): Promise<Said> {
     out += text
     hear(text)
   }
-  const exit = await run(words, { out: print, note: hear, colour: false, columns: 100, live: false }, byHand)
+  const exit = await runCli(words, { out: print, note: hear, colour: false, columns: 100, live: false }, plainCliHooks)
   return { exit, said, out }
 }
 
 /** Until it is called again, who connects to an address of the lab comes to the simulated host, and the time that a deployment waits is the lab's. */
-export function enter(lab: EmbeddedLab, { hosts }: Rendering): () => void {
+export function enter(lab: SimulatedLab, { hosts }: Rendering): () => void {
   const net = createRequire(import.meta.url)('node:net') as { connect: typeof Net.connect }
   const { connect } = net
   const time = { ...wallClock }
@@ -88,9 +88,9 @@ export async function startAgent(folder: string, privateKey: string) {
 }
 
 /** A line with the hosts' own keys in the place of "HOST=SHA256:…". */
-export function withKeys(line: string, { knownHosts }: EmbeddedLab, { hosts }: Rendering): string {
+export function withKeys(line: string, { knownHosts }: SimulatedLab, { hosts }: Rendering): string {
   return line.replaceAll(/(\w+)=SHA256:…/g, (_, host: string) => {
     const known = knownHosts.split('\n').find((each) => each.startsWith(`${hosts[host]?.way.addresses[0]} `))
-    return `${host}=${fingerprintOf(Buffer.from(known?.split(' ')[2] ?? '', 'base64'))}`
+    return `${host}=${sshKeyFingerprint(Buffer.from(known?.split(' ')[2] ?? '', 'base64'))}`
   })
 }

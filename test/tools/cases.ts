@@ -1,9 +1,12 @@
-/** Where a promise is tried on many cases of one kind, every change meets a few of them, and `npm run test:long` all. */
-export const isEveryCase = process.env['QUORATE_EVERY_CASE'] === '1'
+/** True under `npm run test:long`, which tries every case. Ordinary runs try only a sample of similar cases. */
+export const isExhaustiveRun = process.env['QUORATE_EVERY_CASE'] === '1'
 
-/** How often a property is tried: a fifth of `all` for every change. */
-export const runs = (all: number) => ({ numRuns: isEveryCase ? all : Math.ceil(all / 5) })
+/** Returns the fast-check options for a property. Ordinary runs use a fifth of `all`. */
+export const propertyRuns = (all: number) => ({ numRuns: isExhaustiveRun ? all : Math.ceil(all / 5) })
 
-/** Of every `nth` cases the first; in the next `turn` the second, so that cases and turns are all met, though not in every pair. */
-export const someOf = <T>(all: readonly T[], nth: number, turn = 0): readonly T[] =>
-  all.filter((_case, index) => isEveryCase || index % nth === turn % nth)
+/**
+ * Returns every `nth` case, starting at `offset`. Varying the offset between rounds covers every case and every round,
+ * though not every combination.
+ */
+export const sampleCases = <T>(all: readonly T[], nth: number, offset = 0): readonly T[] =>
+  all.filter((_case, index) => isExhaustiveRun || index % nth === offset % nth)

@@ -1,12 +1,12 @@
-/** Starts something, uses it, and closes it, whatever happens. */
-export async function closing<Open extends { close(): unknown }, Result>(
+/** Awaits a resource, passes it to `use`, and closes it even if `use` throws. */
+export async function useAndClose<Open extends { close(): unknown }, Result>(
   starting: Promise<Open>,
-  use: (open: Open) => Promise<Result>,
+  use: (resource: Open) => Promise<Result>,
 ): Promise<Result> {
-  const open = await starting
+  const resource = await starting
   try {
-    return await use(open)
+    return await use(resource)
   } finally {
-    await open.close()
+    await resource.close()
   }
 }

@@ -1,7 +1,7 @@
 import { FailureError } from '../../scripts/lib/failure.ts'
 
-/** What an action was refused with. Throws where it went through, or failed in a way that is no message for a person. */
-export async function failureOf(action: Promise<unknown> | (() => unknown)): Promise<FailureError> {
+/** Returns the FailureError that an action throws. Throws if the action succeeds or throws any other error. */
+export async function expectFailure(action: Promise<unknown> | (() => unknown)): Promise<FailureError> {
   try {
     await (typeof action === 'function' ? action() : action)
   } catch (error) {
@@ -11,4 +11,5 @@ export async function failureOf(action: Promise<unknown> | (() => unknown)): Pro
   throw new Error('it should have been refused')
 }
 
-export const refusalOf = async (action: Parameters<typeof failureOf>[0]) => (await failureOf(action)).message
+export const expectFailureMessage = async (action: Parameters<typeof expectFailure>[0]) =>
+  (await expectFailure(action)).message

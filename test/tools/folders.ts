@@ -1,14 +1,14 @@
-/** Temporary folders, of which nothing is left. */
+/** Temporary folders that are removed after use. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 
-const made = () => mkdtempSync(join(tmpdir(), 'quorate-test-'))
+const createFolder = () => mkdtempSync(join(tmpdir(), 'quorate-test-'))
 const remove = (folder: string) => rmSync(folder, { recursive: true, force: true })
 
-export async function inFolder<Result>(use: (folder: string) => Result | Promise<Result>): Promise<Result> {
-  const folder = made()
+export async function withTempFolder<Result>(use: (folder: string) => Result | Promise<Result>): Promise<Result> {
+  const folder = createFolder()
   try {
     return await use(folder)
   } finally {
@@ -16,10 +16,10 @@ export async function inFolder<Result>(use: (folder: string) => Result | Promise
   }
 }
 
-/** A suite whose tests each have an empty folder. */
+/** Creates a suite in which each test gets an empty folder. */
 export function suiteWithFolder(title: string) {
   const test = suite<{ folder: string }>(title)
-  test.before.each((context) => void (context.folder = made()))
+  test.before.each((context) => void (context.folder = createFolder()))
   test.after.each(({ folder }) => remove(folder))
   return test
 }

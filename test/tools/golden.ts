@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
 
-/** Holds a text against a file, by its path below test/. With QUORATE_UPDATE_GOLDENS=1 the file is written anew. */
+/** Compares text with a golden file, whose path is relative to test/. QUORATE_UPDATE_GOLDENS=1 rewrites the file. */
 export function assertGolden(path: string, text: string): void {
   const file = new URL(`../${path}`, import.meta.url)
   if (process.env['QUORATE_UPDATE_GOLDENS'] === '1') writeFileSync(file, text)

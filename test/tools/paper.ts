@@ -1,12 +1,12 @@
 import type { Terminal } from '../../scripts/cli/terminal.ts'
 
-/** A terminal that keeps what is printed. */
-export function paper(more: Partial<Terminal> = {}) {
+/** Returns a terminal that records its output. */
+export function recordingTerminal(overrides: Partial<Terminal> = {}) {
   const printed = { out: '', note: '' }
   const out = (text: string) => void (printed.out += text)
   const note = (text: string) => void (printed.note += text)
-  return { printed, terminal: { out, note, colour: false, columns: 80, live: false, ...more } satisfies Terminal }
+  return { printed, terminal: { out, note, colour: false, columns: 80, live: false, ...overrides } satisfies Terminal }
 }
 
-/** Of a command line that nobody interrupts, outside of a workflow. */
-export const byHand = { onInterrupt: () => {}, isWorkflow: false, written: async () => [], onLeak: () => {} }
+/** The hooks for a command that runs outside a workflow and is never interrupted. */
+export const plainCliHooks = { onInterrupt: () => {}, isWorkflow: false, written: async () => [], onLeak: () => {} }

@@ -1,7 +1,7 @@
 import * as assert from 'uvu/assert'
 
-/** The outcome of a run that has to end with 0. */
-export async function succeeded<Outcome extends { readonly exit: number | null; readonly failure?: unknown }>(
+/** Asserts that a run exits with 0, and returns its outcome. */
+export async function expectSuccess<Outcome extends { readonly exit: number | null; readonly failure?: unknown }>(
   run: Promise<Outcome>,
 ): Promise<Outcome> {
   const outcome = await run

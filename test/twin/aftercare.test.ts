@@ -1,7 +1,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Event, Phase } from '../../scripts/lib/deployment/event.ts'
-import { aftercareOf } from '../../scripts/lib/twin/sampling/aftercare.ts'
+import type { DeployEvent, StepPhase } from '../../scripts/lib/deployment/event.ts'
+import { createUnitStabilityMonitor } from '../../scripts/lib/twin/sampling/unit-monitor.ts'
 
 const step = (id: number, host: string, unit: string) => ({
   id,
@@ -19,12 +19,12 @@ async function found(then: Readonly<Record<string, string>>): Promise<readonly s
     seen.add(unit)
     return Promise.resolve({ exit: 0, stdout, stderr: '' })
   }
-  const care = aftercareOf(() => ({ exec }))
-  const tell = (id: number, phase: Phase) =>
-    care.hear({ kind: 'phase', step: id, steps: 3, hosts: ['b'], phase, detail: '', takingBack: false })
-  care.hear({ kind: 'planned', rollout, steps: 3 } as unknown as Event)
+  const care = createUnitStabilityMonitor(() => ({ exec }))
+  const tell = (id: number, phase: StepPhase) =>
+    care.onEvent({ kind: 'phase', step: id, steps: 3, hosts: ['b'], phase, detail: '', takingBack: false })
+  care.onEvent({ kind: 'planned', rollout, steps: 3 } as unknown as DeployEvent)
   for (const id of [2, 3]) for (const phase of ['activated', 'probed'] as const) tell(id, phase)
-  return await care.found([2, 3])
+  return await care.collectProblems([2, 3])
 }
 
 test('a daemon that dies after its step was over is found, and one that was started anew as well', async () => {

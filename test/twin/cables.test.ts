@@ -3,16 +3,16 @@ import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import {
-  nodeLines,
-  powerOffLines,
-  visitorPortLines,
-  visitorUnplugLines,
-  wan,
-  visitorNamespace,
-  namespaceLines,
-} from '../../scripts/lib/twin/machines/wan.ts'
-import { wiringOf } from '../../scripts/lib/twin/machines/wiring.ts'
-import { labIn } from '../renderers/lab-folder.ts'
+  nodeNetworkCommands,
+  nodeTeardownCommands,
+  connectTestClientCommands,
+  disconnectTestClientCommands,
+  wanNamespace,
+  testClientNamespace,
+  createNetnsCommands,
+} from '../../scripts/lib/twin/machines/network-commands.ts'
+import { buildTwinTopology } from '../../scripts/lib/twin/machines/topology.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
 
 /** Runs sh in mount, network and process namespaces that end with it. */
 const enclosed = (script: string) =>
@@ -23,23 +23,28 @@ const title = 'a node and its visitor are plugged in again while somebody is sti
 if (status !== 0) test.skip(`${title} (no namespaces here: ${stderr.trim()})`, () => {})
 else
   test(title, async () => {
-    const { nodes, visitors } = wiringOf([await labIn('example')])
+    const { nodes, visitors } = buildTwinTopology([await loadTestLab('example')])
     const [visitor] = visitors
     const node = nodes.find(({ name }) => name === visitor?.node)
     if (visitor === undefined || node === undefined) throw new Error('nobody visits a node')
-    const segments = node.cables.map(({ segment }) => `-n ${wan} link add s${segment} type bridge`)
+    const segments = node.cables.map(({ segment }) => `-n ${wanNamespace} link add s${segment} type bridge`)
     const on = [
-      ...nodeLines(node),
+      ...nodeNetworkCommands(node),
       `-n ${node.name} link add ${visitor.bridge} type bridge`,
-      ...visitorPortLines({ ...visitor, gateways: [] }, 0),
+      ...connectTestClientCommands({ ...visitor, gateways: [] }, 0),
     ]
     const ip = (lines: readonly string[]) => lines.map((line) => `ip ${line}`)
     const script = [
       'mount -t tmpfs tmpfs /run',
-      ...ip([`netns add ${wan}`, ...segments, ...namespaceLines(visitorNamespace(visitor.network)), ...on]),
+      ...ip([
+        `netns add ${wanNamespace}`,
+        ...segments,
+        ...createNetnsCommands(testClientNamespace(visitor.network)),
+        ...on,
+      ]),
       // Answers once it is inside, and stays.
       `ip netns exec ${node.name} sh -c 'echo in; exec sleep 60' >/run/held & until [ -s /run/held ]; do sleep 0.05; done`,
-      ...ip([...visitorUnplugLines(visitor), ...powerOffLines(node), ...on]),
+      ...ip([...disconnectTestClientCommands(visitor), ...nodeTeardownCommands(node), ...on]),
     ]
     const { status: ended, stderr: said } = enclosed(script.join('\n'))
     assert.is(said, '')

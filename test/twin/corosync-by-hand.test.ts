@@ -2,11 +2,11 @@
 import * as assert from 'uvu/assert'
 import { corosync } from '../../renderers/corosync/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
-import { changed } from '../renderers/changed.ts'
-import { labIn } from '../renderers/lab-folder.ts'
-import { nodes, onNodes } from './namespaces/nodes.ts'
+import { withLabValue } from '../renderers/changed.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
+import { namespaceNodesTest, runOnNamespaceNodes } from './namespaces/nodes.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 
 /** The commands that the refusal of this change names, as a person types them who has put these lines into the file. */
 function told(after: Lab, edits: readonly string[]): string {
@@ -34,13 +34,13 @@ END
   `
 }
 
-const votes = changed(example, ['services', 'corosync', 'votes'], { pve1: 2 })
-const name = changed(example, ['services', 'corosync', 'cluster'], 'other')
-const plain = changed(example, ['services', 'corosync', 'crypto'], false)
-const id = changed(example, ['hosts', 'pve3', 'id'], 9)
+const votes = withLabValue(example, ['services', 'corosync', 'votes'], { pve1: 2 })
+const name = withLabValue(example, ['services', 'corosync', 'cluster'], 'other')
+const plain = withLabValue(example, ['services', 'corosync', 'crypto'], false)
+const id = withLabValue(example, ['hosts', 'pve3', 'id'], 9)
 
-nodes('votes count with the file alone; a name, an id and encryption once all nodes have stopped', () => {
-  const said = onNodes(`
+namespaceNodesTest('votes count with the file alone; a name, an id and encryption once all nodes have stopped', () => {
+  const said = runOnNamespaceNodes(`
     one_cluster '--link0 10.9.0.N'
     ${told(votes, ['/name: pve1/,/}/s/quorum_votes: 1/quorum_votes: 2/'])}
     until_true 3 'corosync-quorumtool -s | grep -q "^Total votes: *4"'
@@ -58,4 +58,4 @@ nodes('votes count with the file alone; a name, an id and encryption once all no
   )
 })
 
-nodes.run()
+namespaceNodesTest.run()

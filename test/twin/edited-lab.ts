@@ -1,17 +1,17 @@
-/** A lab in a folder, changed as a person changes it. */
+/** Edits a lab in a folder, as a user would. */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renderers } from '../../renderers/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
-import { renderFolder } from '../../scripts/lib/bundle/lab-rendering.ts'
+import { renderLabFolder } from '../../scripts/lib/bundle/load-lab.ts'
 import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
-import { top } from '../house/source-tree.ts'
-import { inFolder } from '../tools/folders.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
-/** In a file of the lab: text and what takes its place. Without a text before, the file comes; without one after, it goes. */
-export type Edit = readonly [file: string, from: string | null, to: string | null]
+/** Replaces `from` with `to` in a file of the lab. A null `from` creates the file, and a null `to` deletes it. */
+export type LabEdit = readonly [file: string, from: string | null, to: string | null]
 
-export function edit(lab: string, [file, from, to]: Edit): void {
+export function applyLabEdit(lab: string, [file, from, to]: LabEdit): void {
   const path = join(lab, file)
   if (to === null) return rmSync(path)
   if (from === null) {
@@ -26,28 +26,31 @@ export function edit(lab: string, [file, from, to]: Edit): void {
   )
 }
 
-/** A lab of this repository with some edits, rendered. */
+/** Renders one of the repository's labs with these edits. */
 export async function renderEdited(
   lab: string,
-  edits: readonly Edit[],
+  edits: readonly LabEdit[],
 ): Promise<{ readonly lab: Lab; readonly rendering: Rendering }> {
-  return await inFolder(async (repository) => {
+  return await withTempFolder(async (repository) => {
     const folder = join(repository, 'lab')
-    cpSync(join(top, lab), folder, { recursive: true })
-    for (const one of edits) edit(folder, one)
-    const { definition, rendering } = await renderFolder(folder, repository, renderers)
+    cpSync(join(repositoryRoot, lab), folder, { recursive: true })
+    for (const change of edits) applyLabEdit(folder, change)
+    const { definition, rendering } = await renderLabFolder(folder, repository, renderers)
     if (definition.lab === null || rendering === null) throw new Error(JSON.stringify(definition.problems))
     return { lab: definition.lab, rendering }
   })
 }
 
-/** What the machines of rehearsals run: 13, or what QUORATE_TWIN_DEBIAN says. */
+/** The Debian release of the rehearsal hosts: 13, unless QUORATE_TWIN_DEBIAN is set. */
 const release = process.env['QUORATE_TWIN_DEBIAN'] ?? '13'
 
-/** Has all hosts of a lab of this repository run that release, whatever its lab.yaml says or does not say. */
-export function onRelease(lab: string): Edit {
-  const [said] = /^debian: .*$/m.exec(readFileSync(join(top, lab, 'lab.yaml'), 'utf8')) ?? []
-  return said === undefined
+/**
+ * Returns the edit that sets that release for all hosts of one of the repository's labs, whether or not its lab.yaml
+ * names one.
+ */
+export function debianReleaseEdit(lab: string): LabEdit {
+  const [line] = /^debian: .*$/m.exec(readFileSync(join(repositoryRoot, lab, 'lab.yaml'), 'utf8')) ?? []
+  return line === undefined
     ? ['lab.yaml', '\nplatform: ', `\ndebian: ${release}\nplatform: `]
-    : ['lab.yaml', said, `debian: ${release}`]
+    : ['lab.yaml', line, `debian: ${release}`]
 }

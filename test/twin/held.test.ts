@@ -3,22 +3,22 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { wantedFile } from '../../scripts/lib/deployment/state/wanted.ts'
-import { heldByAll, type Sided } from '../../scripts/lib/twin/machines/held.ts'
-import { secretsFor } from '../../scripts/lib/twin/sides.ts'
-import { meshRendering } from '../deployment/labs/mesh-lab.ts'
+import { buildDesiredFile } from '../../scripts/lib/deployment/state/desired-file.ts'
+import { classifyHostFiles, type RenderingWithSecrets } from '../../scripts/lib/twin/machines/file-states.ts'
+import { generateRehearsalSecrets } from '../../scripts/lib/twin/throwaway-secrets.ts'
+import { renderMeshLab } from '../deployment/labs/mesh-lab.ts'
 import { suiteWithFolder } from '../tools/folders.ts'
 
 const test = suiteWithFolder('what a machine holds')
 
-const lab = meshRendering(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
-const made = meshRendering(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })
+const lab = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n1': 'x', 'tinc.mesh.n2': 'x' })
+const made = renderMeshLab(['n1', 'n2'], { 'tinc.mesh.n2': 'x' }, { keys: { n1: 'on-host' } })
 
-function put(root: string, side: Sided, host: string, own: string | null): void {
+function put(root: string, side: RenderingWithSecrets, host: string, own: string | null): void {
   for (const file of side.rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
     const isOwn = own !== null && file.path.endsWith('rsa_key.priv')
     mkdirSync(dirname(join(root, file.path)), { recursive: true })
-    const { source } = wantedFile(side.rendering, file, side.secrets, {}, { text: '', names: new Set() })
+    const { source } = buildDesiredFile(side.rendering, file, side.secrets, {}, { text: '', names: new Set() })
     writeFileSync(join(root, file.path), isOwn ? own : source)
   }
 }
@@ -26,10 +26,10 @@ function put(root: string, side: Sided, host: string, own: string | null): void 
 test('a key that a machine made counts as the one of the side that lets it make it, and the other side has its own', async ({
   folder: root,
 }) => {
-  const sides = secretsFor(lab, made)
+  const sides = generateRehearsalSecrets(lab, made)
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const key = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString()
-  const held = () => heldByAll({ machine: (host) => ({ root: join(root, host) }) as never }, sides)
+  const held = () => classifyHostFiles({ machine: (host) => ({ root: join(root, host) }) as never }, sides)
   for (const host of ['n1', 'n2']) put(join(root, host), sides.before, host, null)
   assert.equal(await held(), { n1: 'old', n2: 'old' })
   for (const host of ['n1', 'n2']) put(join(root, host), sides.after, host, host === 'n1' ? key : null)
@@ -50,11 +50,11 @@ test('a file that a machine was made with counts as the side whose file says the
     ),
   }))
   const side = (lines: string) => ({ ...lab, hosts: { n1: { ...n1, parts } }, contents: text(lines) })
-  const sides = secretsFor(side('Port = 1\n'), side('Port = 2\n'))
+  const sides = generateRehearsalSecrets(side('Port = 1\n'), side('Port = 2\n'))
   put(join(root, 'n1'), sides.before, 'n1', null)
   const held = async (lines: string) => {
     writeFileSync(join(root, 'n1', conf), lines)
-    return (await heldByAll({ machine: (host) => ({ root: join(root, host) }) as never }, sides))['n1']
+    return (await classifyHostFiles({ machine: (host) => ({ root: join(root, host) }) as never }, sides))['n1']
   }
   assert.is(await held('# by hand\nPort = 1\n'), 'old')
   assert.is(await held('# by hand\nPort = 2\n'), 'new')
@@ -69,11 +69,11 @@ test('a host that left is as it should be with the files that it keeps to be rea
     ...part,
     files: part.files.map((file) => (file.path === kept ? { ...file, stays: true as const } : file)),
   }))
-  const { before, after } = secretsFor(
+  const { before, after } = generateRehearsalSecrets(
     { ...lab, hosts: { ...lab.hosts, n2: { ...n2, parts } } },
     { ...lab, hosts: Object.fromEntries(Object.entries(lab.hosts).filter(([host]) => host !== 'n2')) },
   )
-  const held = () => heldByAll({ machine: (host) => ({ root: join(root, host) }) as never }, { before, after })
+  const held = () => classifyHostFiles({ machine: (host) => ({ root: join(root, host) }) as never }, { before, after })
   for (const host of ['n1', 'n2']) put(join(root, host), before, host, null)
   assert.equal(await held(), { n1: 'unchanged', n2: 'old' })
   for (const file of parts.flatMap(({ files }) => files)) if (file.path !== kept) rmSync(join(root, 'n2', file.path))

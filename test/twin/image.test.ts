@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { imageOf, imagesFor } from '../../scripts/lib/twin/machines/image.ts'
+import { ensureMachineImage, ensureHostImages } from '../../scripts/lib/twin/machines/image.ts'
 import { renderEdited } from './edited-lab.ts'
 
 const path = process.env['PATH'] ?? ''
@@ -42,9 +42,11 @@ const making = () => {}
 
 test('who wants an image that is being made waits for it, and one with other packages is left alone meanwhile', () =>
   withImages('', async (folder, made) => {
-    const first = imageOf({ packages: ['a'], debian: 12 }, { folder, making })
+    const first = ensureMachineImage({ packages: ['a'], debian: 12 }, { folder, making })
     while (made().length === 0) await sleep(10)
-    const others = [['b'], ['a'], ['a']].map((packages) => imageOf({ packages, debian: 12 }, { folder, making }))
+    const others = [['b'], ['a'], ['a']].map((packages) =>
+      ensureMachineImage({ packages, debian: 12 }, { folder, making }),
+    )
     const images = await Promise.all([first, ...others])
     assert.is(new Set(images).size, 2)
     assert.equal(made().toSorted(), ['--include=a', '--include=b'])
@@ -53,7 +55,10 @@ test('who wants an image that is being made waits for it, and one with other pac
       there.toSorted().map((name) => join(folder, name)),
       [...new Set(images)].toSorted(),
     )
-    await imageOf({ packages: ['a'], debian: 12 }, { folder, making: () => assert.unreachable('it is there') })
+    await ensureMachineImage(
+      { packages: ['a'], debian: 12 },
+      { folder, making: () => assert.unreachable('it is there') },
+    )
   }))
 
 test('each host starts from the release that it runs after the change, and hosts with the same share an image', () =>
@@ -64,7 +69,7 @@ test('each host starts from the release that it runs after the change, and hosts
       ['nodes/n3.yaml', 'id: 3', 'id: 3\ndebian: 12'],
     ])
     const suites: string[] = []
-    const images = await imagesFor([before.rendering, after.rendering], {
+    const images = await ensureHostImages([before.rendering, after.rendering], {
       folder,
       making: (_, suite) => suites.push(suite),
     })
@@ -78,7 +83,7 @@ test('each host starts from the release that it runs after the change, and hosts
 test('an image that cannot be made is not there, nor half of it, and the next one tries again', () =>
   withImages('echo no room >&2; exit 7', async (folder, made) => {
     for (const _ of [1, 2]) {
-      const error = await imageOf({ packages: ['a'], debian: 12 }, { folder, making }).catch(
+      const error = await ensureMachineImage({ packages: ['a'], debian: 12 }, { folder, making }).catch(
         (caught: unknown) => caught,
       )
       assert.instance(error, FailureError)

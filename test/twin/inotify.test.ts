@@ -3,18 +3,18 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { makeRoom } from '../../scripts/lib/twin/machines/inotify.ts'
+import { raiseInotifyLimit } from '../../scripts/lib/twin/machines/inotify.ts'
 
 test('the limit of a new Linux is raised and that is said; one that is high enough stays as it is', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-inotify-'))
   const file = join(folder, 'max_user_instances')
   try {
     writeFileSync(file, '128\n')
-    assert.match((await makeRoom(file)) ?? '', 'was 128 and is 1024')
+    assert.match((await raiseInotifyLimit(file)) ?? '', 'was 128 and is 1024')
     assert.is(readFileSync(file, 'utf8'), '1024')
-    assert.is(await makeRoom(file), null)
+    assert.is(await raiseInotifyLimit(file), null)
     writeFileSync(file, '8192\n')
-    assert.is(await makeRoom(file), null)
+    assert.is(await raiseInotifyLimit(file), null)
     assert.is(readFileSync(file, 'utf8'), '8192\n')
   } finally {
     rmSync(folder, { recursive: true, force: true })

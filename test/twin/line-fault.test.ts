@@ -2,10 +2,16 @@
 import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { breakLine } from '../../scripts/lib/twin/faults/line-fault.ts'
-import { lineLines, nodeLines, wan, wanLines, type LineState } from '../../scripts/lib/twin/machines/wan.ts'
-import { wiringOf, type NodeWires } from '../../scripts/lib/twin/machines/wiring.ts'
-import { labIn } from '../renderers/lab-folder.ts'
+import { injectLinkFault } from '../../scripts/lib/twin/faults/link-fault.ts'
+import {
+  linkStateCommands,
+  nodeNetworkCommands,
+  wanNamespace,
+  wanSetupCommands,
+  type TwinLinkState,
+} from '../../scripts/lib/twin/machines/network-commands.ts'
+import { buildTwinTopology, type TwinNodeWiring } from '../../scripts/lib/twin/machines/topology.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
 
 /** Runs sh in mount, network and process namespaces that end with it. */
 const enclosed = (script: string) =>
@@ -14,8 +20,8 @@ const { status, stderr } = enclosed('mount -t tmpfs tmpfs /run && ip link set lo
 
 /** What a ping between each two of three nodes comes to after each state of the line between the first two. */
 async function pinged(): Promise<readonly string[]> {
-  const wiring = wiringOf([await labIn('example')])
-  const [one, other, third] = wiring.nodes as readonly [NodeWires, NodeWires, NodeWires]
+  const wiring = buildTwinTopology([await loadTestLab('example')])
+  const [one, other, third] = wiring.nodes as readonly [TwinNodeWiring, TwinNodeWiring, TwinNodeWiring]
   const ip = (lines: readonly string[]) => lines.map((line) => `ip ${line}`)
   const up = wiring.nodes.flatMap(({ name, cables }) =>
     cables.flatMap(({ port, addresses, gateways }) => [
@@ -24,18 +30,18 @@ async function pinged(): Promise<readonly string[]> {
       ...gateways.map((gateway) => `-n ${name} route add default via ${gateway} dev ${port}`),
     ]),
   )
-  const address = ({ cables }: NodeWires, family: number) =>
+  const address = ({ cables }: TwinNodeWiring, family: number) =>
     cables.flatMap(({ addresses }) => addresses).find((a) => a.family === family)?.ip
-  const ping = (from: NodeWires, to: NodeWires, family: number) => {
+  const ping = (from: TwinNodeWiring, to: TwinNodeWiring, family: number) => {
     const there = address(to, family)
     return there === undefined ? [] : [`ip netns exec ${from.name} ping -c1 -W1 ${there} 2>&1 | tr '\\n' ' '; echo`]
   }
   const asked = [4, 6].flatMap((family) => [...ping(one, other, family), ...ping(one, third, family)])
-  const turned = (from: LineState, to: LineState) => [...ip(lineLines(one, other, from, to)), ...asked]
+  const turned = (from: TwinLinkState, to: TwinLinkState) => [...ip(linkStateCommands(one, other, from, to)), ...asked]
   const script = [
     'mount -t tmpfs tmpfs /run',
-    ...ip([...wanLines(wiring), ...wiring.nodes.flatMap(nodeLines), ...up]),
-    `ip netns exec ${wan} sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1`,
+    ...ip([...wanSetupCommands(wiring), ...wiring.nodes.flatMap(nodeNetworkCommands), ...up]),
+    `ip netns exec ${wanNamespace} sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1`,
     'sleep 0.2',
     ...turned('whole', 'silent'),
     ...turned('silent', 'whole'),
@@ -61,7 +67,7 @@ else
 
 test('where breaking it fails, that is said', async () => {
   const line = () => Promise.reject(new Error('ip: no such device'))
-  await breakLine({ line }, 'line-cut', ['a', 'b']).then(
+  await injectLinkFault({ setLinkState: line }, 'line-cut', ['a', 'b']).then(
     () => assert.unreachable(),
     (error: unknown) => assert.match(String(error), 'no such device'),
   )

@@ -2,27 +2,33 @@
 import * as assert from 'uvu/assert'
 import { corosync } from '../../renderers/corosync/index.ts'
 import type { Lab } from '../../renderers/renderer.ts'
-import { changed } from '../renderers/changed.ts'
-import { labIn } from '../renderers/lab-folder.ts'
-import { nodes, onNodes } from './namespaces/nodes.ts'
+import { withLabValue } from '../renderers/changed.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
+import { namespaceNodesTest, runOnNamespaceNodes } from './namespaces/nodes.ts'
 
 const numbers = [1, 2, 3]
-const example = changed(await labIn('example'), ['services', 'corosync', 'links'], ['cluster', 'services'])
+const example = withLabValue(await loadTestLab('example'), ['services', 'corosync', 'links'], ['cluster', 'services'])
 const ip = (address: string) => ({ ip: address, prefix: 24, family: 4 })
 
 /** Every node speaks from 10.7.0.0/24, and still has its old address. */
 const moved = numbers.reduce<Lab>(
   (lab, n) =>
-    changed(lab, ['hosts', `pve${n}`, 'addresses', 'cluster', 'addresses'], [ip(`10.7.0.1${n}`), ip(`10.0.0.1${n}`)]),
+    withLabValue(
+      lab,
+      ['hosts', `pve${n}`, 'addresses', 'cluster', 'addresses'],
+      [ip(`10.7.0.1${n}`), ip(`10.0.0.1${n}`)],
+    ),
   example,
 )
 
-nodes('nodes restart one by one with another first link, and the others keep the quorum by the second one', () => {
-  const way = corosync.transition(corosync.settings(example), corosync.settings(moved))
-  if (way.kind !== 'by-hand') throw new Error(way.kind)
-  const [edit = ''] =
-    /awk '.*' corosync.conf > corosync.conf.new && mv corosync.conf.new corosync.conf/.exec(way.manual) ?? []
-  const said = onNodes(`
+namespaceNodesTest(
+  'nodes restart one by one with another first link, and the others keep the quorum by the second one',
+  () => {
+    const way = corosync.transition(corosync.settings(example), corosync.settings(moved))
+    if (way.kind !== 'by-hand') throw new Error(way.kind)
+    const [edit = ''] =
+      /awk '.*' corosync.conf > corosync.conf.new && mv corosync.conf.new corosync.conf/.exec(way.manual) ?? []
+    const said = runOnNamespaceNodes(`
     for n in 1 2 3; do for net in 10.0.0 10.0.1 10.7.0; do ip -n pve$n addr add $net.1$n/24 dev eth0; done; done
     one_cluster '--link0 10.0.0.1N --link1 10.0.1.1N'
     all() { for m in 1 2 3; do until_true $m 'corosync-quorumtool -s | grep -q "^Total votes: *3"'; done; }
@@ -35,10 +41,11 @@ END
     for n in 1 2 3; do on $n 'corosync-cfgtool -s | grep -o "addr.*"'; done
     grep -h 'non-primary' $TOP/pve*/log
   `)
-  assert.equal(
-    said.map((line) => line.replace(/\s+/g, ' ')),
-    numbers.flatMap((n) => [`addr = 10.7.0.1${n}`, `addr = 10.0.1.1${n}`]),
-  )
-})
+    assert.equal(
+      said.map((line) => line.replace(/\s+/g, ' ')),
+      numbers.flatMap((n) => [`addr = 10.7.0.1${n}`, `addr = 10.0.1.1${n}`]),
+    )
+  },
+)
 
-nodes.run()
+namespaceNodesTest.run()

@@ -1,7 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { excused, longestSkip, watchLoad } from '../../scripts/lib/twin/sampling/load.ts'
-import type { Machine } from '../../scripts/lib/twin/machines/machine.ts'
+import {
+  addOverloadCaveat,
+  longestCorosyncStall,
+  startCpuLoadMonitor,
+} from '../../scripts/lib/twin/sampling/cpu-load.ts'
+import type { TwinMachine } from '../../scripts/lib/twin/machines/machine.ts'
 
 // As corosync 3.1.9 writes it.
 const skip = (ms: string) =>
@@ -12,36 +16,39 @@ const twin = (said: Readonly<Record<string, string>>) => ({
     ({
       on: true,
       exec: () => Promise.resolve({ exit: 0, stdout: said[host] ?? '', stderr: '' }),
-    }) as unknown as Machine,
+    }) as unknown as TwinMachine,
 })
 
 test('the longest time without a processor is found in what corosync wrote', () => {
-  assert.is(longestSkip('a new membership was formed\n'), null)
-  assert.equal(longestSkip(`${skip('3021.1234')}x\n${skip('4200.5')}`), { ms: 4200.5, threshold: 2920 })
+  assert.is(longestCorosyncStall('a new membership was formed\n'), null)
+  assert.equal(longestCorosyncStall(`${skip('3021.1234')}x\n${skip('4200.5')}`), { ms: 4200.5, threshold: 2920 })
 })
 
 test('where corosync missed its turn, that is said with the node and both times', async () => {
-  const load = watchLoad()
+  const load = startCpuLoadMonitor()
   assert.is(
-    await load.whatWaited(twin({ a: skip('3000'), b: skip('4200') }), ['a', 'b']),
+    await load.describeStarvation(twin({ a: skip('3000'), b: skip('4200') }), ['a', 'b']),
     'corosync on b got no processor for 4.2 s, and its token allows 2.9 s',
   )
   load.stop()
 })
 
 test('a process that is kept from running notices by itself', async () => {
-  const load = watchLoad()
+  const load = startCpuLoadMonitor()
   await new Promise((done) => setTimeout(done, 100))
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1300)
   await new Promise((done) => setTimeout(done, 100))
-  assert.match((await load.whatWaited(twin({}), ['a'])) ?? '', /^programs waited up to \d+\.\d s for a processor$/)
+  assert.match(
+    (await load.describeStarvation(twin({}), ['a'])) ?? '',
+    /^programs waited up to \d+\.\d s for a processor$/,
+  )
   load.stop()
 })
 
 test('on a busy machine nothing passes, and nothing is blamed on the change', () => {
-  assert.equal(excused([], 'x'), [])
-  assert.equal(excused(['corosync fell to 1'], null), ['corosync fell to 1'])
-  const [first, second] = excused(['corosync fell to 1'], 'programs waited up to 3.0 s for a processor')
+  assert.equal(addOverloadCaveat([], 'x'), [])
+  assert.equal(addOverloadCaveat(['corosync fell to 1'], null), ['corosync fell to 1'])
+  const [first, second] = addOverloadCaveat(['corosync fell to 1'], 'programs waited up to 3.0 s for a processor')
   assert.match(first ?? '', /^this machine was too busy to tell, which is not the change's fault: programs waited/)
   assert.is(second, 'perhaps only for that reason: corosync fell to 1')
 })

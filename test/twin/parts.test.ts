@@ -1,40 +1,48 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { newKeyPair } from '../../scripts/lib/twin/embedded/server.ts'
+import { generateSshKeyPair } from '../../scripts/lib/twin/simulated/ssh-server.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
-import { bareGuest, bareNode } from '../../scripts/lib/twin/machines/as-installed.ts'
-import { faultText, readFault } from '../../scripts/lib/twin/faults/fault.ts'
-import { answersOf, questionsFor } from '../../scripts/lib/twin/sampling/host-sampler.ts'
-import { packagesOf } from '../../scripts/lib/twin/machines/image.ts'
-import { wiringOf } from '../../scripts/lib/twin/machines/wiring.ts'
+import { initialGuestFiles, initialNodeFiles } from '../../scripts/lib/twin/machines/initial-files.ts'
+import { describeRehearsalFault, parseFaultOption } from '../../scripts/lib/twin/faults/fault.ts'
+import { parseHostSamplerOutput, planHostSampling } from '../../scripts/lib/twin/sampling/host-sampler.ts'
+import { imagePackages } from '../../scripts/lib/twin/machines/image.ts'
+import { buildTwinTopology } from '../../scripts/lib/twin/machines/topology.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import { renderers } from '../../renderers/index.ts'
-import { labIn } from '../renderers/lab-folder.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
 
 const nodes = ['pve1', 'pve2']
 
 test('a fault is read with its host, its step and its phase, and has defaults for all three', () => {
-  assert.equal(readFault('node-killed:pve2@3.activated', nodes), {
+  assert.equal(parseFaultOption('node-killed:pve2@3.activated', nodes), {
     name: 'node-killed',
     host: 'pve2',
     step: 3,
     phase: 'activated',
   })
-  assert.equal(readFault('deployer-killed', nodes), { name: 'deployer-killed', host: null, step: 1, phase: 'armed' })
-  assert.is(faultText(readFault('wan-cut:pve1@2', nodes)), 'wan-cut of pve1 at step 2, armed')
+  assert.equal(parseFaultOption('deployer-killed', nodes), {
+    name: 'deployer-killed',
+    host: null,
+    step: 1,
+    phase: 'armed',
+  })
+  assert.is(describeRehearsalFault(parseFaultOption('wan-cut:pve1@2', nodes)), 'wan-cut of pve1 at step 2, armed')
 })
 
 test('a fault of a unit is laid before the step is armed, unless somebody wants it earlier', () => {
-  assert.is(readFault('config-refused', nodes).phase, 'gated')
-  assert.is(readFault('unit-dies@2', nodes).phase, 'gated')
-  assert.is(readFault('unit-dies@2.staged', nodes).phase, 'staged')
+  assert.is(parseFaultOption('config-refused', nodes).phase, 'gated')
+  assert.is(parseFaultOption('unit-dies@2', nodes).phase, 'gated')
+  assert.is(parseFaultOption('unit-dies@2.staged', nodes).phase, 'staged')
 })
 
 test('a line breaks between the two nodes that are named, whatever hyphens they have, and after the rollout unless a step is named', () => {
   const line = { name: 'line-cut', host: 'pve-1-pve-2', ends: ['pve-1', 'pve-2'], phase: 'armed' }
-  assert.equal(readFault('line-cut:pve-1-pve-2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 0 })
-  assert.equal(readFault('line-cut:pve-1-pve-2@2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 2 })
-  assert.is(faultText(readFault('line-refused:pve1-pve2', nodes)), 'line-refused of pve1-pve2 after the rollout')
+  assert.equal(parseFaultOption('line-cut:pve-1-pve-2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 0 })
+  assert.equal(parseFaultOption('line-cut:pve-1-pve-2@2', ['pve-1', 'pve-2', 'pve']), { ...line, step: 2 })
+  assert.is(
+    describeRehearsalFault(parseFaultOption('line-refused:pve1-pve2', nodes)),
+    'line-refused of pve1-pve2 after the rollout',
+  )
 })
 
 for (const [text, why] of [
@@ -50,18 +58,18 @@ for (const [text, why] of [
 ] as const) {
   test(`a fault that makes no sense is refused before anything is built: ${text}`, () => {
     assert.throws(
-      () => readFault(text, nodes),
+      () => parseFaultOption(text, nodes),
       (error: unknown) => error instanceof FailureError && error.exit === 2 && error.failure.what.includes(why),
     )
   })
 }
 
 test('a bare node has its public address and nothing of the lab’s own networks', async () => {
-  const lab = await labIn('example')
-  const key = newKeyPair()
-  const [node] = wiringOf([lab]).nodes
+  const lab = await loadTestLab('example')
+  const key = generateSshKeyPair()
+  const [node] = buildTwinTopology([lab]).nodes
   if (node === undefined) throw new Error('no node')
-  const files = bareNode(node, {
+  const files = initialNodeFiles(node, {
     hostKey: key,
     login: { user: 'root', key: key.publicKey },
     ifupdown: true,
@@ -99,10 +107,10 @@ iface vmbr0 inet6 static
 })
 
 test('a guest goes out by the virtual router', async () => {
-  const key = newKeyPair()
-  const [guest] = wiringOf([await labIn('example')]).guests
+  const key = generateSshKeyPair()
+  const [guest] = buildTwinTopology([await loadTestLab('example')]).guests
   if (guest === undefined) throw new Error('no guest')
-  const files = bareGuest(guest, {
+  const files = initialGuestFiles(guest, {
     hostKey: key,
     login: { user: 'root', key: key.publicKey },
     ifupdown: false,
@@ -113,8 +121,8 @@ test('a guest goes out by the virtual router', async () => {
 })
 
 test('an image has what the parts need, on top of a bare server and nothing else', async () => {
-  const { rendering } = renderLab(await labIn('example'), renderers, {})
-  const of = (kind: string) => packagesOf(Object.values(rendering.hosts).filter((bundle) => bundle.kind === kind))
+  const { rendering } = renderLab(await loadTestLab('example'), renderers, {})
+  const of = (kind: string) => imagePackages(Object.values(rendering.hosts).filter((bundle) => bundle.kind === kind))
   assert.equal(of('guest'), [
     'bind9-dnsutils',
     'dbus',
@@ -130,8 +138,8 @@ test('an image has what the parts need, on top of a bare server and nothing else
 })
 
 test('a machine is asked what its members’ own probes ask, and not what depends on the others', async () => {
-  const { rendering } = renderLab(await labIn('example'), renderers, {})
-  const [own] = questionsFor(rendering.hosts['pve1']?.groups ?? []).filter(({ host }) => host === 'pve1')
+  const { rendering } = renderLab(await loadTestLab('example'), renderers, {})
+  const [own] = planHostSampling(rendering.hosts['pve1']?.groups ?? []).filter(({ host }) => host === 'pve1')
   const runs = own?.members.flatMap(({ probes }) => probes.map(({ run }) => run[0])) ?? []
   assert.ok(runs.includes('corosync-quorumtool'))
   assert.not.ok(runs.includes('ping'))
@@ -151,7 +159,7 @@ test('what the sampler prints becomes one sample a round for each member, and a 
   }
   const text =
     '\u001e10.00 0 0\nfine\n\u001e10.10 1 1\nowner me\n\u001e11.00 0 0\n\n\u001e11.10 1 0\nnobody\n\u001e12.00 0'
-  const { series, said } = answersOf(text, questions, 1000)
+  const { series, agreementHistories } = parseHostSamplerOutput(text, questions, 1000)
   assert.equal(
     series.map(({ id, samples }) => [id, samples]),
     [
@@ -171,7 +179,7 @@ test('what the sampler prints becomes one sample a round for each member, and a 
       ],
     ],
   )
-  assert.equal(said[0]?.words, [
+  assert.equal(agreementHistories[0]?.readings, [
     { at: 11_100, picked: 'me' },
     { at: 12_100, picked: '' },
   ])
@@ -187,7 +195,7 @@ test('whether its units are active a machine is asked in one call, and each gets
   })
   const members = ['one', 'two', 'three'].map((id) => ({ id, probes: [active(id)] }))
   const text = '\u001e1.00 0 0\nactive\nfailed\nreloading\n\u001e2.00 0 3\ninactive\nfailed\n\u001e3.00'
-  const { series } = answersOf(text, { host: 'a', members, agreements: [] }, 0)
+  const { series } = parseHostSamplerOutput(text, { host: 'a', members, agreements: [] }, 0)
   assert.equal(
     series.map(({ id, samples }) => [id, samples.map(({ well }) => well)]),
     [

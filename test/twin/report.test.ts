@@ -2,14 +2,14 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Step } from '../../scripts/lib/rollout/rollout.ts'
 import {
-  behindOffers,
-  doubleOwners,
-  faultOf,
-  measuredGroups,
-  measuredSteps,
-  type Window,
+  offerDependencies,
+  findSplitBrains,
+  measureFaultImpact,
+  measureGroupAvailability,
+  measureStepOutages,
+  type StepWindow,
 } from '../../scripts/lib/twin/report.ts'
-import type { Series } from '../../scripts/lib/twin/sampling/series.ts'
+import type { AvailabilitySeries } from '../../scripts/lib/twin/sampling/series.ts'
 
 const step = (id: number, interrupts: readonly string[], maxSeconds: number): Step => ({
   id,
@@ -30,17 +30,17 @@ const step = (id: number, interrupts: readonly string[], maxSeconds: number): St
 })
 
 /** Well but for the seconds between `from` and `to`; asked ten times a second, for twenty seconds. */
-function series(id: string, kind: Series['kind'], from: number, to: number): Series {
+function series(id: string, kind: AvailabilitySeries['kind'], from: number, to: number): AvailabilitySeries {
   const samples = Array.from({ length: 200 }, (_, index) => {
     const at = index * 100
     return { at, well: at < from * 1000 || at >= to * 1000 }
   })
-  return { id, kind, every: 100, samples }
+  return { id, kind, intervalMs: 100, samples }
 }
 
-const during = (first: Step): Window => ({ step: first, from: 4000, to: 12_000 })
+const during = (first: Step): StepWindow => ({ step: first, from: 4000, to: 12_000 })
 const found = (interrupts: readonly string[], maxSeconds: number, from: number, to: number) =>
-  measuredSteps(
+  measureStepOutages(
     [during(step(1, interrupts, maxSeconds))],
     [series('net:cluster@a', 'attachment', from, to)],
     new Map(),
@@ -65,7 +65,7 @@ test('one that nobody declared is found', () => {
 
 test('what never answered, before the steps either, is none of their doing; what answered once is', () => {
   const missed = (from: number) =>
-    measuredSteps([during(step(1, [], 0))], [series('Prometheus', 'offer', from, 20)], new Map(), 0).violations
+    measureStepOutages([during(step(1, [], 0))], [series('Prometheus', 'offer', from, 20)], new Map(), 0).violations
   assert.equal(missed(0), [])
   assert.is(missed(1).length, 1)
 })
@@ -74,10 +74,10 @@ test('users may miss what a group offers for as long as a step interrupts one of
   const member = { id: 'keepalived@a', host: 'a', votes: 1, needs: [], provides: [], up: [] }
   const offers = [{ title: 'the router', network: 'services', kind: 'address', address: '10.0.1.1' }] as const
   const missed = (interrupts: readonly string[], maxSeconds: number) =>
-    measuredSteps(
+    measureStepOutages(
       [during(step(1, interrupts, maxSeconds))],
       [series('the router', 'offer', 5, 8)],
-      behindOffers([{ members: [member], offers }], [{ network: 'services', node: 'c' }]),
+      offerDependencies([{ members: [member], offers }], [{ network: 'services', node: 'c' }]),
       0,
     ).violations
   assert.equal(missed(['keepalived@a'], 3), [])
@@ -95,7 +95,7 @@ test('what a busy machine makes by itself is no interruption', () => {
 })
 
 test('what was measured stands beside what was predicted', () => {
-  const { steps } = measuredSteps(
+  const { steps } = measureStepOutages(
     [during(step(1, ['net:cluster@a'], 5))],
     [series('net:cluster@a', 'attachment', 5, 8)],
     new Map(),
@@ -130,7 +130,7 @@ test('votes are counted at the moment at which they were fewest', () => {
     series('corosync@b', 'member', 7, 9),
     series('corosync@c', 'member', 12, 13),
   ]
-  assert.equal(measuredGroups([group], all, 0, 19_000), [
+  assert.equal(measureGroupAvailability([group], all, 0, 19_000), [
     { id: 'corosync', kind: 'quorum', all: 3, needs: 2, fewest: 1 },
   ])
   const apart = [
@@ -138,13 +138,14 @@ test('votes are counted at the moment at which they were fewest', () => {
     series('corosync@b', 'member', 7, 9),
     series('corosync@c', 'member', 12, 13),
   ]
-  assert.is(measuredGroups([group], apart, 0, 19_000)[0]?.fewest, 2)
+  assert.is(measureGroupAvailability([group], apart, 0, 19_000)[0]?.fewest, 2)
 })
 
 test('what a fault took of a group is what was away for long, not what a busy machine missed for a moment', () => {
   const killed = { name: 'node-killed', host: 'a', when: 'after the rollout', rollout: null, wholeAfterSeconds: 4 }
   const groups = [{ ...group, soakSeconds: 0, agree: [] }]
-  const left = (of: readonly Series[]) => faultOf({ ...killed, from: 4000, to: 19_000 }, groups, of, ['a']).fewest
+  const left = (of: readonly AvailabilitySeries[]) =>
+    measureFaultImpact({ ...killed, from: 4000, to: 19_000 }, groups, of, ['a']).fewest
   const a = series('corosync@a', 'member', 5, 15)
   assert.equal(left([a, series('corosync@b', 'member', 7, 7.5)]), [{ group: 'corosync', fewest: 1 }])
   assert.equal(left([a, series('corosync@b', 'member', 7, 9)]), [{ group: 'corosync', fewest: 0 }])
@@ -162,21 +163,21 @@ test('two owners at once are found, and one that hands over to the other is not'
     title: 'the owner of 10.0.1.1',
     across: 'one' as const,
     host,
-    words: Array.from({ length: 20 }, (_, index) => ({
+    readings: Array.from({ length: 20 }, (_, index) => ({
       at: index * 1000,
       picked: index >= from && index < to ? '10.0.1.1/24' : '',
     })),
   })
-  assert.equal(doubleOwners([said('a', 0, 8), said('b', 8, 20)], 0, 20_000), [])
-  assert.equal(doubleOwners([said('a', 0, 8), said('b', 5, 20)], 0, 20_000), [
+  assert.equal(findSplitBrains([said('a', 0, 8), said('b', 8, 20)], 0, 20_000), [])
+  assert.equal(findSplitBrains([said('a', 0, 8), said('b', 5, 20)], 0, 20_000), [
     'the owner of 10.0.1.1: a and b both, for 2.0 s',
   ])
   const off = (host: string, from: number, to: number) => {
-    const { words, ...rest } = said(host, 0, 20)
-    return { ...rest, words: words.filter(({ at }) => at < from * 1000 || at >= to * 1000) }
+    const { readings, ...rest } = said(host, 0, 20)
+    return { ...rest, readings: readings.filter(({ at }) => at < from * 1000 || at >= to * 1000) }
   }
-  assert.equal(doubleOwners([off('a', 5, 15), said('b', 6, 14)], 0, 20_000), [], 'a was off meanwhile')
-  assert.is(doubleOwners([off('a', 5, 15), said('b', 6, 18)], 0, 20_000).length, 1)
+  assert.equal(findSplitBrains([off('a', 5, 15), said('b', 6, 14)], 0, 20_000), [], 'a was off meanwhile')
+  assert.is(findSplitBrains([off('a', 5, 15), said('b', 6, 18)], 0, 20_000).length, 1)
 })
 
 test.run()

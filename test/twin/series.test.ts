@@ -1,17 +1,17 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import * as fc from 'fast-check'
-import { pingSamples } from '../../scripts/lib/twin/sampling/ping.ts'
-import { gapsIn, longest, lostIn } from '../../scripts/lib/twin/sampling/series.ts'
+import { parsePingSamples } from '../../scripts/lib/twin/sampling/ping.ts'
+import { findAvailabilityGaps, longestGapSeconds, countFailedSamples } from '../../scripts/lib/twin/sampling/series.ts'
 
 const every = 100
 /** "1" answered, "0" asked and not answered, " " not asked; one a tenth of a second. */
 const series = (text: string) => ({
-  every,
+  intervalMs: every,
   samples: text.split('').flatMap((sign, index) => (sign === ' ' ? [] : [{ at: index * every, well: sign === '1' }])),
 })
 const seconds = (text: string) =>
-  gapsIn(series(text), 0, (text.length - 1) * every).map((gap) => [gap.seconds, gap.open])
+  findAvailabilityGaps(series(text), 0, (text.length - 1) * every).map((gap) => [gap.seconds, gap.open])
 
 const cases: readonly (readonly [what: string, text: string, gaps: readonly (readonly [number, boolean])[]])[] = [
   ['nothing is away', '1111111111', []],
@@ -33,7 +33,8 @@ const cases: readonly (readonly [what: string, text: string, gaps: readonly (rea
 for (const [what, text, gaps] of cases) test(`${what}: ${text}`, () => assert.equal(seconds(text), gaps))
 
 test('where whoever asks may be gone too, a long silence is a gap, and a short one is none', () => {
-  const silent = (text: string) => gapsIn(series(text), 0, (text.length - 1) * every, 'away').map((gap) => gap.seconds)
+  const silent = (text: string) =>
+    findAvailabilityGaps(series(text), 0, (text.length - 1) * every, 'away').map((gap) => gap.seconds)
   assert.equal(silent('11        1111'), [0.8])
   assert.equal(silent('1111 11111'), [])
 })
@@ -54,17 +55,17 @@ test('a gap is never longer than the time in which nothing good was heard, and n
 test('a busy machine that asks seldom makes no gap longer than it was', () => {
   const samples = [0, 2000, 4000, 6000].map((at) => ({ at, well: at !== 2000 }))
   assert.equal(
-    gapsIn({ every: 500, samples }, 0, 6000).map((gap) => gap.seconds),
+    findAvailabilityGaps({ intervalMs: 500, samples }, 0, 6000).map((gap) => gap.seconds),
     [0.5],
   )
 })
 
 test('what was lost is counted between two moments only', () => {
-  assert.equal(lostIn(series('0011001100'), 200, 700), { asked: 6, lost: 2 })
+  assert.equal(countFailedSamples(series('0011001100'), 200, 700), { asked: 6, lost: 2 })
 })
 
 test('the longest gap of none is none', () => {
-  assert.is(longest([]), 0)
+  assert.is(longestGapSeconds([]), 0)
 })
 
 test('ping’s own words become samples: answers, and numbers that were left out', () => {
@@ -76,7 +77,7 @@ From 10.0.0.11 icmp_seq=2 Destination Host Unreachable
 --- 10.0.0.12 ping statistics ---
 5 packets transmitted, 2 received, 60% packet loss, time 400ms
 `
-  const samples = pingSamples(text, 1_700_000_000_000)
+  const samples = parsePingSamples(text, 1_700_000_000_000)
   assert.equal(
     samples.map(({ well }) => well),
     [true, false, false, true, false],

@@ -1,7 +1,7 @@
-/** A context with nothing in it but what a test puts there. */
+/** Returns a rehearsal context that is empty except for `overrides`. */
 import type { RehearsalContext } from '../../scripts/lib/twin/rehearsal-context.ts'
 
-export function emptyContext(there: Partial<Record<keyof RehearsalContext, unknown>>): RehearsalContext {
-  const nothing = { nodes: [], guests: [], groups: [], stage: () => {}, event: () => {} }
-  return { ...nothing, ...there } as unknown as RehearsalContext
+export function stubRehearsalContext(overrides: Partial<Record<keyof RehearsalContext, unknown>>): RehearsalContext {
+  const defaults = { nodes: [], guests: [], groups: [], reportStage: () => {}, reportEvent: () => {} }
+  return { ...defaults, ...overrides } as unknown as RehearsalContext
 }

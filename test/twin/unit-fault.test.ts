@@ -1,13 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Act } from '../../renderers/renderer.ts'
+import type { HostAction } from '../../renderers/renderer.ts'
 import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
-import { unitFaultFiles, unitIn } from '../../scripts/lib/twin/faults/unit-fault.ts'
+import { unitFaultFiles, findFaultTargetUnit } from '../../scripts/lib/twin/faults/unit-fault.ts'
 
-const rollout = (acts: readonly Act[]) =>
+const rollout = (acts: readonly HostAction[]) =>
   ({ waves: [[{ id: 1, writes: [{ host: 'a', changes: [], acts }] }]] }) as unknown as Rollout
 
-const cases: readonly (readonly [what: string, acts: readonly Act[], unit: string | null])[] = [
+const cases: readonly (readonly [what: string, acts: readonly HostAction[], unit: string | null])[] = [
   ['is restarted', [{ unit: 'x.service', do: 'restart' }], 'x.service'],
   [
     'reads its files anew, after it was enabled',
@@ -22,14 +22,15 @@ const cases: readonly (readonly [what: string, acts: readonly Act[], unit: strin
   ['is told nothing', [], null],
 ]
 for (const [what, acts, unit] of cases) {
-  test(`the unit that a fault is about: one that ${what}`, () => assert.is(unitIn(rollout(acts), 1, 'a'), unit))
+  test(`the unit that a fault is about: one that ${what}`, () =>
+    assert.is(findFaultTargetUnit(rollout(acts), 1, 'a'), unit))
 }
 
 test('where the step writes nothing, or nothing is planned, there is no unit', () => {
   const told = rollout([{ unit: 'x.service', do: 'restart' }])
-  assert.is(unitIn(told, 1, 'b'), null)
-  assert.is(unitIn(told, 2, 'a'), null)
-  assert.is(unitIn(null, 1, 'a'), null)
+  assert.is(findFaultTargetUnit(told, 1, 'b'), null)
+  assert.is(findFaultTargetUnit(told, 2, 'a'), null)
+  assert.is(findFaultTargetUnit(null, 1, 'a'), null)
 })
 
 test('what is laid counts more than the drop-in that the product itself delivers, and is gone with the next boot', () => {

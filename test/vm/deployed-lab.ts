@@ -1,4 +1,4 @@
-/** A server to which the working lab was deployed, and which was rebooted since. */
+/** A server that has been rebooted since the working lab was deployed to it. */
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -23,7 +23,7 @@ export class DeployedLab {
     this.#folder = folder
   }
 
-  /** `latePath`: the server's folder that is mounted late. */
+  /** `latePath` is the server's folder that is mounted late. */
   static async create(latePath: string): Promise<DeployedLab> {
     const network = await createNetwork(`${gatewayAddress}/24`)
     const folder = await mkdtemp(join(tmpdir(), 'quorate-vm-'))
@@ -81,8 +81,8 @@ export class DeployedLab {
   }
 
   /**
-   * The firewall service is installed with the system, and the first deployment adopts it. Its own steps reload systemd three times, which under
-   * emulation takes about as long as their rollback timer.
+   * The firewall service is preinstalled with the system, and the first deployment adopts it. Deploying it would reload
+   * systemd three times, which under emulation takes about as long as the rollback timer allows.
    */
   async #renderFirewall(): Promise<Preinstalled> {
     const out = join(this.#folder, 'rendered')

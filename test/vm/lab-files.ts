@@ -5,7 +5,9 @@ import type { LabFiles } from './workstation.ts'
 
 export interface Lockout {
   readonly files: LabFiles
-  /** Prepares the network so that the lockout takes effect at once. Returns the function that ends this. */
+  /**
+   * Prepares the network so that the lockout takes effect immediately. Returns a function that ends the preparation.
+   */
   prepare?(server: Server): Promise<() => void>
 }
 
@@ -57,7 +59,9 @@ addresses:
   },
 }
 
-/** The server answers no ARP request any more. No older file names the variable, so restoring files does not reset it. */
+/**
+ * Makes the server ignore all ARP requests. No older file sets this variable, so restoring the files does not reset it.
+ */
 export const badSysctl: Lockout = {
   files: { 'services/sysctl.yaml': `${sysctl}    net.ipv4.conf.all.arp_ignore: 8\n` },
   prepare: async (server) => {
@@ -68,7 +72,7 @@ export const badSysctl: Lockout = {
   },
 }
 
-/** SSH only from a subnet that the workstation is not in. Established connections are cut too. */
+/** Allows SSH only from a subnet that the workstation is not in. Established connections are cut too. */
 export const badFirewall: Lockout = {
   files: nftablesConf('ip saddr != 198.51.100.0/24 tcp dport 22 drop'),
 }

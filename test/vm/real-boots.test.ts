@@ -6,7 +6,7 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { DeployedLab } from './deployed-lab.ts'
 import { badFirewall, badSysctl, wrongPort } from './lab-files.ts'
-import { assertCleanBoot, assertRollback, powerCut, timer } from './scenarios.ts'
+import { assertCleanBoot, assertRollback, powerCutTrigger, timerTrigger } from './scenarios.ts'
 
 type Tests = Readonly<Record<string, (lab: DeployedLab) => Promise<void>>>
 
@@ -52,15 +52,17 @@ async function assertBootOrder({ server }: DeployedLab): Promise<void> {
 
 suiteWithVm('/srv', {
   'the boot order has the guard before the units that read deployed files': assertBootOrder,
-  'a wrong port is rolled back by the timer': (lab) => assertRollback(lab, wrongPort, timer),
-  'a wrong port is rolled back after a power cut': (lab) => assertRollback(lab, wrongPort, powerCut),
-  'a sysctl that cuts the host off is rolled back by the timer': (lab) => assertRollback(lab, badSysctl, timer),
-  'a sysctl that cuts the host off is rolled back after a power cut': (lab) => assertRollback(lab, badSysctl, powerCut),
-  'a firewall that blocks SSH is rolled back by the timer': (lab) => assertRollback(lab, badFirewall, timer),
-  'a firewall that blocks SSH is rolled back after a power cut': (lab) => assertRollback(lab, badFirewall, powerCut),
+  'a wrong port is rolled back by the timer': (lab) => assertRollback(lab, wrongPort, timerTrigger),
+  'a wrong port is rolled back after a power cut': (lab) => assertRollback(lab, wrongPort, powerCutTrigger),
+  'a sysctl that cuts the host off is rolled back by the timer': (lab) => assertRollback(lab, badSysctl, timerTrigger),
+  'a sysctl that cuts the host off is rolled back after a power cut': (lab) =>
+    assertRollback(lab, badSysctl, powerCutTrigger),
+  'a firewall that blocks SSH is rolled back by the timer': (lab) => assertRollback(lab, badFirewall, timerTrigger),
+  'a firewall that blocks SSH is rolled back after a power cut': (lab) =>
+    assertRollback(lab, badFirewall, powerCutTrigger),
 }).run()
 
 suiteWithVm('/var', {
   'with /var on its own file system, a sysctl is rolled back after a power cut': (lab) =>
-    assertRollback(lab, badSysctl, powerCut),
+    assertRollback(lab, badSysctl, powerCutTrigger),
 }).run()

@@ -7,8 +7,8 @@ const commands = {
   ruleset: 'nft --stateless list ruleset',
 }
 
-/** What the kernel holds, as one text that can be compared. It is read on the serial console. */
-export async function runningState(server: Server): Promise<string> {
+/** Returns the kernel's network and sysctl state as one text for comparison. It is read over the serial console. */
+export async function readKernelState(server: Server): Promise<string> {
   // A new IPv6 address gets its route only after duplicate address detection.
   await server.console('while ip -6 address show tentative up | grep -q inet6; do sleep 1; done')
   const sections = Object.entries(commands).map(([title, command]) => `echo "# ${title}"; ${command}`)

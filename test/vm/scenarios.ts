@@ -1,11 +1,11 @@
-/** One bad change, deployed and rolled back, with everything that has to be true afterwards. */
+/** Deploys one bad change, lets it roll back, and asserts the state afterwards. */
 import * as assert from 'uvu/assert'
 import { assertSuccess, type DeployedLab } from './deployed-lab.ts'
 import type { Lockout } from './lab-files.ts'
-import { runningState } from './running-state.ts'
+import { readKernelState } from './running-state.ts'
 import { serverName, type Server } from './server.ts'
 
-export interface Trigger {
+export interface RollbackTrigger {
   /** As in the line "reverting by …" of the generation's journal. */
   readonly actor: 'timer' | 'guard'
   readonly boots: number
@@ -15,13 +15,14 @@ export interface Trigger {
 
 const generations = '/var/lib/quorate/generations'
 
-export const timer: Trigger = { actor: 'timer', boots: 0, run: assertLockout }
+export const timerTrigger: RollbackTrigger = { actor: 'timer', boots: 0, run: assertLockout }
 
-export const powerCut: Trigger = {
+export const powerCutTrigger: RollbackTrigger = {
   actor: 'guard',
   boots: 1,
   run: async (server, generation) => {
-    // The timer would race with the test. It exists only in memory, so the power cut leaves the same disk without it.
+    // Stops the timer, which would race with the test. The timer exists only in memory, so the disk after the power cut
+    // is the same.
     await server.console(`systemctl stop quorate-revert-${generation}.timer`)
     await assertLockout(server, generation)
     await server.console(`test -e ${generations}/${generation}/armed`)
@@ -30,9 +31,9 @@ export const powerCut: Trigger = {
   },
 }
 
-export async function assertRollback(lab: DeployedLab, lockout: Lockout, trigger: Trigger): Promise<void> {
+export async function assertRollback(lab: DeployedLab, lockout: Lockout, trigger: RollbackTrigger): Promise<void> {
   const { server, workstation } = lab
-  const before = await runningState(server)
+  const before = await readKernelState(server)
   const boots = await server.countBoots()
   await workstation.commit('Make a mistake', lockout.files)
   assertSuccess(await workstation.quorate('check'))
@@ -43,7 +44,7 @@ export async function assertRollback(lab: DeployedLab, lockout: Lockout, trigger
     const generation = await waitUntilArmed(server)
     await trigger.run(server, generation)
     await assertReverted(server, generation, trigger)
-    assert.fixture(await runningState(server), before, 'the running state differs from that before the step')
+    assert.fixture(await readKernelState(server), before, 'the running state differs from that before the step')
     assert.is(await server.ssh('hostname'), serverName)
     assert.is((await server.countBoots()) - boots, trigger.boots, 'the server needed a further reboot')
   } finally {
@@ -51,12 +52,12 @@ export async function assertRollback(lab: DeployedLab, lockout: Lockout, trigger
     endPreparation?.()
   }
   const { exit, output } = await deployment
-  // 3 if the server came back while quorate still waited for it, 4 if it did not.
+  // The exit code is 3 if the server came back while quorate was still waiting for it, otherwise 4.
   assert.ok(exit === 3 || exit === 4, `the deployment has to report its failed step:\n${output}`)
 
   await assertCleanBoot(server)
   await lab.returnToGoodCommit()
-  assert.fixture(await runningState(server), before, 'the next deployment changed the running state')
+  assert.fixture(await readKernelState(server), before, 'the next deployment changed the running state')
 }
 
 export async function assertCleanBoot(server: Server): Promise<void> {
@@ -80,7 +81,7 @@ async function assertLockout(server: Server, generation: string): Promise<void> 
   assert.not.ok(await server.isSshPortOpen(), 'the change has to cut the server off')
 }
 
-async function assertReverted(server: Server, generation: string, { actor }: Trigger): Promise<void> {
+async function assertReverted(server: Server, generation: string, { actor }: RollbackTrigger): Promise<void> {
   const folder = `${generations}/${generation}`
   await server.console(`until [ -e ${folder}/reverted ]; do sleep 1; done`, 300)
   const journal = (await server.console(`cat ${folder}/journal`)).split('\n')

@@ -1,7 +1,7 @@
 /** A freshly installed Debian server in a VM, with its serial console, its power switch and an SSH key that logs in as root. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { run } from '../../scripts/lib/twin/command.ts'
+import { runProcess } from '../../scripts/lib/twin/run-process.ts'
 import { createDisk, type DiskContents } from './harness/disk.ts'
 import { execute } from './harness/execute.ts'
 import { lateMount } from './harness/late-mount.ts'
@@ -32,7 +32,7 @@ export class Server {
   readonly #disk: string
   #machine: Machine | null = null
 
-  /** `folder`: for its disk, keys and log. */
+  /** `folder` stores the server's disk, keys and log. */
   constructor(folder: string, network: Network) {
     this.network = network
     this.identity = join(folder, 'id_ed25519')
@@ -41,7 +41,7 @@ export class Server {
     this.#disk = join(folder, 'disk.img')
   }
 
-  /** `latePath`: the folder that is a file system of its own, mounted late. */
+  /** `latePath` is the folder that is a separate file system and is mounted late. */
   async install(latePath: string, preinstalled: Preinstalled): Promise<void> {
     const hostKey = join(this.#folder, 'host_key')
     for (const key of [this.identity, hostKey]) {
@@ -100,10 +100,10 @@ export class Server {
     return await this.#machine.console.run(script, seconds)
   }
 
-  /** The kernel answers this, so a slow sshd is not mistaken for a lockout. */
+  /** The kernel completes the TCP handshake, so a slow sshd is not mistaken for a lockout. */
   async isSshPortOpen(): Promise<boolean> {
     const connect = ['timeout', '2', 'bash', '-c', `: </dev/tcp/${serverAddress}/22`]
-    return (await run(this.network.inside(connect))).exit === 0
+    return (await runProcess(this.network.inside(connect))).exit === 0
   }
 
   /** Runs a command through a new SSH connection. */

@@ -4,15 +4,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { story } from '../proxmox/harness/story.ts'
+import { sequentialSuite } from '../proxmox/harness/story.ts'
 import { assertSuccess } from './deployed-lab.ts'
-import { createArchive, makeOutdated } from './harness/archive.ts'
+import { createArchive, markOutdatedScript } from './harness/archive.ts'
 import { nics } from './harness/machine.ts'
 import { createNetwork } from './harness/network.ts'
 import { gatewayAddress, Server, serverAddress, serverName } from './server.ts'
 import { Workstation } from './workstation.ts'
 
-const test = story('updates in a VM')
+const test = sequentialSuite('updates in a VM')
 let folder: string
 let server: Server
 let workstation: Workstation
@@ -38,7 +38,7 @@ test('libc6, systemd and the kernel are updated, and the reboot is postponed', a
     units: [],
   })
   await server.boot()
-  await server.console(`${makeOutdated}\nupdate-grub`, 300)
+  await server.console(`${markOutdatedScript}\nupdate-grub`, 300)
   oldKernel = await runningKernel()
   await workstation.init('--node', `${serverName}=${serverAddress}/24`, '--platform=debian', `--port=${nics.connected}`)
   const fingerprint = await server.console('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub | cut -d" " -f2')

@@ -1,7 +1,10 @@
-/** The administrator's side: a lab's repository, and quorate's command line, which runs in the VM's network namespace. */
+/**
+ * The administrator's workstation, with a lab repository and quorate's command line, which runs in the VM's network
+ * namespace.
+ */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { run } from '../../scripts/lib/twin/command.ts'
+import { runProcess } from '../../scripts/lib/twin/run-process.ts'
 import { execute } from './harness/execute.ts'
 import type { Network } from './harness/network.ts'
 
@@ -29,7 +32,7 @@ export class Workstation {
 
   /** Runs quorate in the repository, and shows what it printed. */
   async quorate(...args: readonly string[]): Promise<{ readonly exit: number | null; readonly output: string }> {
-    const { exit, stdout, stderr } = await run(
+    const { exit, stdout, stderr } = await runProcess(
       this.#commandLine(this.#repository, [process.execPath, launcher, ...args]),
     )
     const output = `$ quorate ${args.join(' ')}\n${stdout}${stderr}exit ${exit}\n`
@@ -53,7 +56,7 @@ export class Workstation {
     return await this.git('rev-parse', 'HEAD')
   }
 
-  /** With an empty environment, because quorate acts differently in GitHub Actions and with an SSH agent. */
+  /** Uses an empty environment, because quorate behaves differently in GitHub Actions and with an SSH agent. */
   #commandLine(folder: string, argv: readonly string[]): readonly string[] {
     const environment = [`HOME=${this.#home}`, `PATH=${process.env['PATH']}`]
     return this.#network.inside(['env', '--ignore-environment', `--chdir=${folder}`, ...environment, ...argv])

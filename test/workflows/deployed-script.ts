@@ -1,12 +1,15 @@
-/** The script of the workflow's that moves refs, as a job runs it. */
+/** Runs deployed.sh, the workflow script that moves refs, as a job does. */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { top } from '../house/source-tree.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
 
-/** Runs it in a clone of a real repository: its exit code, its words, and what it prints on standard output alone. */
-export function deployedScript(clone: string, ...args: readonly string[]) {
+/**
+ * Runs the script in a clone of a real repository. Returns its exit code, all its output (`words`) and its standard
+ * output alone (`printed`).
+ */
+export function runDeployedScript(clone: string, ...args: readonly string[]) {
   const env = { PATH: process.env['PATH'], HOME: clone, GH_TOKEN: 'poison', GIT_CONFIG_NOSYSTEM: '1' }
-  const { status, stdout, stderr } = spawnSync('bash', [join(top, '.github/actions/deployed.sh'), ...args], {
+  const { status, stdout, stderr } = spawnSync('bash', [join(repositoryRoot, '.github/actions/deployed.sh'), ...args], {
     cwd: clone,
     env,
     encoding: 'utf8',

@@ -1,4 +1,7 @@
-/** Runs the scripts of a workflow's job as a runner of GitHub's does, on this machine: the actions that it uses are for the caller to play. */
+/**
+ * Runs the scripts of a workflow job on this machine, as a GitHub runner does. The caller must simulate the actions
+ * that the job uses.
+ */
 import { spawn } from 'node:child_process'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -17,18 +20,19 @@ interface Job {
 }
 
 export interface JobRun {
-  /** No script failed. */
+  /** True if no script failed. */
   readonly ok: boolean
-  /** Of all scripts, both streams. */
+  /** Standard output and standard error of all scripts. */
   readonly log: string
   readonly summary: string
-  /** GITHUB_OUTPUT, as it was written. */
+  /** The raw content of GITHUB_OUTPUT. */
   readonly outputs: string
 }
 
 /**
- * `checkout`: the folder of the checked out revision, whose workflow it is; `temp`: RUNNER_TEMP. `env`: what GitHub would set besides. No expression
- * is known but the token and the folder: one that puts text of others anywhere fails here.
+ * `checkout` is the checked-out revision that contains the workflow, `temp` is RUNNER_TEMP, and `env` has the other
+ * variables that GitHub would set. Only the expressions github.token and runner.temp are supported, so an expression
+ * that inserts untrusted text fails here.
  */
 export async function runJob(
   workflow: string,
@@ -47,17 +51,17 @@ export async function runJob(
   await mkdir(temp, { recursive: true })
   const files = { GITHUB_OUTPUT: join(temp, '.outputs'), GITHUB_STEP_SUMMARY: join(temp, '.summary') }
   for (const file of Object.values(files)) await writeFile(file, '')
-  const known: Readonly<Record<string, string>> = { 'github.token': token, 'runner.temp': temp }
-  const filled = (texts: Readonly<Record<string, string>> = {}) =>
-    Object.fromEntries(Object.entries(texts).map(([key, value]) => [key, fill(value, known)]))
+  const expressions: Readonly<Record<string, string>> = { 'github.token': token, 'runner.temp': temp }
+  const expandAll = (texts: Readonly<Record<string, string>> = {}) =>
+    Object.fromEntries(Object.entries(texts).map(([key, value]) => [key, expandExpressions(value, expressions)]))
   let ok = true
   let log = ''
   for (const step of job.steps) {
     if (step.run === undefined || (!ok && !/always\(\)|cancelled\(\)/.test(step.if ?? ''))) continue
     const script = join(temp, '.script.sh')
     await writeFile(script, step.run)
-    const whole = { ...base(temp), ...files, ...env, ...filled(job.env), ...filled(step.env) }
-    const { exit, words } = await ran(script, checkout, whole)
+    const stepEnv = { ...runnerEnv(temp), ...files, ...env, ...expandAll(job.env), ...expandAll(step.env) }
+    const { exit, words } = await runScript(script, checkout, stepEnv)
     log += words
     ok &&= exit === 0
   }
@@ -65,21 +69,24 @@ export async function runJob(
   return { ok, log, summary: await read(files.GITHUB_STEP_SUMMARY), outputs: await read(files.GITHUB_OUTPUT) }
 }
 
-function base(temp: string): Readonly<Record<string, string>> {
+function runnerEnv(temp: string): Readonly<Record<string, string>> {
   const { PATH = '' } = process.env
   return { PATH, HOME: temp, CI: 'true', GITHUB_ACTIONS: 'true', GIT_CONFIG_NOSYSTEM: '1', RUNNER_TEMP: temp }
 }
 
-function fill(text: string, known: Readonly<Record<string, string>>): string {
+function expandExpressions(text: string, expressions: Readonly<Record<string, string>>): string {
   return text.replaceAll(/\$\{\{\s*(.*?)\s*\}\}/g, (_, expression: string) => {
-    const value = known[expression]
+    const value = expressions[expression]
     if (value === undefined) throw new Error(`nobody knows \${{ ${expression} }} here`)
     return value
   })
 }
 
-/** As a runner does without "shell:". The process of the test goes on meanwhile: it may be who is asked. */
-async function ran(script: string, cwd: string, env: Readonly<Record<string, string>>) {
+/**
+ * Runs the script as a runner does without "shell:". It is asynchronous, because the script may send requests to the
+ * test process.
+ */
+async function runScript(script: string, cwd: string, env: Readonly<Record<string, string>>) {
   const child = spawn('bash', ['-e', script], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] })
   let words = ''
   child.stdout.on('data', (chunk: Buffer) => (words += chunk.toString()))

@@ -1,4 +1,7 @@
-/** What quorate's workflows keep to beyond what actionlint looks for: least privilege, pinned actions, no text of others in a shell. */
+/**
+ * Rules for quorate's workflows that actionlint does not check: least privilege, pinned actions, and no untrusted text
+ * in a shell.
+ */
 import { parse } from 'yaml'
 import type { SourceFile } from '../house/source-tree.ts'
 
@@ -21,7 +24,7 @@ interface Workflow {
   readonly runs?: { readonly steps?: readonly Step[] }
 }
 
-/** Every breach in a workflow or a composite action, as a sentence. */
+/** Returns one message for each violation in a workflow or composite action. */
 export function workflowProblems({ path, text }: SourceFile): readonly string[] {
   const workflow = parse(text) as Workflow
   const jobs = Object.entries(workflow.jobs ?? {})
@@ -39,9 +42,9 @@ function privilegeProblems({ on, permissions, jobs }: Workflow): readonly string
   const checkouts = Object.values(jobs ?? {})
     .flatMap(({ steps }) => steps ?? [])
     .filter(({ uses }) => uses?.startsWith('actions/checkout@') === true)
-  const elsewhere = checkouts.some(({ with: inputs }) => inputs?.['ref'] ?? inputs?.['repository'])
+  const checksOutOtherCode = checkouts.some(({ with: inputs }) => inputs?.['ref'] ?? inputs?.['repository'])
   return [
-    ...(JSON.stringify(on).includes('workflow_run') && elsewhere
+    ...(JSON.stringify(on).includes('workflow_run') && checksOutOtherCode
       ? ['code of others is checked out beside a token that writes']
       : []),
     ...(JSON.stringify(permissions) === '{}' ? [] : ['permissions are not {} at the top']),

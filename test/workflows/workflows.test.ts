@@ -5,13 +5,13 @@ import { basename, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
-import { filesBelow, top } from '../house/source-tree.ts'
-import { temporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
-import { deployedScript } from './deployed-script.ts'
+import { readSourceTree, repositoryRoot } from '../house/source-tree.ts'
+import { createTemporaryRepository, type TemporaryRepository } from '../bundle/temporary-repository.ts'
+import { runDeployedScript } from './deployed-script.ts'
 import { workflowProblems } from './workflow-rules.ts'
 
-const workflows = filesBelow('.github/workflows')
-const actions = filesBelow('.github/actions', /\.yml$/)
+const workflows = readSourceTree('.github/workflows')
+const actions = readSourceTree('.github/actions', /\.yml$/)
 const folder = mkdtempSync(join(tmpdir(), 'quorate-workflows-'))
 test.after(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -59,7 +59,7 @@ for (const [what, [from, to]] of Object.entries(planted)) {
 }
 
 test('deployments wait for each other, are never cancelled, not even while they wait, and run in an environment of their own', () => {
-  const deploy = parse(readFileSync(join(top, '.github/workflows/deploy.yml'), 'utf8')) as {
+  const deploy = parse(readFileSync(join(repositoryRoot, '.github/workflows/deploy.yml'), 'utf8')) as {
     concurrency: unknown
     jobs: { deploy: { environment: unknown } }
   }
@@ -159,7 +159,7 @@ test('some jobs alone may write: each no more than its task wants, without a sec
 })
 
 test("what runs beside a stranger's pull request has no secret, and the token that it is given reads", () => {
-  const text = readFileSync(join(top, '.github/workflows/pull-request.yml'), 'utf8')
+  const text = readFileSync(join(repositoryRoot, '.github/workflows/pull-request.yml'), 'utf8')
   const { on, jobs } = parse(text) as Jobs & { on: object }
   assert.equal(Object.keys(on), ['pull_request'])
   for (const [name, { permissions, environment }] of Object.entries(jobs)) {
@@ -190,21 +190,21 @@ interface Remote {
   readonly clone: TemporaryRepository
   /** Where a ref is at the origin; empty where it is not there. */
   at(ref: string): string
-  run(...args: readonly string[]): ReturnType<typeof deployedScript>
+  run(...args: readonly string[]): ReturnType<typeof runDeployedScript>
   close(): Promise<void>
 }
 
 /** A clone and the bare repository that it came from. */
 async function remote(): Promise<Remote> {
-  const origin = await temporaryRepository()
-  const clone = await temporaryRepository()
+  const origin = await createTemporaryRepository()
+  const clone = await createTemporaryRepository()
   origin.git('init', '-q', '--bare', 'bare.git')
   clone.git('remote', 'add', 'origin', join(origin.folder, 'bare.git'))
   return {
     origin,
     clone,
     at: (ref) => origin.git('-C', 'bare.git', 'for-each-ref', '--format=%(objectname)', ref).trim(),
-    run: (...args) => deployedScript(clone.folder, ...args),
+    run: (...args) => runDeployedScript(clone.folder, ...args),
     close: async () => {
       await origin.remove()
       await clone.remove()
@@ -321,7 +321,7 @@ test('what the origin does not take, such as a change of a workflow, is told and
 
 /** Runs a step of deploy.yml as GitHub does, in an empty folder with a quorate that writes down its arguments and ends with `exit`. */
 function stepOf(job: string, name: string, exit: number, env: Readonly<Record<string, string>>) {
-  const deploy = parse(readFileSync(join(top, '.github/workflows/deploy.yml'), 'utf8')) as Jobs
+  const deploy = parse(readFileSync(join(repositoryRoot, '.github/workflows/deploy.yml'), 'utf8')) as Jobs
   const script = deploy.jobs[job]?.steps.find((step) => step.name === name)?.run
   assert.ok(script, name)
   const cwd = mkdtempSync(join(folder, 'step-'))
@@ -353,7 +353,7 @@ test('the step that deploys keeps the outcome and says how it ended, also where 
 
 const cellsTitle = 'cells are deployed by as many jobs as GitHub starts, and named as words of their own'
 const cellsNamed = async () => {
-  const repository = await temporaryRepository()
+  const repository = await createTemporaryRepository()
   const env = { GIT_DIR: join(repository.folder, '.git') }
   const listed = (cells: readonly string[]) => {
     const plan = { cells: Object.fromEntries(cells.map((name) => [name, [name]])) }
@@ -381,7 +381,7 @@ if (spawnSync('jq', ['--version']).status === 0) test(cellsTitle, cellsNamed)
 else test.skip(`${cellsTitle} (skipped: jq not installed)`, cellsNamed)
 
 test('which commit is meant is worked out before anything else, and what is none ends the run', async () => {
-  const repository = await temporaryRepository()
+  const repository = await createTemporaryRepository()
   try {
     const commit = await repository.commit({ a: '1' })
     const env = { GIT_DIR: join(repository.folder, '.git') }
@@ -405,7 +405,7 @@ test('the way into the lab is there for one job, and its key in no argument and 
   const said = `#!/bin/sh\nprintf '%s ' "$@" "$(stat -c %a "$2")" "$(cat "$2")" >>${log}\n`
   writeFileSync(join(bin, 'wg-quick'), said, { mode: 0o755 })
   const vpn = (way: string, wireguard: string) =>
-    spawnSync('bash', [join(top, '.github/actions/vpn.sh'), way], {
+    spawnSync('bash', [join(repositoryRoot, '.github/actions/vpn.sh'), way], {
       env: { PATH: `${bin}:${process.env['PATH']}`, RUNNER_TEMP: temporary, WIREGUARD: wireguard },
       encoding: 'utf8',
     })
@@ -430,7 +430,7 @@ test('the way into the lab is there for one job, and its key in no argument and 
 })
 
 test('of a deployment that wrote a secret nobody gets to see the outcome: not the summary, not the artifact, not the jobs after it', () => {
-  const text = readFileSync(join(top, '.github/workflows/deploy.yml'), 'utf8')
+  const text = readFileSync(join(repositoryRoot, '.github/workflows/deploy.yml'), 'utf8')
   const steps = (parse(text) as { jobs: { deploy: { steps: readonly LeakStep[] } } }).jobs.deploy.steps
   const [deploys, withholds] = ['Deploy', 'Withhold an outcome that shows a secret'].map((name) =>
     steps.findIndex((step) => step.name === name),
@@ -452,7 +452,8 @@ interface LeakStep {
 }
 
 test('the token answers where the origin asks for one', () => {
-  const helper = /^helper='(.*)'$/m.exec(readFileSync(join(top, '.github/actions/deployed.sh'), 'utf8'))?.[1] ?? ''
+  const helper =
+    /^helper='(.*)'$/m.exec(readFileSync(join(repositoryRoot, '.github/actions/deployed.sh'), 'utf8'))?.[1] ?? ''
   const { stdout } = spawnSync(
     'git',
     ['-c', 'credential.helper=', '-c', `credential.helper=${helper}`, 'credential', 'fill'],
@@ -475,7 +476,7 @@ test('every file that a workflow runs is there', () => {
   const named = workflows.flatMap(({ text }) => text.match(/\.(?:github\/actions|ci)\/[a-z.-]+/g) ?? [])
   assert.ok(named.length > 0)
   assert.equal(
-    named.filter((path) => !existsSync(join(top, path))),
+    named.filter((path) => !existsSync(join(repositoryRoot, path))),
     [],
   )
 })

@@ -1,14 +1,17 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { failuresIn } from '../failed-tests.ts'
+import { summarizeTestFailures } from '../failed-tests.ts'
 
 test('every failure is named, however much the one before it says', () => {
   const output = `a.test.ts\n   FAIL  "one"\n${'much\n'.repeat(500)}why\n    at a.ts\n   FAIL  "two"\n  no\n  Total: 2\n`
-  assert.match(failuresIn(output), /^ +FAIL {2}"one"\n(much\n){3}…\n(much\n){4}why\n +FAIL {2}"two"\n {2}no\n$/)
+  assert.match(
+    summarizeTestFailures(output),
+    /^ +FAIL {2}"one"\n(much\n){3}…\n(much\n){4}why\n +FAIL {2}"two"\n {2}no\n$/,
+  )
 })
 
 test('of a run that broke off its last words are kept', () => {
-  assert.match(failuresIn(`${'well\n'.repeat(500)}out of memory\n`), /…\n(well\n){4}out of memory\n$/)
+  assert.match(summarizeTestFailures(`${'well\n'.repeat(500)}out of memory\n`), /…\n(well\n){4}out of memory\n$/)
 })
 
 test.run()

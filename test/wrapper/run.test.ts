@@ -3,9 +3,9 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { top } from '../house/source-tree.ts'
-import { typescript } from '../tools/typescript.ts'
-import { inFolder } from '../tools/folders.ts'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { nodeTypeScriptArgs } from '../tools/typescript.ts'
+import { withTempFolder } from '../tools/folders.ts'
 
 const head = `import { test } from 'uvu'\n`
 const good = `${head}test('a', () => {})\ntest.run()\n`
@@ -15,16 +15,16 @@ async function outcomeOf(
   files: Readonly<Record<string, string>>,
   ...args: readonly string[]
 ): Promise<readonly [number, string]> {
-  return await inFolder(async (folder) => {
-    symlinkSync(join(top, 'node_modules'), join(folder, 'node_modules'))
+  return await withTempFolder(async (folder) => {
+    symlinkSync(join(repositoryRoot, 'node_modules'), join(folder, 'node_modules'))
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
     for (const [name, text] of Object.entries(files)) {
       mkdirSync(dirname(join(folder, name)), { recursive: true })
       writeFileSync(join(folder, name), text)
     }
     return await new Promise((resolve) => {
-      const words = typescript(join(top, 'test/run.ts'), '--dir', folder, ...args)
-      execFile(process.execPath, words, { cwd: top, timeout: 300_000 }, (error, stdout) => {
+      const words = nodeTypeScriptArgs(join(repositoryRoot, 'test/run.ts'), '--dir', folder, ...args)
+      execFile(process.execPath, words, { cwd: repositoryRoot, timeout: 300_000 }, (error, stdout) => {
         const last = error?.killed === true ? 'it never ended' : stdout.trimEnd().split('\n').at(-1)
         resolve([error === null ? 0 : Number(error.code), last ?? ''])
       })

@@ -1,5 +1,5 @@
-/** What a change means for guests, storage and users of Proxmox VE. */
-import { defineEffect, serviceOf, without, type Lab, type LabEffect } from '../../renderer.ts'
+/** Describes how a change affects Proxmox VE guests, storage and users. */
+import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { guestEffects } from './guest-effects.ts'
 import { pairGuests } from './guest-pairs.ts'
@@ -13,9 +13,9 @@ const repositoryChanged = defineEffect('repository-changed', 'info', 'Switches u
 
 type Service = Partial<ProxmoxService>
 
-export function effects(before: Lab, after: Lab): readonly LabEffect[] {
+export function proxmoxEffects(before: Lab, after: Lab): readonly LabEffect[] {
   const pairs = pairGuests(before, after)
-  const [old = {}, next = {}] = [before, after].map((lab) => serviceOf<Service>(lab, 'proxmox') ?? {})
+  const [old = {}, next = {}] = [before, after].map((lab) => serviceDefinition<Service>(lab, 'proxmox') ?? {})
   const [oldStorages = [], storages = []] = [old, next].map(({ storage = {} }) => Object.keys(storage))
   const { repository } = next
   const hasSameDefaults = JSON.stringify([before.networks, old]) === JSON.stringify([after.networks, next])
@@ -23,31 +23,40 @@ export function effects(before: Lab, after: Lab): readonly LabEffect[] {
   return [
     ...changed.flatMap((pair) => guestEffects(before, after, pair)),
     ...protectionEffects(before, after, pairs),
-    ...without(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
-    ...without(oldStorages, storages).map((id) => storageRemoved(id, `The storage ${id} is removed. Its data stays.`)),
-    ...compareGrants(next, old).map(([who, what]) => accessGranted(who, `${who} gets ${what}.`)),
-    ...compareGrants(old, next).map(([who, what]) => accessRevoked(who, `${who} loses ${what}.`)),
+    ...setDifference(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
+    ...setDifference(oldStorages, storages).map((id) =>
+      storageRemoved(id, `The storage ${id} is removed. Its data stays.`),
+    ),
+    ...compareGrants(next, old).map(([account, permission]) =>
+      accessGranted(account, `${account} gets ${permission}.`),
+    ),
+    ...compareGrants(old, next).map(([account, permission]) =>
+      accessRevoked(account, `${account} loses ${permission}.`),
+    ),
     ...(repository === undefined || repository === old.repository
       ? []
       : [repositoryChanged(repository, `The nodes use the ${repository} repositories.`)]),
   ]
 }
 
-/** Who has what in `one` and not in `other`. */
+/** Returns the permissions that each account has in `one` but not in `other`. */
 function compareGrants(one: Service, other: Service): readonly (readonly [who: string, what: string])[] {
   const grants = new Map<string, string[]>()
-  for (const grant of without(listGrants(one), listGrants(other))) {
-    const [who = '', what = ''] = grant.split('\n')
-    grants.set(who, [...(grants.get(who) ?? []), what])
+  for (const grant of setDifference(listGrants(one), listGrants(other))) {
+    const [account = '', permission = ''] = grant.split('\n')
+    grants.set(account, [...(grants.get(account) ?? []), permission])
   }
-  return [...grants].map(([who, all]) => [who, all.join(', ')])
+  return [...grants].map(([account, all]) => [account, all.join(', ')])
 }
 
-/** "WHO\nWHAT". The members of a group count for themselves, and a role of the lab by its privileges. */
+/**
+ * Returns each grant as the account and the permission, separated by a newline. Groups are expanded to their members,
+ * and roles defined in the lab to their privileges.
+ */
 function listGrants({ access = [], groups = {}, roles = {} }: Service): readonly string[] {
   return access.flatMap(({ path, users = [], groups: named = [], roles: given }) => {
     const accounts = [...users, ...named.flatMap((group) => [`group ${group}`, ...(groups[group]?.members ?? [])])]
     const rights = given.flatMap((role) => (Object.hasOwn(roles, role) ? (roles[role] ?? []) : [role]))
-    return accounts.flatMap((who) => rights.map((right) => `${who}\n${right} on ${path}`))
+    return accounts.flatMap((account) => rights.map((right) => `${account}\n${right} on ${path}`))
   })
 }

@@ -1,8 +1,8 @@
-/** Guests that are created, changed, moved, renamed or no longer managed, and edits that take no effect. */
+/** Describes guests that are created, changed, moved, renamed or no longer managed, and edits that have no effect. */
 import { isDeepStrictEqual } from 'node:util'
-import { defineEffect, without, type Lab, type LabEffect } from '../../renderer.ts'
-import { shapeOf, type MadeGuest, type Shape } from '../guests/guest-shape.ts'
-import type { Guest } from '../guests/guests-of.ts'
+import { defineEffect, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+import { resolveGuestSpec, type CreatableGuest, type GuestSpec } from '../guests/guest-spec.ts'
+import type { GuestHost } from '../guests/select-guests.ts'
 import type { GuestPair } from './guest-pairs.ts'
 
 const created = defineEffect('guest-created', 'info', 'Creates', 'guest', false)
@@ -27,7 +27,7 @@ export function guestEffects(before: Lab, after: Lab, { name, old, next }: Guest
     return [isCreated(next) ? describeNew(after, next) : listed(name, `${name} has to exist already.`)]
   if (!isCreated(next)) return describeUnmanagedEdits(old, next)
   if (!isCreated(old)) return [listed(name, `quorate manages the settings of ${name} from now on.`)]
-  const shapes = [shapeOf(before, old), shapeOf(after, next)] as const
+  const shapes = [resolveGuestSpec(before, old), resolveGuestSpec(after, next)] as const
   return [
     ...describeRename(old, next),
     ...describeMove(old, next),
@@ -36,17 +36,17 @@ export function guestEffects(before: Lab, after: Lab, { name, old, next }: Guest
   ]
 }
 
-function isCreated(host: Guest): host is MadeGuest {
+function isCreated(host: GuestHost): host is CreatableGuest {
   return host.guest.create !== undefined
 }
 
-function toolOf({ guest }: Guest): string {
+function guestTool({ guest }: GuestHost): string {
   return guest.type === 'vm' ? 'qm' : 'pct'
 }
 
-function describeNew(lab: Lab, host: MadeGuest): LabEffect {
+function describeNew(lab: Lab, host: CreatableGuest): LabEffect {
   const { type, vmid, node } = host.guest
-  const { memoryMiB, diskGiB, storage } = shapeOf(lab, host)
+  const { memoryMiB, diskGiB, storage } = resolveGuestSpec(lab, host)
   const size = `${memoryMiB} MiB of memory and ${diskGiB} GiB on ${storage}`
   return created(
     host.name,
@@ -54,15 +54,15 @@ function describeNew(lab: Lab, host: MadeGuest): LabEffect {
   )
 }
 
-function migrateCommand(host: Guest): string {
+function migrateCommand(host: GuestHost): string {
   const { type, vmid, node } = host.guest
-  return `${toolOf(host)} migrate ${vmid} ${node} ${type === 'vm' ? '--online --with-local-disks' : '--restart'}`
+  return `${guestTool(host)} migrate ${vmid} ${node} ${type === 'vm' ? '--online --with-local-disks' : '--restart'}`
 }
 
-/** Without "create", quorate changes nothing about the guest on its node. */
-function describeUnmanagedEdits(old: Guest, next: Guest): readonly LabEffect[] {
+/** Without "create", quorate does not change the guest's configuration on its node. */
+function describeUnmanagedEdits(old: GuestHost, next: GuestHost): readonly LabEffect[] {
   const { name, guest } = next
-  const rename = `${toolOf(next)} set ${guest.vmid} --${guest.type === 'vm' ? 'name' : 'hostname'} ${name}`
+  const rename = `${guestTool(next)} set ${guest.vmid} --${guest.type === 'vm' ? 'name' : 'hostname'} ${name}`
   const edits = [
     [old.guest.node !== guest.node, `is not moved. On ${old.guest.node}, run: ${migrateCommand(next)}`],
     [old.name !== name, `is not renamed. Run: quorate release ${old.name} --apply before the merge, and ${rename}`],
@@ -76,7 +76,7 @@ function describeUnmanagedEdits(old: Guest, next: Guest): readonly LabEffect[] {
   ]
 }
 
-function describeRename(old: MadeGuest, next: MadeGuest): readonly LabEffect[] {
+function describeRename(old: CreatableGuest, next: CreatableGuest): readonly LabEffect[] {
   const { name, guest } = next
   if (old.name === name) return []
   const rename = isDeepStrictEqual(old.addresses, next.addresses)
@@ -86,18 +86,22 @@ function describeRename(old: MadeGuest, next: MadeGuest): readonly LabEffect[] {
   return [rename, rebooted(name, `${name} reboots for its new name, and keeps its SSH host keys.`, restartSeconds)]
 }
 
-function describeMove(old: MadeGuest, next: MadeGuest): readonly LabEffect[] {
+function describeMove(old: CreatableGuest, next: CreatableGuest): readonly LabEffect[] {
   const { name, guest } = next
   if (old.guest.node === guest.node) return []
-  const way = `from ${old.guest.node} to ${guest.node} before the first step`
-  if (guest.type === 'vm') return [moved(name, `${name} migrates live ${way}.`)]
+  const route = `from ${old.guest.node} to ${guest.node} before the first step`
+  if (guest.type === 'vm') return [moved(name, `${name} migrates live ${route}.`)]
   if (guest.create.restart === false)
     return [ignored(name, `${name} has "restart: false", so it is not moved. Run: ${migrateCommand(next)}`)]
-  return [movedOffline(name, `${name} migrates ${way}. It is down while its disks are copied.`, restartSeconds)]
+  return [movedOffline(name, `${name} migrates ${route}. It is down while its disks are copied.`, restartSeconds)]
 }
 
-function describeSettings({ name, memoryMiB, guest }: MadeGuest, old: Shape, next: Shape): readonly LabEffect[] {
-  // A setting that the file no longer has stays on the guest.
+function describeSettings(
+  { name, memoryMiB, guest }: CreatableGuest,
+  old: GuestSpec,
+  next: GuestSpec,
+): readonly LabEffect[] {
+  // A setting that is removed from the guest's file keeps its value on the guest.
   const sizes = [
     memoryMiB !== undefined && old.memoryMiB !== memoryMiB && `${memoryMiB} MiB of memory`,
     guest.create.cores !== undefined && old.cores !== next.cores && `${next.cores} CPU core(s)`,
@@ -108,29 +112,34 @@ function describeSettings({ name, memoryMiB, guest }: MadeGuest, old: Shape, nex
     ...(next.diskGiB > old.diskGiB ? [`a disk of ${next.diskGiB} GiB`] : []),
     ...next.mounts.flatMap(({ folder, diskGiB }) => (diskGiB > oldSize(folder) ? [`${diskGiB} GiB at ${folder}`] : [])),
   ]
-  const networks = next.feet.map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`).join(', ')
+  const networks = next.nics.map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`).join(', ')
   return [
     ...(sizes.length === 0 ? [] : [resized(name, `${name} gets ${sizes.join(' and ')}.`)]),
     ...(disks.length === 0 ? [] : [grown(name, `${name} gets ${disks.join(' and ')}. Disks never shrink.`)]),
-    ...(isDeepStrictEqual(old.feet, next.feet) ? [] : [readdressed(name, `${name} is connected to ${networks}.`)]),
+    ...(isDeepStrictEqual(old.nics, next.nics) ? [] : [readdressed(name, `${name} is connected to ${networks}.`)]),
   ]
 }
 
-function describeCreationEdits(was: MadeGuest, host: MadeGuest, old: Shape, next: Shape): readonly LabEffect[] {
+function describeCreationEdits(
+  previous: CreatableGuest,
+  host: CreatableGuest,
+  old: GuestSpec,
+  next: GuestSpec,
+): readonly LabEffect[] {
   const { name, guest } = host
   const { vmid, create } = guest
-  const differs = (key: 'template' | 'image' | 'storage') => was.guest.create[key] !== create[key]
+  const differs = (key: 'template' | 'image' | 'storage') => previous.guest.create[key] !== create[key]
   const moveDisk =
     guest.type === 'vm'
       ? `qm disk move ${vmid} scsi0 ${next.storage} --delete 1`
       : `pct move-volume ${vmid} rootfs ${next.storage} --delete 1`
   const [oldFolders = [], folders = []] = [old, next].map(({ mounts }) => mounts.map(({ folder }) => folder))
   const dropped = [
-    ...(was.memoryMiB !== undefined && host.memoryMiB === undefined ? ['memory'] : []),
+    ...(previous.memoryMiB !== undefined && host.memoryMiB === undefined ? ['memory'] : []),
     ...(['cores', 'swapMiB', 'diskGiB', 'features'] as const)
-      .filter((key) => was.guest.create[key] !== undefined && create[key] === undefined)
+      .filter((key) => previous.guest.create[key] !== undefined && create[key] === undefined)
       .map((key) => key.replace(/[GM]iB$/, '')),
-    ...without(oldFolders, folders).map((folder) => `disk at ${folder}`),
+    ...setDifference(oldFolders, folders).map((folder) => `disk at ${folder}`),
   ]
   const edits = [
     old.storage !== next.storage &&
@@ -143,7 +152,7 @@ function describeCreationEdits(was: MadeGuest, host: MadeGuest, old: Shape, next
     (differs('template') || differs('image')) &&
       `A template or image is only used when ${name} is created. To start over, add a guest with another name and VMID.`,
     dropped.length > 0 &&
-      `${name} keeps its ${dropped.join(', ')}. To remove a setting, run: ${toolOf(host)} set ${vmid} --delete KEY`,
+      `${name} keeps its ${dropped.join(', ')}. To remove a setting, run: ${guestTool(host)} set ${vmid} --delete KEY`,
   ]
   return edits.flatMap((detail) => (detail === false ? [] : [ignored(name, detail)]))
 }

@@ -1,19 +1,19 @@
 import type { Lab } from '../../renderer.ts'
-import { guestsOf, type Guest } from '../guests/guests-of.ts'
+import { selectGuests, type GuestHost } from '../guests/select-guests.ts'
 
-/** One guest before and after a change. At least one side is there. */
+/** One guest before and after a change. At least one of the two is set. */
 export interface GuestPair {
   readonly name: string
-  readonly old?: Guest
-  readonly next?: Guest
+  readonly old?: GuestHost
+  readonly next?: GuestHost
 }
 
-/** By type and VMID, so a renamed guest is one pair. */
+/** Matches guests by type and VMID, so that a renamed guest forms one pair. */
 export function pairGuests(before: Lab, after: Lab): readonly GuestPair[] {
   const pairs = new Map<string, GuestPair>()
-  const idOf = ({ guest }: Guest) => `${guest.type} ${guest.vmid}`
-  for (const old of guestsOf(before, Object.keys(before.hosts))) pairs.set(idOf(old), { name: old.name, old })
-  for (const next of guestsOf(after, Object.keys(after.hosts)))
-    pairs.set(idOf(next), { ...pairs.get(idOf(next)), name: next.name, next })
+  const guestKey = ({ guest }: GuestHost) => `${guest.type} ${guest.vmid}`
+  for (const old of selectGuests(before, Object.keys(before.hosts))) pairs.set(guestKey(old), { name: old.name, old })
+  for (const next of selectGuests(after, Object.keys(after.hosts)))
+    pairs.set(guestKey(next), { ...pairs.get(guestKey(next)), name: next.name, next })
   return [...pairs.values()]
 }

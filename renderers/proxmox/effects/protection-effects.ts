@@ -1,7 +1,7 @@
-/** Backups, replication and HA that start, stop or get weaker. */
-import { defineEffect, serviceOf, without, type Lab, type LabEffect } from '../../renderer.ts'
-import { defaultRetention } from '../ha/backups.ts'
-import { copiesOf, survivors, withSurvivors } from '../ha/survivors.ts'
+/** Describes backups, replication and HA that start, stop or are reduced. */
+import { defineEffect, serviceDefinition, setDifference, type Lab, type LabEffect } from '../../renderer.ts'
+import { defaultBackupRetention } from '../ha/backup-jobs.ts'
+import { replicationJobs, haGuests, withHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
 import type { ProxmoxService } from '../schema.ts'
 import type { GuestPair } from './guest-pairs.ts'
 
@@ -32,7 +32,7 @@ export function protectionEffects(before: Lab, after: Lab, pairs: readonly Guest
   ]
 }
 
-/** The maps are by guest name. */
+/** Both maps are keyed by guest name. */
 interface Protection {
   readonly service: ProxmoxService | null
   readonly replicas: ReadonlyMap<string, readonly string[]>
@@ -40,11 +40,13 @@ interface Protection {
 }
 
 function readProtection(lab: Lab): Protection {
-  const service = serviceOf<ProxmoxService>(lab, 'proxmox')
-  const resources = Object.entries((service === null ? undefined : withSurvivors(lab, service).ha)?.resources ?? {})
+  const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
+  const resources = Object.entries((service === null ? undefined : withHaGuests(lab, service).ha)?.resources ?? {})
   return {
     service,
-    replicas: new Map(survivors(lab).map((each) => [each.host.name, copiesOf(each) === null ? [] : each.nodes])),
+    replicas: new Map(
+      haGuests(lab).map((haGuest) => [haGuest.host.name, replicationJobs(haGuest) === null ? [] : haGuest.nodes]),
+    ),
     haStates: new Map(
       resources.flatMap(([name, { state = 'started' }]) => (state === 'ignored' ? [] : [[name, state]])),
     ),
@@ -62,24 +64,24 @@ function describeRetention(
   if (old.storage !== next.storage)
     return [backupsMoved(next.storage, `New backups go to ${next.storage}. Those on ${old.storage} stay there.`)]
   const shorter = (['days', 'weeks', 'months', 'years'] as const).flatMap((unit) => {
-    const [was = 0, is = 0] = [old, next].map(({ keep = defaultRetention }) => keep[unit])
-    return is < was ? [`${unit} ${was} → ${is}`] : []
+    const [previous = 0, current = 0] = [old, next].map(({ keep = defaultBackupRetention }) => keep[unit])
+    return current < previous ? [`${unit} ${previous} → ${current}`] : []
   })
   const detail = `Older backups on ${next.storage} will be deleted at the next backup run (${shorter.join(', ')}).`
   return shorter.length === 0 ? [] : [retentionShortened(next.storage, detail)]
 }
 
 function describeBackup({ name, old, next }: GuestPair): readonly LabEffect[] {
-  const [was, is] = [old?.guest.backup, next?.guest.backup]
-  if (is === undefined)
-    return was === undefined ? [] : [backupStopped(name, `${name} is no longer backed up. Its backups stay.`)]
+  const [previous, current] = [old?.guest.backup, next?.guest.backup]
+  if (current === undefined)
+    return previous === undefined ? [] : [backupStopped(name, `${name} is no longer backed up. Its backups stay.`)]
   const excluded = Object.entries(next?.guest.create?.mounts ?? {}).flatMap(([folder, { backup }]) => {
     const mount = old?.guest.create?.mounts?.[folder]
     return backup === false && mount !== undefined && mount.backup !== false ? [folder] : []
   })
-  const effect = was === 'daily' ? backupReduced : backupStarted
+  const effect = previous === 'daily' ? backupReduced : backupStarted
   return [
-    ...(was === is ? [] : [effect(name, `${name} is backed up ${is}.`)]),
+    ...(previous === current ? [] : [effect(name, `${name} is backed up ${current}.`)]),
     ...excluded.map((folder) => backupReduced(name, `${folder} of ${name} is no longer backed up.`)),
   ]
 }
@@ -89,25 +91,25 @@ function describeReplication(
   oldNodes: readonly string[],
   nodes: readonly string[],
 ): readonly LabEffect[] {
-  const [was = Infinity, is = 0] = [old?.guest.lossMinutes, next?.guest.lossMinutes]
-  const gone = without(oldNodes, nodes)
-  if (nodes.length === 0 && gone.length > 0) {
+  const [previous = Infinity, current = 0] = [old?.guest.lossMinutes, next?.guest.lossMinutes]
+  const removed = setDifference(oldNodes, nodes)
+  if (nodes.length === 0 && removed.length > 0) {
     if (next === undefined) return []
     return [replicationStopped(name, `${name} is no longer replicated, and its replicas are deleted.`)]
   }
-  const added = without(nodes, [...oldNodes, next?.guest.node ?? ''])
+  const added = setDifference(nodes, [...oldNodes, next?.guest.node ?? ''])
   return [
     ...(added.length === 0 ? [] : [replicationStarted(name, `${name} is replicated to ${added.join(', ')}.`)]),
-    ...(gone.length === 0 ? [] : [replicationReduced(name, `${name} loses its replica on ${gone.join(', ')}.`)]),
-    ...(nodes.length > 0 && is > was
-      ? [replicationReduced(name, `${name} may lose ${is} min of data if its node fails, instead of ${was}.`)]
+    ...(removed.length === 0 ? [] : [replicationReduced(name, `${name} loses its replica on ${removed.join(', ')}.`)]),
+    ...(nodes.length > 0 && current > previous
+      ? [replicationReduced(name, `${name} may lose ${current} min of data if its node fails, instead of ${previous}.`)]
       : []),
   ]
 }
 
-function describeHa(name: string, was: string | undefined, is: string | undefined): readonly LabEffect[] {
-  if (was === is) return []
-  if (is === undefined) return [haReleased(name, `HA no longer restarts ${name} if its node fails.`)]
-  if (is !== 'started') return [haStopped(name, `HA shuts ${name} down, because its state is "${is}".`)]
+function describeHa(name: string, previous: string | undefined, current: string | undefined): readonly LabEffect[] {
+  if (previous === current) return []
+  if (current === undefined) return [haReleased(name, `HA no longer restarts ${name} if its node fails.`)]
+  if (current !== 'started') return [haStopped(name, `HA shuts ${name} down, because its state is "${current}".`)]
   return [haArmed(name, `HA restarts ${name} if its node fails. That node reboots if it loses quorum.`)]
 }

@@ -1,7 +1,7 @@
-/** How the NICs of a guest differ between two of its configurations. */
-import type { AddressChange } from '../../renderer.ts'
+/** Compares the NICs of a guest in two configurations. */
+import type { GuestAddressChange } from '../../renderer.ts'
 
-/** By key. A NIC is "card/vmbr0" → "gw=10.0.1.1,ip=10.0.1.60/24,mtu=1400". */
+/** Maps configuration keys to values. A NIC is "card/vmbr0" → "gw=10.0.1.1,ip=10.0.1.60/24,mtu=1400". */
 type GuestConfig = ReadonlyMap<string, string>
 
 /** The keys of NICs that are added, are removed, or get another address or gateway. The MTU is not counted, because Proxmox VE applies it at once. */
@@ -16,9 +16,9 @@ export function changesBridge(old: GuestConfig, next: GuestConfig): boolean {
   return nicKeys(old).some((key) => !next.has(key)) && nicKeys(next).some((key) => !old.has(key))
 }
 
-/** Null if the guest keeps its addresses. */
-export function addressChange(guest: string, old: GuestConfig, next: GuestConfig): AddressChange | null {
-  const [before, after] = [addressesIn(old), addressesIn(next)]
+/** Returns null if the guest keeps its addresses. */
+export function guestAddressChange(guest: string, old: GuestConfig, next: GuestConfig): GuestAddressChange | null {
+  const [before, after] = [nicAddresses(old), nicAddresses(next)]
   const gains = after.filter((address) => !before.includes(address))
   const loses = before.filter((address) => !after.includes(address))
   return gains.length + loses.length === 0 ? null : { guest, gains, loses }
@@ -28,6 +28,6 @@ function nicKeys(config: GuestConfig): readonly string[] {
   return [...config.keys()].filter((key) => key.startsWith('card/'))
 }
 
-function addressesIn(config: GuestConfig): readonly string[] {
+function nicAddresses(config: GuestConfig): readonly string[] {
   return nicKeys(config).flatMap((key) => config.get(key)?.match(/(?<=\bip6?=)[^/,]+/g) ?? [])
 }

@@ -1,11 +1,11 @@
-/** A guest that the lab says how to make is a part of its home node: what it needs for a change concerns nobody else. */
-import type { GuestSettings } from './guests.ts'
+/** Each guest with `create` is a separate part on its home node, so that changing it affects no other guest or node. */
+import type { GuestSettings } from './guest-settings.ts'
 
-/** The node that normally runs it. */
-export function homeOf({ path }: Pick<GuestSettings, 'path'>): string {
+/** Returns the node that normally runs the guest. */
+export function guestHomeNode({ path }: Pick<GuestSettings, 'path'>): string {
   return path.split('/')[4] ?? ''
 }
 
-export function partOf({ made = '' }: Pick<GuestSettings, 'made'>): string {
+export function guestPartId({ made = '' }: Pick<GuestSettings, 'made'>): string {
   return `proxmox.guest.${made}`
 }

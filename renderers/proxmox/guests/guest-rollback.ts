@@ -1,28 +1,31 @@
-/** What a rollback does about a change to a guest's settings. */
-import type { Activation, Rollback } from '../../renderer.ts'
+/** Declares what a rollback can and cannot undo after a change to a guest's settings. */
+import type { PartActivation, RollbackScope } from '../../renderer.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 
 const guestPath = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/
 
 type GuestConfig = ReadonlyMap<string, string>
 
-export function guestRollback({ files, before, after }: Activation<ProxmoxSettings>): Rollback {
+export function guestRollback({ files, before, after }: PartActivation<ProxmoxSettings>): RollbackScope {
   const vmids = files.flatMap(({ path }) => guestPath.exec(path)?.[1] ?? [])
   const irreversible = vmids.flatMap((vmid) => {
-    const [old, next] = [configOf(before, vmid), configOf(after, vmid)]
+    const [old, next] = [guestConfig(before, vmid), guestConfig(after, vmid)]
     return old === null || next === null ? [] : irreversibleChanges(`guest ${vmid}`, old, next)
   })
   return vmids.length === 0 ? {} : { state: ['guests'], irreversible }
 }
 
-/** Proxmox VE shrinks no disk, quorate deletes none, the replicas of a removed job are deleted, and a NIC that is added again gets a new MAC address. */
+/**
+ * Proxmox VE cannot shrink disks, and quorate never deletes them. Removing a replication job deletes its replicas, and
+ * a NIC that is added again gets a new MAC address.
+ */
 function irreversibleChanges(guest: string, old: GuestConfig, next: GuestConfig): readonly string[] {
   const disks = [...next].flatMap(([key, value]) => {
     if (key !== 'disk' && !key.startsWith('mount/')) return []
     const disk = key === 'disk' ? 'disk' : `disk at ${key.slice('mount'.length)}`
-    const was = old.get(key)
-    if (was === undefined) return key === 'disk' ? [] : [`the new ${disk} of ${guest}`]
-    return sizeOf(was) === sizeOf(value) ? [] : [`the larger ${disk} of ${guest}`]
+    const previous = old.get(key)
+    if (previous === undefined) return key === 'disk' ? [] : [`the new ${disk} of ${guest}`]
+    return diskSize(previous) === diskSize(value) ? [] : [`the larger ${disk} of ${guest}`]
   })
   const kept = replicaNodes(next)
   const dropped = replicaNodes(old).filter((node) => !kept.includes(node))
@@ -37,10 +40,10 @@ function countNics(config: GuestConfig): number {
   return [...config.keys()].filter((key) => key.startsWith('card/')).length
 }
 
-/** Each guest is a step of its own, and a lab may have thousands. */
+/** Cached, because each guest is a separate step and a lab may have thousands of guests. */
 const linesByVmid = new WeakMap<ProxmoxSettings, ReadonlyMap<string | undefined, readonly string[]>>()
 
-function configOf(settings: ProxmoxSettings | null, vmid: string): GuestConfig | null {
+function guestConfig(settings: ProxmoxSettings | null, vmid: string): GuestConfig | null {
   if (settings === null) return null
   const index =
     linesByVmid.get(settings) ?? new Map(settings.guests.map(({ path, lines }) => [guestPath.exec(path)?.[1], lines]))
@@ -50,7 +53,7 @@ function configOf(settings: ProxmoxSettings | null, vmid: string): GuestConfig |
 }
 
 /** "8G,backup=1" → "8G". */
-function sizeOf(disk: string): string {
+function diskSize(disk: string): string {
   return disk.replace(/,.*/, '')
 }
 

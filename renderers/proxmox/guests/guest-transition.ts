@@ -1,32 +1,40 @@
-/** How guests that the lab says how to make get from one shape to another. */
-import type { Effect, PerHost, Transition } from '../../renderer.ts'
-import { addressChange, changedNics, changesBridge } from './address-change.ts'
-import { homeOf, partOf } from './guest-part.ts'
-import { restartFor } from './guest-restart.ts'
+/** Decides how guests with `create` move from their old to their new settings. */
+import type { HostEffect, PerHost, RolloutTransition } from '../../renderer.ts'
+import { guestAddressChange, changedNics, changesBridge } from './address-change.ts'
+import { guestHomeNode, guestPartId } from './guest-part.ts'
+import { guestRestartEffect } from './guest-restart.ts'
 import type { ProxmoxSettings } from '../settings.ts'
 
-export function guestTransition(before: PerHost<ProxmoxSettings>, after: PerHost<ProxmoxSettings>): Transition {
-  const old = new Map(guestsIn(before).map((guest) => [idOf(guest), guest]))
-  const pairs = guestsIn(after).flatMap((guest) => {
-    const was = old.get(idOf(guest))
-    return was === undefined ? [] : [[was, guest] as const]
+export function guestTransition(before: PerHost<ProxmoxSettings>, after: PerHost<ProxmoxSettings>): RolloutTransition {
+  const old = new Map(createdGuests(before).map((guest) => [guestKey(guest), guest]))
+  const pairs = createdGuests(after).flatMap((guest) => {
+    const previous = old.get(guestKey(guest))
+    return previous === undefined ? [] : [[previous, guest] as const]
   })
-  const smaller = pairs.flatMap(([was, is]) => smallerDisks(was, is))[0]
-  if (smaller !== undefined) return smaller
-  const changed = pairs.filter(([was, is]) => was.lines.join() !== is.lines.join() || was.path !== is.path)
-  const effectsOn = (node: string) =>
+  const shrinkRefusal = pairs.flatMap(([previous, current]) => refuseShrinkingDisks(previous, current))[0]
+  if (shrinkRefusal !== undefined) return shrinkRefusal
+  const changed = pairs.filter(
+    ([previous, current]) => previous.lines.join() !== current.lines.join() || previous.path !== current.path,
+  )
+  const nodeEffects = (node: string) =>
     Object.fromEntries(
-      changed.flatMap(([was, is]) => (homeOf(is) === node ? [[partOf(is), effectOf(was, is)] as const] : [])),
+      changed.flatMap(([previous, current]) =>
+        guestHomeNode(current) === node ? [[guestPartId(current), changeEffect(previous, current)] as const] : [],
+      ),
     )
-  return { kind: 'rolling', effects: Object.fromEntries(Object.keys(after).map((node) => [node, effectsOn(node)])) }
+  return { kind: 'rolling', effects: Object.fromEntries(Object.keys(after).map((node) => [node, nodeEffects(node)])) }
 }
 
-function effectOf(was: Guest, is: Guest): Effect {
-  const [old, next] = [valuesOf(was), valuesOf(is)]
-  const { restarts, ...effect } = restartFor(is, [...later(was, is), ...changedNics(old, next)])
-  const readdresses = addressChange(is.made ?? '', old, next)
-  // A VM's NIC moves to the other bridge at once, and keeps its old address until the next boot.
-  const required = is.path.includes('/qemu-server/') && changesBridge(old, next) ? { isRequired: true as const } : {}
+function changeEffect(previous: GuestEntry, current: GuestEntry): HostEffect {
+  const [old, next] = [parseConfig(previous), parseConfig(current)]
+  const { restarts, ...effect } = guestRestartEffect(current, [
+    ...changedKeys(previous, current),
+    ...changedNics(old, next),
+  ])
+  const readdresses = guestAddressChange(current.made ?? '', old, next)
+  // A VM's NIC moves to the other bridge immediately, but keeps its old address until the next boot.
+  const required =
+    current.path.includes('/qemu-server/') && changesBridge(old, next) ? { isRequired: true as const } : {}
   return {
     ...effect,
     ...(restarts === undefined ? {} : { restarts: { ...restarts, ...required } }),
@@ -34,23 +42,25 @@ function effectOf(was: Guest, is: Guest): Effect {
   }
 }
 
-/** Proxmox VE shrinks no disk, and what a smaller one could not hold would be lost. */
-function smallerDisks(was: Guest, is: Guest): readonly Transition[] {
-  const old = sizesOf(was)
-  return [...sizesOf(is)].flatMap(([disk, size]): readonly Transition[] => {
-    const had = old.get(disk) ?? 0
-    if (size >= had) return []
-    const what = disk === 'disk' ? 'the disk' : disk.replace('mount', 'the disk at ')
-    const why = `${what} of ${is.made} would shrink from ${had} to ${size} GiB, and disks only grow`
-    return [{ kind: 'refuse', why, manual: `write  disk: ${had}GiB  there in guests/${is.made}.yaml` }]
+/** Proxmox VE cannot shrink a disk, and data that did not fit would be lost. */
+function refuseShrinkingDisks(previous: GuestEntry, current: GuestEntry): readonly RolloutTransition[] {
+  const old = diskSizesGiB(previous)
+  return [...diskSizesGiB(current)].flatMap(([disk, size]): readonly RolloutTransition[] => {
+    const oldSize = old.get(disk) ?? 0
+    if (size >= oldSize) return []
+    const diskName = disk === 'disk' ? 'the disk' : disk.replace('mount', 'the disk at ')
+    const why = `${diskName} of ${current.made} would shrink from ${oldSize} to ${size} GiB, and disks only grow`
+    return [{ kind: 'refuse', why, manual: `write  disk: ${oldSize}GiB  there in guests/${current.made}.yaml` }]
   })
 }
 
-/** The keys that say something else, except NICs. What is not said any more stays as it is. */
-function later(was: Guest, is: Guest): readonly string[] {
-  const old = valuesOf(was)
-  return [...valuesOf(is)].flatMap(([key, value]) => {
-    // A new disk, and one that grows, are there at once.
+/**
+ * Returns the keys whose value changes, except NICs. Keys that are removed from the lab keep their value on the guest.
+ */
+function changedKeys(previous: GuestEntry, current: GuestEntry): readonly string[] {
+  const old = parseConfig(previous)
+  return [...parseConfig(current)].flatMap(([key, value]) => {
+    // Adding or growing a disk takes effect immediately, so only the backup flag counts.
     const isSame = key.startsWith('mount/') && hasBackup(old.get(key) ?? value) === hasBackup(value)
     return isSame || key.startsWith('card/') || old.get(key) === value ? [] : [key]
   })
@@ -60,24 +70,24 @@ function hasBackup(disk: string): boolean {
   return disk.endsWith(',backup=1')
 }
 
-function valuesOf({ lines }: Guest): ReadonlyMap<string, string> {
+function parseConfig({ lines }: GuestEntry): ReadonlyMap<string, string> {
   return new Map(lines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 2)]))
 }
 
-type Guest = ProxmoxSettings['guests'][number]
+type GuestEntry = ProxmoxSettings['guests'][number]
 
-/** All nodes have the same. */
-function guestsIn(all: PerHost<ProxmoxSettings>): readonly Guest[] {
+/** Reads the first node only, because all nodes have the same settings. */
+function createdGuests(all: PerHost<ProxmoxSettings>): readonly GuestEntry[] {
   return (Object.values(all)[0]?.guests ?? []).filter(({ made }) => made !== undefined)
 }
 
-/** Without the node: a guest moves. */
-function idOf({ path }: Guest): string {
+/** The key omits the node, because a guest can migrate. */
+function guestKey({ path }: GuestEntry): string {
   return path.split('/').slice(-2).join('/')
 }
 
-/** By "disk" and "mount/srv", in GiB. */
-function sizesOf({ lines }: Guest): ReadonlyMap<string, number> {
+/** Keyed by configuration key, such as "disk" or "mount/srv". */
+function diskSizesGiB({ lines }: GuestEntry): ReadonlyMap<string, number> {
   return new Map(
     lines.flatMap((line) => {
       const [, disk = '', size, unit] = /^(disk|mount\/[^:]+): (\d+)([GT])/.exec(line) ?? []

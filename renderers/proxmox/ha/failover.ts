@@ -1,82 +1,90 @@
 import {
-  clusterFilesId,
-  hostPlace,
-  serviceOf,
-  servicePlace,
-  type Failover,
+  clusterFilesystemId,
+  hostLabPath,
+  serviceDefinition,
+  serviceLabPath,
+  type FailoverPolicy,
   type Lab,
-  type Refugee,
+  type FailoverGuest,
 } from '../../renderer.ts'
-import type { Ha } from '../definition.ts'
-import { madeGuests, shapeOf } from '../guests/guest-shape.ts'
-import { resourceId } from './ha.ts'
+import type { HaDefinition } from '../definition-types.ts'
+import { creatableGuests, resolveGuestSpec } from '../guests/guest-spec.ts'
+import { haResourceId } from './ha-settings.ts'
 import { proxmoxNodes } from '../nodes.ts'
 import type { ProxmoxService } from '../schema.ts'
 import { isSharedStorage } from '../storage.ts'
-import { copiesOf, survivors, withSurvivors, type Survivor } from './survivors.ts'
+import { replicationJobs, haGuests, withHaGuests, type HaGuest } from './replication-jobs-and-ha-guests.ts'
 
-/** For Proxmox VE alone, without its guests (pve-docs, "System Requirements"). */
-export const ownMemoryMiB = 2048
+/** The memory that Proxmox VE needs without any guests (pve-docs, "System Requirements"). */
+export const proxmoxReservedMemoryMiB = 2048
 
 /**
- * What HA does when a node dies, with its default scheduler, which counts guests and does not look at memory (pve-ha-manager, Manager.pm,
- * select_service_node; Usage/Basic.pm). A node without quorum is reset by its watchdog where HA looks after a guest on it.
- * This choice matched Proxmox's own simulator (pve-ha-manager 5.2.0) for 34 of 34 guests in 15 random clusters.
+ * Models what HA does when a node fails. The default scheduler counts guests and ignores memory (pve-ha-manager,
+ * Manager.pm select_service_node; Usage/Basic.pm). The watchdog resets a node that runs an HA guest and loses quorum.
+ * This model matched Proxmox's own simulator (pve-ha-manager 5.2.0) for 34 of 34 guests in 15 random clusters.
  */
-export function failover(lab: Lab): Failover | null {
-  const written = serviceOf<ProxmoxService>(lab, 'proxmox')
-  const service = written === null ? null : withSurvivors(lab, written)
+export function haFailoverPolicy(lab: Lab): FailoverPolicy | null {
+  const definition = serviceDefinition<ProxmoxService>(lab, 'proxmox')
+  const service = definition === null ? null : withHaGuests(lab, definition)
   if (service?.ha === undefined) return null
   const nodes = proxmoxNodes(lab).map(({ name }) => name)
   const started = Object.entries(service.ha.resources).filter(([, { state = 'started' }]) => state === 'started')
-  // The manager goes through them by their ids.
-  const inTurn = started.map(([name]) => name).toSorted((a, b) => (resourceId(lab, a) < resourceId(lab, b) ? -1 : 1))
-  const made = new Map(madeGuests(lab).map((guest) => [guest.name, shapeOf(lab, guest).storage]))
-  const living = new Map(survivors(lab).map((survivor) => [survivor.host.name, survivor]))
+  // The HA manager processes guests in order of resource ID.
+  const ordered = started
+    .map(([name]) => name)
+    .toSorted((a, b) => (haResourceId(lab, a) < haResourceId(lab, b) ? -1 : 1))
+  const storageByGuest = new Map(
+    creatableGuests(lab).map((guest) => [guest.name, resolveGuestSpec(lab, guest).storage]),
+  )
+  const haGuestsByName = new Map(haGuests(lab).map((haGuest) => [haGuest.host.name, haGuest]))
   return {
-    guests: inTurn.map((guest) => {
-      const usual = refugee(lab, guest, nodes, service, made.get(guest))
-      const survivor = living.get(guest)
-      return survivor === undefined ? usual : livingOn(usual, survivor)
+    guests: ordered.map((guest) => {
+      const base = failoverGuest(lab, guest, nodes, service, storageByGuest.get(guest))
+      const haGuest = haGuestsByName.get(guest)
+      return haGuest === undefined ? base : withReplication(base, haGuest)
     }),
-    needs: Object.fromEntries(nodes.map((name) => [name, clusterFilesId(name)])),
-    ownMemoryMiB,
+    needs: Object.fromEntries(nodes.map((name) => [name, clusterFilesystemId(name)])),
+    ownMemoryMiB: proxmoxReservedMemoryMiB,
   }
 }
 
-function refugee(
+function failoverGuest(
   lab: Lab,
   guest: string,
   nodes: readonly string[],
   { ha, storage = {} }: Pick<ProxmoxService, 'ha' | 'storage'>,
-  own: string | undefined,
-): Refugee {
-  const at = servicePlace('proxmox', 'ha', 'resources', guest)
-  const id = ha?.resources[guest]?.storage ?? own
-  const held = id === undefined ? undefined : storage[id]
+  defaultStorage: string | undefined,
+): FailoverGuest {
+  const at = serviceLabPath('proxmox', 'ha', 'resources', guest)
+  const id = ha?.resources[guest]?.storage ?? defaultStorage
+  const diskStorage = id === undefined ? undefined : storage[id]
   const home = lab.hosts[guest]?.guest?.node ?? ''
   return {
     guest,
-    ranks: ranksOf(guest, nodes, ha?.placement),
-    disks: held === undefined ? null : isSharedStorage(held) ? (held.nodes ?? nodes) : [home],
+    ranks: rankNodes(guest, nodes, ha?.placement),
+    disks: diskStorage === undefined ? null : isSharedStorage(diskStorage) ? (diskStorage.nodes ?? nodes) : [home],
     at,
     disksAt: { ...at, path: [...at.path, 'storage'] },
   }
 }
 
-/** Its file asks for it, and its disks are copied. */
-function livingOn(usual: Refugee, survivor: Survivor): Refugee {
-  const at = hostPlace(survivor.host, 'survives')
-  if (copiesOf(survivor) === null) return { ...usual, at }
-  return { ...usual, disks: survivor.nodes, lossMinutes: survivor.lossMinutes, at, disksAt: at }
+/** Adds the replica nodes and the maximum data loss of a guest that sets `survives`. */
+function withReplication(base: FailoverGuest, haGuest: HaGuest): FailoverGuest {
+  const at = hostLabPath(haGuest.host, 'survives')
+  if (replicationJobs(haGuest) === null) return { ...base, at }
+  return { ...base, disks: haGuest.nodes, lossMinutes: haGuest.lossMinutes, at, disksAt: at }
 }
 
-/** Nodes that are not named come last, or not at all where only those named will do. */
-function ranksOf(guest: string, nodes: readonly string[], placement: Ha['placement'] = {}): Refugee['ranks'] {
-  const place = Object.values(placement).find(({ guests }) => guests.includes(guest))
-  if (place === undefined) return [nodes]
-  const priorities = [...new Set(Object.values(place.nodes))].toSorted((a, b) => b - a)
-  const named = priorities.map((priority) => Object.keys(place.nodes).filter((name) => place.nodes[name] === priority))
-  const others = nodes.filter((name) => !Object.hasOwn(place.nodes, name))
-  return place.only === true || others.length === 0 ? named : [...named, others]
+/** Nodes that the placement does not list come last, or are excluded if it has `only: true`. */
+function rankNodes(
+  guest: string,
+  nodes: readonly string[],
+  placement: HaDefinition['placement'] = {},
+): FailoverGuest['ranks'] {
+  const rule = Object.values(placement).find(({ guests }) => guests.includes(guest))
+  if (rule === undefined) return [nodes]
+  const priorities = [...new Set(Object.values(rule.nodes))].toSorted((a, b) => b - a)
+  const listed = priorities.map((priority) => Object.keys(rule.nodes).filter((name) => rule.nodes[name] === priority))
+  const others = nodes.filter((name) => !Object.hasOwn(rule.nodes, name))
+  return rule.only === true || others.length === 0 ? listed : [...listed, others]
 }

@@ -1,24 +1,24 @@
-/** What the nodes of Proxmox VE know of their guests. */
-import type { Fact, GuestFact, RunningHost } from '../../renderer.ts'
-import { creationOf, partsOf } from './read-creation.ts'
+/** Imports guests from their configuration files on the Proxmox VE nodes. */
+import type { ImportFact, GuestImportFact, RunningHost } from '../../renderer.ts'
+import { readCreateOptions, parsePropertyString } from './read-create-options.ts'
 
-/** All nodes have the same files; each guest is told of once. */
-export function guestFacts(hosts: readonly RunningHost[]): readonly Fact[] {
-  const told = new Set<string>()
+/** Reports each guest once, although all nodes have the same files. */
+export function readGuestFacts(hosts: readonly RunningHost[]): readonly ImportFact[] {
+  const seenVmids = new Set<string>()
   return hosts.flatMap(({ name: host, files }) =>
-    Object.entries(files).flatMap(([path, { text }]): readonly Fact[] => {
+    Object.entries(files).flatMap(([path, { text }]): readonly ImportFact[] => {
       const [, node = '', folder, vmid = ''] =
         /^\/etc\/pve\/nodes\/([^/]+)\/(lxc|qemu-server)\/(\d+)\.conf$/.exec(path) ?? []
-      if (vmid === '' || told.has(vmid)) return []
-      told.add(vmid)
+      if (vmid === '' || seenVmids.has(vmid)) return []
+      seenVmids.add(vmid)
       const at = { host, path, line: 0 }
-      return [{ at, ...guestOf(text, folder === 'lxc' ? 'lxc' : 'vm', Number(vmid), node) }]
+      return [{ at, ...parseGuestConfig(text, folder === 'lxc' ? 'lxc' : 'vm', Number(vmid), node) }]
     }),
   )
 }
 
-/** "key: value", up to the first snapshot, which begins with "[" (pct.conf(5), qm.conf(5)). */
-function guestOf(text: string, type: 'lxc' | 'vm', vmid: number, node: string): GuestFact {
+/** Parses the "key: value" lines up to the first snapshot, which starts with "[" (pct.conf(5), qm.conf(5)). */
+function parseGuestConfig(text: string, type: 'lxc' | 'vm', vmid: number, node: string): GuestImportFact {
   const lines = (text.split(/^\[/m)[0] ?? '').split('\n')
   const pairs = lines.flatMap((line) => {
     const [, key, value] = /^([a-z]+\d*):(.*)$/.exec(line) ?? []
@@ -29,20 +29,20 @@ function guestOf(text: string, type: 'lxc' | 'vm', vmid: number, node: string): 
   const feet = pairs.flatMap(([key, value]) => {
     const [, number] = /^net(\d+)$/.exec(key) ?? []
     if (number === undefined) return []
-    const own = partsOf(value)
-    const addressed = type === 'lxc' ? own : partsOf(values.get(`ipconfig${number}`) ?? '')
-    const given = (...keys: readonly string[]) => keys.flatMap((one) => addressed.get(one) ?? [])
+    const nic = parsePropertyString(value)
+    const ipConfig = type === 'lxc' ? nic : parsePropertyString(values.get(`ipconfig${number}`) ?? '')
+    const ipValues = (...keys: readonly string[]) => keys.flatMap((ipKey) => ipConfig.get(ipKey) ?? [])
     return [
       {
-        bridge: own.get('bridge') ?? '',
-        ...(own.has('tag') ? { tag: own.get('tag') ?? '' } : {}),
-        addresses: given('ip', 'ip6').filter((address) => address.includes('/')),
-        gateways: given('gw', 'gw6'),
+        bridge: nic.get('bridge') ?? '',
+        ...(nic.has('tag') ? { tag: nic.get('tag') ?? '' } : {}),
+        addresses: ipValues('ip', 'ip6').filter((address) => address.includes('/')),
+        gateways: ipValues('gw', 'gw6'),
       },
     ]
   })
   const memory = /^\d+$/.exec(values.get('memory') ?? '')?.[0]
-  const create = type === 'lxc' ? creationOf(values) : undefined
+  const create = type === 'lxc' ? readCreateOptions(values) : undefined
   return {
     kind: 'guest',
     name,

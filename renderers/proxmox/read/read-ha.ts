@@ -1,38 +1,58 @@
-/** ha/*.cfg → the guests that another node starts, and where they are to run. */
+/** Imports HA resources and their placement from ha/*.cfg. */
 import type { Lab } from '../../renderer.ts'
-import type { Ha, Placement, Resource } from '../definition.ts'
-import { itemsOf } from './read-meaning.ts'
-import { sectionsIn, type FoundSection, type TextFile } from './read-sections.ts'
-import { guestOf } from './read-users.ts'
-import type { Found } from './read.ts'
+import type { HaDefinition, HaPlacement, HaResource } from '../definition-types.ts'
+import { splitCommaList } from './compare-entries.ts'
+import { parsePveSections, type ParsedPveSection, type PveConfigFile } from './read-sections-and-realms.ts'
+import { findGuestNameByVmid } from './read-users.ts'
+import type { PveImportEntry } from './read.ts'
 
-/** As a whole or not at all: resources and their places name each other. `places`: the groups of Proxmox VE 8, and the rules of 9. */
-export function foundHa(resources: TextFile, places: readonly TextFile[], lab: Lab): readonly Found[] {
-  const guarded = sectionsIn(resources.text)
-  const [first] = guarded
+/**
+ * Imports all or nothing, because resources and placements refer to each other. `placementFiles` are the groups of
+ * Proxmox VE 8 and the rules of 9.
+ */
+export function readHaConfig(
+  resources: PveConfigFile,
+  placementFiles: readonly PveConfigFile[],
+  lab: Lab,
+): readonly PveImportEntry[] {
+  const resourceSections = parsePveSections(resources.text)
+  const [first] = resourceSections
   if (first === undefined) return []
-  const placed = places.flatMap(({ text }) => sectionsIn(text))
-  const found: Found = {
+  const placementSections = placementFiles.flatMap(({ text }) => parsePveSections(text))
+  const entry: PveImportEntry = {
     path: resources.path,
     line: first.line,
     what: 'what HA manages',
-    sections: [...guarded, ...placed],
+    sections: [...resourceSections, ...placementSections],
     into: (service) => {
-      const ha = haOf(guarded, placed, lab)
+      const ha = toHaDefinition(resourceSections, placementSections, lab)
       return ha === null ? null : { ...service, ha }
     },
   }
-  return [found]
+  return [entry]
 }
 
-function haOf(guarded: readonly FoundSection[], placed: readonly FoundSection[], lab: Lab): Ha | null {
-  const named = guarded.map((section) => ({ section, name: guestOf(lab, section.id) }))
-  const resources = named.flatMap(({ section, name }) => (name === null ? [] : [[name, resourceOf(section)] as const]))
+function toHaDefinition(
+  resourceSections: readonly ParsedPveSection[],
+  placementSections: readonly ParsedPveSection[],
+  lab: Lab,
+): HaDefinition | null {
+  const named = resourceSections.map((section) => ({ section, name: findGuestNameByVmid(lab, section.id) }))
+  const resources = named.flatMap(({ section, name }) =>
+    name === null ? [] : [[name, toHaResource(section)] as const],
+  )
   if (resources.length < named.length) return null
-  const placement = placed.map((place) => {
-    const grouped = named.filter(({ section }) => section.value('group') === place.id).map(({ name }) => name)
-    const ruled = itemsOf(place.value('resources')).map((id) => guestOf(lab, id.replace(/^(vm|ct):/, '')))
-    return [place.id, placementOf(place, place.type === 'group' ? grouped : ruled)] as const
+  const placement = placementSections.map((placementSection) => {
+    const groupGuests = named
+      .filter(({ section }) => section.value('group') === placementSection.id)
+      .map(({ name }) => name)
+    const ruleGuests = splitCommaList(placementSection.value('resources')).map((id) =>
+      findGuestNameByVmid(lab, id.replace(/^(vm|ct):/, '')),
+    )
+    return [
+      placementSection.id,
+      toHaPlacement(placementSection, placementSection.type === 'group' ? groupGuests : ruleGuests),
+    ] as const
   })
   return {
     resources: Object.fromEntries(resources),
@@ -40,18 +60,18 @@ function haOf(guarded: readonly FoundSection[], placed: readonly FoundSection[],
   }
 }
 
-function resourceOf({ value }: FoundSection): Resource {
+function toHaResource({ value }: ParsedPveSection): HaResource {
   const state = value('state')
   return {
-    ...(state === '' || state === 'started' ? {} : { state: state as NonNullable<Resource['state']> }),
+    ...(state === '' || state === 'started' ? {} : { state: state as NonNullable<HaResource['state']> }),
     ...(value('max_restart') === '' ? {} : { restarts: Number(value('max_restart')) }),
     ...(value('max_relocate') === '' ? {} : { relocations: Number(value('max_relocate')) }),
   }
 }
 
-/** "pve1:2,pve2:1,pve3": no number is the lowest. */
-function placementOf({ value, isSet }: FoundSection, guests: readonly (string | null)[]): Placement {
-  const nodes = itemsOf(value('nodes')).map((node) => {
+/** Parses nodes such as "pve1:2,pve2:1,pve3". A node without a number has the lowest priority. */
+function toHaPlacement({ value, isSet }: ParsedPveSection, guests: readonly (string | null)[]): HaPlacement {
+  const nodes = splitCommaList(value('nodes')).map((node) => {
     const [name = '', priority = '0'] = node.split(':')
     return [name, Number(priority)] as const
   })

@@ -1,38 +1,44 @@
-/** storage.cfg → storage. */
+/** Imports the storages from storage.cfg. */
 import type { Lab } from '../../renderer.ts'
-import { isAddress, subnetOf } from '../../shared/network/subnet.ts'
-import type { Storage } from '../definition.ts'
-import { itemsOf } from './read-meaning.ts'
-import { sectionsIn, type FoundSection, type TextFile } from './read-sections.ts'
-import type { Found } from './read.ts'
+import { isIpAddress, findContainingSubnet } from '../../shared/network/subnet.ts'
+import type { StorageDefinition } from '../definition-types.ts'
+import { splitCommaList } from './compare-entries.ts'
+import { parsePveSections, type ParsedPveSection, type PveConfigFile } from './read-sections-and-realms.ts'
+import type { PveImportEntry } from './read.ts'
 
 /** A storage that the lab cannot write becomes an `existing` one, so that guests and backups can still refer to it. */
-export function foundStorage({ path, text }: TextFile, lab: Lab): readonly Found[] {
-  return sectionsIn(text).map((section) => {
-    const adding =
-      (storage: Storage | null): Found['into'] =>
+export function readStorages({ path, text }: PveConfigFile, lab: Lab): readonly PveImportEntry[] {
+  return parsePveSections(text).map((section) => {
+    const addStorage =
+      (storage: StorageDefinition | null): PveImportEntry['into'] =>
       (service) =>
         storage === null ? null : { ...service, storage: { ...service.storage, [section.id]: storage } }
-    const about = { path, line: section.line, what: `the storage "${section.id}"` }
+    const origin = { path, line: section.line, what: `the storage "${section.id}"` }
     const shared = section.isSet('shared') ? { shared: true } : {}
     const existing = { existing: section.type, ...shared, ...commonKeys(section) }
     return {
-      ...about,
+      ...origin,
       sections: [section],
-      into: adding(storageOf(section, lab)),
-      otherwise: { ...about, into: adding(existing) },
+      into: addStorage(toStorageDefinition(section, lab)),
+      otherwise: { ...origin, into: addStorage(existing) },
     }
   })
 }
 
-/** What the schema refuses is taken into no lab: inventory.ts sees to it. */
-function commonKeys({ value }: FoundSection): Pick<Storage, 'content' | 'nodes'> {
-  const nodes = itemsOf(value('nodes'))
-  return { content: itemsOf(value('content')) as Storage['content'], ...(nodes.length === 0 ? {} : { nodes }) }
+/** The values are not validated here, because the import drops anything that the schema rejects. */
+function commonKeys({ value }: ParsedPveSection): Pick<StorageDefinition, 'content' | 'nodes'> {
+  const nodes = splitCommaList(value('nodes'))
+  return {
+    content: splitCommaList(value('content')) as StorageDefinition['content'],
+    ...(nodes.length === 0 ? {} : { nodes }),
+  }
 }
 
-/** Passwords are not read. So the user of a CIFS share is left unnamed, and a backup server cannot be written. */
-function storageOf(section: FoundSection, lab: Lab): Storage | null {
+/**
+ * Passwords are not imported. The user of a CIFS share is therefore omitted, and a Proxmox Backup Server cannot be
+ * defined.
+ */
+function toStorageDefinition(section: ParsedPveSection, lab: Lab): StorageDefinition | null {
   const { type, value, isSet } = section
   const common = commonKeys(section)
   const shared = isSet('shared') ? { shared: true } : {}
@@ -49,7 +55,7 @@ function storageOf(section: FoundSection, lab: Lab): Storage | null {
     case 'zfspool':
       return { zfspool: value('pool'), ...(isSet('sparse') ? { sparse: true } : {}), ...common }
     case 'nfs':
-      return { nfs: { ...networkOf(server, lab), server, export: value('export') }, ...common }
+      return { nfs: { ...findServerNetwork(server, lab), server, export: value('export') }, ...common }
     case 'cifs': {
       const subdir = value('subdir') === '' ? {} : { subdir: value('subdir') }
       return { cifs: { server, share: value('share'), ...subdir }, ...common }
@@ -59,8 +65,8 @@ function storageOf(section: FoundSection, lab: Lab): Storage | null {
   }
 }
 
-function networkOf(server: string, lab: Lab): { readonly network?: string } {
-  if (!isAddress(server)) return {}
-  const network = Object.values(lab.networks).find(({ subnets }) => subnetOf(server, subnets) !== null)
+function findServerNetwork(server: string, lab: Lab): { readonly network?: string } {
+  if (!isIpAddress(server)) return {}
+  const network = Object.values(lab.networks).find(({ subnets }) => findContainingSubnet(server, subnets) !== null)
   return network === undefined ? {} : { network: network.name }
 }

@@ -1,18 +1,18 @@
-/** user.cfg → groups, roles, pools and who may do what. The people themselves, and their tokens, stay as they are. */
+/** Imports groups, roles, pools and ACLs from user.cfg. Users and their API tokens are left alone. */
 import type { Lab } from '../../renderer.ts'
-import type { Access } from '../definition.ts'
-import { itemsOf } from './read-meaning.ts'
-import type { TextFile } from './read-sections.ts'
-import type { Found } from './read.ts'
+import type { AclEntry } from '../definition-types.ts'
+import { splitCommaList } from './compare-entries.ts'
+import type { PveConfigFile } from './read-sections-and-realms.ts'
+import type { PveImportEntry } from './read.ts'
 import type { ProxmoxService } from '../schema.ts'
 
-type Add = (service: ProxmoxService) => ProxmoxService | null
+type AddToService = (service: ProxmoxService) => ProxmoxService | null
 
-export function foundUsers({ path, text }: TextFile, lab: Lab): readonly Found[] {
+export function readUserConfig({ path, text }: PveConfigFile, lab: Lab): readonly PveImportEntry[] {
   const lines = text.split('\n').map((raw, index) => ({ raw, line: index + 1, kind: raw.split(':')[0]?.trim() ?? '' }))
-  // In the order of `kinds`: what is named comes before what names it.
-  return Object.entries(kinds).flatMap(([name, read]) =>
-    lines.flatMap(({ raw, line, kind }): readonly Found[] => {
+  // Follows the order of `recordReaders`, so that each record comes before those that refer to it.
+  return Object.entries(recordReaders).flatMap(([name, read]) =>
+    lines.flatMap(({ raw, line, kind }): readonly PveImportEntry[] => {
       if (kind !== name) return []
       const fields = raw.split(':').map((field) => field.trim())
       const { what, add } = read(fields.slice(1), lab)
@@ -21,30 +21,33 @@ export function foundUsers({ path, text }: TextFile, lab: Lab): readonly Found[]
   )
 }
 
-const kinds = { group, role, pool, acl } as const
+const recordReaders = { group: readGroup, role: readRole, pool: readPool, acl: readAcl } as const
 
-function group([name = '', members = '', comment = '']: readonly string[]): { what: string; add: Add } {
-  const value = { ...(comment === '' ? {} : { comment }), ...(members === '' ? {} : { members: itemsOf(members) }) }
+function readGroup([name = '', members = '', comment = '']: readonly string[]): { what: string; add: AddToService } {
+  const value = {
+    ...(comment === '' ? {} : { comment }),
+    ...(members === '' ? {} : { members: splitCommaList(members) }),
+  }
   return {
     what: `the group "${name}"`,
     add: (service) => ({ ...service, groups: { ...service.groups, [name]: value } }),
   }
 }
 
-function role([name = '', privileges = '']: readonly string[]): { what: string; add: Add } {
+function readRole([name = '', privileges = '']: readonly string[]): { what: string; add: AddToService } {
   return {
     what: `the role "${name}"`,
-    add: (service) => ({ ...service, roles: { ...service.roles, [name]: itemsOf(privileges) } }),
+    add: (service) => ({ ...service, roles: { ...service.roles, [name]: splitCommaList(privileges) } }),
   }
 }
 
-function pool(fields: readonly string[], lab: Lab): { what: string; add: Add } {
+function readPool(fields: readonly string[], lab: Lab): { what: string; add: AddToService } {
   const [name = '', comment = '', ids = '', storage = ''] = fields
-  const guests = itemsOf(ids).map((id) => guestOf(lab, id))
+  const guests = splitCommaList(ids).map((id) => findGuestNameByVmid(lab, id))
   const value = {
     ...(comment === '' ? {} : { comment }),
     ...(ids === '' ? {} : { guests: guests.flatMap((guest) => guest ?? []) }),
-    ...(storage === '' ? {} : { storage: itemsOf(storage) }),
+    ...(storage === '' ? {} : { storage: splitCommaList(storage) }),
   }
   return {
     what: `the pool "${name}"`,
@@ -52,15 +55,18 @@ function pool(fields: readonly string[], lab: Lab): { what: string; add: Add } {
   }
 }
 
-function acl([propagate = '', path = '', who = '', roles = '']: readonly string[]): { what: string; add: Add } {
-  const names = itemsOf(who)
+function readAcl([propagate = '', path = '', principals = '', roles = '']: readonly string[]): {
+  what: string
+  add: AddToService
+} {
+  const names = splitCommaList(principals)
   const groups = names.filter((name) => name.startsWith('@')).map((name) => name.slice(1))
   const users = names.filter((name) => !name.startsWith('@'))
-  const access: Access = {
+  const access: AclEntry = {
     path,
     ...(groups.length === 0 ? {} : { groups }),
     ...(users.length === 0 ? {} : { users }),
-    roles: itemsOf(roles),
+    roles: splitCommaList(roles),
     ...(propagate === '0' ? { propagate: false } : {}),
   }
   return {
@@ -69,7 +75,7 @@ function acl([propagate = '', path = '', who = '', roles = '']: readonly string[
   }
 }
 
-/** The name of the guest with this VMID; null where the lab has none. */
-export function guestOf(lab: Lab, vmid: string): string | null {
+/** Returns null if the lab has no guest with this VMID. */
+export function findGuestNameByVmid(lab: Lab, vmid: string): string | null {
   return Object.values(lab.hosts).find(({ guest }) => String(guest?.vmid) === vmid)?.name ?? null
 }

@@ -1,84 +1,100 @@
-/** What the nodes of Proxmox VE share → lab/services/proxmox.yaml. An entry is imported if deploying it would change nothing. */
-import type { Disagreement, Json, Lab, Reader, ReadService, Remark, RunningHost } from '../../renderer.ts'
-import { problems } from '../problems.ts'
-import { guestFacts } from './read-guests.ts'
-import { foundHa } from './read-ha.ts'
-import { hasOptions, hasSection, recordMeaning } from './read-meaning.ts'
-import { foundOptions } from './read-options.ts'
-import { chooseRepository, findRepositories, sourcePaths } from './read-repository.ts'
-import { foundRealms } from './read-sections.ts'
-import { foundStorage } from './read-storage.ts'
-import { foundUsers } from './read-users.ts'
-import type { Section } from '../section.ts'
-import { settings } from '../settings.ts'
+/**
+ * Imports lab/services/proxmox.yaml from the cluster-wide Proxmox VE configuration. An entry is imported only if
+ * deploying it would change nothing.
+ */
+import type {
+  ImportConflict,
+  Json,
+  Lab,
+  ImportReader,
+  ImportedService,
+  ImportRemark,
+  RunningHost,
+} from '../../renderer.ts'
+import { proxmoxProblems } from '../problems.ts'
+import { readGuestFacts } from './read-guests.ts'
+import { readHaConfig } from './read-ha.ts'
+import { includesDatacenterOptions, includesPveSection, normalizeUserRecord } from './compare-entries.ts'
+import { readDatacenterOptions } from './read-datacenter.ts'
+import { commonProxmoxRepository, findProxmoxAptSources, aptSourcePaths } from './read-repository.ts'
+import { readRealms } from './read-sections-and-realms.ts'
+import { readStorages } from './read-storage.ts'
+import { readUserConfig } from './read-users.ts'
+import type { PveConfigSection } from '../config-section.ts'
+import { proxmoxSettings } from '../settings.ts'
 import type { ProxmoxService } from '../schema.ts'
 
-/** One thing that was found, and the word that the lab has for it. */
-export interface Found {
+/** One entry of the existing configuration, with a function that adds it to the lab. */
+export interface PveImportEntry {
   readonly path: string
   readonly line: number
-  /** "the storage "nas"". */
+  /** A description for messages, such as 'the storage "nas"'. */
   readonly what: string
-  /** What was found: sections, a line of datacenter.cfg, or a line of user.cfg. */
-  readonly sections?: readonly Section[]
+  /**
+   * The original entry is one of these: sections, a line of datacenter.cfg (`option`) or a line of user.cfg (`record`).
+   */
+  readonly sections?: readonly PveConfigSection[]
   readonly option?: string
   readonly record?: string
-  /** What the lab says instead if it cannot write this. */
-  readonly otherwise?: Found
-  /** The service with it; null where the lab has no word for it. */
+  /** The fallback to import if the lab cannot reproduce this entry. */
+  readonly otherwise?: PveImportEntry
+  /** Returns the service definition with this entry added, or null if the lab cannot express the entry. */
   readonly into: (service: ProxmoxService) => ProxmoxService | null
 }
 
-export const reader: Reader = {
+export const proxmoxReader: ImportReader = {
   paths: [
-    ...sourcePaths,
+    ...aptSourcePaths,
     '/etc/pve/*.cfg',
     '/etc/pve/firewall/*.fw',
     '/etc/pve/ha/*.cfg',
     '/etc/pve/nodes/*/lxc/*.conf',
     '/etc/pve/nodes/*/qemu-server/*.conf',
   ],
-  facts: guestFacts,
-  service,
+  facts: readGuestFacts,
+  service: readService,
 }
 
-/** By the major version of Debian that they are made for. */
+/** Maps a major Debian version to the Proxmox VE version that is based on it. */
 const versions: Readonly<Record<string, ProxmoxService['version']>> = { 12: 8, 13: 9 }
 
-function service(hosts: readonly RunningHost[], lab: Lab, isLegal: (service: Json) => boolean): ReadService {
+function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service: Json) => boolean): ImportedService {
   const nodes = hosts.filter(({ name, platform }) => platform === 'proxmox' && lab.hosts[name]?.kind === 'node')
   const [node] = nodes
   const version = versions[node?.debian.split('.')[0] ?? '']
   if (node === undefined || version === undefined) return { service: null }
-  const remarks: Remark[] = []
-  const sources = nodes.map(findRepositories)
-  const repository = chooseRepository(sources)
-  let taken: ProxmoxService = { version, ...(repository === null ? {} : { repository }) }
+  const remarks: ImportRemark[] = []
+  const sources = nodes.map(findProxmoxAptSources)
+  const repository = commonProxmoxRepository(sources)
+  let imported: ProxmoxService = { version, ...(repository === null ? {} : { repository }) }
   for (const { host, path, repository: kind } of repository === null ? sources.flat() : []) {
     const message = `this ${kind} repository stays as it is: the lab has no "repository", because the nodes' sources differ`
     remarks.push({ at: { host, path, line: 0 }, message })
   }
-  const add = (found: Found | undefined): boolean => {
-    const next = found?.into(taken) ?? null
-    if (found === undefined || next === null || !isLegal(next) || !saysIt(lab, next, found)) return false
-    taken = next
+  const add = (found: PveImportEntry | undefined): boolean => {
+    const next = found?.into(imported) ?? null
+    if (found === undefined || next === null || !isValid(next) || !reproducesEntry(lab, next, found)) return false
+    imported = next
     return true
   }
-  for (const found of foundOn(node, lab)) {
+  for (const found of readEntries(node, lab)) {
     if (add(found)) continue
-    const why = add(found.otherwise) ? 'the lab lists it as "existing"' : 'a lab cannot describe all of it'
+    const reason = add(found.otherwise) ? 'the lab lists it as "existing"' : 'a lab cannot describe all of it'
     const at = { host: node.name, path: found.path, line: found.line }
-    remarks.push({ at, message: `${found.what} stays as it is: ${why}` })
+    remarks.push({ at, message: `${found.what} stays as it is: ${reason}` })
   }
-  // Guests that say how they are made are this service's, too.
+  // Guests with `create` also need this service.
   const isNeeded =
-    Object.keys(taken).length > 1 || Object.values(lab.hosts).some(({ guest }) => guest?.create !== undefined)
-  return { service: isNeeded ? taken : null, remarks, disagreements: differing(nodes) }
+    Object.keys(imported).length > 1 || Object.values(lab.hosts).some(({ guest }) => guest?.create !== undefined)
+  return { service: isNeeded ? imported : null, remarks, disagreements: findConfigConflicts(nodes) }
 }
 
-/** Nodes of one cluster have the same files: those of others are not one lab yet. */
-function differing(nodes: readonly RunningHost[]): readonly Disagreement[] {
-  return shared.flatMap((name) => {
+/**
+ * Reports files that differ between nodes. Nodes of one cluster share these files, so such nodes do not form one lab
+ * yet.
+ */
+function findConfigConflicts(nodes: readonly RunningHost[]): readonly ImportConflict[] {
+  return sharedFileNames.flatMap((name) => {
     const path = `/etc/pve/${name}`
     const texts = nodes.map(({ name: host, files }) => ({ host, text: files[path]?.text ?? '' }))
     const others = texts.filter(({ text }) => text !== texts[0]?.text)
@@ -90,7 +106,7 @@ function differing(nodes: readonly RunningHost[]): readonly Disagreement[] {
   })
 }
 
-const shared = [
+const sharedFileNames = [
   'datacenter.cfg',
   'storage.cfg',
   'domains.cfg',
@@ -100,29 +116,33 @@ const shared = [
   'ha/rules.cfg',
 ]
 
-/** What is named comes before what names it. */
-function foundOn({ files }: RunningHost, lab: Lab): readonly Found[] {
-  const texts = (name: string) => ({ path: `/etc/pve/${name}`, text: files[`/etc/pve/${name}`]?.text ?? '' })
+/** Returns each entry before those that refer to it. */
+function readEntries({ files }: RunningHost, lab: Lab): readonly PveImportEntry[] {
+  const configFile = (name: string) => ({ path: `/etc/pve/${name}`, text: files[`/etc/pve/${name}`]?.text ?? '' })
   return [
-    ...foundOptions(texts('datacenter.cfg'), lab),
-    ...foundStorage(texts('storage.cfg'), lab),
-    ...foundRealms(texts('domains.cfg')),
-    ...foundUsers(texts('user.cfg'), lab),
-    ...foundHa(texts('ha/resources.cfg'), [texts('ha/groups.cfg'), texts('ha/rules.cfg')], lab),
+    ...readDatacenterOptions(configFile('datacenter.cfg'), lab),
+    ...readStorages(configFile('storage.cfg'), lab),
+    ...readRealms(configFile('domains.cfg')),
+    ...readUserConfig(configFile('user.cfg'), lab),
+    ...readHaConfig(configFile('ha/resources.cfg'), [configFile('ha/groups.cfg'), configFile('ha/rules.cfg')], lab),
   ]
 }
 
-/** Whether the lab is without a mistake then, and would write what was found. */
-function saysIt(lab: Lab, proxmox: ProxmoxService, { sections = [], option, record }: Found): boolean {
-  const whole: Lab = { ...lab, services: { proxmox } }
-  if (problems(whole).some(({ severity }) => severity === 'error')) return false
-  const [mine] = Object.values(settings(whole))
-  if (mine === undefined) return false
-  const { datacenter, storage, realms, users, ha } = mine
+/** Whether the lab has no errors with this definition, and would render the entry as it was found. */
+function reproducesEntry(
+  lab: Lab,
+  proxmox: ProxmoxService,
+  { sections = [], option, record }: PveImportEntry,
+): boolean {
+  const candidateLab: Lab = { ...lab, services: { proxmox } }
+  if (proxmoxProblems(candidateLab).some(({ severity }) => severity === 'error')) return false
+  const [rendered] = Object.values(proxmoxSettings(candidateLab))
+  if (rendered === undefined) return false
+  const { datacenter, storage, realms, users, ha } = rendered
   const written = [...storage, ...realms, ...(ha?.resources ?? []), ...(ha?.placement ?? [])]
   return (
-    sections.every((found) => written.some((section) => hasSection(found, section))) &&
-    (option === undefined || datacenter.some((line) => hasOptions(option, line))) &&
-    (record === undefined || users.map(recordMeaning).includes(recordMeaning(record)))
+    sections.every((found) => written.some((section) => includesPveSection(found, section))) &&
+    (option === undefined || datacenter.some((line) => includesDatacenterOptions(option, line))) &&
+    (record === undefined || users.map(normalizeUserRecord).includes(normalizeUserRecord(record)))
   )
 }

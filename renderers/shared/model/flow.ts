@@ -1,41 +1,48 @@
-/** Who has to reach whom: what services say of themselves, and what filters packets goes by. */
+/** Network flows, which services declare and packet filters allow. */
 import type { Probe } from './group.ts'
 import type { Host, Lab } from './lab.ts'
 
-/** What comes in to hosts. Answers to it are no flow of their own. */
+/** Incoming traffic that hosts must accept. Replies need no separate flow. */
 export type Flow = {
-  /** What it is for, in a few plain words: "corosync". It lands in comments. */
+  /** A short description, such as "corosync". It appears in comments of rendered files. */
   readonly title: string
-  /** Addresses and subnets (CIDR) that it comes from, IPv4 and IPv6; null: anywhere. */
+  /** The source addresses and subnets (CIDR), IPv4 and IPv6. Null allows any source. */
   readonly from: readonly string[] | null
-  /** The network by which it comes in; null: any. */
+  /** The network on which the traffic arrives. Null allows any network. */
   readonly network: string | null
-  /** More interfaces by which all of that network comes in to these hosts: "fast-2"; a trailing "*" matches any suffix. Absent where it has only its own. */
+  /**
+   * Additional interfaces on which that network's traffic arrives, such as "fast-2". A trailing "*" matches any suffix.
+   * Absent if the network has only its own interface.
+   */
   readonly alsoBy?: string | readonly string[]
-  /** Names of the hosts that it comes to. */
+  /** The names of the destination hosts. */
   readonly to: readonly string[]
   readonly traffic: readonly Traffic[]
-  /** Addresses that move between hosts at which it comes in, and the unit that answers there: a host where that is dead should not hold them. */
+  /**
+   * The virtual IPs that receive the traffic, and the unit that serves them. A host on which that unit is down should
+   * give up the addresses.
+   */
   readonly moving?: { readonly addresses: readonly string[]; readonly unit: string }
 }
 
 export type Traffic =
-  { readonly protocol: 'tcp' | 'udp'; readonly ports: readonly Ports[] } | { readonly protocol: keyof typeof portless }
+  | { readonly protocol: 'tcp' | 'udp'; readonly ports: readonly PortOrRange[] }
+  | { readonly protocol: keyof typeof portlessProtocolNumbers }
 
-/** What people and documents call a source that is not limited. */
-export const anywhere = 'anywhere'
+/** The label for an unrestricted source in output and documents. */
+export const anySourceLabel = 'anywhere'
 
-/** A port of the host that is come to, 1–65535, or the first and the last of a range. */
-export type Ports = number | readonly [first: number, last: number]
+/** A destination port (1–65535), or the first and last port of a range. */
+export type PortOrRange = number | readonly [first: number, last: number]
 
-/** Protocols that have no ports, by their numbers (IANA, "Assigned Internet Protocol Numbers"). */
-export const portless = { ah: 51, esp: 50, gre: 47, ospf: 89, vrrp: 112 } as const
+/** The numbers of the protocols that have no ports (IANA, "Assigned Internet Protocol Numbers"). */
+export const portlessProtocolNumbers = { ah: 51, esp: 50, gre: 47, ospf: 89, vrrp: 112 } as const
 
-/** What one host's packet filter accepts by TCP and UDP. New connections that match no rule are dropped. */
+/** The TCP and UDP traffic that one host's packet filter accepts. New connections that match no rule are dropped. */
 export interface PacketFilter {
-  /** The id of the part whose step starts to drop them. */
+  /** The ID of the part whose step starts dropping unmatched connections. */
   readonly closingPart: string
-  /** Healthy while the host drops anything. An administrator may have stopped the filter. */
+  /** Succeeds while the host drops traffic. An administrator may have stopped the filter. */
   readonly isEnforced: Probe
   readonly rules: readonly AcceptRule[]
 }
@@ -45,10 +52,10 @@ export interface AcceptRule {
   readonly title: string
   /** The incoming interface; a trailing "*" matches any suffix. Null: any interface. */
   readonly interface: string | null
-  /** Addresses and subnets; null: anywhere. */
+  /** The source addresses and subnets. Null allows any source. */
   readonly from: readonly string[] | null
   readonly protocol: 'tcp' | 'udp'
-  readonly ports: readonly Ports[]
+  readonly ports: readonly PortOrRange[]
 }
 
 /** A flow that a deployment asks the user to add to the lab. */
@@ -58,48 +65,52 @@ export interface SuggestedFlow {
   readonly from: readonly string[]
   readonly to: readonly string[]
   readonly protocol: 'tcp' | 'udp'
-  readonly ports: readonly Ports[]
+  readonly ports: readonly PortOrRange[]
 }
 
-/** Lines for a person to paste into a file. */
-export interface Snippet {
+/** Lines for the user to paste into a file. */
+export interface ConfigSnippet {
   /** Relative to the lab's folder, or "host:/path". */
   readonly file: string
-  /** Where in the file: 'under "flows:"'. */
+  /** Where to paste the lines, such as 'under "flows:"'. */
   readonly position: string
   readonly lines: readonly string[]
 }
 
 export interface FlowSnippet {
-  readonly snippet: Snippet
+  readonly snippet: ConfigSnippet
   /** The same YAML on one line, for messages. */
   readonly oneLine: string
 }
 
-/** Hosts that all speak with each other in a network. */
-export function between(
+/** Creates a flow that lets all of these hosts connect to each other in a network. */
+export function fullMeshFlow(
   lab: Lab,
   title: string,
   hosts: readonly Host[],
   network: string,
   traffic: readonly Traffic[],
 ): Flow {
-  return { title, from: addressesIn(lab, hosts, network), network, to: hosts.map(({ name }) => name), traffic }
+  return { title, from: hostSourceAddresses(lab, hosts, network), network, to: hosts.map(({ name }) => name), traffic }
 }
 
 /**
- * All addresses that hosts may speak from in a network: their own, and those that move between hosts, which the kernel may choose as well; the
- * virtual router's are on nodes only.
+ * Returns all source addresses that these hosts may use in a network. This includes virtual IPs, which the kernel may
+ * also choose. The virtual router's addresses are included only if one of the hosts is a node.
  */
-export function addressesIn(lab: Lab, hosts: readonly Host[], network: string): readonly string[] {
-  const own = hosts.flatMap((host) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
+export function hostSourceAddresses(lab: Lab, hosts: readonly Host[], network: string): readonly string[] {
+  const hostAddresses = hosts.flatMap((host) => host.addresses[network]?.addresses.map(({ ip }) => ip) ?? [])
   const { router = [], virtual = {} } = lab.networks[network] ?? {}
-  if (own.length === 0) return []
-  return [...own, ...(hosts.some(({ kind }) => kind === 'node') ? router : []), ...Object.values(virtual).flat()]
+  if (hostAddresses.length === 0) return []
+  return [
+    ...hostAddresses,
+    ...(hosts.some(({ kind }) => kind === 'node') ? router : []),
+    ...Object.values(virtual).flat(),
+  ]
 }
 
-/** Everybody in a network; where it has no subnets, the hosts that stand in it. */
-export function anybodyIn(lab: Lab, network: string): readonly string[] {
+/** Returns the subnets of a network or, if it has none, the addresses of all hosts attached to it. */
+export function allNetworkSources(lab: Lab, network: string): readonly string[] {
   const subnets = lab.networks[network]?.subnets ?? []
-  return subnets.length > 0 ? subnets : addressesIn(lab, Object.values(lab.hosts), network)
+  return subnets.length > 0 ? subnets : hostSourceAddresses(lab, Object.values(lab.hosts), network)
 }

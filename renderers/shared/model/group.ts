@@ -1,97 +1,123 @@
-/** Servers that need each other, and how it is found out whether they are well. */
+/** Types for groups of servers that depend on each other, and for their health probes. */
 import type { Id } from './lab.ts'
 
-/** A command whose answer tells whether something is well. */
+/** A health check: a command, and the result that it must give. */
 export interface Probe {
-  /** In the words of an operator: "corosync@pve1 is a member of a quorate cluster". */
+  /** The healthy state as an operator would describe it, such as "corosync@pve1 is a member of a quorate cluster". */
   readonly title: string
   readonly run: readonly string[]
   readonly exit: readonly number[]
   /** A regular expression (flags "m") that standard output must match. */
   readonly stdout?: string
-  /** A regular expression (flags "m") for what of standard output tells a person what is amiss. A fault quotes that, instead of `stdout` and the last line. */
+  /**
+   * A regular expression (flags "m") that selects the relevant part of standard output. A failure message quotes the
+   * matches instead of `stdout` and the last line.
+   */
   readonly quote?: string
   /** A regular expression (flags "mi") that standard error must not match. */
   readonly stderrNot?: string
-  /** How long it may take to become well after a change; 0: it has to be well at once. */
+  /** How long the probe may take to succeed after a change. With 0 it must succeed immediately. */
   readonly withinSeconds: number
-  /** So long it may be unwell while the group is watched, and counts as steady all the same: a second way that looks for itself again. So long a step waits for it, too. Absent: not at all. */
+  /**
+   * How long the probe may fail while the group is observed and still count as stable, for example while a redundant
+   * link reconnects. A step also waits this long for the probe. If absent, no failure is tolerated.
+   */
   readonly pausesSeconds?: number
-  /** Hosts whose own members of the group have to be there for it to be well. It is not asked while one of them is known to be missing. */
+  /**
+   * Hosts whose group members must be up for the probe to succeed. The probe is skipped while one of them is known to
+   * be down.
+   */
   readonly peers?: readonly string[]
-  /** It names the address of its one peer, which is another one once that host has changed. */
+  /** Set if the probe contains the address of its only peer, which may be different once that host has been changed. */
   readonly addressed?: true
 }
 
-export interface Member {
+export interface GroupMember {
   readonly id: Id
-  /** Empty: it stands on no host of ours, and the other members are asked about it. */
+  /** Empty if the member is not on a lab host. Its health is then probed on the other members. */
   readonly host: string
   readonly votes: number
-  /** All of these, and of each the one or the other: [["net:cluster@pve1", "net:public@pve1"]]. */
+  /**
+   * The member's dependencies. It needs at least one ID from each inner list: [["net:cluster@pve1",
+   * "net:public@pve1"]].
+   */
   readonly needs: readonly (readonly Id[])[]
   /**
-   * Of each of these members, as long as it is there itself, any one of these: {"corosync@pve1": ["net:public@pve1"]}. A quorum device votes only
-   * where every node that stands has a way to it.
+   * Conditional dependencies. While the member in a key is up, one of the listed IDs is needed: {"corosync@pve1":
+   * ["net:public@pve1"]}. For example, a quorum device votes only if every running node can reach it.
    */
   readonly needsWhile?: Readonly<Record<Id, readonly Id[]>>
   readonly provides: readonly Id[]
-  /** All must be well for the member to count as there. */
+  /** All these probes must succeed for the member to count as up. */
   readonly up: readonly Probe[]
 }
 
 export interface Group {
   readonly id: Id
   readonly kind: 'quorum' | 'pool'
-  /** Votes of a quorum, members of a pool, that must be there at any time. */
+  /** The number of votes (quorum) or members (pool) that must be up at all times. */
   readonly minimum: number
-  /** How long it must be healthy and steady before the next step. */
+  /** How long the group must stay healthy and stable before the next step. */
   readonly soakSeconds: number
-  /** In the order in which they are changed: backups before masters. */
-  readonly members: readonly Member[]
-  /** What the members must agree on. */
-  readonly agree: readonly Agreement[]
-  /** What a person can do where the group cannot spare a member, before all that holds for any group. Sentences without a full stop. */
+  /** In rollout order, with standby members before the active one. */
+  readonly members: readonly GroupMember[]
+  /** Values on which the members must agree. */
+  readonly agree: readonly AgreementCheck[]
+  /**
+   * Suggestions for the administrator if the group cannot spare a member, shown before the generic ones. Each is a
+   * sentence without a full stop.
+   */
   readonly waysOut?: readonly string[]
-  /** What users get of the group; asked for from where they stand while a rollout is rehearsed. */
-  readonly offers?: readonly Offer[]
+  /** The services that the group provides to clients. A rehearsal tests them from the clients' network. */
+  readonly offers?: readonly ClientFacingService[]
 }
 
-/** Something that a guest in `network` can ask for. `title` in the words of a user: "the router 10.0.1.1". */
-export type Offer = { readonly title: string; readonly network: string } &
-  /** An address that answers pings. */
+/**
+ * A service that a guest in `network` can use. `title` is its name from the user's view, such as "the router 10.0.1.1".
+ */
+export type ClientFacingService = { readonly title: string; readonly network: string } &
+  /** An address that responds to pings. */
   (
     | { readonly kind: 'address'; readonly address: string }
-    /** The way to the internet. */
+    /** A route to the internet. */
     | { readonly kind: 'way-out' }
-    /** Name servers, asked one after the other until one answers (resolv.conf(5)), and a name that they know: the first one's own. */
+    /**
+     * Name servers that are tried in order until one responds (resolv.conf(5)). `name` is the name to look up, which is
+     * that of the first server.
+     */
     | { readonly kind: 'names'; readonly addresses: readonly string[]; readonly name: string }
-    /** Somebody gives leases. */
+    /** A DHCP server. */
     | { readonly kind: 'leases' }
-    /** A TCP port that answers. */
+    /** A TCP port that accepts connections. */
     | { readonly kind: 'port'; readonly address: string; readonly port: number }
   )
 
-/** Asked of every member: what `pick` finds must be the same everywhere and hold still, or be found on exactly one. */
-export interface Agreement {
+/**
+ * A command that runs on every member. The value that `pick` extracts must be equal and stable on all members ("same"),
+ * or present on exactly one ("one").
+ */
+export interface AgreementCheck {
   readonly title: string
   readonly run: readonly string[]
-  /** A regular expression (flags "m"); its first group is the answer, all matches are joined. */
+  /** A regular expression (flags "m"). The value is the first capture group of all matches, joined. */
   readonly pick: string
   readonly across: 'same' | 'one'
 }
 
-/** The id by which a host's attachment to a network is known to members that need it. */
-export function netId(network: string, host: string): Id {
+/** Returns the dependency ID of a host's attachment to a network. */
+export function networkAttachmentId(network: string, host: string): Id {
   return `net:${network}@${host}`
 }
 
-/** The id by which what a host writes to the files that the nodes of a Proxmox VE cluster share waits for them. */
-export function clusterFilesId(host: string): Id {
+/**
+ * Returns the dependency ID of the Proxmox VE cluster file system (/etc/pve) on a host. Writes to shared files depend
+ * on it.
+ */
+export function clusterFilesystemId(host: string): Id {
   return `fs:pve@${host}`
 }
 
-/** The id by which what answers at a TCP port of a host is known to members that need it. */
-export function portId(port: number, host: string): Id {
+/** Returns the dependency ID of the service that listens on a TCP port of a host. */
+export function tcpPortId(port: number, host: string): Id {
   return `port:${port}@${host}`
 }

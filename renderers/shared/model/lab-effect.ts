@@ -1,28 +1,31 @@
-/** What a change of the lab means for guests, data and people. A review starts with these. */
+/** Describes how a lab change affects guests, data and users. A review lists these effects first. */
 
 /**
- * The worst first. loss: data is deleted. outage: a guest goes down. unprotected: backups, replication, HA or a firewall end. notice: a person has to look, for
- * example at an edit that takes no effect. info: anything else.
+ * Most severe first. loss: data is deleted. outage: a guest goes down. unprotected: backups, replication, HA or a
+ * firewall are turned off. notice: needs attention, such as an edit that has no effect. info: anything else.
  */
-export const severities = ['loss', 'outage', 'unprotected', 'notice', 'info'] as const
+export const effectSeverities = ['loss', 'outage', 'unprotected', 'notice', 'info'] as const
 
 export interface LabEffect {
-  /** For programs: "guest-created". */
+  /** A machine-readable name, such as "guest-created". */
   readonly kind: string
-  readonly severity: (typeof severities)[number]
-  /** Whether rolling the deployment back, or deploying the previous commit, undoes it. */
+  readonly severity: (typeof effectSeverities)[number]
+  /** Whether a rollback, or deploying the previous commit, undoes the effect. */
   readonly undoable: boolean
-  /** The headline says `action` and `subject`: "Stops backups of", "wiki". It joins the subjects of equal actions, or counts them by `noun`: "12 guests". */
+  /**
+   * The headline consists of `action` and `subject`: "Stops backups of", "wiki". Subjects with the same action are
+   * joined, or counted with `noun`: "12 guests".
+   */
   readonly action: string
   readonly subject: string
   readonly noun: string
-  /** Whole sentences. */
+  /** An explanation in complete sentences. */
   readonly detail: string
-  /** How long the subject is down, about. Absent if it is not. */
+  /** The approximate downtime of the subject. Absent if there is none. */
   readonly seconds?: number
 }
 
-/** Returns the function that creates effects of one kind. */
+/** Returns a function that creates effects of one kind. */
 export function defineEffect(
   kind: string,
   severity: LabEffect['severity'],
@@ -35,8 +38,8 @@ export function defineEffect(
   }
 }
 
-/** The items of `all` that `other` does not have, each once. */
-export function without<T>(all: Iterable<T>, other: Iterable<T>): readonly T[] {
-  const known = new Set(other)
-  return [...new Set(all)].filter((item) => !known.has(item))
+/** Returns the items of `all` that are not in `other`, without duplicates. */
+export function setDifference<T>(all: Iterable<T>, other: Iterable<T>): readonly T[] {
+  const excluded = new Set(other)
+  return [...new Set(all)].filter((item) => !excluded.has(item))
 }

@@ -1,93 +1,107 @@
-/** The lab as every renderer sees it: read, checked against the schema and resolved; plain JSON, the same bytes every time. */
+/**
+ * The lab model that renderers receive: parsed, validated against the schema and resolved. It is plain, deterministic
+ * JSON.
+ */
 import type { Flow } from './flow.ts'
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
 
-/** What a step may interrupt, or a member may need: "corosync@pve1", "net:cluster@pve1". */
+/**
+ * Identifies something that a step can interrupt or a member can depend on, such as "corosync@pve1" or
+ * "net:cluster@pve1".
+ */
 export type Id = string
 
-/** A place in the definition: the file, relative to the lab's folder with "/", and the way down to a value in it. */
-export interface Place {
+/**
+ * The location of a value in the lab definition. `file` is relative to the lab folder and uses "/". `path` lists the
+ * keys and indexes that lead to the value.
+ */
+export interface LabPath {
   readonly file: string
   readonly path: readonly (string | number)[]
 }
 
 export type Platform = 'proxmox' | 'debian'
 
-const releases = [12, 13] as const
+const debianReleases = [12, 13] as const
 
-/** A release of Debian by its number. Proxmox VE 8 stands on 12, Proxmox VE 9 on 13. */
-export type Release = (typeof releases)[number]
+/** A major Debian version. Proxmox VE 8 is based on 12, and Proxmox VE 9 on 13. */
+export type DebianRelease = (typeof debianReleases)[number]
 
-/** What a host runs of which the lab says nothing: labs were there before they could say it. */
-export const unsaidRelease: Release = 12
-/** What a new lab begins with. */
-export const newestRelease: Release = 13
+/** Assumed if the lab specifies no release, because labs existed before the setting did. */
+export const defaultDebianRelease: DebianRelease = 12
+/** The release that a new lab uses. */
+export const newestDebianRelease: DebianRelease = 13
 
-/** Of what /etc/debian_version says, "13.2"; undefined for one that no lab can name. */
-export function releaseIn(version: string): Release | undefined {
-  return releases.find((release) => version === String(release) || version.startsWith(`${release}.`))
+/** Parses the content of /etc/debian_version, such as "13.2". Returns undefined for an unsupported release. */
+export function parseDebianRelease(version: string): DebianRelease | undefined {
+  return debianReleases.find((release) => version === String(release) || version.startsWith(`${release}.`))
 }
 
 export interface Lab {
   readonly name: string
-  /** The DNS zone of the lab's own names, "example.lab". */
+  /** The DNS zone of the lab's host names, such as "example.lab". */
   readonly domain: string | null
-  readonly management: Management
-  /** Deployments install the packages that services need. Absent: a person does. */
+  readonly management: ManagementAccess
+  /** If set, deployments install the packages that services need. Otherwise the administrator does. */
   readonly packages?: 'install'
-  readonly upkeep?: Upkeep
+  readonly upkeep?: UpkeepPolicy
   readonly networks: Readonly<Record<string, Network>>
-  /** Nodes and guests by name, sorted by name. */
+  /** Nodes and guests, keyed and sorted by name. */
   readonly hosts: Readonly<Record<string, Host>>
-  /** What lab/services/<service>.yaml holds, already valid against that service's schema.json. */
+  /** The content of each lab/services/<service>.yaml, already validated against the service's schema.json. */
   readonly services: Readonly<Record<string, Json>>
-  /** The user's own files below lab/files/, by path relative to it with "/": "nodes/etc/sysctl.d/60-router.conf". Text only. */
+  /**
+   * The user's text files in lab/files/, keyed by relative path with "/", such as "nodes/etc/sysctl.d/60-router.conf".
+   */
   readonly files: Readonly<Record<string, string>>
   /**
-   * Files that were found on hosts, by host and path: "pve1/etc/tinc/cluster/tinc.conf". Each stands in for what a service would write there.
-   * Absent where there are none.
+   * Files imported from hosts, keyed by host and path, such as "pve1/etc/tinc/cluster/tinc.conf". Each overrides the
+   * file that a service would render there. Absent if there are none.
    */
   readonly asFound?: Readonly<Record<string, string>>
-  /** What comes in to hosts, as the services say that the lab runs. Not there yet while the lab is searched for problems. */
+  /** The flows that the lab's services declare. Not yet set while the lab is being validated. */
   readonly flows?: readonly Flow[]
 }
 
-/** How hosts get their updates, as lab.yaml says. */
-export interface Upkeep {
-  /** "Sun 03:00-05:00", in UTC. */
+/** The update policy from lab.yaml. */
+export interface UpkeepPolicy {
+  /** The maintenance window in UTC, such as "Sun 03:00-05:00". */
   readonly window?: string
   readonly restart?: 'attended' | 'unattended'
   readonly headStartHours?: number
 }
 
-/** How a deployer reaches the hosts. */
-export interface Management {
+/** How the deployer connects to the hosts over SSH. */
+export interface ManagementAccess {
   readonly user: string
-  /** TCP port of sshd, 1–65535: the one to connect to first. */
+  /** The SSH port to try first (1–65535). */
   readonly port: number
-  /** Ports on which sshd listens besides, while the port is being changed; absent where there is none. */
+  /** Additional ports on which sshd listens while the port is being changed. Absent if there are none. */
   readonly otherPorts?: readonly number[]
-  /** The network whose address of a node is used; guests are reached through the node that carries them. */
+  /** The network in which nodes are reached. Guests are reached through their node. */
   readonly network: string
 }
 
 export interface Network {
   readonly name: string
   readonly title: string
-  /** "physical", or the name of the service that carries it ("tinc"). */
+  /** "physical", or the name of the service that carries the network, such as "tinc". */
   readonly carrier: string
-  /** CIDR, IPv4 and IPv6. Empty where every member stands in a subnet of its own (rented servers). */
+  /** IPv4 and IPv6 subnets in CIDR notation. Empty if every member is in its own subnet, as rented servers are. */
   readonly subnets: readonly string[]
-  /** The network's interface on a node: the tap of a VPN, at most 15 bytes. Null for a physical network: the port is named per node. */
+  /**
+   * The name of the VPN's tap device on a node, at most 15 bytes. Null for a physical network, where each node names
+   * its own port.
+   */
   readonly interface: string | null
-  /** The bridge that the interface is a port of; guests hang on it. */
+  /** The bridge that contains the interface, and to which guests connect. */
   readonly bridge: string | null
-  /** Bytes. Null: the kernel's default. */
+  /** In bytes. Null uses the kernel's default. */
   readonly mtu: number | null
-  /** The virtual router's addresses, without prefix; empty where there is none. */
+  /** The virtual router's addresses, without prefix. Empty if there is no virtual router. */
   readonly router: readonly string[]
-  /** Other addresses that move between hosts, without prefix, by a name for what is behind them; absent where there are none. */
+  /** Other virtual IPs, without prefix, keyed by the name of what they serve. Absent if there are none. */
   readonly virtual?: Readonly<Record<string, readonly string[]>>
 }
 
@@ -96,19 +110,22 @@ export interface Host {
   readonly kind: 'node' | 'guest'
   readonly title: string
   readonly platform: Platform
-  /** Absent where neither the host nor the lab says it: `unsaidRelease`. */
-  readonly debian?: Release
-  /** A node's number, unique; corosync's nodeid. Null for a guest. */
+  /** Absent if neither the host nor the lab sets it. `defaultDebianRelease` applies then. */
+  readonly debian?: DebianRelease
+  /** The unique node ID, which is also corosync's nodeid. Null for a guest. */
   readonly id: number | null
-  /** Names of groups this host is in, besides "all" and "nodes" or "guests". */
+  /** The host groups that this host belongs to, besides "all" and "nodes" or "guests". */
   readonly tags: readonly string[]
-  /** What a node has built in, or a guest may take at most. Absent where nobody said. */
+  /** The installed memory of a node, or the memory limit of a guest. Absent if not specified. */
   readonly memoryMiB?: number
-  /** Where deployments reach a node whose own addresses lead there from its own site only. Absent: by those. */
+  /**
+   * The address at which deployments reach a node whose own addresses are reachable only from its site. If absent, the
+   * node's own addresses are used.
+   */
   readonly reachedAt?: string
-  /** By network name, sorted. */
+  /** Keyed and sorted by network name. */
   readonly addresses: Readonly<Record<string, Attachment>>
-  /** The guest's own facts; null for a node. */
+  /** The guest-specific settings. Null for a node. */
   readonly guest: Guest | null
 }
 
@@ -116,198 +133,221 @@ export interface Guest {
   readonly type: 'lxc' | 'vm'
   readonly vmid: number
   readonly node: string
-  /** What it does, in a word, where no service tells: of all that do the same, one has to be there. */
+  /**
+   * A one-word role, for guests whose role no service defines. Of all guests with the same role, at least one must be
+   * up.
+   */
   readonly work?: string
-  /** How a deployment makes it where it does not exist yet. Absent: somebody else makes it. */
-  readonly create?: Creation
-  /** Another node starts it when its own dies, and so many minutes of what was written before are lost at most. Absent: it waits for its node. */
+  /** How a deployment creates the guest if it does not exist. If absent, the guest is created outside quorate. */
+  readonly create?: GuestCreateOptions
+  /**
+   * If set, the guest fails over when its node fails, and loses at most this many minutes of data. If absent, the guest
+   * stays down until its node returns.
+   */
   readonly lossMinutes?: number
-  /** How often there is a backup of it. Absent: that is somebody else's business. */
+  /** The backup interval. If absent, quorate does not manage the guest's backups. */
   readonly backup?: 'daily' | 'weekly'
 }
 
-/** What a guest is made of, besides its addresses, memory and tags. What is absent is for the platform to choose. */
-export interface Creation {
+/**
+ * The options for creating a guest, besides its addresses, memory and tags. The platform chooses defaults for absent
+ * options.
+ */
+export interface GuestCreateOptions {
   readonly storage?: string
   readonly diskGiB?: number
   readonly cores?: number
   readonly swapMiB?: number
-  /** Of a container: "debian-13-standard", of which the newest is taken, or a file on a storage, "local:vztmpl/own.tar.zst". */
+  /**
+   * For a container: a template name such as "debian-13-standard", whose newest version is used, or a volume such as
+   * "local:vztmpl/own.tar.zst".
+   */
   readonly template?: string
-  /** Of a VM: "local:import/debian-13-genericcloud-amd64.qcow2". */
+  /** For a VM: the disk image, such as "local:import/debian-13-genericcloud-amd64.qcow2". */
   readonly image?: string
   readonly features?: readonly string[]
-  /** More disks, by the folder where they are mounted, sorted. */
+  /** Additional disks, keyed and sorted by mount point. */
   readonly mounts?: Readonly<Record<string, { readonly diskGiB: number; readonly backup?: boolean }>>
-  /** It starts when its node does. */
+  /** Whether the guest starts when its node boots. */
   readonly boot?: boolean
   readonly order?: number
-  /** Whether a deployment may start it anew where a change asks for that. Absent: it may. */
+  /** Whether a deployment may restart the guest if a change requires it. Defaults to true. */
   readonly restart?: boolean
 }
 
 /** A host's attachment to a network. */
 export interface Attachment {
   readonly network: string
-  /** In the order of the definition, IPv4 and IPv6. */
-  readonly addresses: readonly Address[]
-  /** Next hops of the default route, at most one per family. */
+  /** IPv4 and IPv6 addresses, in definition order. */
+  readonly addresses: readonly InterfaceAddress[]
+  /** The default gateways, at most one per address family. */
   readonly gateways: readonly string[]
-  /** The physical port, "eno1"; null where the network has an interface of its own. */
+  /** The physical port, such as "eno1". Null if the network has its own interface. */
   readonly port: string | null
-  /** Where the port is a bond, or a VLAN on one; absent where nobody said of what. */
+  /** The bond's definition, if the port is a bond or a VLAN on a bond. Absent if not specified. */
   readonly bond?: Bond
-  /** A DHCP server outside of the lab gives its only address, always the same one, and the gateway with it. Absent where the host has it by itself. */
+  /**
+   * Set if a DHCP server outside the lab assigns the only address, which never changes, and the gateway. Absent for a
+   * static address.
+   */
   readonly byDhcp?: true
-  /** What the line behind the port is like; null where nobody said. For rehearsals: no host is set to it. */
-  readonly line: Line | null
+  /**
+   * The quality of the link behind the port, or null if not specified. Used for rehearsals, and never configured on a
+   * host.
+   */
+  readonly line: LinkQuality | null
 }
 
-/** Physical interfaces that work as one. */
+/** Physical interfaces that are combined into one. */
 export interface Bond {
-  /** The preferred one first. */
+  /** The preferred port comes first. */
   readonly ports: readonly string[]
-  /** As the kernel calls it: "active-backup", "802.3ad". */
+  /** The kernel's name of the bonding mode, such as "active-backup" or "802.3ad". */
   readonly mode: string
 }
 
-/** Each way: between two servers the lines of both count. */
-export interface Line {
+/** The values apply per direction. Between two servers, the links of both count. */
+export interface LinkQuality {
   readonly latencyMs: number
   readonly lossPercent: number
 }
 
-export interface Address {
+export interface InterfaceAddress {
   readonly ip: string
-  /** Bits: 0–32 or 0–128. */
+  /** The prefix length: 0–32 or 0–128. */
   readonly prefix: number
   readonly family: 4 | 6
 }
 
-/** Everything that is said per host, by host name. */
+/** A map keyed by host name. */
 export type PerHost<T> = Readonly<Record<string, T>>
 
 export const networksFile = 'networks.yaml'
 export const labFile = 'lab.yaml'
 
-/** Where the lab has files that were found on hosts. */
-export const foundFolder = 'as-found/'
+/** The lab folder for files that were imported from hosts unchanged. */
+export const asFoundFolder = 'as-found/'
 
-/** Whether a file of a host stays as it was found there. */
+/** Whether the lab keeps this file of a host as it was imported. */
 export function isAsFound({ asFound = {} }: Lab, host: string, path: string): boolean {
   return Object.hasOwn(asFound, `${host}${path}`)
 }
 
-/** The file that defines a host. */
-export function hostFile(host: Pick<Host, 'name' | 'kind'>): string {
+/** Returns the lab file that defines a host. */
+export function hostDefinitionFile(host: Pick<Host, 'name' | 'kind'>): string {
   return `${host.kind}s/${host.name}.yaml`
 }
 
-/** A place in lab/services/<service>.yaml. */
-export function servicePlace(service: string, ...path: readonly (string | number)[]): Place {
+/** Returns a location in lab/services/<service>.yaml. */
+export function serviceLabPath(service: string, ...path: readonly (string | number)[]): LabPath {
   return { file: `services/${service}.yaml`, path }
 }
 
-/** A place in the file that defines a host. */
-export function hostPlace(host: Pick<Host, 'name' | 'kind'>, ...path: readonly (string | number)[]): Place {
-  return { file: hostFile(host), path }
+/** Returns a location in the file that defines a host. */
+export function hostLabPath(host: Pick<Host, 'name' | 'kind'>, ...path: readonly (string | number)[]): LabPath {
+  return { file: hostDefinitionFile(host), path }
 }
 
-/** A place in networks.yaml, below one network. */
-export function networkPlace(network: string, ...path: readonly (string | number)[]): Place {
+/** Returns a location below one network in networks.yaml. */
+export function networkLabPath(network: string, ...path: readonly (string | number)[]): LabPath {
   return { file: networksFile, path: [network, ...path] }
 }
 
-/** Addresses of a network that move between hosts: those of its virtual router ("router"), or of the name; empty where there are none. */
-export function movingAddresses(network: Network | undefined, name: string): readonly string[] {
+/** Returns a network's virtual IPs with this name, or an empty list. The name "router" selects the virtual router. */
+export function virtualIps(network: Network | undefined, name: string): readonly string[] {
   return (name === 'router' ? network?.router : network?.virtual?.[name]) ?? []
 }
 
-/** Where they are written. */
-export function movingPlace(network: string, name: string): Place {
-  return name === 'router' ? networkPlace(network, 'router') : networkPlace(network, 'virtual', name)
+/** Returns the location in networks.yaml that defines these virtual IPs. */
+export function virtualIpLabPath(network: string, name: string): LabPath {
+  return name === 'router' ? networkLabPath(network, 'router') : networkLabPath(network, 'virtual', name)
 }
 
-/** Names of groups every lab has. */
-export const builtinGroups = ['all', 'nodes', 'guests'] as const
+/** The host groups that exist in every lab. */
+export const builtinHostGroups = ['all', 'nodes', 'guests'] as const
 
 /**
- * The hosts that a list of host and group names stands for, sorted by name, each once.
- * A group is "all", "nodes", "guests" or a tag. Names that stand for nothing are left out; `unknownHosts` finds them.
+ * Returns the hosts that match a list of host and group names, sorted by name and without duplicates. A group is "all",
+ * "nodes", "guests" or a tag. Names that match nothing are ignored; `unknownHostNames` finds them.
  */
-export function hostsOf(lab: Lab, names: readonly string[]): readonly Host[] {
-  const { hosts, places } = roll(lab)
-  const meant = new Set(names.flatMap((name) => places.get(name) ?? []))
-  return [...meant].toSorted((a, b) => a - b).map((place) => hosts[place]!)
+export function selectHosts(lab: Lab, names: readonly string[]): readonly Host[] {
+  const { hosts, positionsBySelector } = indexHosts(lab)
+  const selected = new Set(names.flatMap((name) => positionsBySelector.get(name) ?? []))
+  return [...selected].toSorted((a, b) => a - b).map((position) => hosts[position]!)
 }
 
-/** Whether a list of host and group names stands for a host, among others; quicker for each of many than to look for it in `hostsOf`. */
-export function isMeant(host: Host, names: readonly string[]): boolean {
-  const words = wordsFor(host)
-  return names.some((name) => words.includes(name))
+/**
+ * Whether a list of host and group names includes the host. When testing many hosts, this is faster than searching the
+ * result of `selectHosts`.
+ */
+export function isHostSelected(host: Host, names: readonly string[]): boolean {
+  const selectors = hostSelectors(host)
+  return names.some((name) => selectors.includes(name))
 }
 
-/** The nodes among the hosts; of a network, those that stand in it. */
-export function nodesIn(lab: Lab, network?: string): readonly Host[] {
-  const { nodes, standing } = roll(lab)
-  return network === undefined ? nodes : (standing.get(network) ?? [])
+/** Returns all nodes, or only those attached to `network`. */
+export function listNodes(lab: Lab, network?: string): readonly Host[] {
+  const { nodes, nodesByNetwork } = indexHosts(lab)
+  return network === undefined ? nodes : (nodesByNetwork.get(network) ?? [])
 }
 
-/** The names in the list that stand for no host. */
-export function unknownHosts(lab: Lab, names: readonly string[]): readonly string[] {
-  return names.filter((name) => !roll(lab).places.has(name))
+/** Returns the names in the list that match no host. */
+export function unknownHostNames(lab: Lab, names: readonly string[]): readonly string[] {
+  return names.filter((name) => !indexHosts(lab).positionsBySelector.has(name))
 }
 
-interface Roll {
-  /** In the lab's order. */
+interface HostIndex {
+  /** In lab order. */
   readonly hosts: readonly Host[]
   readonly nodes: readonly Host[]
-  /** By network: the nodes that stand in it. */
-  readonly standing: ReadonlyMap<string, readonly Host[]>
-  /** By every word that stands for hosts: which of them. */
-  readonly places: ReadonlyMap<string, readonly number[]>
+  readonly nodesByNetwork: ReadonlyMap<string, readonly Host[]>
+  /** Maps each host or group name to positions in `hosts`. */
+  readonly positionsBySelector: ReadonlyMap<string, readonly number[]>
 }
 
-const rolls = new WeakMap<Lab['hosts'], Roll>()
+const hostIndexCache = new WeakMap<Lab['hosts'], HostIndex>()
 
-/** Worked out once for a lab: thousands of guests ask for it, each for itself. */
-function roll({ hosts: byName }: Lab): Roll {
-  const known = rolls.get(byName)
-  if (known !== undefined) return known
+/** Cached per lab, because it is needed for each of possibly thousands of guests. */
+function indexHosts({ hosts: byName }: Lab): HostIndex {
+  const cached = hostIndexCache.get(byName)
+  if (cached !== undefined) return cached
   const hosts = Object.values(byName)
-  const places = new Map<string, number[]>()
-  for (const [place, host] of hosts.entries()) {
-    for (const word of wordsFor(host)) {
-      const there = places.get(word)
-      if (there === undefined) places.set(word, [place])
-      else there.push(place)
+  const positionsBySelector = new Map<string, number[]>()
+  for (const [position, host] of hosts.entries()) {
+    for (const selector of hostSelectors(host)) {
+      const existing = positionsBySelector.get(selector)
+      if (existing === undefined) positionsBySelector.set(selector, [position])
+      else existing.push(position)
     }
   }
   const nodes = hosts.filter(({ kind }) => kind === 'node')
-  const standing = new Map<string, Host[]>()
+  const nodesByNetwork = new Map<string, Host[]>()
   for (const node of nodes) {
     for (const network of Object.keys(node.addresses)) {
-      const there = standing.get(network)
-      if (there === undefined) standing.set(network, [node])
-      else there.push(node)
+      const existing = nodesByNetwork.get(network)
+      if (existing === undefined) nodesByNetwork.set(network, [node])
+      else existing.push(node)
     }
   }
-  const made = { hosts, nodes, standing, places }
-  rolls.set(byName, made)
-  return made
+  const index = { hosts, nodes, nodesByNetwork, positionsBySelector }
+  hostIndexCache.set(byName, index)
+  return index
 }
 
-/** Every word that stands for the host, in a list of hosts and groups. */
-function wordsFor({ name, kind, tags }: Host): readonly string[] {
+/** Returns every name that selects the host in a list of hosts and groups. */
+function hostSelectors({ name, kind, tags }: Host): readonly string[] {
   return ['all', `${kind}s`, name, ...tags]
 }
 
-/** A service's definition, as its schema.json promises it; null where the lab does not run the service. */
-export function serviceOf<T>(lab: Lab, service: string): T | null {
+/**
+ * Returns the content of a service's file, which is valid against its schema.json. Null if the lab does not run the
+ * service.
+ */
+export function serviceDefinition<T>(lab: Lab, service: string): T | null {
   return (lab.services[service] as T | undefined) ?? null
 }
 
-/** Whether it is a node of that platform, with or without the service of the same name. */
+/** Whether the host is a Proxmox VE node, even if the lab has no proxmox service. */
 export function runsProxmox(host: Host | undefined): boolean {
   return host?.kind === 'node' && host.platform === 'proxmox'
 }

@@ -1,58 +1,80 @@
-/** What one host has of a service, and needs for it. */
-import type { Effect } from './effect.ts'
-import type { File } from './file.ts'
+/** Types for the parts of a service on a host, and their prerequisites. */
+import type { HostEffect } from './host-effect.ts'
+import type { ManagedFile } from './managed-file.ts'
 import type { Probe } from './group.ts'
 
-/** One step's worth of one service on one host. */
+/** The files of one service on one host that are deployed together in one step. */
 export interface Part {
-  /** Unique per host, starts with the service's name: "tinc.cluster". */
+  /** Unique per host, and starts with the service name, such as "tinc.cluster". */
   readonly id: string
-  /** Where it stands in the order of risk: cheap to lose first. */
-  readonly layer: Layer
-  /** "cluster": its files are written in one step on all hosts that have the part, and its acts are done on the first of them only. */
+  /** The position in the rollout order. Low-risk layers come first. */
+  readonly layer: RolloutLayer
+  /**
+   * With "cluster", the files are written in one step on all hosts that have the part, and the actions run only on the
+   * first host.
+   */
   readonly reach: 'host' | 'cluster'
-  readonly files: readonly File[]
-  /** Units stopped and disabled when the part leaves the host. Not told where all of its files stay there. */
-  readonly onRemove: Effect
-  /** What a person has to know of hosts that the part has left, in a few words: "nothing filters what comes in". */
+  readonly files: readonly ManagedFile[]
+  /**
+   * Stops and disables the units when the part is removed from the host. Skipped if all the part's files remain there.
+   */
+  readonly onRemove: HostEffect
+  /** A short warning about hosts from which the part was removed, such as "nothing filters what comes in". */
   readonly afterwards?: string
-  readonly risk?: Risk
-  readonly needs: Needs
-  /** The daemon's own checkers, called as its unit calls the daemon, on the staged bytes at their real paths. */
+  readonly risk?: PartRisk
+  readonly needs: PartPrerequisites
+  /**
+   * The daemon's own validation commands, invoked as its unit invokes the daemon. They see the staged files at their
+   * real paths.
+   */
   readonly check: readonly Probe[]
-  /** Whether the part works after its units were told. */
+  /** Health probes that run after the part's actions. */
   readonly probe: readonly Probe[]
 }
 
-/** What a lab takes on with a part. The first deployment with it is refused, unless a probe is healthy on all its hosts or `--accept-outage ID` is given. */
-export interface Risk {
+/**
+ * A risk that comes with a part. The first deployment of the part is refused unless the probe succeeds on all its hosts
+ * or `--accept-outage ID` is given.
+ */
+export interface PartRisk {
   readonly id: string
-  /** In a sentence. */
+  /** A one-sentence description of the risk. */
   readonly what: string
   readonly unless: Probe
 }
 
 /**
- * 0 what only lets more in, for all that follows; 1 monitoring, ingress; 2 names; 3 router; 4 VPN; 5 access; 6 VPN that carries a quorum;
- * 7 interfaces; 8 cluster membership; 9 access again: what shuts out whom nobody needs any more.
- * What is of layer 5, 7 or 9, or interrupts a network that the deployer comes in by, goes to one host first, and new connections confirm it.
+ * Rollout order by risk. 0: changes that only allow more traffic, for the later layers; 1: monitoring, ingress; 2: name
+ * services; 3: router; 4: VPN; 5: access; 6: VPN that carries a quorum; 7: interfaces; 8: cluster membership; 9:
+ * revoking access that is no longer needed.
+ * A change in layer 5, 7 or 9, or one that interrupts a network that the deployer connects through, goes to one host
+ * first and is confirmed with new connections.
  */
-export type Layer = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9
+export type RolloutLayer = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9
 
-/** What has to be on the host before the part's files: packages are installed where the lab says so, and folders of `made` are made. */
-export interface Needs {
-  /** Debian package → a path that it installs. */
+/**
+ * What the host needs before the part's files are deployed. Packages are installed if the lab allows it, and the
+ * folders in `made` are created.
+ */
+export interface PartPrerequisites {
+  /** Maps a Debian package to a path that the package installs. */
   readonly packages: Readonly<Record<string, string>>
   readonly directories: readonly string[]
-  /** Packages, like those above, that nobody asks the host for: it runs the service by files of its own. Absent: there are none. */
+  /**
+   * Packages in the same format as `packages` that are not checked on the host, because the host runs the service with
+   * its own files. Absent if there are none.
+   */
   readonly installed?: Readonly<Record<string, string>>
   /**
-   * Packages whose place these take, and that go when they come: what such a one did for the host goes on without a pause, so the unit of the new one runs from the
-   * beginning, with Debian's own configuration.
+   * Packages that are removed when these are installed. Their function must continue without a gap, so the new
+   * package's unit starts immediately, with Debian's default configuration.
    */
   readonly replaces?: readonly string[]
-  /** Folders that a package forgets: made where they are missing, before the part's units are told anything. They stay. */
+  /** Folders that a package fails to create. They are created before the part's actions run, and are never removed. */
   readonly made?: readonly string[]
-  /** What only a person can make: a path, and how (a command; where it has to be run somewhere else than on the host, it says so). */
+  /**
+   * Files that only the administrator can create. Maps the path to the command, which says so if it must be run on
+   * another machine.
+   */
   readonly byHand?: Readonly<Record<string, string>>
 }

@@ -1,23 +1,29 @@
-/** How hosts get from one set of settings to another. */
+/** The strategy by which hosts move from one set of settings to another. */
 import type { PerHost } from './lab.ts'
-import type { Effect, Act } from './effect.ts'
+import type { HostEffect, HostAction } from './host-effect.ts'
 import type { Probe } from './group.ts'
 
-export type Transition =
+export type RolloutTransition =
   /**
-   * Old and new work side by side. `effects`: told instead of the files' own, per host and part. `first`: what a deployment does by itself before the part
-   * that reaches the whole cluster, or what of it holds later only, in words for who reviews it.
+   * Old and new settings are compatible.
+   * `effects`: overrides the files' own effects, per host and part.
+   * `first`: a note for reviewers on what the deployment does before the cluster-wide part, or on what only takes
+   * effect later.
    */
   | {
       readonly kind: 'rolling'
-      readonly effects?: PerHost<Readonly<Record<string, Effect>>>
+      readonly effects?: PerHost<Readonly<Record<string, HostEffect>>>
       readonly first?: string
     }
-  /** Old and new do not understand each other: these hosts move together, all others one by one. No part of a host is in two moves. */
-  | { readonly kind: 'lockstep'; readonly moves: readonly Move[] }
   /**
-   * A person has to do something first, by the commands in `manual`; `done` is well on every host that has the service once it is done, and then it is
-   * rolling. Until then the service stays as it is everywhere; all else is rolled out before (`goes-on`), or nothing is (`waits`).
+   * Old and new settings are incompatible. The hosts of each move change together, and all others one by one. A host's
+   * part may be in only one move.
+   */
+  | { readonly kind: 'lockstep'; readonly moves: readonly LockstepMove[] }
+  /**
+   * The administrator must first run the commands in `manual`. The transition becomes rolling once `done` succeeds on
+   * every host that has the service. Until then the service is not changed anywhere, and the rest of the rollout
+   * proceeds (`goes-on`) or is blocked (`waits`).
    */
   | {
       readonly kind: 'by-hand'
@@ -26,25 +32,26 @@ export type Transition =
       readonly done: Probe
       readonly rest: 'goes-on' | 'waits'
     }
-  /** No safe way is known: the reason, and what a person can do. */
+  /** There is no safe transition. `why` gives the reason, and `manual` what the administrator can do. */
   | { readonly kind: 'refuse'; readonly why: string; readonly manual: string }
 
 /**
- * One part of several hosts that changes in one step: the others are stopped, the one in charge changes, and then they start with what is new; or,
- * where `isLast`, the others change and then the one in charge does. What that one ends as decides for all.
+ * A part that changes on several hosts in one step. The standby hosts are stopped, the active host changes, and then
+ * the standby hosts start with the new settings. With `isLast`, the standby hosts change before the active one. The
+ * outcome on the active host decides for all.
  */
-export interface Move {
+export interface LockstepMove {
   readonly part: string
-  /** What changes, in a few words: "the id of the router "services" changes from 10 to 11". */
+  /** A short description of the change, such as 'the id of the router "services" changes from 10 to 11'. */
   readonly why: string
-  /** The host that goes on while the others are stopped. */
+  /** The active host, which keeps running while the others are stopped. */
   readonly inCharge: string
-  /** The one in charge changes last. Absent: first. */
+  /** If true, the active host changes last. By default it changes first. */
   readonly isLast?: boolean
-  /** By host, all but the one in charge: what is told before anybody's files change. */
-  readonly stop: PerHost<readonly Act[]>
-  /** By host, all of them: what is told when its files are in place, and what all of this interrupts there. */
-  readonly effects: PerHost<Effect>
-  /** So long hosts with the old settings and hosts with the new ones may run side by side before they disturb each other. Seconds. */
+  /** For each standby host, the actions to run before any files change. */
+  readonly stop: PerHost<readonly HostAction[]>
+  /** For every host, the actions to run once its files are in place, and what the whole move interrupts there. */
+  readonly effects: PerHost<HostEffect>
+  /** How long old and new settings may run side by side before they interfere with each other. */
   readonly apartSeconds: number
 }

@@ -1,7 +1,7 @@
-/** What all carriers of networks between nodes share: who can reach whom, and when a node counts as being in the network. */
+/** Code that all VPN services share: which nodes can reach each other, and when a node counts as connected. */
 import {
-  netId,
-  nodesIn,
+  networkAttachmentId,
+  listNodes,
   type Flow,
   type Group,
   type Host,
@@ -10,22 +10,22 @@ import {
   type PerHost,
   type Probe,
   type Traffic,
-  between,
+  fullMeshFlow,
 } from '../../renderer.ts'
-import { isPrivate } from './subnet.ts'
+import { isPrivateAddress } from './subnet.ts'
 
 export type VpnPeer = {
   readonly host: string
-  /** Where it is reached from outside the VPN. */
+  /** The addresses at which the peer is reached from outside the VPN. */
   readonly endpoints: readonly string[]
-  /** Its addresses in the VPN. */
+  /** The peer's addresses inside the VPN. */
   readonly addresses: readonly { readonly ip: string; readonly prefix: number; readonly family: 4 | 6 }[]
-  /** Its key pair is made on itself. Absent: it is a secret of the lab's. */
+  /** Set if the key pair is generated on the host. If absent, the key pair is a lab secret. */
   readonly key?: 'on-host'
 }
 
-/** One VPN as one host sees it. */
-export type AnyVpn = {
+/** One VPN from the perspective of one host. */
+export type VpnHostView = {
   readonly network: string
   readonly over: string
   readonly bridge?: string | null
@@ -33,61 +33,77 @@ export type AnyVpn = {
   readonly peers: readonly VpnPeer[]
 }
 
-export type Vpns<Vpn> = PerHost<{ readonly vpns: Readonly<Record<string, Vpn>> }>
+export type VpnSettingsByHost<Vpn> = PerHost<{ readonly vpns: Readonly<Record<string, Vpn>> }>
 
-/** In the order of the lab's hosts. */
-export function byHost<Vpn extends AnyVpn>(lab: Lab, all: readonly Vpn[]): Vpns<Vpn> {
-  const own = new Map<string, Record<string, Vpn>>()
-  for (const vpn of all) own.set(vpn.self.host, { ...own.get(vpn.self.host), [vpn.network]: vpn })
+/** The result follows the lab's host order. */
+export function groupVpnsByHost<Vpn extends VpnHostView>(lab: Lab, all: readonly Vpn[]): VpnSettingsByHost<Vpn> {
+  const vpnsByHost = new Map<string, Record<string, Vpn>>()
+  for (const vpn of all) vpnsByHost.set(vpn.self.host, { ...vpnsByHost.get(vpn.self.host), [vpn.network]: vpn })
   return Object.fromEntries(
-    nodesIn(lab).flatMap(({ name }) => (own.has(name) ? [[name, { vpns: own.get(name)! }]] : [])),
+    listNodes(lab).flatMap(({ name }) => (vpnsByHost.has(name) ? [[name, { vpns: vpnsByHost.get(name)! }]] : [])),
   )
 }
 
-export function endpointsOf(node: Host, over: string): readonly string[] {
+export function vpnEndpoints(node: Host, over: string): readonly string[] {
   return node.addresses[over]?.addresses.map(({ ip }) => ip) ?? []
 }
 
-/** Hosts with private addresses only where others have public ones: they stand behind a router that translates addresses. Nobody reaches them, so they connect. */
-export function behindNat(peers: readonly Pick<VpnPeer, 'host' | 'endpoints'>[]): ReadonlySet<string> {
-  const hidden = peers.filter(({ endpoints }) => endpoints.length > 0 && endpoints.every(isPrivate))
-  return new Set(hidden.length === peers.length ? [] : hidden.map(({ host }) => host))
+/**
+ * Returns the hosts that have only private addresses while others have public ones. They are behind NAT and cannot be
+ * reached, so they must open the connections.
+ */
+export function hostsBehindNat(peers: readonly Pick<VpnPeer, 'host' | 'endpoints'>[]): ReadonlySet<string> {
+  const privateOnly = peers.filter(({ endpoints }) => endpoints.length > 0 && endpoints.every(isPrivateAddress))
+  return new Set(privateOnly.length === peers.length ? [] : privateOnly.map(({ host }) => host))
 }
 
-/** Nodes of a VPN that are hidden in the network that carries it. */
-export function hiddenNodes(lab: Lab, name: string, over: string): readonly Host[] {
-  const nodes = nodesIn(lab, name)
-  const behind = behindNat(nodes.map((node) => ({ host: node.name, endpoints: endpointsOf(node, over) })))
-  return nodes.filter((node) => behind.has(node.name))
+/** Returns the nodes of a VPN that are behind NAT in the underlying network. */
+export function vpnNodesBehindNat(lab: Lab, name: string, over: string): readonly Host[] {
+  const nodes = listNodes(lab, name)
+  const natHosts = hostsBehindNat(nodes.map((node) => ({ host: node.name, endpoints: vpnEndpoints(node, over) })))
+  return nodes.filter((node) => natHosts.has(node.name))
 }
 
-/** The nodes of a VPN reach each other over the network that carries it. */
+/** Creates the flow that lets the nodes of a VPN connect to each other over the underlying network. */
 export function vpnFlow(lab: Lab, carrier: string, name: string, over: string, traffic: readonly Traffic[]): Flow {
-  const flow = between(lab, `${carrier} ${name}`, nodesIn(lab, name), over, traffic)
-  // Who is behind a router comes by that one's address, which the lab does not know.
-  return hiddenNodes(lab, name, over).length === 0 ? flow : { ...flow, from: null }
+  const flow = fullMeshFlow(lab, `${carrier} ${name}`, listNodes(lab, name), over, traffic)
+  // A node behind NAT connects from its router's address, which the lab does not know.
+  return vpnNodesBehindNat(lab, name, over).length === 0 ? flow : { ...flow, from: null }
 }
 
-/** Who is away while the host is not in the VPN: its member, and its place in the network. */
-export function outOfVpn(carrier: string, network: string, host: string): readonly [Id, Id] {
-  return [`${carrier}.${network}@${host}`, netId(network, host)]
+/**
+ * Returns the IDs that are down while the host is disconnected from the VPN: its group member and its network
+ * attachment.
+ */
+export function vpnInterruptionIds(carrier: string, network: string, host: string): readonly [Id, Id] {
+  return [`${carrier}.${network}@${host}`, networkAttachmentId(network, host)]
 }
 
-/** A pool per VPN: one host may be away, or the others might be left with no way between them. `own`: what is asked besides whether its peers answer. */
-export function vpnGroups<Vpn extends AnyVpn>(
+/**
+ * Returns one pool per VPN. Only one host may be down at a time, because the others might otherwise have no route
+ * between them. `serviceProbes` returns the probes to run besides pinging the peers.
+ */
+export function vpnGroups<Vpn extends VpnHostView>(
   carrier: string,
-  all: Vpns<Vpn>,
-  own: (vpn: Vpn) => readonly Probe[],
+  all: VpnSettingsByHost<Vpn>,
+  serviceProbes: (vpn: Vpn) => readonly Probe[],
 ): readonly Group[] {
   const networks = new Map<string, Group['members'][number][]>()
-  const asked = new Map<string, Ping>()
+  const pingCache = new Map<string, PingProbe>()
   for (const [host, { vpns }] of Object.entries(all)) {
     for (const vpn of Object.values(vpns)) {
       const { network, over, bridge = null } = vpn
-      const [id, net] = outOfVpn(carrier, network, host)
-      const needs = [[netId(over, host)], ...(bridge === null ? [] : [[`bridge:${bridge}@${host}`]])]
+      const [id, net] = vpnInterruptionIds(carrier, network, host)
+      const needs = [[networkAttachmentId(over, host)], ...(bridge === null ? [] : [[`bridge:${bridge}@${host}`]])]
       const members = networks.get(network) ?? []
-      members.push({ id, host, votes: 1, needs, provides: [net], up: [...own(vpn), ...pings(vpn, asked)] })
+      members.push({
+        id,
+        host,
+        votes: 1,
+        needs,
+        provides: [net],
+        up: [...serviceProbes(vpn), ...peerPingProbes(vpn, pingCache)],
+      })
       networks.set(network, members)
     }
   }
@@ -103,25 +119,27 @@ export function vpnGroups<Vpn extends AnyVpn>(
     }))
 }
 
-type Ping = Omit<Probe, 'title'>
+type PingProbe = Omit<Probe, 'title'>
 
-/** `asked`: by peer and address, what all who ask for it have in common. There is a probe for every pair of hosts. */
-function pings(vpn: AnyVpn, asked: Map<string, Ping>): readonly Probe[] {
+/** There is a probe for every pair of hosts, so `pingCache` shares the common fields, keyed by peer and address. */
+function peerPingProbes(vpn: VpnHostView, pingCache: Map<string, PingProbe>): readonly Probe[] {
   return vpn.peers.flatMap((peer) => {
     const ip = peer.addresses[0]?.ip
     if (ip === undefined) return []
-    const ping = asked.get(`${peer.host} ${ip}`) ?? pingOf(peer.host, ip)
-    asked.set(`${peer.host} ${ip}`, ping)
+    const ping = pingCache.get(`${peer.host} ${ip}`) ?? createPingProbe(peer.host, ip)
+    pingCache.set(`${peer.host} ${ip}`, ping)
     return [{ title: `${vpn.self.host} reaches ${peer.host} (${ip}) through ${vpn.network}`, ...ping }]
   })
 }
 
-function pingOf(peer: string, ip: string): Ping {
+function createPingProbe(peer: string, ip: string): PingProbe {
   return {
-    // Asks again until one is answered: over the internet a packet is lost now and then, and whenever keys expire.
+    // Retries until one ping is answered, because packets are lost occasionally on the internet and whenever keys
+    // expire.
     run: ['ping', '-c', '1', '-i', '0.5', '-w', '2', ip],
     exit: [0],
-    // With tinc, two hosts that met while a third one joined may be deaf for each other until keys expire, after 15 s.
+    // With tinc, two hosts that connected while a third was joining may be unable to communicate until their keys
+    // expire, after 15 s.
     withinSeconds: 30,
     peers: [peer],
     addressed: true,

@@ -1,84 +1,98 @@
-/** What a template may do with a value: asked for every value that is printed, looked into, looped over or filtered. */
-import { holeName, isHole, seal, sentinels } from './hole.ts'
+/** Runtime checks for every value that a template prints, indexes, iterates over or filters. */
+import { describePlaceholder, isPlaceholder, encodePlaceholder, placeholderSentinelPattern } from './placeholder.ts'
 
-/** What could end a line, in some program's eyes, or change how one reads: controls, separators, direction overrides, half characters. */
+/**
+ * Characters that some program may treat as a line end, or that change how a line is displayed: control characters,
+ * separators, direction overrides and lone surrogates.
+ */
 const unprintable = /[\p{Cc}\p{Zl}\p{Zp}\p{Cs}\u202a-\u202e\u2066-\u2069]/u
 
-/** A problem met while a template runs; `member` helps to find the line. `Update` and `lineno` make nunjucks pass it on as it is. */
-export class Misuse extends Error {
+/**
+ * An error that occurs while a template runs. `member` helps to find the line. `Update` and `lineno` make nunjucks
+ * rethrow the error unchanged.
+ */
+export class TemplateMisuseError extends Error {
   readonly lineno: number
   readonly member: string | null
-  constructor(problem: string, lineno: number | null, asked: string | null = null) {
+  constructor(problem: string, lineno: number | null, memberName: string | null = null) {
     super(problem)
     this.lineno = lineno ?? -1
-    this.member = asked
+    this.member = memberName
   }
   Update(): this {
     return this
   }
 }
 
-/** The value as it is printed; throws a Misuse. `lineno`: from 0, as nunjucks counts. */
-export function printable(value: unknown, lineno: number): string {
+/** Returns the text to print for a value, or throws a TemplateMisuseError. `lineno` is 0-based, as in nunjucks. */
+export function guardPrintedValue(value: unknown, lineno: number): string {
   const line = lineno + 1
-  if (value === undefined || value === null) throw new Misuse('the value to print does not exist', line)
-  if (isHole(value)) return seal(value)
+  if (value === undefined || value === null) throw new TemplateMisuseError('the value to print does not exist', line)
+  if (isPlaceholder(value)) return encodePlaceholder(value)
   if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean') {
-    throw new Misuse(`${Array.isArray(value) ? 'a list' : 'a map'} cannot be printed; print what is in it`, line)
+    throw new TemplateMisuseError(
+      `${Array.isArray(value) ? 'a list' : 'a map'} cannot be printed; print what is in it`,
+      line,
+    )
   }
   const text = String(value)
-  if (unprintable.test(text) || sentinels.test(text)) {
-    throw new Misuse(`${JSON.stringify(text)} has a line end or another character that cannot be printed`, line)
+  if (unprintable.test(text) || placeholderSentinelPattern.test(text)) {
+    throw new TemplateMisuseError(
+      `${JSON.stringify(text)} has a line end or another character that cannot be printed`,
+      line,
+    )
   }
   return text
 }
 
-/** A member of a map or list; throws a Misuse where it is not there. */
-export function member(target: unknown, key: unknown): unknown {
+/** Returns a member of a map or list. Throws a TemplateMisuseError if the member does not exist. */
+export function guardMemberLookup(target: unknown, key: unknown): unknown {
   const name = String(key)
   if (target === null || typeof target !== 'object') {
-    throw new Misuse(
+    throw new TemplateMisuseError(
       `"${name}" is looked up in ${JSON.stringify(target) ?? 'nothing'}, which has no members`,
       null,
       name,
     )
   }
-  if (isHole(target)) throw new Misuse(`"${name}" is looked up in a hole`, null, name)
+  if (isPlaceholder(target)) throw new TemplateMisuseError(`"${name}" is looked up in a hole`, null, name)
   if (!Object.hasOwn(target, name)) {
-    const there = Array.isArray(target) ? `a list of ${target.length}` : list(Object.keys(target))
-    throw new Misuse(`"${name}" is not defined; there is ${there}`, null, name)
+    const available = Array.isArray(target) ? `a list of ${target.length}` : formatDefinedNames(Object.keys(target))
+    throw new TemplateMisuseError(`"${name}" is not defined; there is ${available}`, null, name)
   }
   return (target as Record<string, unknown>)[name]
 }
 
-/** What a loop goes over; throws a Misuse. */
-export function loopable(values: unknown): unknown {
+/** Returns the list or map to iterate over. Throws a TemplateMisuseError for any other value. */
+export function guardLoopValue(values: unknown): unknown {
   if (Array.isArray(values)) return values
-  if (values === null || typeof values !== 'object' || isHole(values)) {
-    throw new Misuse(`a loop over ${JSON.stringify(values)}, which is no list`, null)
+  if (values === null || typeof values !== 'object' || isPlaceholder(values)) {
+    throw new TemplateMisuseError(`a loop over ${JSON.stringify(values)}, which is no list`, null)
   }
-  // A loop with one name asks a map for its length, gets undefined and prints nothing.
+  // A one-variable loop over a map would read `length`, get undefined and silently print nothing.
   return new Proxy(values, {
     get(target, key) {
-      if (key === 'length') throw new Misuse('a loop with one name over a map; take two: key, value', null)
+      if (key === 'length') throw new TemplateMisuseError('a loop with one name over a map; take two: key, value', null)
       return Reflect.get(target, key) as unknown
     },
   })
 }
 
-/** Throws a Misuse for a value that a filter would swallow or cut. */
-export function refuseInFilter(name: string, value: unknown): void {
-  if (value === undefined || value === null) throw new Misuse(`nothing is given to the filter "${name}"`, null, name)
+/** Throws a TemplateMisuseError for a value that a filter would drop or corrupt. */
+export function guardFilterInput(name: string, value: unknown): void {
+  if (value === undefined || value === null)
+    throw new TemplateMisuseError(`nothing is given to the filter "${name}"`, null, name)
   const values: readonly unknown[] = Array.isArray(value) ? value : [value]
-  for (const one of values) {
-    if (isHole(one)) throw new Misuse(`${holeName(one)} is given to the filter "${name}"`, null, name)
-    if (typeof one === 'object' && name !== 'length' && name !== 'first' && name !== 'last') {
-      throw new Misuse(`a map is given to the filter "${name}"`, null, name)
+  for (const item of values) {
+    if (isPlaceholder(item))
+      throw new TemplateMisuseError(`${describePlaceholder(item)} is given to the filter "${name}"`, null, name)
+    if (typeof item === 'object' && name !== 'length' && name !== 'first' && name !== 'last') {
+      throw new TemplateMisuseError(`a map is given to the filter "${name}"`, null, name)
     }
   }
 }
 
-/** Names, for a message. */
-export function list(names: readonly string[]): string {
+/** Formats a list of names for an error message. */
+export function formatDefinedNames(names: readonly string[]): string {
   return names.length === 0 ? 'nothing' : names.toSorted().join(', ')
 }

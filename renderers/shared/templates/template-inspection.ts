@@ -1,98 +1,98 @@
-/** What can be said about a template before any value is known: the names it asks for, and what it may not do. */
+/** Static analysis of a template: the variables that it needs, and any forbidden syntax. */
 
-/** A node of nunjucks' syntax tree; lines count from 0. */
-export interface Node {
+/** A node of the nunjucks syntax tree. Line numbers are 0-based. */
+export interface TemplateAstNode {
   readonly typename: string
   readonly lineno: number
   readonly fields: readonly string[]
-  readonly children?: readonly Node[]
+  readonly children?: readonly TemplateAstNode[]
   readonly [field: string]: unknown
 }
 
-export interface Inspected {
-  /** Names that must be given, at their first place. */
+export interface TemplateAnalysis {
+  /** The variables that the caller must supply, each with the line of its first use. */
   readonly free: readonly { readonly name: string; readonly line: number }[]
-  /** Members and filters by name, and the lines they are used on. */
+  /** Maps each member and filter name to the lines that use it. */
   readonly members: ReadonlyMap<string, readonly number[]>
   readonly faults: readonly { readonly line: number; readonly problem: string }[]
 }
 
-/** `filters`: those that may be used, and how many arguments each may have. */
-export function inspectTemplate(root: Node, filters: Readonly<Record<string, number>>): Inspected {
+/** `filters` maps each allowed filter to its maximum number of arguments. */
+export function inspectTemplate(root: TemplateAstNode, filters: Readonly<Record<string, number>>): TemplateAnalysis {
   const free = new Map<string, number>()
   const members = new Map<string, number[]>()
   const faults: { line: number; problem: string }[] = []
 
-  function visit(node: unknown, known: Set<string>): void {
-    if (Array.isArray(node)) node.forEach((child) => visit(child, known))
+  function visit(node: unknown, scope: Set<string>): void {
+    if (Array.isArray(node)) node.forEach((child) => visit(child, scope))
     if (!isNode(node)) return
     const line = node.lineno + 1
     const rule = rules[node.typename]
-    if (rule === undefined) faults.push({ line, problem: refusal(node.typename) })
-    else rule(node, line, known)
+    if (rule === undefined) faults.push({ line, problem: forbiddenNodeMessage(node.typename) })
+    else rule(node, line, scope)
   }
 
-  function fields(node: Node, _line: number, known: Set<string>): void {
-    visit(node.children, known)
-    for (const field of node.fields) if (field !== 'children') visit(node[field], known)
+  function visitChildren(node: TemplateAstNode, _line: number, scope: Set<string>): void {
+    visit(node.children, scope)
+    for (const field of node.fields) if (field !== 'children') visit(node[field], scope)
   }
 
-  /** What is set inside stays inside: outside nobody knows whether it was run. */
-  function inside(node: unknown, known: Set<string>, more: readonly string[] = []): void {
-    visit(node, new Set([...known, ...more]))
+  /** Variables set in a branch or loop stay local, because the block may not run. */
+  function visitInNewScope(node: unknown, scope: Set<string>, extraNames: readonly string[] = []): void {
+    visit(node, new Set([...scope, ...extraNames]))
   }
 
-  function note(name: string, line: number): void {
+  function recordMember(name: string, line: number): void {
     members.set(name, [...(members.get(name) ?? []), line])
   }
 
-  function callFilter(node: Node, line: number, known: Set<string>): void {
-    const name = String((node['name'] as Node)['value'])
-    const args = (node['args'] as Node).children ?? []
-    const most = Object.hasOwn(filters, name) ? filters[name] : undefined
-    if (most === undefined) {
+  function callFilter(node: TemplateAstNode, line: number, scope: Set<string>): void {
+    const name = String((node['name'] as TemplateAstNode)['value'])
+    const args = (node['args'] as TemplateAstNode).children ?? []
+    const maxArgs = Object.hasOwn(filters, name) ? filters[name] : undefined
+    if (maxArgs === undefined) {
       faults.push({ line, problem: `there is no filter "${name}"; there is ${Object.keys(filters).join(', ')}` })
-    } else if (args.length > most + 1) {
-      faults.push({ line, problem: `the filter "${name}" takes at most ${most} arguments` })
+    } else if (args.length > maxArgs + 1) {
+      faults.push({ line, problem: `the filter "${name}" takes at most ${maxArgs} arguments` })
     }
-    note(name, line)
-    visit(args, known)
+    recordMember(name, line)
+    visit(args, scope)
   }
 
-  const rules: Readonly<Record<string, (node: Node, line: number, known: Set<string>) => void>> = {
-    ...Object.fromEntries(plain.map((name) => [name, fields])),
+  const rules: Readonly<Record<string, (node: TemplateAstNode, line: number, scope: Set<string>) => void>> = {
+    ...Object.fromEntries(allowedNodeTypes.map((name) => [name, visitChildren])),
     Literal: () => {},
     TemplateData: () => {},
-    Symbol: (node, line, known) => {
+    Symbol: (node, line, scope) => {
       const name = String(node['value'])
-      if (!known.has(name) && !free.has(name)) free.set(name, line)
+      if (!scope.has(name) && !free.has(name)) free.set(name, line)
     },
-    LookupVal: (node, line, known) => {
-      const member = node['val'] as Node
-      if (member.typename === 'Literal') note(String(member['value']), line)
-      visit([node['target'], member], known)
+    LookupVal: (node, line, scope) => {
+      const member = node['val'] as TemplateAstNode
+      if (member.typename === 'Literal') recordMember(String(member['value']), line)
+      visit([node['target'], member], scope)
     },
     Filter: callFilter,
     Is: (_node, line) => faults.push({ line, problem: 'tests ("is …") cannot be used; compare with == none instead' }),
-    If: (node, _line, known) => {
-      visit(node['cond'], known)
-      inside(node['body'], known)
-      inside(node['else_'], known)
+    If: (node, _line, scope) => {
+      visit(node['cond'], scope)
+      visitInNewScope(node['body'], scope)
+      visitInNewScope(node['else_'], scope)
     },
-    For: (node, _line, known) => {
-      visit(node['arr'], known)
-      const name = node['name'] as Node
-      const names = (name.children ?? [name]).map((one) => String(one['value']))
-      inside(node['body'], known, [...names, 'loop'])
-      inside(node['else_'], known)
+    For: (node, _line, scope) => {
+      visit(node['arr'], scope)
+      const name = node['name'] as TemplateAstNode
+      const names = (name.children ?? [name]).map((variable) => String(variable['value']))
+      visitInNewScope(node['body'], scope, [...names, 'loop'])
+      visitInNewScope(node['else_'], scope)
     },
-    Set: (node, line, known) => {
+    Set: (node, line, scope) => {
       if (node['value'] === null || node['value'] === undefined) {
         faults.push({ line, problem: 'a block cannot be set; set a value' })
         return
       }
-      visit(node['value'], known)
-      for (const target of node['targets'] as readonly Node[]) known.add(String(target['value']))
+      visit(node['value'], scope)
+      for (const target of node['targets'] as readonly TemplateAstNode[]) scope.add(String(target['value']))
     },
   }
 
@@ -100,8 +100,8 @@ export function inspectTemplate(root: Node, filters: Readonly<Record<string, num
   return { free: [...free].map(([name, line]) => ({ name, line })), members, faults }
 }
 
-/** Allowed, and nothing but their children matters. */
-const plain = [
+/** Node types that are always allowed. Only their children are checked. */
+const allowedNodeTypes = [
   'Root',
   'NodeList',
   'Output',
@@ -116,13 +116,13 @@ const plain = [
   'CompareOperand',
 ]
 
-function refusal(kind: string): string {
+function forbiddenNodeMessage(kind: string): string {
   if (kind === 'Concat' || kind === 'Add') return '"~" and "+" cannot be used: put two {{ }} side by side'
   if (['Sub', 'Mul', 'Div', 'FloorDiv', 'Mod', 'Pow', 'Neg', 'Pos'].includes(kind)) return 'templates do not compute'
   if (kind === 'FunCall') return 'nothing can be called'
   return `"${kind}" cannot be used in a template; there is {{ }}, if, for, set and a few filters`
 }
 
-function isNode(value: unknown): value is Node {
-  return typeof value === 'object' && value !== null && typeof (value as Node).typename === 'string'
+function isNode(value: unknown): value is TemplateAstNode {
+  return typeof value === 'object' && value !== null && typeof (value as TemplateAstNode).typename === 'string'
 }

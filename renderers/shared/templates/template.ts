@@ -1,35 +1,50 @@
 /**
- * The one nunjucks environment, made strict: a name nobody gave, nothing, a list or a map never reaches a file, no value can add a line,
- * and templates can neither compute nor call. A hole comes out as a segment of its own, or the template is refused.
+ * The strict nunjucks environment that renders all templates. Undefined names, null, lists and maps cannot be printed,
+ * a value cannot add a line, and templates cannot compute or call functions. Each placeholder becomes a separate
+ * segment of the output, or rendering fails.
  */
 import { runInThisContext } from 'node:vm'
 import nunjucks from 'nunjucks'
-import { holeName, holesIn, seal, segmentsOf, sentinels, type Hole } from './hole.ts'
-import type { Text } from '../../renderer.ts'
-import { list, loopable, member, Misuse, printable, refuseInFilter } from './template-guard.ts'
-import { inspectTemplate, type Inspected, type Node } from './template-inspection.ts'
+import {
+  describePlaceholder,
+  findPlaceholders,
+  encodePlaceholder,
+  decodePlaceholders,
+  placeholderSentinelPattern,
+  type Placeholder,
+} from './placeholder.ts'
+import type { FileContent } from '../../renderer.ts'
+import {
+  formatDefinedNames,
+  guardLoopValue,
+  guardMemberLookup,
+  TemplateMisuseError,
+  guardPrintedValue,
+  guardFilterInput,
+} from './template-guard.ts'
+import { inspectTemplate, type TemplateAnalysis, type TemplateAstNode } from './template-inspection.ts'
 
 export interface Template {
-  /** Its path, for messages. */
+  /** The template's path, for error messages. */
   readonly name: string
   readonly text: string
-  /** What a build has made of the text. */
-  readonly compiled?: Compiled
+  /** The precompiled form, if the build has produced one. */
+  readonly compiled?: CompiledTemplate
 }
 
-export type { Hole }
+export type { Placeholder }
 
-interface Compiled {
-  readonly inspected: Inspected
-  /** nunjucks' functions. */
+interface CompiledTemplate {
+  readonly inspected: TemplateAnalysis
+  /** The render functions that nunjucks generated. */
   readonly code: object
 }
 
-/** What is wrong with a template or with a value that it prints; the message names template, line and variable. */
+/** An error in a template or in a value that it prints. The message names the template, line and variable. */
 export class TemplateError extends Error {
   override readonly name = 'TemplateError'
   readonly template: string
-  /** From 1; null where nunjucks does not say. */
+  /** The 1-based line number, or null if nunjucks does not report one. */
   readonly line: number | null
   readonly problem: string
 
@@ -42,21 +57,26 @@ export class TemplateError extends Error {
 }
 
 /**
- * The template's text with the values in it. Holes may stand anywhere in the values; each must be printed, whole and at least once.
- * Deterministic; throws a TemplateError.
+ * Renders a template with the given values. Placeholders may appear anywhere in the values, and each must be printed
+ * intact at least once. The result is deterministic. Throws a TemplateError.
  */
-export function template(file: Template, values: object): Text {
-  const { made, found } = hold(file)
-  for (const { name, line } of found.free) {
+export function template(file: Template, values: object): FileContent {
+  const { made: instance, found: analysis } = loadTemplate(file)
+  for (const { name, line } of analysis.free) {
     if (!Object.hasOwn(values, name)) {
-      throw new TemplateError(file.name, line, `"${name}" is not defined; there is ${list(Object.keys(values))}`)
+      throw new TemplateError(
+        file.name,
+        line,
+        `"${name}" is not defined; there is ${formatDefinedNames(Object.keys(values))}`,
+      )
     }
   }
-  const text = segmentsOf(render(file, { made, found }, values))
+  const text = decodePlaceholders(render(file, { made: instance, found: analysis }, values))
   if (text === null) throw new TemplateError(file.name, null, 'a hole was cut')
-  const printed = new Set(text.filter((part) => typeof part !== 'string').map(seal))
-  for (const hole of holesIn(values)) {
-    if (!printed.has(seal(hole))) throw new TemplateError(file.name, null, `${holeName(hole)} is never printed`)
+  const printed = new Set(text.filter((part) => typeof part !== 'string').map(encodePlaceholder))
+  for (const placeholder of findPlaceholders(values)) {
+    if (!printed.has(encodePlaceholder(placeholder)))
+      throw new TemplateError(file.name, null, `${describePlaceholder(placeholder)} is never printed`)
   }
   return text
 }
@@ -66,12 +86,15 @@ const options = {
   throwOnUndefined: true,
   trimBlocks: true,
   lstripBlocks: true,
-  // Only so that errors come out as they were thrown.
+  // Only set so that nunjucks rethrows errors unchanged.
   dev: true,
 }
 
-/** What a filter may be told, at most, besides its input. Filters that look up attributes by name are left out: they reach constructors. */
-const filters: Readonly<Record<string, number>> = {
+/**
+ * The maximum number of arguments of each filter, besides its input. Filters that look up attributes by name are
+ * excluded, because they can reach constructors.
+ */
+const allowedFilters: Readonly<Record<string, number>> = {
   first: 0,
   join: 1,
   last: 0,
@@ -84,98 +107,109 @@ const filters: Readonly<Record<string, number>> = {
   upper: 0,
 }
 
-interface Held {
+interface LoadedTemplate {
   readonly made: nunjucks.Template
-  readonly found: Inspected
+  readonly found: TemplateAnalysis
 }
 
-/** What nunjucks exports, and its types do not know of. */
-const inner = nunjucks as unknown as {
-  readonly parser: { parse(text: string, extensions: readonly never[], options: object): Node }
+/** nunjucks exports these, but its type definitions omit them. */
+const nunjucksInternals = nunjucks as unknown as {
+  readonly parser: { parse(text: string, extensions: readonly never[], options: object): TemplateAstNode }
   readonly compiler: {
-    Compiler: new (name: string, throwOnUndefined: boolean) => { compile(tree: Node): void; getCode(): string }
+    Compiler: new (
+      name: string,
+      throwOnUndefined: boolean,
+    ) => { compile(tree: TemplateAstNode): void; getCode(): string }
   }
 }
 
 const environment = strictEnvironment()
-/** By text, then by name: a key made of both would have to be read through at every use. */
-const held = new Map<string, Map<string, Held>>()
+/** Keyed by text, then by name, because a combined key would have to be rebuilt and hashed at every use. */
+const templateCache = new Map<string, Map<string, LoadedTemplate>>()
 
-function hold(file: Template): Held {
-  const named = held.get(file.text) ?? new Map<string, Held>()
-  const made = named.get(file.name) ?? compile(file)
-  held.set(file.text, named.set(file.name, made))
-  return made
+function loadTemplate(file: Template): LoadedTemplate {
+  const byName = templateCache.get(file.text) ?? new Map<string, LoadedTemplate>()
+  const loaded = byName.get(file.name) ?? compile(file)
+  templateCache.set(file.text, byName.set(file.name, loaded))
+  return loaded
 }
 
-function compile(file: Template): Held {
-  const { inspected: found, code } = file.compiled ?? evaluated(translated(file))
-  // Its types do not know of what is compiled already.
+function compile(file: Template): LoadedTemplate {
+  const { inspected: analysis, code } = file.compiled ?? evaluateModule(translateTemplate(file))
+  // The nunjucks type definitions do not cover precompiled templates.
   const source = { type: 'code', obj: code } as unknown as string
-  return { found, made: new nunjucks.Template(source, environment, file.name, true) }
+  return { found: analysis, made: new nunjucks.Template(source, environment, file.name, true) }
 }
 
-function evaluated({ inspected, body }: Translated): Compiled {
+function evaluateModule({ inspected, body }: TranslatedTemplate): CompiledTemplate {
   return { inspected, code: runInThisContext(`(() => {${body}})()`) as object }
 }
 
-function render(file: Template, { made, found }: Held, values: object): string {
+function render(file: Template, { made: instance, found: analysis }: LoadedTemplate, values: object): string {
   try {
-    return made.render(values)
+    return instance.render(values)
   } catch (error) {
-    if (!(error instanceof Misuse)) throw error
-    const line = error.lineno > 0 ? error.lineno : (found.members.get(error.member ?? '')?.[0] ?? null)
+    if (!(error instanceof TemplateMisuseError)) throw error
+    const line = error.lineno > 0 ? error.lineno : (analysis.members.get(error.member ?? '')?.[0] ?? null)
     throw new TemplateError(file.name, line, error.message)
   }
 }
 
 function strictEnvironment(): nunjucks.Environment {
-  const made = new nunjucks.Environment(null, options)
-  for (const name of Object.keys(filters)) {
-    const filter = made.getFilter(name) as (...input: unknown[]) => unknown
-    made.addFilter(name, (...input: unknown[]) => {
-      for (const value of input) refuseInFilter(name, value)
+  const strict = new nunjucks.Environment(null, options)
+  for (const name of Object.keys(allowedFilters)) {
+    const filter = strict.getFilter(name) as (...input: unknown[]) => unknown
+    strict.addFilter(name, (...input: unknown[]) => {
+      for (const value of input) guardFilterInput(name, value)
       return filter(...input)
     })
   }
-  // The compiled templates ask these three for every value they print, look into or loop over.
-  Object.assign(nunjucks.runtime, { ensureDefined: printable, memberLookup: member, fromIterator: loopable })
-  return made
+  // Compiled templates call these three hooks for every value that they print, index or iterate over.
+  Object.assign(nunjucks.runtime, {
+    ensureDefined: guardPrintedValue,
+    memberLookup: guardMemberLookup,
+    fromIterator: guardLoopValue,
+  })
+  return strict
 }
 
-interface Translated {
-  readonly inspected: Inspected
-  /** Of a function that returns nunjucks' functions. */
+interface TranslatedTemplate {
+  readonly inspected: TemplateAnalysis
+  /** The body of a function that returns the nunjucks render functions. */
   readonly body: string
 }
 
-/** What is compiled is the very tree that was inspected. Throws a TemplateError where the template may not be used. */
-function translated(file: Template): Translated {
-  if (sentinels.test(file.text)) throw new TemplateError(file.name, null, 'it holds a character reserved for holes')
+/** Compiles the same syntax tree that was inspected. Throws a TemplateError if the template uses forbidden syntax. */
+function translateTemplate(file: Template): TranslatedTemplate {
+  if (placeholderSentinelPattern.test(file.text))
+    throw new TemplateError(file.name, null, 'it holds a character reserved for holes')
   const tree = parse(file)
-  const inspected = inspectTemplate(tree, filters)
-  const fault = inspected.faults[0]
-  if (fault !== undefined) throw new TemplateError(file.name, fault.line, fault.problem)
-  const compiler = new inner.compiler.Compiler(file.name, options.throwOnUndefined)
+  const inspected = inspectTemplate(tree, allowedFilters)
+  const violation = inspected.faults[0]
+  if (violation !== undefined) throw new TemplateError(file.name, violation.line, violation.problem)
+  const compiler = new nunjucksInternals.compiler.Compiler(file.name, options.throwOnUndefined)
   compiler.compile(tree)
   return { inspected, body: compiler.getCode() }
 }
 
-function parse(file: Template): Node {
+function parse(file: Template): TemplateAstNode {
   try {
-    return inner.parser.parse(file.text, [], options)
+    return nunjucksInternals.parser.parse(file.text, [], options)
   } catch (error) {
     const { message, lineno } = error as Error & { lineno?: number }
     throw new TemplateError(file.name, lineno ?? null, message.replace(/\s+/g, ' ').trim())
   }
 }
 
-/** The template as a build has it: a module that exports it compiled, so that no run has to do that. Throws a TemplateError. */
-export function compiledModule(file: Template): string {
-  const { inspected, body } = translated(file)
+/**
+ * Generates the source of a module that exports the precompiled template, so that the build compiles it instead of
+ * every run. Throws a TemplateError.
+ */
+export function compileTemplateModule(file: Template): string {
+  const { inspected, body } = translateTemplate(file)
   const { free, members, faults } = inspected
-  const found = `{ free: ${JSON.stringify(free)}, members: new Map(${JSON.stringify([...members])}), faults: ${JSON.stringify(faults)} }`
+  const analysisSource = `{ free: ${JSON.stringify(free)}, members: new Map(${JSON.stringify([...members])}), faults: ${JSON.stringify(faults)} }`
   const { name, text } = file
   return `const code = (() => {\n${body}\n})()
-export default { name: ${JSON.stringify(name)}, text: ${JSON.stringify(text)}, compiled: { inspected: ${found}, code } }\n`
+export default { name: ${JSON.stringify(name)}, text: ${JSON.stringify(text)}, compiled: { inspected: ${analysisSource}, code } }\n`
 }

@@ -1,40 +1,47 @@
-import type { Act, Effect, File, Place } from '../../renderer.ts'
+import type { HostAction, HostEffect, ManagedFile, LabPath } from '../../renderer.ts'
 import { template } from '../templates/template.ts'
 import dropIn from './unit-drop-in.njk'
 
-export interface DropIn {
-  /** "keepalived.service", "tinc@cluster.service". */
+export interface UnitDropInOptions {
+  /** For example "keepalived.service" or "tinc@cluster.service". */
   readonly unit: string
-  /** Units to come after. */
+  /** The units to start after. */
   readonly after: readonly string[]
-  /** Interfaces to wait for. */
+  /** The network interfaces to wait for. */
   readonly interfaces: readonly string[]
-  /** A command that systemd runs, as it is, after the daemon was started and before the unit counts as active; null for none. */
+  /**
+   * A command that systemd runs verbatim after starting the daemon, before the unit counts as active. Null for none.
+   */
   readonly startPost: string | null
-  /** One that it runs once the daemon has ended, before it is started again. */
+  /** A command that systemd runs after the daemon has exited, before any restart. Null for none. */
   readonly stopPost: string | null
-  /** Further lines of its [Service], "Type=exec"; absent for none. */
+  /** Additional lines for the [Service] section, such as "Type=exec". */
   readonly service?: readonly string[]
 }
 
 /**
- * What makes a unit survive boot: keepalived that starts before its bridge is there fails for good (measured). `Wants`, not `BindsTo`: a tap
- * goes away for a moment whenever its VPN restarts, and where /sys is read-only (containers) there are no device units to be bound to.
+ * Renders a drop-in that makes a unit wait for its interfaces at boot. For example, keepalived fails permanently if it
+ * starts before its bridge exists (measured). It uses `Wants` and not `BindsTo`, because a tap device disappears
+ * briefly whenever its VPN restarts, and containers with a read-only /sys have no device units.
  */
-export function unitDropIn(want: DropIn, from: readonly Place[], onChange: Effect): File {
-  const devices = want.interfaces.map(deviceUnit)
+export function renderUnitDropIn(
+  options: UnitDropInOptions,
+  from: readonly LabPath[],
+  onChange: HostEffect,
+): ManagedFile {
+  const devices = options.interfaces.map(deviceUnit)
   return {
-    path: `/etc/systemd/system/${want.unit}.d/quorate.conf`,
+    path: `/etc/systemd/system/${options.unit}.d/quorate.conf`,
     mode: '0644',
     owner: 'root:root',
     store: 'disk',
-    text: template(dropIn, { service: [], ...want, wants: devices, after: [...want.after, ...devices] }),
+    text: template(dropIn, { service: [], ...options, wants: devices, after: [...options.after, ...devices] }),
     from,
     onChange,
   }
 }
 
-/** The unit by which systemd knows an interface; escaped as systemd-escape(1) does. */
+/** Returns the systemd device unit of an interface, escaped as by systemd-escape(1). */
 function deviceUnit(interfaceName: string): string {
   const escaped = interfaceName.replace(
     /[^A-Za-z0-9:_.]|^\./g,
@@ -43,4 +50,4 @@ function deviceUnit(interfaceName: string): string {
   return `sys-subsystem-net-devices-${escaped}.device`
 }
 
-export const daemonReload: Act = { run: ['systemctl', 'daemon-reload'] }
+export const daemonReload: HostAction = { run: ['systemctl', 'daemon-reload'] }

@@ -1,6 +1,9 @@
 import type { Id } from '../../renderer.ts'
 
-/** The id by which a unit of a host is known to what cannot be there without it: an address that moves away from a host where nobody answers. */
-export function unitId(unit: string, host: string): Id {
+/**
+ * Returns the dependency ID of a unit on a host. For example, a virtual IP depends on the unit that serves it, and
+ * moves away if that unit is down.
+ */
+export function unitDependencyId(unit: string, host: string): Id {
   return `unit:${unit}@${host}`
 }

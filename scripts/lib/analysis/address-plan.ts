@@ -1,64 +1,75 @@
-/** Who has which address, and what is free in between. Pure. */
+/** Lists which addresses of a subnet are in use, by what, and which are free. Pure. */
 import type { Json, Lab, Network } from '../../../renderers/renderer.ts'
-import { addressAt, hostRange, rangeOf, readAddress, writtenRange, type Range } from '../definition/address.ts'
-import { standingIn } from './standing-in.ts'
+import {
+  ipFromBigInt,
+  usableHostRange,
+  subnetToRange,
+  parseIpAddress,
+  parseIpRange,
+  type IpRange,
+} from '../definition/ip-address.ts'
+import { hostsInNetwork } from './hosts-in-network.ts'
 
-/** Addresses that follow each other and mean the same. */
-export interface Stretch {
+/** Consecutive addresses that have the same use. */
+export interface AddressBlock {
   readonly first: string
   readonly last: string
-  /** How many they are. */
   readonly count: bigint
-  readonly use: Use
+  readonly use: AddressUse
 }
 
-export type Use =
+export type AddressUse =
   | { readonly kind: 'free' }
   | { readonly kind: 'host'; readonly host: string }
-  /** Goes to another host when the one that holds it dies; `name`: "router". */
+  /** A virtual IP, which moves to another host on failure. `name` is, for example, "router". */
   | { readonly kind: 'moving'; readonly name: string }
-  /** The next hop of these hosts, which the lab does not define. */
+  /** A gateway that hosts in this network use but that the lab does not define. */
   | { readonly kind: 'gateway' }
-  /** A service speaks of it: a reservation, a range of leases. */
-  | { readonly kind: 'named'; readonly by: Written }
+  /** Referenced in a service's configuration, such as a DHCP reservation or lease range. */
+  | { readonly kind: 'named'; readonly by: ServiceConfigValue }
 
-/** A value in a service's file. */
-export interface Written {
+/** A scalar value in a service's YAML file. */
+export interface ServiceConfigValue {
   readonly service: string
-  /** The keys that lead to it; places in lists are left out. */
+  /** The keys that lead to the value, without array indexes. */
   readonly path: readonly string[]
   readonly value: string | number
 }
 
-interface Taken {
-  readonly range: Range
-  readonly use: Use
+interface UsedRange {
+  readonly range: IpRange
+  readonly use: AddressUse
 }
 
-/** All of a subnet from its first address to its last one, in their order. An address with several uses is told once for each. */
-export function subnetPlan(lab: Lab, network: Network, subnet: string): readonly Stretch[] {
-  const whole = hostRange(subnet)
-  const { family } = whole
-  const own = ownUses(lab, network).filter(({ range }) => isWithin(range, rangeOf(subnet)))
-  const known = new Set(own.map(({ range }) => range.first))
-  const named = namedWithin(lab, whole).filter(({ range }) => !(range.first === range.last && known.has(range.first)))
-  const stretches: Stretch[] = []
-  let next = whole.first
-  const free = (last: bigint) => {
-    if (next <= last) stretches.push(stretch({ family, first: next, last }, { kind: 'free' }))
+/**
+ * Splits a subnet into blocks, in address order from first to last. An address with several uses is listed once per
+ * use.
+ */
+export function subnetAddressPlan(lab: Lab, network: Network, subnet: string): readonly AddressBlock[] {
+  const subnetRange = usableHostRange(subnet)
+  const { family } = subnetRange
+  const assigned = assignedRanges(lab, network).filter(({ range }) => isWithin(range, subnetToRange(subnet)))
+  const known = new Set(assigned.map(({ range }) => range.first))
+  const referenced = referencedRangesInSubnet(lab, subnetRange).filter(
+    ({ range }) => !(range.first === range.last && known.has(range.first)),
+  )
+  const blocks: AddressBlock[] = []
+  let next = subnetRange.first
+  const addFreeBlock = (last: bigint) => {
+    if (next <= last) blocks.push(toAddressBlock({ family, first: next, last }, { kind: 'free' }))
   }
-  for (const { range, use } of [...own, ...named].toSorted(byPlace)) {
-    free(range.first - 1n)
-    stretches.push(stretch(range, use))
+  for (const { range, use } of [...assigned, ...referenced].toSorted(compareRanges)) {
+    addFreeBlock(range.first - 1n)
+    blocks.push(toAddressBlock(range, use))
     if (range.last >= next) next = range.last + 1n
   }
-  free(whole.last)
-  return stretches
+  addFreeBlock(subnetRange.last)
+  return blocks
 }
 
-/** Every text and number in the services' files, with the way to it. */
-export function writtenIn(lab: Lab): readonly Written[] {
-  const leaves = (service: string, value: Json, path: readonly string[]): readonly Written[] => {
+/** Lists every string and number in the services' YAML files, with its key path. */
+export function serviceConfigValues(lab: Lab): readonly ServiceConfigValue[] {
+  const leaves = (service: string, value: Json, path: readonly string[]): readonly ServiceConfigValue[] => {
     if (typeof value === 'string' || typeof value === 'number') return [{ service, path, value }]
     if (value === null || typeof value !== 'object') return []
     if (Array.isArray(value)) return (value as readonly Json[]).flatMap((item) => leaves(service, item, path))
@@ -69,65 +80,68 @@ export function writtenIn(lab: Lab): readonly Written[] {
   return Object.entries(lab.services).flatMap(([service, value]) => leaves(service, value, []))
 }
 
-function ownUses(lab: Lab, network: Network): readonly Taken[] {
-  const attachments = standingIn(lab, network.name).map(({ name, addresses }) => ({
+function assignedRanges(lab: Lab, network: Network): readonly UsedRange[] {
+  const attachments = hostsInNetwork(lab, network.name).map(({ name, addresses }) => ({
     host: name,
     attachment: addresses[network.name]!,
   }))
-  const held = attachments.flatMap(({ host, attachment }) =>
-    attachment.addresses.map(({ ip }) => one(ip, { kind: 'host', host })),
+  const hostAddresses = attachments.flatMap(({ host, attachment }) =>
+    attachment.addresses.map(({ ip }) => singleAddress(ip, { kind: 'host', host })),
   )
-  const moving = Object.entries({ router: network.router, ...network.virtual }).flatMap(([name, addresses]) =>
-    addresses.map((ip) => one(ip, { kind: 'moving', name })),
+  const virtualIps = Object.entries({ router: network.router, ...network.virtual }).flatMap(([name, addresses]) =>
+    addresses.map((ip) => singleAddress(ip, { kind: 'moving', name })),
   )
-  const known = new Set([...held, ...moving].map(({ range }) => range.first))
+  const known = new Set([...hostAddresses, ...virtualIps].map(({ range }) => range.first))
   const gateways = [...new Set(attachments.flatMap(({ attachment }) => attachment.gateways))].map((ip) =>
-    one(ip, { kind: 'gateway' }),
+    singleAddress(ip, { kind: 'gateway' }),
   )
-  return [...held, ...moving, ...gateways.filter(({ range }) => !known.has(range.first))]
+  return [...hostAddresses, ...virtualIps, ...gateways.filter(({ range }) => !known.has(range.first))]
 }
 
-const spokenOf = new WeakMap<Lab['services'], readonly Taken[]>()
+const referencedRangeCache = new WeakMap<Lab['services'], readonly UsedRange[]>()
 
-/** Of what services speak of. Asked for every subnet: the files are looked through once. */
-function namedWithin(lab: Lab, whole: Range): readonly Taken[] {
-  const all = spokenOf.get(lab.services) ?? namedUses(lab).toSorted(byPlace)
-  spokenOf.set(lab.services, all)
+/**
+ * The ranges inside `subnetRange` that services refer to. The service files are scanned once and cached, because this
+ * is called for every subnet.
+ */
+function referencedRangesInSubnet(lab: Lab, subnetRange: IpRange): readonly UsedRange[] {
+  const all = referencedRangeCache.get(lab.services) ?? referencedRanges(lab).toSorted(compareRanges)
+  referencedRangeCache.set(lab.services, all)
   let [low, high] = [0, all.length]
   while (low < high) {
     const middle = Math.floor((low + high) / 2)
-    if (all[middle]!.range.first < whole.first) low = middle + 1
+    if (all[middle]!.range.first < subnetRange.first) low = middle + 1
     else high = middle
   }
-  const found: Taken[] = []
-  for (; low < all.length && all[low]!.range.first <= whole.last; low += 1) {
-    if (isWithin(all[low]!.range, whole)) found.push(all[low]!)
+  const found: UsedRange[] = []
+  for (; low < all.length && all[low]!.range.first <= subnetRange.last; low += 1) {
+    if (isWithin(all[low]!.range, subnetRange)) found.push(all[low]!)
   }
   return found
 }
 
-function namedUses(lab: Lab): readonly Taken[] {
-  return writtenIn(lab).flatMap((by): readonly Taken[] => {
+function referencedRanges(lab: Lab): readonly UsedRange[] {
+  return serviceConfigValues(lab).flatMap((by): readonly UsedRange[] => {
     const text = String(by.value)
-    const address = readAddress(text)
-    const range = address === null ? writtenRange(text) : address.prefix === null ? rangeOf(address.ip) : null
+    const address = parseIpAddress(text)
+    const range = address === null ? parseIpRange(text) : address.prefix === null ? subnetToRange(address.ip) : null
     return range === null ? [] : [{ range, use: { kind: 'named', by } }]
   })
 }
 
-function one(ip: string, use: Use): Taken {
-  return { range: rangeOf(ip), use }
+function singleAddress(ip: string, use: AddressUse): UsedRange {
+  return { range: subnetToRange(ip), use }
 }
 
-function isWithin(inner: Range, outer: Range): boolean {
+function isWithin(inner: IpRange, outer: IpRange): boolean {
   return inner.family === outer.family && outer.first <= inner.first && inner.last <= outer.last
 }
 
-function stretch({ family, first, last }: Range, use: Use): Stretch {
-  return { first: addressAt(family, first), last: addressAt(family, last), count: last - first + 1n, use }
+function toAddressBlock({ family, first, last }: IpRange, use: AddressUse): AddressBlock {
+  return { first: ipFromBigInt(family, first), last: ipFromBigInt(family, last), count: last - first + 1n, use }
 }
 
-function byPlace(a: Taken, b: Taken): number {
+function compareRanges(a: UsedRange, b: UsedRange): number {
   if (a.range.first !== b.range.first) return a.range.first < b.range.first ? -1 : 1
   return a.range.last === b.range.last ? 0 : a.range.last < b.range.last ? 1 : -1
 }

@@ -1,19 +1,19 @@
-/** The effects of a change, from the two labs and the rollout. Pure. */
+/** Derives the effects of a change from the old lab, the new lab and the rollout. Pure. */
 import { isDeepStrictEqual } from 'node:util'
 import {
   defineEffect,
-  nodesIn,
-  severities,
-  without,
+  listNodes,
+  effectSeverities,
+  setDifference,
   type Lab,
   type LabEffect,
-  type Program,
+  type UpgradableProgram,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { grouped } from '../rollout/grouped.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
-import { hostOf } from '../rollout/safety/interruption.ts'
-import { everything, reachChange, type Passage } from './reach.ts'
+import { extractHostFromId } from '../rollout/safety/interruption.ts'
+import { allOtherPortsLabel, diffReachability, type ReachabilityRule } from './reachability.ts'
 
 const nodeJoins = defineEffect('node-joins', 'info', 'Adds the node', 'node', false)
 const nodeLeaves = defineEffect('node-leaves', 'notice', 'Removes the node', 'node', false)
@@ -26,20 +26,20 @@ const reencrypted = defineEffect('secrets-reencrypted', 'info', 'Re-encrypts', '
 const labRenamed = defineEffect('lab-renamed', 'notice', 'Renames the', 'lab')
 const policyChanged = defineEffect('policy-changed', 'info', 'Changes the', 'setting')
 
-/** A guest's reboot, as it usually goes. The step's own limit is for the worst case. */
+/** Typical duration of a guest reboot. The step's own limit covers the worst case. */
 const rebootSeconds = 60
 
 export interface EffectSources {
-  /** Null if it is not known. Then only the rollout counts. */
+  /** Null if the old lab is unknown. The effects then come from the rollout alone. */
   readonly before: Lab | null
   readonly after: Lab
   readonly rollout: Rollout
   readonly renderers: readonly Renderer[]
-  /** The secrets have another data key, so nobody without the key can tell whether values changed. */
+  /** The secrets have a new data key, so it takes the key to tell whether any value changed. */
   readonly isReencrypted?: boolean
 }
 
-/** The worst first. */
+/** Lists the effects of a change, most severe first. */
 export function listEffects({ before, after, rollout, renderers, isReencrypted }: EffectSources): readonly LabEffect[] {
   const steps = rollout.waves.flat()
   const detail = 'The secrets are encrypted with a new key. The deployment sees whether any value changed.'
@@ -49,11 +49,11 @@ export function listEffects({ before, after, rollout, renderers, isReencrypted }
     ...describeInterruptions(steps),
     ...(isReencrypted === true ? [reencrypted('the secrets', detail)] : []),
   ]
-  return all.toSorted((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity))
+  return all.toSorted((a, b) => effectSeverities.indexOf(a.severity) - effectSeverities.indexOf(b.severity))
 }
 
 function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
-  const [oldNodes = [], nodes = []] = [before, after].map((lab) => nodesIn(lab).map(({ name }) => name))
+  const [oldNodes = [], nodes = []] = [before, after].map((lab) => listNodes(lab).map(({ name }) => name))
   const policies = [
     [before.upkeep, after.upkeep, 'update policy'],
     [before.packages, after.packages, 'package policy'],
@@ -66,38 +66,39 @@ function describeLabs(before: Lab, after: Lab, renderers: readonly Renderer[]): 
   const release = `The hosts belong to the lab ${before.name}. Before you deploy, run: quorate release HOSTS --apply`
   return [
     ...(before.name === after.name ? [] : [labRenamed('lab', release)]),
-    ...without(nodes, oldNodes).map((node) => nodeJoins(node, `${node} joins the lab.`)),
-    ...without(oldNodes, nodes).map((node) => nodeLeaves(node, `${node} leaves the lab, and its services stop.`)),
+    ...setDifference(nodes, oldNodes).map((node) => nodeJoins(node, `${node} joins the lab.`)),
+    ...setDifference(oldNodes, nodes).map((node) => nodeLeaves(node, `${node} leaves the lab, and its services stop.`)),
     ...renderers.flatMap((renderer) => renderer.effects?.(before, after) ?? []),
     ...describePorts(before, after, renderers),
-    ...policies.flatMap(([was, is, name]) =>
-      oldNodes.length === 0 || isDeepStrictEqual(was, is)
+    ...policies.flatMap(([previous, current, name]) =>
+      oldNodes.length === 0 || isDeepStrictEqual(previous, current)
         ? []
         : [policyChanged(name, `Later runs use the new ${name}.`)],
     ),
   ]
 }
 
-function installCommands(program: Program | null): readonly string[] | undefined {
+function installCommands(program: UpgradableProgram | null): readonly string[] | undefined {
   return program?.install(program.hosts[0] ?? '')
 }
 
-/** Not of hosts that come or go, whose own effects say that. */
+/** Skips hosts that are added or removed, because those have effects of their own. */
 function describePorts(before: Lab, after: Lab, renderers: readonly Renderer[]): readonly LabEffect[] {
   const isLasting = (name: string) => Object.hasOwn(before.hosts, name) === Object.hasOwn(after.hosts, name)
-  // Comparing who reaches what takes a tenth of a large lab's plan.
+  // Skip the reachability comparison if its inputs are unchanged, because it takes a tenth of a large lab's planning
+  // time.
   const [old, next] = [before, after].map(({ management, networks, services, hosts }) => {
     const lasting = Object.values(hosts).filter(({ name }) => isLasting(name))
     return JSON.stringify([management, networks, services, lasting.map(({ addresses, tags }) => [addresses, tags])])
   })
   if (old === next) return []
-  const { opens, closes } = reachChange(before, after, renderers)
-  const describe = (passages: readonly Passage[], isOpened: boolean) =>
+  const { opens, closes } = diffReachability(before, after, renderers)
+  const describe = (passages: readonly ReachabilityRule[], isOpened: boolean) =>
     passages.flatMap(({ from, to, at }) => {
       const [sources, hosts] = [from.filter(isLasting), to.filter(isLasting)]
       if (sources.length === 0 || hosts.length === 0) return []
       return at.flatMap((port) => {
-        if (isOpened && port === everything)
+        if (isOpened && port === allOtherPortsLabel)
           return hosts.map((host) => firewallRemoved(host, `${host} no longer filters any traffic.`))
         const detail = `${isOpened ? 'Opens' : 'Closes'} ${port} on ${abbreviate(hosts)} for ${abbreviate(sources)}.`
         return [(isOpened ? portOpened : portClosed)(port, detail)]
@@ -111,18 +112,18 @@ function describeReboots(steps: readonly Step[]): readonly LabEffect[] {
   return [...guests].map((guest) => rebooted(guest, `${guest} reboots to apply its new settings.`, rebootSeconds))
 }
 
-/** One for each service, with its longest interruption. A guest that reboots takes its services along. */
+/** One effect per service, with its longest interruption. Services on a rebooting guest are covered by the reboot. */
 function describeInterruptions(steps: readonly Step[]): readonly LabEffect[] {
   const members = steps.flatMap(({ interrupts, maxSeconds, restarts = [] }) =>
     interrupts.flatMap((id) => {
-      const host = hostOf(id)
+      const host = extractHostFromId(id)
       const isService = host !== '' && !id.includes(':') && !id.startsWith('guest.') && !restarts.includes(host)
       return isService && maxSeconds > 0 ? [{ service: id.slice(0, -host.length - 1), host, maxSeconds }] : []
     }),
   )
-  return [...grouped(members, ({ service }) => service)].map(([service, same]) => {
-    const seconds = same.reduce((longest, { maxSeconds }) => Math.max(longest, maxSeconds), 1)
-    const hosts = [...new Set(same.map(({ host }) => host))]
+  return [...groupByKey(members, ({ service }) => service)].map(([service, entries]) => {
+    const seconds = entries.reduce((longest, { maxSeconds }) => Math.max(longest, maxSeconds), 1)
+    const hosts = [...new Set(entries.map(({ host }) => host))]
     const where = `${hosts.length > 1 ? 'each of ' : ''}${abbreviate(hosts)}`
     return interrupted(service, `${service} is interrupted for up to ${seconds} s on ${where}.`, seconds)
   })

@@ -1,39 +1,46 @@
-/** What is free for the next host, network or router: what no file of the lab speaks of, also while it has mistakes. */
+/** Finds the next address, VMID, router ID or port that no file of the lab uses. Works even if the lab has errors. */
 import type { Json } from '../../../renderers/shared/model/lab.ts'
-import { remedyForName } from '../../../renderers/shared/nearest.ts'
-import { freeAddress } from '../definition/address.ts'
-import type { Draft } from '../definition/resolve/draft.ts'
+import { suggestValidName } from '../../../renderers/shared/did-you-mean.ts'
+import { nextFreeAddress } from '../definition/ip-address.ts'
+import type { DraftLab } from '../definition/resolve/draft.ts'
 import { FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 
-/** One address for each subnet of the network, in their order, clear of ranges. Throws a FailureError where there is none. */
-export function nextAddresses({ lab, mentioned, leased }: Draft, name: string | undefined): readonly string[] {
+/**
+ * Returns one free address per subnet of the network, in subnet order and outside reserved ranges. Throws a
+ * FailureError if there is none.
+ */
+export function nextFreeAddresses({ lab, mentioned, leased }: DraftLab, name: string | undefined): readonly string[] {
   const network = name !== undefined && Object.hasOwn(lab.networks, name) ? lab.networks[name] : undefined
   if (network === undefined) {
-    const known = Object.values(lab.networks).flatMap((one) => (one.subnets.length > 0 ? [one.name] : []))
+    const candidates = Object.values(lab.networks).flatMap((entry) => (entry.subnets.length > 0 ? [entry.name] : []))
     const what = name === undefined ? 'no network was named' : `there is no network "${name}"`
-    throw none(
+    throw nextFreeError(
       'usage',
       what,
-      `write quorate next address NETWORK; ${remedyForName(name ?? '', known, 'network with subnets')}`,
+      `write quorate next address NETWORK; ${suggestValidName(name ?? '', candidates, 'network with subnets')}`,
     )
   }
   if (network.subnets.length === 0) {
     const what = `"${network.name}" has no subnets: each of its hosts is in a subnet of its own`
-    throw none('usage', what, 'use the address that your provider gave the host, or add "subnets:" in networks.yaml')
+    throw nextFreeError(
+      'usage',
+      what,
+      'use the address that your provider gave the host, or add "subnets:" in networks.yaml',
+    )
   }
-  const free = network.subnets.flatMap((subnet) => freeAddress(subnet, mentioned, leased) ?? [])
+  const free = network.subnets.flatMap((subnet) => nextFreeAddress(subnet, mentioned, leased) ?? [])
   if (free.length > 0) return free
-  throw none(
+  throw nextFreeError(
     'range-exhausted',
     `"${network.name}" is full (${network.subnets.join(', ')})`,
     'add a subnet to it in networks.yaml',
   )
 }
 
-/** Proxmox VE takes 100 and more. */
-export function nextVmid({ lab }: Draft): number {
-  return behind(
+/** Proxmox VE requires VMIDs of 100 or more. */
+export function nextFreeVmid({ lab }: DraftLab): number {
+  return nextFreeNumber(
     Object.values(lab.hosts).flatMap(({ guest }) => guest?.vmid ?? []),
     100,
     999_999_999,
@@ -41,51 +48,58 @@ export function nextVmid({ lab }: Draft): number {
   )
 }
 
-/** virtual_router_id, 1–255 (RFC 5798): a number that no service has for an id, so that it is free in every network. */
-export function nextRouterId({ lab }: Draft): number {
-  return behind(
-    Object.values(lab.services).flatMap((service) => numbersAt(service, 'id')),
+/** A virtual_router_id, 1–255 (RFC 5798), that no service uses as an id, so that it is free in every network. */
+export function nextFreeRouterId({ lab }: DraftLab): number {
+  return nextFreeNumber(
+    Object.values(lab.services).flatMap((service) => numbersUnderKey(service, 'id')),
     1,
     255,
     'virtual router id',
   )
 }
 
-/** Behind the service's highest port, and nobody else's in the lab. Throws a FailureError where the service has none. */
-export function nextPort({ lab }: Draft, service: string | undefined): number {
-  const ports = Object.entries(lab.services).map(([name, value]) => ({ name, own: numbersAt(value, 'port') }))
+/**
+ * The first port above the service's highest that nothing else in the lab uses. Throws a FailureError if the service
+ * has no port.
+ */
+export function nextFreePort({ lab }: DraftLab, service: string | undefined): number {
+  const ports = Object.entries(lab.services).map(([name, value]) => ({ name, own: numbersUnderKey(value, 'port') }))
   const own = ports.find(({ name }) => name === service)?.own ?? []
   if (own.length === 0) {
-    const known = ports.flatMap((one) => (one.own.length > 0 ? [one.name] : []))
+    const candidates = ports.flatMap((entry) => (entry.own.length > 0 ? [entry.name] : []))
     const what = service === undefined ? 'no service was named' : `no port of "${service}" is written in the lab`
-    throw none(
+    throw nextFreeError(
       'usage',
       what,
-      `write quorate next port SERVICE; ${remedyForName(service ?? '', known, 'service with a port')}`,
+      `write quorate next port SERVICE; ${suggestValidName(service ?? '', candidates, 'service with a port')}`,
     )
   }
   const { port, otherPorts = [] } = lab.management
-  const taken = new Set([port, ...otherPorts, ...ports.flatMap((one) => one.own)])
+  const taken = new Set([port, ...otherPorts, ...ports.flatMap((entry) => entry.own)])
   for (let next = Math.max(...own) + 1; next <= 65_535; next += 1) if (!taken.has(next)) return next
-  throw none('range-exhausted', `no port above those of "${service}" is free`, 'choose one below them')
+  throw nextFreeError('range-exhausted', `no port above those of "${service}" is free`, 'choose one below them')
 }
 
-/** The one behind the highest, else the lowest that is free. */
-function behind(taken: readonly number[], least: number, most: number, what: string): number {
-  const next = Math.max(least - 1, ...taken) + 1
-  if (next <= most) return next
-  for (let low = least; low <= most; low += 1) if (!taken.includes(low)) return low
-  throw none('range-exhausted', `every ${what} from ${least} to ${most} is taken`, 'remove one from the lab first')
-}
-
-/** Numbers behind a key, however deep. */
-function numbersAt(value: Json, key: string): readonly number[] {
-  if (value === null || typeof value !== 'object') return []
-  return Object.entries(value).flatMap(([name, inner]: [string, Json]) =>
-    name === key && typeof inner === 'number' ? [inner] : numbersAt(inner, key),
+/** The highest number taken plus one or, if that exceeds `max`, the lowest free number. */
+function nextFreeNumber(taken: readonly number[], min: number, max: number, what: string): number {
+  const next = Math.max(min - 1, ...taken) + 1
+  if (next <= max) return next
+  for (let low = min; low <= max; low += 1) if (!taken.includes(low)) return low
+  throw nextFreeError(
+    'range-exhausted',
+    `every ${what} from ${min} to ${max} is taken`,
+    'remove one from the lab first',
   )
 }
 
-function none(code: FailureCode, what: string, next: string): FailureError {
+/** Collects the numeric values of `key` at any depth. */
+function numbersUnderKey(value: Json, key: string): readonly number[] {
+  if (value === null || typeof value !== 'object') return []
+  return Object.entries(value).flatMap(([name, inner]: [string, Json]) =>
+    name === key && typeof inner === 'number' ? [inner] : numbersUnderKey(inner, key),
+  )
+}
+
+function nextFreeError(code: FailureCode, what: string, next: string): FailureError {
   return new FailureError({ code, what, where: 'next', now: 'nothing was changed', next }, 2)
 }

@@ -1,105 +1,116 @@
-/** Files and units by Ansible, as its documentation would have it: a playbook with a copy and a handler, over SSH with pipelining. */
+/**
+ * Benchmarks Ansible on the same files and units, used as its documentation recommends: a playbook with a copy task and
+ * a handler, over SSH with pipelining.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { samplesOf, type Chores } from './chores.ts'
-import { sshOptions, type Door, type Keys } from './floor.ts'
-import { simulatedSystemctl } from './openssh.ts'
-import { runProgram } from './run-program.ts'
-import { openStage } from './stage.ts'
+import { sampleWorkloads, type HostWorkload } from './workloads.ts'
+import { benchSshOptions, type BenchEndpoint, type BenchKeyFiles } from './ssh-baseline.ts'
+import { fakeSystemctlPath } from './openssh-servers.ts'
+import { runBenchProgram } from './run-program.ts'
+import { startBenchEnvironment } from './environment.ts'
 
-/** "2.14.18"; null where Ansible is not installed. */
+/** Returns a version such as "2.14.18", or null if Ansible is not installed. */
 export async function ansibleVersion(): Promise<string | null> {
-  const said = await runProgram('ansible-playbook', ['--version'], { env: utf8 }).catch(() => '')
-  return /\[core ([^\]]+)\]/.exec(said)?.[1] ?? null
+  const output = await runBenchProgram('ansible-playbook', ['--version'], { env: utf8Locale }).catch(() => '')
+  return /\[core ([^\]]+)\]/.exec(output)?.[1] ?? null
 }
 
-/** It refuses to start with any other. */
-const utf8 = { LC_ALL: 'C.UTF-8' }
+/** Ansible refuses to start without a UTF-8 locale. */
+const utf8Locale = { LC_ALL: 'C.UTF-8' }
 
 /**
- * What Ansible takes to bring all of it to its hosts, one after the other (`serial: 1`), as a cluster wants it. Seconds. Hosts that have about as much to
- * do are represented by one, which has a real OpenSSH server on loopback. `told`: is given what the servers' units were told, by host.
+ * Returns the seconds that Ansible needs to apply all workloads one host at a time (`serial: 1`), as a cluster
+ * requires. Hosts with similar workloads are represented by one real OpenSSH server on loopback. `onUnitCalls` receives
+ * the systemctl calls of each host.
  */
-export async function ansibleSeconds(
-  all: readonly Chores[],
-  told: (host: string, words: readonly string[]) => void = () => {},
+export async function measureAnsibleSeconds(
+  workloads: readonly HostWorkload[],
+  onUnitCalls: (host: string, calls: readonly string[]) => void = () => {},
 ): Promise<number> {
-  const samples = samplesOf(all)
-  const stage = await openStage(samples.length, 0)
+  const samples = sampleWorkloads(workloads)
+  const stage = await startBenchEnvironment(samples.length, 0)
   try {
-    const doors = stage.doors('straight')
-    const jobs = samples.map(({ chores }, index) => ({ chores, door: doors[index] as Door }))
-    const { start, hosts } = await played(jobs, stage.keys, join(stage.folder, 'ansible'))
-    for (const { chores, door } of jobs) told(chores.host, stage.told(door.host))
-    return start + hosts.reduce((sum, seconds, index) => sum + seconds * (samples[index]?.times ?? 1), 0)
+    const endpoints = stage.endpoints('straight')
+    const jobs = samples.map(({ workload }, index) => ({ workload, endpoint: endpoints[index] as BenchEndpoint }))
+    const { start, hosts } = await runPlaybook(jobs, stage.keys, join(stage.folder, 'ansible'))
+    for (const { workload, endpoint } of jobs) onUnitCalls(workload.host, stage.systemctlCalls(endpoint.host))
+    return start + hosts.reduce((sum, seconds, index) => sum + seconds * (samples[index]?.weight ?? 1), 0)
   } finally {
     await stage.close()
   }
 }
 
-interface Job {
-  readonly chores: Chores
-  readonly door: Door
+interface AnsibleJob {
+  readonly workload: HostWorkload
+  readonly endpoint: BenchEndpoint
 }
 
-/** One run of the playbook. `own`: a folder for all that it writes. In seconds: until the first host has its turn, and what each host takes. */
-async function played(
-  jobs: readonly Job[],
-  keys: Keys,
-  own: string,
+/**
+ * Runs the playbook once, writing only inside `folder`. Returns the startup time before the first host and the time per
+ * host, in seconds.
+ */
+async function runPlaybook(
+  jobs: readonly AnsibleJob[],
+  keys: BenchKeyFiles,
+  folder: string,
 ): Promise<{ readonly start: number; readonly hosts: readonly number[] }> {
-  for (const { chores, door } of jobs) {
-    mkdirSync(join(own, door.host), { recursive: true })
-    for (const { path, mode, text } of chores.files) {
-      const file = join(own, door.host, path)
+  for (const { workload, endpoint } of jobs) {
+    mkdirSync(join(folder, endpoint.host), { recursive: true })
+    for (const { path, mode, text } of workload.files) {
+      const file = join(folder, endpoint.host, path)
       mkdirSync(dirname(file), { recursive: true })
       writeFileSync(file, text, { mode: Number.parseInt(mode, 8) })
     }
   }
-  const hosts = Object.fromEntries(jobs.map((job) => [job.door.host, variables(job, keys)]))
-  writeFileSync(join(own, 'inventory.json'), JSON.stringify({ all: { hosts } }))
-  writeFileSync(join(own, 'playbook.json'), JSON.stringify([play]))
-  const master = ['-o', `ControlPath=${join(own, '%p')}`]
+  const hosts = Object.fromEntries(jobs.map((job) => [job.endpoint.host, hostVariables(job, keys)]))
+  writeFileSync(join(folder, 'inventory.json'), JSON.stringify({ all: { hosts } }))
+  writeFileSync(join(folder, 'playbook.json'), JSON.stringify([play]))
+  const master = ['-o', `ControlPath=${join(folder, '%p')}`]
   const env = {
-    ...utf8,
-    ANSIBLE_HOME: own,
-    ANSIBLE_LOCAL_TEMP: join(own, 'local'),
+    ...utf8Locale,
+    ANSIBLE_HOME: folder,
+    ANSIBLE_LOCAL_TEMP: join(folder, 'local'),
     ANSIBLE_NOCOLOR: 'true',
     ANSIBLE_PIPELINING: 'true',
-    // What it thinks to be the hosts' homes is one here.
-    ANSIBLE_REMOTE_TEMP: join(own, 'remote'),
+    // All benchmark hosts share one home directory, so Ansible's default location cannot be used.
+    ANSIBLE_REMOTE_TEMP: join(folder, 'remote'),
     ANSIBLE_SSH_ARGS: ['-o', 'ControlMaster=auto', '-o', 'ControlPersist=60s', ...master].join(' '),
     ANSIBLE_STDOUT_CALLBACK: 'default',
   }
-  const turns = [performance.now()]
-  // With `serial: 1` the play is announced anew for every host.
-  const heard = (text: string) => turns.push(...[...text.matchAll(/^PLAY \[/gm)].map(() => performance.now()))
+  const timestamps = [performance.now()]
+  // With `serial: 1`, Ansible prints a PLAY line for every host.
+  const onOutput = (text: string) => timestamps.push(...[...text.matchAll(/^PLAY \[/gm)].map(() => performance.now()))
   try {
-    await runProgram('ansible-playbook', ['-i', join(own, 'inventory.json'), join(own, 'playbook.json')], {
+    await runBenchProgram('ansible-playbook', ['-i', join(folder, 'inventory.json'), join(folder, 'playbook.json')], {
       env,
-      heard,
+      onOutput,
     })
   } finally {
-    // The connections that it would use again within the minute.
-    const end = (port: number) => runProgram('ssh', [...master, '-p', `${port}`, '-O', 'exit', '127.0.0.1'])
-    await Promise.allSettled(jobs.map(({ door }) => end(door.port)))
+    // Close the master connections that ControlPersist would keep open for a minute.
+    const closeConnection = (port: number) =>
+      runBenchProgram('ssh', [...master, '-p', `${port}`, '-O', 'exit', '127.0.0.1'])
+    await Promise.allSettled(jobs.map(({ endpoint }) => closeConnection(endpoint.port)))
   }
-  turns.push(performance.now())
-  const [start = 0, ...each] = turns.slice(1).map((turn, index) => (turn - (turns[index] ?? turn)) / 1000)
-  if (each.length !== jobs.length) throw new Error(`Ansible told of ${each.length} hosts, and there are ${jobs.length}`)
-  return { start, hosts: each }
+  timestamps.push(performance.now())
+  const [start = 0, ...hostSeconds] = timestamps
+    .slice(1)
+    .map((timestamp, index) => (timestamp - (timestamps[index] ?? timestamp)) / 1000)
+  if (hostSeconds.length !== jobs.length)
+    throw new Error(`Ansible told of ${hostSeconds.length} hosts, and there are ${jobs.length}`)
+  return { start, hosts: hostSeconds }
 }
 
-function variables({ chores, door }: Job, keys: Keys) {
+function hostVariables({ workload, endpoint }: AnsibleJob, keys: BenchKeyFiles) {
   return {
     ansible_host: '127.0.0.1',
-    ansible_port: door.port,
+    ansible_port: endpoint.port,
     ansible_python_interpreter: '/usr/bin/python3',
-    ansible_ssh_common_args: sshOptions(door, keys).join(' '),
-    root: door.root,
-    // By its path: the units have names that this machine's own may have, too.
-    systemctl: simulatedSystemctl(door.root),
-    units: chores.units,
+    ansible_ssh_common_args: benchSshOptions(endpoint, keys).join(' '),
+    root: endpoint.root,
+    // Called by its full path, because this machine may have real units with the same names.
+    systemctl: fakeSystemctlPath(endpoint.root),
+    units: workload.units,
   }
 }
 

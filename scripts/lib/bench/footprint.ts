@@ -1,26 +1,26 @@
-/** What quorate takes up on a disk, and how long it takes to start, against a Node that does nothing. */
+/** Measures quorate's size on disk, and its startup time compared with an empty Node.js program. */
 import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { packageRoot } from '../roots.ts'
-import { runProgram } from './run-program.ts'
-import { interleaved, type Timed } from './timing.ts'
-import { asInstalled } from './as-installed.ts'
+import { runBenchProgram } from './run-program.ts'
+import { timeInterleaved, type TimingStats } from './timing.ts'
+import { createInstalledLauncher } from './installed-launcher.ts'
 
-export interface Footprint {
-  /** Bytes of the package itself as it is installed, and of everything that it depends on. Null where npm cannot tell. */
+export interface InstallFootprint {
+  /** Installed size in bytes of the package and of all its dependencies. Null if npm cannot report it. */
   readonly size: { readonly own: number; readonly dependencies: number; readonly packages: number } | null
-  readonly starts: Readonly<Record<'node' | 'help' | 'check', Timed>>
+  readonly starts: Readonly<Record<'node' | 'help' | 'check', TimingStats>>
 }
 
-export async function footprint(runs: number): Promise<Footprint> {
+export async function measureInstallFootprint(runs: number): Promise<InstallFootprint> {
   const node = async (...args: readonly string[]) => {
-    await runProgram(process.execPath, args)
+    await runBenchProgram(process.execPath, args)
   }
   const folder = mkdtempSync(join(tmpdir(), 'quorate-installed-'))
   try {
-    const installed = asInstalled(folder)
-    const starts = await interleaved(
+    const installed = createInstalledLauncher(folder)
+    const starts = await timeInterleaved(
       {
         node: () => node('-e', '0'),
         help: () => node(installed, '--help'),
@@ -34,23 +34,23 @@ export async function footprint(runs: number): Promise<Footprint> {
   }
 }
 
-async function installedSize(): Promise<NonNullable<Footprint['size']>> {
-  const packed = await runProgram('npm', ['pack', '--dry-run', '--json'], { cwd: packageRoot })
+async function installedSize(): Promise<NonNullable<InstallFootprint['size']>> {
+  const packed = await runBenchProgram('npm', ['pack', '--dry-run', '--json'], { cwd: packageRoot })
   const [{ unpackedSize }] = JSON.parse(packed.slice(packed.indexOf('['))) as [{ unpackedSize: number }]
-  const listed = await runProgram('npm', ['ls', '--omit=dev', '--omit=peer', '--all', '--parseable'], {
+  const listed = await runBenchProgram('npm', ['ls', '--omit=dev', '--omit=peer', '--all', '--parseable'], {
     cwd: packageRoot,
   })
   const folders = [...new Set(listed.split('\n').filter((line) => line.includes('node_modules')))]
-  const dependencies = folders.reduce((total, folder) => total + bytesIn(folder), 0)
+  const dependencies = folders.reduce((total, folder) => total + packageBytes(folder), 0)
   return { own: unpackedSize, dependencies, packages: folders.length }
 }
 
-/** Without what other packages are installed below it: those are listed themselves. */
-function bytesIn(folder: string): number {
+/** Excludes nested node_modules, because those packages are counted separately. */
+function packageBytes(folder: string): number {
   return readdirSync(folder, { withFileTypes: true })
     .filter(({ name }) => name !== 'node_modules')
     .reduce((total, entry) => {
       const path = join(folder, entry.name)
-      return total + (entry.isDirectory() ? bytesIn(path) : lstatSync(path).size)
+      return total + (entry.isDirectory() ? packageBytes(path) : lstatSync(path).size)
     }, 0)
 }

@@ -1,51 +1,61 @@
-/** What a benchmark found. Plain data; --json prints it. */
-import type { Footprint } from './footprint.ts'
-import type { PreviewTimes } from './preview.ts'
-import type { RolloutFigures } from './rollouts.ts'
-import type { Timed } from './timing.ts'
+/** The results of a benchmark, as plain data that --json prints. */
+import type { InstallFootprint } from './footprint.ts'
+import type { PreviewStageTimes } from './preview-stages.ts'
+import type { RolloutEstimate } from './rollout-estimates.ts'
+import type { TimingStats } from './timing.ts'
 
 export interface BenchReport {
   readonly format: 1
   readonly hosts: number
   readonly runs: number
   readonly machine: { readonly node: string; readonly cores: number }
-  /** Null where there is no OpenSSH server here. */
+  /** Null if this machine has no OpenSSH server. */
   readonly hostsReached: {
-    readonly unchanged: Compared
-    /** The same against a Node.js program that only logs in. Absent in reports of older releases. */
-    readonly againstNode?: Compared
-    /** Without the soak. */
-    readonly changed: Compared & {
+    readonly unchanged: BaselineComparison
+    /** The unchanged run compared with a Node.js program that only logs in. Absent in reports from older releases. */
+    readonly againstNode?: BaselineComparison
+    /** A run that changes files, excluding the soak time. */
+    readonly changed: BaselineComparison & {
       readonly files: number
-      /** What the rollout waits besides on purpose, and never shorter. Seconds. */
+      /** The fixed additional time that the rollout waits on purpose, in seconds. */
       readonly soakSeconds: number
     }
-    /** The same two with `ms` added to every message, each way. */
-    readonly delayed: { readonly ms: number; readonly unchanged: Compared; readonly changed: Compared }
-    /** Of one host, with every message that late: how often it was waited for an answer. `step`: what a step adds, its record included. */
+    /** The same two runs with `ms` added to every message in each direction. */
+    readonly delayed: {
+      readonly ms: number
+      readonly unchanged: BaselineComparison
+      readonly changed: BaselineComparison
+    }
+    /** Round trips per host, counted with the delay on. `step` is what one step adds, including writing its record. */
     readonly roundTrips: { readonly unchanged: number; readonly changed: number; readonly step: number }
-    /** Always null: `ansibleSeconds` of the rollouts says more. Older releases had the 12 files and the unit by Ansible here. */
+    /**
+     * Always null, because `ansibleSeconds` in `rollouts` is more informative. Older releases reported Ansible's time
+     * for the 12 files and the unit here.
+     */
     readonly ansible: null
   } | null
-  /** Milliseconds by stage, medians: the example lab, and 300 hosts that were made up. */
-  readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', PreviewTimes>>
-  /** Changes of the example lab, as planned. */
-  readonly rollouts?: readonly RolloutFigures[]
-  /** Mbit/s of one TCP stream, by program. */
+  /** Median milliseconds per stage, for the example lab and for synthetic labs of 300 hosts. */
+  readonly preview: Readonly<Record<'example' | 'cells' | 'oneVpn', PreviewStageTimes>>
+  /** Planned rollouts for typical changes to the example lab. */
+  readonly rollouts?: readonly RolloutEstimate[]
+  /** Throughput of one TCP stream in Mbit/s, by VPN program. */
   readonly userSpaceCarriers?: Readonly<Record<string, number>>
-  readonly footprint: Footprint
-  /** What was not measured, and why. */
+  readonly footprint: InstallFootprint
+  /** The measurements that were skipped, with reasons. */
   readonly notMeasured: readonly string[]
 }
 
-export interface Compared {
-  readonly quorate: Timed
-  readonly floor: Timed
-  /** Of the medians. */
+export interface BaselineComparison {
+  readonly quorate: TimingStats
+  readonly floor: TimingStats
+  /** quorate's median divided by the baseline's median. */
   readonly ratio: number
 }
 
-/** Of the same work in the same run. */
-export function compared({ quorate, floor }: Readonly<Record<'quorate' | 'floor', Timed>>): Compared {
+/** Compares timings of the same work from the same benchmark run. `floor` is the baseline. */
+export function compareWithBaseline({
+  quorate,
+  floor,
+}: Readonly<Record<'quorate' | 'floor', TimingStats>>): BaselineComparison {
   return { quorate, floor, ratio: quorate.median / floor.median }
 }

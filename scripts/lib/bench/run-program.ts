@@ -1,39 +1,41 @@
-/** Programs that a benchmark compares with; what they print is read only where they fail. */
+/** Runs the external programs that a benchmark needs. */
 import { spawn } from 'node:child_process'
 
-interface Surroundings {
+interface RunOptions {
   readonly cwd?: string
-  /** What it reads. */
   readonly stdin?: string
-  /** On top of this process's. */
+  /** Added to the environment of this process. */
   readonly env?: Readonly<Record<string, string>>
-  /** Is given what it prints, as it comes. */
-  readonly heard?: (text: string) => void
+  /** Receives standard output as it arrives. */
+  readonly onOutput?: (text: string) => void
 }
 
-/** Waits for its end; throws with its last words where it fails. */
-export async function runProgram(
+/**
+ * Waits for the program to exit and returns its standard output. If it fails, throws an error with the end of its
+ * output.
+ */
+export async function runBenchProgram(
   program: string,
   args: readonly string[],
-  { cwd, stdin = '', env = {}, heard = () => {} }: Surroundings = {},
+  { cwd, stdin = '', env = {}, onOutput = () => {} }: RunOptions = {},
 ): Promise<string> {
   const child = spawn(program, args, {
     stdio: ['pipe', 'pipe', 'pipe'],
     env: { ...process.env, ...env },
     ...(cwd === undefined ? {} : { cwd }),
   })
-  const said = { out: '', err: '' }
+  const output = { out: '', err: '' }
   child.stdout.on('data', (chunk: Buffer) => {
-    said.out += chunk.toString()
-    heard(chunk.toString())
+    output.out += chunk.toString()
+    onOutput(chunk.toString())
   })
-  child.stderr.on('data', (chunk: Buffer) => (said.err += chunk.toString()))
+  child.stderr.on('data', (chunk: Buffer) => (output.err += chunk.toString()))
   child.stdin.on('error', () => {})
   child.stdin.end(stdin)
   const exit = await new Promise<number | null>((resolve, reject) => {
     child.once('error', reject)
     child.once('close', resolve)
   })
-  if (exit === 0) return said.out
-  throw new Error(`${program} ended with ${exit}: ${(said.err || said.out).trim().slice(-600)}`)
+  if (exit === 0) return output.out
+  throw new Error(`${program} ended with ${exit}: ${(output.err || output.out).trim().slice(-600)}`)
 }

@@ -1,31 +1,34 @@
-/** Times as relations: what is compared is run in turn, so that whatever else the machine does falls on all alike. */
+/** Times competing tasks in alternation, so that background load affects them all equally. */
 
-export interface Timed {
-  /** Milliseconds. */
+export interface TimingStats {
+  /** In milliseconds. */
   readonly median: number
   readonly fastest: number
   readonly slowest: number
 }
 
-/** Runs all of them `runs` times, one after the other in turn. A first round is not counted: it fills caches. */
-export async function interleaved<Name extends string>(
-  works: Readonly<Record<Name, () => Promise<void>>>,
+/** Runs the tasks round-robin, `runs` times each, after one warm-up round that is not counted. */
+export async function timeInterleaved<Name extends string>(
+  tasks: Readonly<Record<Name, () => Promise<void>>>,
   runs: number,
-): Promise<Readonly<Record<Name, Timed>>> {
-  const names = Object.keys(works) as Name[]
+): Promise<Readonly<Record<Name, TimingStats>>> {
+  const names = Object.keys(tasks) as Name[]
   const times = new Map<Name, number[]>(names.map((name) => [name, []]))
   for (let run = 0; run <= runs; run += 1) {
     for (const name of names) {
-      const begun = performance.now()
-      await works[name]()
-      if (run > 0) times.get(name)?.push(performance.now() - begun)
+      const start = performance.now()
+      await tasks[name]()
+      if (run > 0) times.get(name)?.push(performance.now() - start)
     }
   }
-  return Object.fromEntries(names.map((name) => [name, timed(times.get(name) ?? [])])) as Record<Name, Timed>
+  return Object.fromEntries(names.map((name) => [name, summarizeTimings(times.get(name) ?? [])])) as Record<
+    Name,
+    TimingStats
+  >
 }
 
-/** Of at least one time. */
-export function timed(times: readonly number[]): Timed {
+/** Expects at least one value. */
+export function summarizeTimings(times: readonly number[]): TimingStats {
   const sorted = times.toSorted((a, b) => a - b)
   const half = Math.floor(sorted.length / 2)
   const upper = sorted[half] ?? 0

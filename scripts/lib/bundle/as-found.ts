@@ -1,182 +1,210 @@
 /**
- * Files that were found on hosts and stand in for what the services would write there, until a person takes them out of the lab: the first deployment to a lab
- * that runs changes nothing then, and each later one as much as its reviewer wants.
+ * Applies lab/as-found/: files imported from running hosts override the services' output until the user deletes them
+ * from the lab. The first deployment to an existing lab therefore changes nothing, and the user chooses how much each
+ * later one changes.
  */
-import { doubt, mistake } from '../../../renderers/shared/model/mistake.ts'
+import { warningFinding, errorFinding } from '../../../renderers/shared/model/findings.ts'
 import {
-  foundFolder,
-  servicePlace,
-  type File,
+  asFoundFolder,
+  serviceLabPath,
+  type ManagedFile,
   type Finding,
   type Lab,
-  type Needs,
+  type PartPrerequisites,
   type Part,
-  type Place,
-  type Text,
+  type LabPath,
+  type FileContent,
 } from '../../../renderers/renderer.ts'
-import { accessesIn, accessFile, accessFindings } from './found-access.ts'
+import { asFoundPermissions, permissionsFileName, validatePermissionsFile } from './as-found-permissions.ts'
 import type { ServiceFile, ServicePart } from './service-part.ts'
-import { shownText } from './text.ts'
+import { textWithPlaceholders } from './text.ts'
 
-/** Only a file that its host has for itself: what several share, or others write too, cannot be as it was found on one of them. */
-export function maybeAsFound({ reach }: Pick<Part, 'reach'>, { store, own }: Pick<File, 'store' | 'own'>): boolean {
+/**
+ * Only a file that belongs to a single host can be kept as found. Files shared between hosts or with other writers
+ * cannot.
+ */
+export function canKeepAsFound(
+  { reach }: Pick<Part, 'reach'>,
+  { store, own }: Pick<ManagedFile, 'store' | 'own'>,
+): boolean {
   return reach === 'host' && store === 'disk' && own === undefined
 }
 
-/** Goes through the hosts of a lab with what was found there. */
-export interface Found {
-  /** The parts as they are with it; `parts`: as the services give them. */
-  partsOf(host: string, parts: readonly ServicePart[]): readonly ServicePart[]
-  /** What a person should know of these files, once all hosts were gone through. */
+/** Applies the as-found files to the hosts of a lab, one host at a time. */
+export interface AsFoundOverlay {
+  /** Takes the parts that the services rendered and returns them with the as-found files applied. */
+  apply(host: string, parts: readonly ServicePart[]): readonly ServicePart[]
+  /** Warnings and errors about the as-found files. Call this after all hosts have been processed. */
   findings(): readonly Finding[]
 }
 
-export function foundIn({ asFound }: Lab): Found {
-  if (asFound === undefined) return { partsOf: (_host, parts) => parts, findings: () => [] }
+export function createAsFoundOverlay({ asFound }: Lab): AsFoundOverlay {
+  if (asFound === undefined) return { apply: (_host, parts) => parts, findings: () => [] }
   const rendered: Record<string, readonly ServicePart[]> = {}
   const used: Record<string, readonly ServicePart[]> = {}
   return {
-    partsOf: (host, parts) => {
+    apply: (host, parts) => {
       rendered[host] = parts
-      used[host] = withFound(asFound, host, parts)
+      used[host] = applyToParts(asFound, host, parts)
       return used[host]
     },
-    findings: () => foundFindings(asFound, rendered, used),
+    findings: () => asFoundFindings(asFound, rendered, used),
   }
 }
 
-/** The host's parts, with the texts that were found there, and without the files that are left to it. */
-function withFound(asFound: Texts, host: string, parts: readonly ServicePart[]): readonly ServicePart[] {
+/** Returns the host's parts with the as-found contents, and without the files that the lab leaves unmanaged. */
+function applyToParts(asFound: AsFoundFiles, host: string, parts: readonly ServicePart[]): readonly ServicePart[] {
   return parts.map((part) => {
-    const files = part.files.map((file) => found(asFound, host, part, file))
-    const left = new Set(files.filter((file) => isLeft(asFound, host, file)))
-    if (left.size === 0 && files.every((file, index) => file === part.files[index])) return part
-    const written = files.filter((file) => !left.has(file))
-    const kept = files.filter((file) => !left.has(file) || isNamed(file, written))
-    const isTheirs = kept.every((file) => file.asFound === true)
-    return { ...part, files: kept, needs: isTheirs ? thereAlready(part) : part.needs }
+    const files = part.files.map((file) => applyToFile(asFound, host, part, file))
+    const unmanaged = new Set(files.filter((file) => isUnmanaged(asFound, host, file)))
+    if (unmanaged.size === 0 && files.every((file, index) => file === part.files[index])) return part
+    const written = files.filter((file) => !unmanaged.has(file))
+    const kept = files.filter((file) => !unmanaged.has(file) || isReferenced(file, written))
+    const isAllAsFound = kept.every((file) => file.asFound === true)
+    return { ...part, files: kept, needs: isAllAsFound ? assumeInstalled(part) : part.needs }
   })
 }
 
-function found(asFound: Texts, host: string, part: ServicePart, file: ServiceFile): ServiceFile {
+function applyToFile(asFound: AsFoundFiles, host: string, part: ServicePart, file: ServiceFile): ServiceFile {
   const name = `${host}${file.path}`
-  const text = maybeAsFound(part, file) ? asFound[name] : undefined
-  const access = maybeAsFound(part, file) ? accessesIn(asFound).get(name) : undefined
+  const text = canKeepAsFound(part, file) ? asFound[name] : undefined
+  const access = canKeepAsFound(part, file) ? asFoundPermissions(asFound).get(name) : undefined
   if (text === undefined || text === '') return access === undefined ? file : { ...file, ...access }
-  return { ...file, ...access, text: withHoles(text, file.text), from: [placeOf(name)], asFound: true }
+  return { ...file, ...access, text: parsePlaceholders(text, file.text), from: [asFoundLabPath(name)], asFound: true }
 }
 
-type Texts = Readonly<Record<string, string>>
+type AsFoundFiles = Readonly<Record<string, string>>
 
-/** An empty file stands for one that the lab leaves to its host, whether there is any. What all nodes share is left to all of them by one. */
-function isLeft(asFound: Texts, host: string, { path, store }: File): boolean {
-  return asFound[`${host}${path}`] === '' || (store === 'pmxcfs' && leftToAll(asFound).has(path))
+/**
+ * An empty as-found file marks a path as unmanaged, whether or not the host has that file. For a file that all nodes
+ * share, a marker on one node applies to all.
+ */
+function isUnmanaged(asFound: AsFoundFiles, host: string, { path, store }: ManagedFile): boolean {
+  return asFound[`${host}${path}`] === '' || (store === 'pmxcfs' && unmanagedClusterPaths(asFound).has(path))
 }
 
-const shared = new WeakMap<Texts, ReadonlySet<string>>()
+const unmanagedPathsCache = new WeakMap<AsFoundFiles, ReadonlySet<string>>()
 
-function leftToAll(asFound: Texts): ReadonlySet<string> {
-  const known = shared.get(asFound)
-  if (known !== undefined) return known
-  const names = Object.keys(asFound).filter((name) => asFound[name] === '' && pathIn(name).startsWith('/etc/pve/'))
-  const paths = new Set(names.map(pathIn))
-  shared.set(asFound, paths)
+function unmanagedClusterPaths(asFound: AsFoundFiles): ReadonlySet<string> {
+  const cached = unmanagedPathsCache.get(asFound)
+  if (cached !== undefined) return cached
+  const names = Object.keys(asFound).filter((name) => asFound[name] === '' && pathOnHost(name).startsWith('/etc/pve/'))
+  const paths = new Set(names.map(pathOnHost))
+  unmanagedPathsCache.set(asFound, paths)
   return paths
 }
 
-/** What the lab writes beside it reads it: "addn-hosts=/etc/dnsmasq.names". A secret by itself was left to the host because it has it. */
-function isNamed({ path, text }: File, all: readonly ServiceFile[]): boolean {
+/**
+ * Whether another rendered file refers to this one, as in "addn-hosts=/etc/dnsmasq.names". False for a file that holds
+ * only a secret, because that was left unmanaged as the host already has it.
+ */
+function isReferenced({ path, text }: ManagedFile, all: readonly ServiceFile[]): boolean {
   if (text.every((piece) => typeof piece !== 'string' || piece.trim() === '')) return false
-  return all.some((other) => other.asFound !== true && shownText(other.text).includes(path))
+  return all.some((other) => other.asFound !== true && textWithPlaceholders(other.text).includes(path))
 }
 
-/** Who runs a service has what it needs, or does without: that is asked once the lab writes something of it. */
-function thereAlready({ needs }: ServicePart): Needs {
+/**
+ * A host that already runs a service has its prerequisites or works without them. They are only checked once the lab
+ * writes one of the service's files.
+ */
+function assumeInstalled({ needs }: ServicePart): PartPrerequisites {
   return { packages: {}, directories: [], installed: needs.packages }
 }
 
-const mark = /(<secret [^<>\n]*>)/
+const secretPlaceholder = /(<secret [^<>\n]*>)/
 
-/** A secret stands in such a text as people see it anywhere: "<secret keepalived.services.password>". */
-function withHoles(text: string, wanted: Text): Text {
-  const holes = new Map(wanted.flatMap((one) => (typeof one === 'string' ? [] : [[shownText([one]), one] as const])))
-  return text.split(mark).map((piece) => holes.get(piece) ?? piece)
+/** In an as-found file, a secret is written in its usual display form: "<secret keepalived.services.password>". */
+function parsePlaceholders(text: string, renderedText: FileContent): FileContent {
+  const placeholders = new Map(
+    renderedText.flatMap((one) => (typeof one === 'string' ? [] : [[textWithPlaceholders([one]), one] as const])),
+  )
+  return text.split(secretPlaceholder).map((piece) => placeholders.get(piece) ?? piece)
 }
 
-/** `rendered`: the parts of all hosts as their services give them. `parts`: the same with what was found. */
-function foundFindings(asFound: Texts, rendered: PartsOf, parts: PartsOf): readonly Finding[] {
-  const names = Object.keys(asFound).filter((name) => name !== accessFile)
-  const written = new Set(filesIn(parts).map(({ name }) => name))
-  if (names.length === 0) return accessFindings(asFound, written)
-  const used = filesIn(parts).filter(({ file }) => file.asFound === true)
-  const left = filesIn(rendered).filter(({ name }) => !written.has(name))
-  const standing = [...used, ...left]
-  const known = new Set(standing.map(({ name }) => name))
-  // One of a node stands for those of all.
+/**
+ * `rendered` has the parts of all hosts as their services rendered them. `parts` has the same parts with the as-found
+ * files applied.
+ */
+function asFoundFindings(asFound: AsFoundFiles, rendered: PartsByHost, parts: PartsByHost): readonly Finding[] {
+  const names = Object.keys(asFound).filter((name) => name !== permissionsFileName)
+  const written = new Set(listFiles(parts).map(({ name }) => name))
+  if (names.length === 0) return validatePermissionsFile(asFound, written)
+  const used = listFiles(parts).filter(({ file }) => file.asFound === true)
+  const unmanaged = listFiles(rendered).filter(({ name }) => !written.has(name))
+  const overridden = [...used, ...unmanaged]
+  const known = new Set(overridden.map(({ name }) => name))
+  // For a pmxcfs file, a marker on one node applies to all nodes.
   const paths = new Set(
-    left
+    unmanaged
       .map(({ file }) => file)
       .filter(({ store }) => store === 'pmxcfs')
       .map(({ path }) => path),
   )
-  const services = [...new Set(standing.map(({ service }) => service))]
+  const services = [...new Set(overridden.map(({ service }) => service))]
   return [
     ...services.map((service) =>
-      stays(
+      asFoundWarning(
         service,
         names,
-        standing.filter((one) => one.service === service),
+        overridden.filter((one) => one.service === service),
       ),
     ),
-    ...used.flatMap(({ name, file }) => strangers(name, file.text)),
-    ...names.filter((name) => !known.has(name) && !paths.has(pathIn(name))).map(unused),
-    ...accessFindings(asFound, written),
+    ...used.flatMap(({ name, file }) => unknownSecretErrors(name, file.text)),
+    ...names.filter((name) => !known.has(name) && !paths.has(pathOnHost(name))).map(unusedFileWarning),
+    ...validatePermissionsFile(asFound, written),
   ]
 }
 
-type PartsOf = Readonly<Record<string, readonly ServicePart[]>>
+type PartsByHost = Readonly<Record<string, readonly ServicePart[]>>
 
-interface Placed {
+interface HostFile {
   readonly name: string
   readonly service: string
   readonly file: ServiceFile
 }
 
-function filesIn(parts: PartsOf): readonly Placed[] {
-  return Object.entries(parts).flatMap(([host, own]) =>
-    own.flatMap(({ service, files }) => files.map((file) => ({ name: `${host}${file.path}`, service, file }))),
+function listFiles(parts: PartsByHost): readonly HostFile[] {
+  return Object.entries(parts).flatMap(([host, hostParts]) =>
+    hostParts.flatMap(({ service, files }) => files.map((file) => ({ name: `${host}${file.path}`, service, file }))),
   )
 }
 
-function stays(service: string, names: readonly string[], all: readonly Placed[]): Finding {
-  const theirs = new Set(all.map(({ name }) => name))
-  const own = names.filter((name) => theirs.has(name))
-  const [first = ''] = own
-  const files = own.length === 1 ? 'a file stays' : `${own.length} files stay`
-  const message = `${files} as found on the hosts, and what is written here does not change ${own.length === 1 ? 'it' : 'them'}: lab/${foundFolder}${first}${own.length === 1 ? '' : ', …'}`
+function asFoundWarning(service: string, names: readonly string[], all: readonly HostFile[]): Finding {
+  const overriddenNames = new Set(all.map(({ name }) => name))
+  const serviceNames = names.filter((name) => overriddenNames.has(name))
+  const [first = ''] = serviceNames
+  const files = serviceNames.length === 1 ? 'a file stays' : `${serviceNames.length} files stay`
+  const message = `${files} as found on the hosts, and what is written here does not change ${serviceNames.length === 1 ? 'it' : 'them'}: lab/${asFoundFolder}${first}${serviceNames.length === 1 ? '' : ', …'}`
   const help = 'to have a file written from the lab, delete it there; "quorate diff" shows what that changes'
-  return doubt('as-found', servicePlace(service), message, help)
+  return warningFinding('as-found', serviceLabPath(service), message, help)
 }
 
-/** A secret that the service does not have in this file would be written as it stands here, with its brackets. */
-function strangers(name: string, text: Text): readonly Finding[] {
-  const hole = text.find((piece) => typeof piece === 'string' && piece.startsWith('<secret ') && mark.test(piece))
-  if (typeof hole !== 'string') return []
+/**
+ * Reports a placeholder for a secret that the service does not use in this file, because it would be written literally,
+ * brackets included.
+ */
+function unknownSecretErrors(name: string, text: FileContent): readonly Finding[] {
+  const placeholder = text.find(
+    (piece) => typeof piece === 'string' && piece.startsWith('<secret ') && secretPlaceholder.test(piece),
+  )
+  if (typeof placeholder !== 'string') return []
   const help = 'name one that the service puts into this file: "quorate render" shows it'
-  return [mistake('as-found-secret', placeOf(name), `there is no ${hole.slice(1, -1)} in this file`, help)]
+  return [
+    errorFinding('as-found-secret', asFoundLabPath(name), `there is no ${placeholder.slice(1, -1)} in this file`, help),
+  ]
 }
 
-function unused(name: string): Finding {
+function unusedFileWarning(name: string): Finding {
   const help = 'remove it; files of your own belong in files/, with an entry in services/custom.yaml'
-  const message = `no service writes ${pathIn(name)} for ${name.slice(0, name.indexOf('/'))} alone, so this file has no effect`
-  return doubt('as-found-unused', placeOf(name), message, help)
+  const message = `no service writes ${pathOnHost(name)} for ${name.slice(0, name.indexOf('/'))} alone, so this file has no effect`
+  return warningFinding('as-found-unused', asFoundLabPath(name), message, help)
 }
 
-/** "/etc/dnsmasq.conf" of "dns1/etc/dnsmasq.conf". */
-function pathIn(name: string): string {
+/** "dns1/etc/dnsmasq.conf" → "/etc/dnsmasq.conf". */
+function pathOnHost(name: string): string {
   return name.slice(name.indexOf('/'))
 }
 
-function placeOf(name: string): Place {
-  return { file: `${foundFolder}${name}`, path: [] }
+function asFoundLabPath(name: string): LabPath {
+  return { file: `${asFoundFolder}${name}`, path: [] }
 }

@@ -1,10 +1,13 @@
-/** One form for equal values: what is hashed, printed and stored does not depend on the order in which a map was built. */
+/** Canonical JSON and sorting, so that hashed, printed and stored output does not depend on a map's insertion order. */
 import { createHash, hash } from 'node:crypto'
 import type { Sha256 } from './rendering.ts'
 
-export { sortedKeys } from '../definition/sorted-keys.ts'
+export { sortKeysDeep } from '../definition/sort-keys.ts'
 
-/** JSON without white space, keys in code-unit order; keys without a value (undefined) are left out, as JSON does. */
+/**
+ * Serializes to JSON without whitespace and with keys in code-unit order. Like JSON.stringify, it omits undefined
+ * values.
+ */
 export function canonicalJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map((item) => canonicalJson(item ?? null)).join(',')}]`
   if (typeof value !== 'object' || value === null) return JSON.stringify(value)
@@ -16,41 +19,46 @@ export function canonicalJson(value: unknown): string {
   return `{${members.join(',')}}`
 }
 
-/** SHA-256 of the text's UTF-8 bytes, hexadecimal. */
+/** Returns the SHA-256 of the text's UTF-8 bytes, in hexadecimal. */
 export function sha256(text: string): Sha256 {
   return hash('sha256', text)
 }
 
-/** `sha256(canonicalJson(value))`, without that text ever being whole: of a large rollout it takes as much memory as the rollout does. */
-export function canonicalDigest(value: object): Sha256 {
-  const sum = createHash('sha256')
-  const add = (each: unknown): void => {
-    if (!Array.isArray(each)) return void sum.update(canonicalJson(each ?? null))
-    sum.update('[')
-    for (const [index, item] of each.entries()) {
-      if (index > 0) sum.update(',')
+/**
+ * Computes `sha256(canonicalJson(value))` incrementally, because the JSON of a large rollout needs as much memory as
+ * the rollout itself.
+ */
+export function canonicalSha256(value: object): Sha256 {
+  const hasher = createHash('sha256')
+  const add = (element: unknown): void => {
+    if (!Array.isArray(element)) return void hasher.update(canonicalJson(element ?? null))
+    hasher.update('[')
+    for (const [index, item] of element.entries()) {
+      if (index > 0) hasher.update(',')
       add(item)
     }
-    sum.update(']')
+    hasher.update(']')
   }
-  const members = sortedEntries(value as Readonly<Record<string, unknown>>).filter(([, each]) => each !== undefined)
-  sum.update('{')
-  for (const [index, [key, each]] of members.entries()) {
-    sum.update(`${index > 0 ? ',' : ''}${JSON.stringify(key)}:`)
-    add(each)
+  const members = sortedEntries(value as Readonly<Record<string, unknown>>).filter(
+    ([, element]) => element !== undefined,
+  )
+  hasher.update('{')
+  for (const [index, [key, element]] of members.entries()) {
+    hasher.update(`${index > 0 ? ',' : ''}${JSON.stringify(key)}:`)
+    add(element)
   }
-  return sum.update('}').digest('hex')
+  return hasher.update('}').digest('hex')
 }
 
-/** Plain code-unit order, for `sort`: the same on every machine, whatever its language. */
-export function byCodeUnits(a: string, b: string): number {
+/** A comparator for `sort` that does not depend on the locale. */
+export function compareCodeUnits(a: string, b: string): number {
   if (a === b) return 0
   return a < b ? -1 : 1
 }
 
-/** By key, in code-unit order. */
+/** Returns the entries sorted by key, in code-unit order. */
 export function sortedEntries<T>(map: { readonly [key: string]: T }): [string, T][] {
-  // What sort() does without being told how.
+  // The default sort order is by code unit.
   const keys = Object.keys(map).toSorted()
   return keys.map((key) => [key, map[key] as T])
 }

@@ -1,107 +1,124 @@
-/** What differs between two renderings, file by file. */
-import { byCodeUnits } from './canonical.ts'
-import type { Change } from './change.ts'
-import { fileId } from './guest-file.ts'
-import { placedFiles, type PlacedFile } from './placed-file.ts'
+/** Compares two renderings file by file. */
+import { compareCodeUnits } from './canonical.ts'
+import type { FileChange } from './file-change.ts'
+import { nodeIndependentPath } from './guest-config.ts'
+import { bundleFilesByPath, type BundleFile } from './file-index.ts'
 import type { Bundle, Rendering } from './rendering.ts'
 
 /**
- * The changes that lead from one rendering to the other, sorted by host and path.
- * A path is one file, whoever writes it: a file that passes to another part is "changed" and belongs to the part that has it now,
- * also with the same bytes, because from now on that part's units depend on it.
+ * Lists the changes from `before` to `after`, sorted by host and path. Files are identified by path. A file that moves
+ * to another part counts as "changed" and belongs to the new part, even if its bytes are the same, because the new
+ * part's units now depend on it.
  */
-export function compare(before: Pick<Rendering, 'hosts'>, after: Pick<Rendering, 'hosts'>): readonly Change[] {
-  const hosts = [...new Set([...Object.keys(before.hosts), ...Object.keys(after.hosts)])].toSorted(byCodeUnits)
+export function compareRenderings(
+  before: Pick<Rendering, 'hosts'>,
+  after: Pick<Rendering, 'hosts'>,
+): readonly FileChange[] {
+  const hosts = [...new Set([...Object.keys(before.hosts), ...Object.keys(after.hosts)])].toSorted(compareCodeUnits)
   const services = new Set(Object.values(after.hosts).flatMap((bundle) => Object.keys(bundle.services)))
-  const changes = hosts.flatMap((host) => changesOf(host, own(before.hosts, host), own(after.hosts, host), services))
-  return changes.some(isGuestGone) ? withoutMoved(changes, after) : changes
+  const changes = hosts.flatMap((host) =>
+    compareBundles(host, findBundle(before.hosts, host), findBundle(after.hosts, host), services),
+  )
+  return changes.some(isGuestConfigRemoval) ? dropMigratedGuests(changes, after) : changes
 }
 
-function isGuestGone({ path, kind }: Change): boolean {
-  return kind === 'removed' && fileId(path) !== path
+function isGuestConfigRemoval({ path, kind }: FileChange): boolean {
+  return kind === 'removed' && nodeIndependentPath(path) !== path
 }
 
-/** A guest's definition that another host has from now on leaves nobody. */
-function withoutMoved(changes: readonly Change[], { hosts }: Pick<Rendering, 'hosts'>): readonly Change[] {
+/** A guest configuration that moves to another host does not count as removed. */
+function dropMigratedGuests(
+  changes: readonly FileChange[],
+  { hosts }: Pick<Rendering, 'hosts'>,
+): readonly FileChange[] {
   const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
-  const there = new Set(files.flatMap(({ path }) => (fileId(path) === path ? [] : [fileId(path)])))
-  return changes.filter((change) => !isGuestGone(change) || !there.has(fileId(change.path)))
+  const guestConfigs = new Set(
+    files.flatMap(({ path }) => (nodeIndependentPath(path) === path ? [] : [nodeIndependentPath(path)])),
+  )
+  return changes.filter(
+    (change) => !isGuestConfigRemoval(change) || !guestConfigs.has(nodeIndependentPath(change.path)),
+  )
 }
 
-function changesOf(
+function compareBundles(
   host: string,
   before: Bundle | undefined,
   after: Bundle | undefined,
   services: ReadonlySet<string>,
-): Change[] {
-  const young = placedFiles(after)
-  const old = followed(placedFiles(before), young)
-  const paths = [...new Set([...old.keys(), ...young.keys()])].toSorted(byCodeUnits)
+): FileChange[] {
+  const next = bundleFilesByPath(after)
+  const old = followMigrations(bundleFilesByPath(before), next)
+  const paths = [...new Set([...old.keys(), ...next.keys()])].toSorted(compareCodeUnits)
   return paths.flatMap((path) => {
-    const [was, is] = [old.get(path), young.get(path)]
-    const change = changeOf(host, path, was, is)
+    const [was, is] = [old.get(path), next.get(path)]
+    const change = compareFile(host, path, was, is)
     if (change === null) return []
-    return was !== undefined && is === undefined && isLeft(was, after, services)
+    return was !== undefined && is === undefined && staysOnHost(was, after, services)
       ? [{ ...change, stays: true }]
       : [change]
   })
 }
 
-/** Files by the paths that they have now, where they are others. */
-function followed(
-  old: ReadonlyMap<string, PlacedFile>,
-  young: ReadonlyMap<string, PlacedFile>,
-): ReadonlyMap<string, PlacedFile> {
-  const moved = [...young.keys()].flatMap((path) => {
-    const id = path.startsWith('/etc/pve/nodes/') && !old.has(path) ? fileId(path) : path
+/** Re-keys the old files so that the configuration of a migrated guest is found under its new path. */
+function followMigrations(
+  old: ReadonlyMap<string, BundleFile>,
+  next: ReadonlyMap<string, BundleFile>,
+): ReadonlyMap<string, BundleFile> {
+  const moved = [...next.keys()].flatMap((path) => {
+    const id = path.startsWith('/etc/pve/nodes/') && !old.has(path) ? nodeIndependentPath(path) : path
     return id === path ? [] : [[id, path] as const]
   })
   if (moved.length === 0) return old
-  const places = new Map(moved)
-  return new Map([...old].map(([path, placed]) => [places.get(fileId(path)) ?? path, placed]))
+  const newPaths = new Map(moved)
+  return new Map([...old].map(([path, placed]) => [newPaths.get(nodeIndependentPath(path)) ?? path, placed]))
 }
 
-/** Whether a file that its host is no longer to hold stays there. `services`: those that the lab has afterwards. */
-function isLeft(
-  { file, part, service }: PlacedFile,
+/**
+ * Whether a file that is no longer rendered remains on its host. `services` are the lab's services after the change.
+ */
+function staysOnHost(
+  { file, part, service }: BundleFile,
   after: Bundle | undefined,
   services: ReadonlySet<string>,
 ): boolean {
   if (file.own?.by === 'keys' && file.own.goes !== undefined) return true
-  // One entry of the part was taken out: a key, or an address.
+  // If the part still exists, only one of its items was removed, such as a key or an address.
   if (file.stays === undefined || after?.parts.some(({ id }) => id === part) === true) return false
   return file.stays === true || after === undefined || after.leaves === true || !services.has(service)
 }
 
-function changeOf(
+function compareFile(
   host: string,
   path: string,
-  old: PlacedFile | undefined,
-  young: PlacedFile | undefined,
-): Change | null {
-  const placed = young ?? old
+  old: BundleFile | undefined,
+  next: BundleFile | undefined,
+): FileChange | null {
+  const placed = next ?? old
   if (placed === undefined) return null
-  const same = old?.file.renderHash === young?.file.renderHash && old?.part === young?.part && !hasOtherKey(old, young)
+  const same = old?.file.renderHash === next?.file.renderHash && old?.part === next?.part && !hasChangedKey(old, next)
   if (same) return null
   return {
     host,
     path,
     service: placed.service,
     part: placed.part,
-    kind: old === undefined ? 'new' : young === undefined ? 'removed' : 'changed',
+    kind: old === undefined ? 'new' : next === undefined ? 'removed' : 'changed',
     before: old?.file.renderHash ?? null,
-    after: young?.file.renderHash ?? null,
+    after: next?.file.renderHash ?? null,
     contentBefore: old?.file.content ?? null,
-    contentAfter: young?.file.content ?? null,
+    contentAfter: next?.file.content ?? null,
   }
 }
 
-/** Of a key that is made on its host only manifests know the public half: another one leaves the text as it is. */
-function hasOtherKey(old: PlacedFile | undefined, young: PlacedFile | undefined): boolean {
-  const [was = {}, is = {}] = [old?.file.secrets, young?.file.secrets]
+/**
+ * Detects a new key that was generated on its host. Only manifests record its public half, so the file's text does not
+ * change.
+ */
+function hasChangedKey(old: BundleFile | undefined, next: BundleFile | undefined): boolean {
+  const [was = {}, is = {}] = [old?.file.secrets, next?.file.secrets]
   return Object.keys(is).some((id) => was[id] !== is[id])
 }
 
-function own(hosts: Rendering['hosts'], host: string): Bundle | undefined {
+function findBundle(hosts: Rendering['hosts'], host: string): Bundle | undefined {
   return Object.hasOwn(hosts, host) ? hosts[host] : undefined
 }

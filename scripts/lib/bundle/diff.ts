@@ -1,113 +1,131 @@
-/** Changes as lines: what a reviewer reads. Holes show as placeholders, so no value is ever in it. */
+/** Turns file changes into line diffs for review. Secrets appear as placeholders, so a diff never contains a value. */
 import { structuredPatch } from 'diff'
 import type { Id } from '../../../renderers/renderer.ts'
-import { byCodeUnits } from './canonical.ts'
-import type { Change } from './change.ts'
-import { placedFile, type PlacedFile } from './placed-file.ts'
+import { compareCodeUnits } from './canonical.ts'
+import type { FileChange } from './file-change.ts'
+import { findBundleFile, type BundleFile } from './file-index.ts'
 import type { Rendering } from './rendering.ts'
-import { secretsOf, shownText } from './text.ts'
+import { secretPlaceholders, textWithPlaceholders } from './text.ts'
 
-/** The same difference of one path, on one or more hosts. */
+/** The diff of one path, shared by one or more hosts. */
 export interface FileDiff {
-  /** Sorted. */
+  /** Sorted by name. */
   readonly hosts: readonly string[]
   readonly path: string
   readonly service: string
   readonly part: string
-  readonly kind: Change['kind']
-  /** Lines. Where the texts are too different to be matched: all lines of the one and of the other. */
+  readonly kind: FileChange['kind']
+  /** Line counts. If the texts are too different to diff, every line counts as added or removed. */
   readonly added: number
   readonly removed: number
-  /** Hunks in unified form with 3 lines around, or none where those differ among the hosts; null where the texts are too different, or one is not known. */
+  /**
+   * Unified diff hunks with 3 lines of context, or with no context if it differs between the hosts. Null if the texts
+   * are too different or one is unknown.
+   */
   readonly hunks: string | null
-  /** What differs besides the text: mode, owner, part, secrets. */
+  /** Differences other than the text: mode, owner, part and secrets. */
   readonly notes: readonly string[]
 }
 
-/** Edits after which two texts count as too different. A number and not a time, so that every machine says the same. */
-const mostEdits = 2000
+/**
+ * Texts that need more edits than this are too different to diff. The limit is a count instead of a timeout, so that
+ * the result is the same on every machine.
+ */
+const maxEdits = 2000
 
-/** What the changes change, equal differences on several hosts once; sorted by first host and path. */
-export function diffChanges(before: Rendering, after: Rendering, changes: readonly Change[]): readonly FileDiff[] {
+/** Returns the diffs sorted by first host and path. Identical diffs on several hosts are merged. */
+export function diffChanges(before: Rendering, after: Rendering, changes: readonly FileChange[]): readonly FileDiff[] {
   const merged = new Map<string, FileDiff & { readonly hosts: string[] }>()
-  const lines = rememberedLines(before, after)
+  const lines = createCachedLineDiffer(before, after)
   for (const change of changes) {
     const { host, path, service, part, kind } = change
     const { tight, ...wide } = lines(change)
-    const diff = { path, service, part, kind, ...wide, notes: notesOf(before, after, change) }
+    const diff = { path, service, part, kind, ...wide, notes: changeNotes(before, after, change) }
     const key = JSON.stringify([path, service, part, kind, tight, diff.added, diff.removed, diff.notes])
     const same = merged.get(key)
     const hosts = same?.hosts ?? []
     hosts.push(host)
-    // Hosts whose lines around the change differ share what changes, without what is around it.
+    // If the context differs between hosts, they share a diff without context.
     const hunks = same === undefined || same.hunks === diff.hunks ? diff.hunks : tight
     merged.set(key, { hosts, ...diff, hunks })
   }
-  const all = [...merged.values()].map((diff) => ({ ...diff, hosts: diff.hosts.toSorted(byCodeUnits) }))
-  return all.toSorted((a, b) => byCodeUnits(a.hosts[0] ?? '', b.hosts[0] ?? '') || byCodeUnits(a.path, b.path))
+  const all = [...merged.values()].map((diff) => ({ ...diff, hosts: diff.hosts.toSorted(compareCodeUnits) }))
+  return all.toSorted(
+    (a, b) => compareCodeUnits(a.hosts[0] ?? '', b.hosts[0] ?? '') || compareCodeUnits(a.path, b.path),
+  )
 }
 
-/** How many lines a change adds or removes, whichever are more. Keeps no differences: in a large lab they take more memory than its plan. */
-export function changedLines(before: Rendering, after: Rendering): (change: Change) => number {
-  const known = new Map<string, number>()
-  const counted = ({ contentBefore, contentAfter }: Change) => {
-    const [old, young] = [shown(before, contentBefore), shown(after, contentAfter)]
-    const { added, removed } = countsOf(old, young, hunksBetween(old, young, 0))
+/**
+ * Returns a function that counts the lines that a change adds or removes, whichever is more. The diffs are not kept,
+ * because in a large lab they need more memory than the plan.
+ */
+export function createChangedLineCounter(before: Rendering, after: Rendering): (change: FileChange) => number {
+  const cache = new Map<string, number>()
+  const countChange = ({ contentBefore, contentAfter }: FileChange) => {
+    const [old, next] = [contentText(before, contentBefore), contentText(after, contentAfter)]
+    const { added, removed } = countChangedLines(old, next, unifiedDiff(old, next, 0))
     return Math.max(added, removed)
   }
   return (change) => {
     const key = `${change.contentBefore} ${change.contentAfter}`
-    const lines = known.get(key) ?? counted(change)
-    known.set(key, lines)
+    const lines = cache.get(key) ?? countChange(change)
+    cache.set(key, lines)
     return lines
   }
 }
 
-/** `tight`: the hunks without lines around. */
-type Lines = Pick<FileDiff, 'added' | 'removed' | 'hunks'> & { readonly tight: string | null }
+/** `tight` has the hunks without context lines. */
+type LineDiff = Pick<FileDiff, 'added' | 'removed' | 'hunks'> & { readonly tight: string | null }
 
-/** Equal pairs of contents are compared once, however many hosts have them. */
-function rememberedLines(before: Rendering, after: Rendering): (change: Change) => Lines {
-  const [known, byHunks] = [new Map<string, Lines>(), new Map<string, Lines>()]
+/** Diffs each pair of contents only once, however many hosts have it. */
+function createCachedLineDiffer(before: Rendering, after: Rendering): (change: FileChange) => LineDiff {
+  const [cache, byHunks] = [new Map<string, LineDiff>(), new Map<string, LineDiff>()]
   return ({ contentBefore, contentAfter }) => {
     const key = `${contentBefore} ${contentAfter}`
-    const lines = known.get(key) ?? linesOf(shown(before, contentBefore), shown(after, contentAfter), byHunks)
-    known.set(key, lines)
+    const lines =
+      cache.get(key) ?? diffLines(contentText(before, contentBefore), contentText(after, contentAfter), byHunks)
+    cache.set(key, lines)
     return lines
   }
 }
 
-/** Empty where there is no file; null where the content is not known. */
-function shown(rendering: Rendering, content: string | null): string | null {
+/** Returns an empty string if there is no file, and null if the content is unknown. */
+function contentText(rendering: Rendering, content: string | null): string | null {
   if (content === null) return ''
   const text = Object.hasOwn(rendering.contents, content) ? rendering.contents[content] : undefined
-  return text === undefined ? null : shownText(text)
+  return text === undefined ? null : textWithPlaceholders(text)
 }
 
-/** `byHunks`: what was found so far. Files that differ from host to host mostly change alike. */
-function linesOf(before: string | null, after: string | null, byHunks: Map<string, Lines>): Lines {
-  const hunks = hunksBetween(before, after, 3)
-  if (hunks === null) return { ...countsOf(before, after, hunks), hunks, tight: null }
+/** `byHunks` caches earlier results, because host-specific files usually change in the same way. */
+function diffLines(before: string | null, after: string | null, byHunks: Map<string, LineDiff>): LineDiff {
+  const hunks = unifiedDiff(before, after, 3)
+  if (hunks === null) return { ...countChangedLines(before, after, hunks), hunks, tight: null }
   const found = byHunks.get(hunks) ?? {
-    ...countsOf(before, after, hunks),
+    ...countChangedLines(before, after, hunks),
     hunks,
-    tight: hunksBetween(before, after, 0),
+    tight: unifiedDiff(before, after, 0),
   }
   byHunks.set(hunks, found)
   return found
 }
 
-function countsOf(before: string | null, after: string | null, hunks: string | null): Pick<Lines, 'added' | 'removed'> {
-  if (hunks === null) return { added: count(after ?? ''), removed: count(before ?? '') }
+function countChangedLines(
+  before: string | null,
+  after: string | null,
+  hunks: string | null,
+): Pick<LineDiff, 'added' | 'removed'> {
+  if (hunks === null) return { added: countLines(after ?? ''), removed: countLines(before ?? '') }
   const lines = hunks.split('\n')
-  return { added: starting(lines, '+'), removed: starting(lines, '-') }
+  return { added: countWithPrefix(lines, '+'), removed: countWithPrefix(lines, '-') }
 }
 
-/** The difference of two texts in unified form, with so many lines around; null where one is not known, or where they are too different. */
-export function hunksBetween(before: string | null, after: string | null, context: number): string | null {
+/**
+ * Returns unified diff hunks with `context` lines of context. Null if a text is unknown or the texts are too different.
+ */
+export function unifiedDiff(before: string | null, after: string | null, context: number): string | null {
   if (before === null || after === null) return null
-  // A text that begins or ends to exist needs as many edits as it has lines, and no search.
-  const maxEditLength = before === '' || after === '' ? Infinity : mostEdits
+  // A created or deleted file needs one edit per line and no search, so the limit does not apply.
+  const maxEditLength = before === '' || after === '' ? Infinity : maxEdits
   const patch = structuredPatch('', '', before, after, '', '', { context, maxEditLength })
   const hunks = patch?.hunks.map(
     ({ oldStart, oldLines, newStart, newLines, lines }) =>
@@ -116,32 +134,32 @@ export function hunksBetween(before: string | null, after: string | null, contex
   return hunks?.join('') ?? null
 }
 
-function starting(lines: readonly string[], sign: string): number {
+function countWithPrefix(lines: readonly string[], sign: string): number {
   return lines.filter((line) => line.startsWith(sign)).length
 }
 
-function count(text: string): number {
+function countLines(text: string): number {
   return text === '' ? 0 : text.replace(/\n$/, '').split('\n').length
 }
 
-function notesOf(before: Rendering, after: Rendering, change: Change): readonly string[] {
-  const old = find(before, change)
-  const young = find(after, change)
-  const isAmong = (young ?? old)?.file.own !== undefined
-  const among = isAmong ? ['others write to this file too: only these entries come from the lab'] : []
+function changeNotes(before: Rendering, after: Rendering, change: FileChange): readonly string[] {
+  const old = findChangedFile(before, change)
+  const next = findChangedFile(after, change)
+  const isSharedFile = (next ?? old)?.file.own !== undefined
+  const sharedNotes = isSharedFile ? ['others write to this file too: only these entries come from the lab'] : []
   if (change.stays === true) return [staysNote]
-  if (old === null || young === null) return among
-  const notes: string[] = [...among]
-  if (old.part !== young.part) notes.push(`now written by ${young.part}, before by ${old.part}`)
-  const onDisk = old.file.store === 'disk' && young.file.store === 'disk'
-  if (onDisk && old.file.mode !== young.file.mode) notes.push(`mode ${old.file.mode} → ${young.file.mode}`)
-  if (onDisk && old.file.owner !== young.file.owner) notes.push(`owner ${old.file.owner} → ${young.file.owner}`)
-  if (Object.keys(young.file.secrets).length === 0) return notes
+  if (old === null || next === null) return sharedNotes
+  const notes: string[] = [...sharedNotes]
+  if (old.part !== next.part) notes.push(`now written by ${next.part}, before by ${old.part}`)
+  const onDisk = old.file.store === 'disk' && next.file.store === 'disk'
+  if (onDisk && old.file.mode !== next.file.mode) notes.push(`mode ${old.file.mode} → ${next.file.mode}`)
+  if (onDisk && old.file.owner !== next.file.owner) notes.push(`owner ${old.file.owner} → ${next.file.owner}`)
+  if (Object.keys(next.file.secrets).length === 0) return notes
   return [...notes, ...secretNotes(before, after, change)]
 }
 
-/** Only for secrets on both sides: one that comes or goes shows in the lines. */
-function secretNotes(before: Rendering, after: Rendering, change: Change): readonly string[] {
+/** Covers only secrets that are on both sides. An added or removed secret is visible in the diff itself. */
+function secretNotes(before: Rendering, after: Rendering, change: FileChange): readonly string[] {
   const old = new Set(secretIds(before, change.contentBefore))
   return secretIds(after, change.contentAfter)
     .filter((id) => old.has(id))
@@ -165,24 +183,24 @@ function secretNotes(before: Rendering, after: Rendering, change: Change): reado
 
 const staysNote = 'it stays on the host, which may need it'
 
-export function isLeftOnHost({ notes }: FileDiff): boolean {
+export function isKeptOnHost({ notes }: FileDiff): boolean {
   return notes.includes(staysNote)
 }
 
 /** Every note about a secret begins with this, and no other note does. */
 const secretPrefix = 'secret '
 
-/** Whether a note says which secret changed. */
+/** Whether the note reports a changed secret. */
 export function isSecretNote(note: string): boolean {
   return note.startsWith(secretPrefix)
 }
 
 function secretIds(rendering: Rendering, content: string | null): readonly Id[] {
   const text = content !== null && Object.hasOwn(rendering.contents, content) ? rendering.contents[content] : undefined
-  return [...new Set(secretsOf(text ?? []).map(({ secret }) => secret))]
+  return [...new Set(secretPlaceholders(text ?? []).map(({ secret }) => secret))]
 }
 
-function find(rendering: Rendering, { host, path }: Change): PlacedFile | null {
+function findChangedFile(rendering: Rendering, { host, path }: FileChange): BundleFile | null {
   const bundle = Object.hasOwn(rendering.hosts, host) ? rendering.hosts[host] : undefined
-  return placedFile(bundle, path) ?? null
+  return findBundleFile(bundle, path) ?? null
 }

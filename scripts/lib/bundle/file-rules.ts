@@ -1,43 +1,49 @@
-/** What every file of a bundle must hold to, whoever renders it. */
-import { servicePlace, type File, type Finding, type Own, type Text } from '../../../renderers/renderer.ts'
-import { formatOf } from './entries/format.ts'
+/** Rules that every file in a bundle must satisfy, regardless of its renderer. */
+import {
+  serviceLabPath,
+  type ManagedFile,
+  type Finding,
+  type EntryOwnership,
+  type FileContent,
+} from '../../../renderers/renderer.ts'
+import { sharedFileFormat } from './entries/format.ts'
 import type { ServiceFile, ServicePart } from './service-part.ts'
-import { endsWithNewline, mostBytes, shownText } from './text.ts'
+import { endsWithNewline, maxFilledBytes, textWithPlaceholders } from './text.ts'
 
-/** Of one file on pmxcfs, bytes: offset + count may not pass it (pmxcfs.c). */
-const pmxcfsLimit = 1024 * 1024
-/** Folders of the host's that no file may be put into: quorate's own state, and what is no storage. */
-const closed = /^\/(?:var\/lib\/quorate|proc|sys|dev|run|tmp)(?:\/|$)/
+/** Maximum size of a file on pmxcfs. A write's offset + count must not exceed it (pmxcfs.c). */
+const maxPmxcfsBytes = 1024 * 1024
+/** Folders that must not receive files: quorate's own state, and folders that are not persistent storage. */
+const reservedFolders = /^\/(?:var\/lib\/quorate|proc|sys|dev|run|tmp)(?:\/|$)/
 
-/** What is wrong with a file by itself. */
-export function fileFindings(host: string, service: string, file: ServiceFile): readonly Finding[] {
-  return faultsOf(file).map(({ rule, message, help }) => ({
+/** Checks a single file, independently of the host's other files. */
+export function validateFile(host: string, service: string, file: ServiceFile): readonly Finding[] {
+  return findViolations(file).map(({ rule, message, help }) => ({
     rule,
     severity: 'error',
-    at: file.from[0] ?? servicePlace(service),
+    at: file.from[0] ?? serviceLabPath(service),
     message: `${JSON.stringify(file.path)} on ${host} ${message}`,
     help,
   }))
 }
 
-type Place = Pick<File, 'path' | 'from' | 'copy'>
+type PathClaim = Pick<ManagedFile, 'path' | 'from' | 'copy'>
 
-interface Claiming extends Pick<ServicePart, 'id' | 'service'> {
-  readonly files: readonly Place[]
+interface PartClaims extends Pick<ServicePart, 'id' | 'service'> {
+  readonly files: readonly PathClaim[]
 }
 
-/** Two parts that want the same path on a host, or a path below another's file. */
-export function clashes(host: string, parts: readonly Claiming[]): readonly Finding[] {
+/** Finds paths on a host that two parts write, or that lie below another part's file. */
+export function findPathConflicts(host: string, parts: readonly PartClaims[]): readonly Finding[] {
   const claimed = new Map<string, string>()
   const findings: Finding[] = []
   const files = parts.flatMap((part) =>
-    part.files.flatMap((file) => placesOf(file).map((each) => ({ file: each, part }))),
+    part.files.flatMap((file) => claimedPaths(file).map((claim) => ({ file: claim, part }))),
   )
   for (const { file, part } of files) {
     const owner = claimed.get(file.path)
     claimed.set(file.path, owner ?? part.id)
     if (owner === undefined) continue
-    const at = file.from[0] ?? servicePlace(part.service)
+    const at = file.from[0] ?? serviceLabPath(part.service)
     const message = `${file.path} on ${host} is written twice: by ${owner} and by ${part.id}`
     findings.push({ rule: 'path-claimed-twice', severity: 'error', at, message, help: 'let one of the two write it' })
   }
@@ -47,11 +53,11 @@ export function clashes(host: string, parts: readonly Claiming[]): readonly Find
     if (!above.has(folder))
       above.set(
         folder,
-        foldersOf(file.path).find((path) => claimed.has(path)),
+        parentFolders(file.path).find((path) => claimed.has(path)),
       )
     const parent = above.get(folder)
     if (parent === undefined) continue
-    const at = file.from[0] ?? servicePlace(part.service)
+    const at = file.from[0] ?? serviceLabPath(part.service)
     const message = `${file.path} on ${host} needs ${parent} to be a folder, but ${claimed.get(parent)} writes it as a file`
     findings.push({
       rule: 'path-below-a-file',
@@ -64,24 +70,24 @@ export function clashes(host: string, parts: readonly Claiming[]): readonly Find
   return findings
 }
 
-/** The file, and the copy of it that is laid by itself. */
-function placesOf(file: Place): readonly Pick<File, 'path' | 'from'>[] {
+/** The file's own path, and the path of the copy that pmxcfs writes automatically. */
+function claimedPaths(file: PathClaim): readonly Pick<ManagedFile, 'path' | 'from'>[] {
   return file.copy === undefined ? [file] : [file, { path: file.copy.path, from: file.from }]
 }
 
-interface Fault {
+interface Violation {
   readonly rule: string
   readonly message: string
   readonly help: string
 }
 
-function faultsOf(file: ServiceFile): readonly Fault[] {
-  const faults: Fault[] = []
-  // A full mesh has very many files, and nearly all are as they should be: nothing is said of those.
+function findViolations(file: ServiceFile): readonly Violation[] {
+  const violations: Violation[] = []
+  // Messages are built lazily, because a full mesh has very many files and nearly all are valid.
   const add = (wrong: boolean, rule: string, message: string | (() => string), help: string) => {
-    if (wrong) faults.push({ rule, message: typeof message === 'string' ? message : message(), help })
+    if (wrong) violations.push({ rule, message: typeof message === 'string' ? message : message(), help })
   }
-  const legal = isLegalPath(file.path)
+  const legal = isSafeFilePath(file.path)
   add(
     !legal,
     'illegal-path',
@@ -89,7 +95,7 @@ function faultsOf(file: ServiceFile): readonly Fault[] {
     'use an absolute path of letters, digits and . _ @ : + - / without ".", ".." and empty parts, at most 255 characters a part',
   )
   add(
-    legal && (closed.test(file.path) || file.path === '/manifest.json'),
+    legal && (reservedFolders.test(file.path) || file.path === '/manifest.json'),
     'reserved-path',
     'is reserved',
     'use a path outside /var/lib/quorate, /proc, /sys, /dev, /run and /tmp',
@@ -119,16 +125,16 @@ function faultsOf(file: ServiceFile): readonly Fault[] {
     () => `has a copy at ${JSON.stringify(copy?.path)}`,
     'only a file below /etc/pve/ with a number that may only rise has one, and the copy is a file on disk',
   )
-  const among = file.own === undefined ? null : unfitForSharing(file.own, file.text)
+  const sharingProblem = file.own === undefined ? null : sharedFileProblem(file.own, file.text)
   add(
-    among !== null,
+    sharingProblem !== null,
     'unfit-among-others',
-    `is written by others too, and ${among}`,
+    `is written by others too, and ${sharingProblem}`,
     'write entries of its format only, each name once, in ASCII; secrets have files of their own',
   )
   const empty = file.text.every((segment) => segment === '')
   add(empty, 'empty-file', 'is empty', 'leave the file out, or give it a content')
-  // What was found is left as it is.
+  // As-found files are exempt, because they must remain unchanged.
   add(
     !empty && file.asFound !== true && !endsWithNewline(file.text),
     'no-final-newline',
@@ -136,43 +142,45 @@ function faultsOf(file: ServiceFile): readonly Fault[] {
     'end its last line with a newline',
   )
   add(
-    file.store === 'pmxcfs' && mostBytes(file.text) > pmxcfsLimit,
+    file.store === 'pmxcfs' && maxFilledBytes(file.text) > maxPmxcfsBytes,
     'too-large-for-pmxcfs',
     'is larger than 1 MiB, the most that /etc/pve allows',
     'split it into several files',
   )
-  return faults
+  return violations
 }
 
-/** What of our part of a file could not be told from what others write there; null where all of it can. */
-function unfitForSharing(own: Own, text: Text): string | null {
+/**
+ * Returns why our entries in a shared file could not be distinguished from those of other writers, or null if they can.
+ */
+function sharedFileProblem(own: EntryOwnership, text: FileContent): string | null {
   if (text.some((segment) => typeof segment !== 'string'))
     return 'contains a secret or a number that only the hosts know'
-  const whole = shownText(text)
+  const whole = textWithPlaceholders(text)
   if (/[^\n\t\x20-\x7e]/.test(whole)) return 'contains a character that is not ASCII'
-  const format = formatOf(own)
-  const pieces = format.pieces(whole)
+  const format = sharedFileFormat(own)
+  const pieces = format.split(whole)
   const stray = pieces.find(({ raw, entries }) => entries.length === 0 && raw.trim() !== '')
   if (stray !== undefined) return `contains ${JSON.stringify(stray.raw.trim())}, which is not an entry`
   const names = pieces.flatMap(({ entries }) => entries.map(([name]) => name))
-  const twice = names.find((name, index) => names.indexOf(name) !== index)
-  return twice === undefined ? null : `names ${JSON.stringify(twice)} twice`
+  const duplicate = names.find((name, index) => names.indexOf(name) !== index)
+  return duplicate === undefined ? null : `names ${JSON.stringify(duplicate)} twice`
 }
 
-function hasSerial({ text }: File): boolean {
+function hasSerial({ text }: ManagedFile): boolean {
   return text.some((segment) => typeof segment !== 'string' && 'serial' in segment)
 }
 
 function isOnDisk(path: string): boolean {
-  return isLegalPath(path) && !path.startsWith('/etc/pve/') && !closed.test(path)
+  return isSafeFilePath(path) && !path.startsWith('/etc/pve/') && !reservedFolders.test(path)
 }
 
-/** Absolute, of a small alphabet, and nothing in it that leads elsewhere. */
-export function isLegalPath(path: string): boolean {
+/** Whether the path is absolute, uses only allowed characters and has no "." or ".." segment. */
+export function isSafeFilePath(path: string): boolean {
   return path.length <= 1024 && /^(?:\/(?!\.{1,2}(?:\/|$))[A-Za-z0-9._@:+-]{1,255})+$/.test(path)
 }
 
-function foldersOf(path: string): readonly string[] {
+function parentFolders(path: string): readonly string[] {
   const parts = path.split('/')
   return parts.slice(2).map((_, index) => parts.slice(0, index + 2).join('/'))
 }

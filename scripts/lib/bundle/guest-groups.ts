@@ -1,9 +1,15 @@
-/** Guests hang on their nodes: said as groups, so that the planner sees who loses its attachments when a node or a carrier goes. */
-import { netId, type Group, type Host, type Lab, type Member } from '../../../renderers/renderer.ts'
-import { sharedNetworks } from './way.ts'
+/**
+ * Models the dependency of guests on their nodes as groups, so that the planner sees which guests lose their
+ * attachments when a node or a carrier goes down.
+ */
+import { networkAttachmentId, type Group, type Host, type Lab, type GroupMember } from '../../../renderers/renderer.ts'
+import { networksSharedWithNode } from './ssh-route.ts'
 
-/** One group per guest, with a member for every network it has on its node. Nobody waits for it: its minimum is 0 and nothing is asked. */
-export function guestGroups(lab: Lab): readonly Group[] {
+/**
+ * One group per guest, with a member for each network that the guest shares with its node. These groups never block a
+ * rollout, because their minimum is 0 and they have no probes.
+ */
+export function guestDependencyGroups(lab: Lab): readonly Group[] {
   return Object.values(lab.hosts)
     .filter((host) => host.guest !== null)
     .map((guest) => ({
@@ -11,19 +17,19 @@ export function guestGroups(lab: Lab): readonly Group[] {
       kind: 'pool',
       minimum: 0,
       soakSeconds: 0,
-      members: attachments(lab, guest),
+      members: attachmentMembers(lab, guest),
       agree: [],
     }))
 }
 
-function attachments(lab: Lab, guest: Host): readonly Member[] {
+function attachmentMembers(lab: Lab, guest: Host): readonly GroupMember[] {
   const node = guest.guest?.node ?? ''
-  return sharedNetworks(lab, guest, node).map((network) => ({
+  return networksSharedWithNode(lab, guest, node).map((network) => ({
     id: `guest.${network}@${guest.name}`,
     host: guest.name,
     votes: 1,
-    needs: [[netId(network, node)]],
-    provides: [netId(network, guest.name)],
+    needs: [[networkAttachmentId(network, node)]],
+    provides: [networkAttachmentId(network, guest.name)],
     up: [],
   }))
 }

@@ -12,7 +12,7 @@ export interface LabTraffic {
 export interface LabAddress {
   readonly ip: string
   readonly network: string
-  /** Null for a virtual address, which moves between hosts. */
+  /** Null for a virtual IP, which moves between hosts. */
   readonly host: string | null
   /** A node's interface, or the bridge that a guest is attached to. Null if the lab names none. */
   readonly interface: string | null
@@ -22,8 +22,10 @@ export interface ServiceFlow extends Pick<Flow, 'title' | 'from' | 'network' | '
   readonly service: string
 }
 
-/** `running`: the renderers of the lab's services. Null if the lab has neither a packet filter nor a flow. */
-export function labTraffic(lab: Lab, running: readonly Renderer[]): LabTraffic | null {
+/**
+ * `running` has the renderers of the lab's services. Returns null if the lab has neither a packet filter nor a flow.
+ */
+export function collectLabTraffic(lab: Lab, running: readonly Renderer[]): LabTraffic | null {
   const hosts = Object.values(lab.hosts)
   const hasFilter = running.some(({ packetFilter }) => packetFilter !== undefined)
   const flows = running.flatMap((renderer) => serviceFlows(lab, renderer))
@@ -41,8 +43,8 @@ export function labTraffic(lab: Lab, running: readonly Renderer[]): LabTraffic |
 
 function hostAddresses(lab: Lab, host: Host): readonly LabAddress[] {
   return Object.entries(host.addresses).flatMap(([network, { addresses, port }]) => {
-    const { bridge = null, interface: own = null } = lab.networks[network] ?? {}
-    const name = host.kind === 'node' ? (bridge ?? own ?? port) : bridge
+    const { bridge = null, interface: networkInterface = null } = lab.networks[network] ?? {}
+    const name = host.kind === 'node' ? (bridge ?? networkInterface ?? port) : bridge
     return addresses.map(({ ip }) => ({ ip, network, host: host.name, interface: name }))
   })
 }

@@ -1,38 +1,39 @@
-/** Lab → rendering: what every host should hold. Pure; equal labs give the same bytes. */
+/** Renders a lab into the desired state of every host. Pure: the same lab always gives the same bytes. */
 import {
-  hostPlace,
-  servicePlace,
+  hostLabPath,
+  serviceLabPath,
   type Finding,
   type Group,
   type Host,
   type Json,
   type Lab,
-  type NewGuest,
+  type GuestCreationPlan,
   type PerHost,
   type Renderer,
 } from '../../../renderers/renderer.ts'
 import { TemplateError } from '../../../renderers/shared/templates/template.ts'
-import { groupsIn, settingsIn } from '../definition/service-settings.ts'
-import { foundIn } from './as-found.ts'
-import { byCodeUnits, sortedKeys } from './canonical.ts'
-import { clashes, fileFindings } from './file-rules.ts'
-import { guestGroups } from './guest-groups.ts'
-import { holdings } from './holdings.ts'
-import { labTraffic } from './lab-traffic.ts'
+import { cachedServiceGroups, cachedServiceSettings } from '../definition/service-settings.ts'
+import { createAsFoundOverlay } from './as-found.ts'
+import { compareCodeUnits, sortKeysDeep } from './canonical.ts'
+import { findPathConflicts, validateFile } from './file-rules.ts'
+import { guestDependencyGroups } from './guest-groups.ts'
+import { createContentStore } from './content-store.ts'
+import { collectLabTraffic } from './lab-traffic.ts'
 import type { Bundle, PartManifest, Rendering } from './rendering.ts'
 import type { ServicePart } from './service-part.ts'
-import { takenOver, type HostService, type RenderedLab } from './taken-over.ts'
-import { wayTo } from './way.ts'
+import { createPartReuser, type HostService, type RenderedLab } from './reuse-parts.ts'
+import { buildSshRoute } from './ssh-route.ts'
 
-interface Rendered {
+interface ServiceSettings {
   readonly renderer: Renderer
   readonly settings: PerHost<Json>
 }
 
 /**
- * What every host of the lab should hold, and what is wrong with it. With an error among the findings the rendering may be incomplete.
- * `renderers`: the registry; those whose service the lab does not run are not asked.
- * `fingerprints`: by secret, of its ciphertext. `before`: a lab that may have much in common with this one.
+ * Renders the bundles of all hosts and reports the problems found. If a finding is an error, the rendering may be
+ * incomplete.
+ * `renderers` is the registry; renderers of services that the lab does not run are skipped. `fingerprints` has the
+ * fingerprint of each secret's ciphertext. `before` is a similar lab whose rendered parts may be reused.
  */
 export function renderLab(
   lab: Lab,
@@ -40,31 +41,34 @@ export function renderLab(
   fingerprints: Readonly<Record<string, string>>,
   before?: RenderedLab,
 ): { readonly rendering: Rendering; readonly findings: readonly Finding[] } {
-  const sorted = sortedKeys(lab)
+  const sorted = sortKeysDeep(lab)
   const findings: Finding[] = []
   const rendered = renderers
     .filter(({ service }) => Object.hasOwn(sorted.services, service))
-    .toSorted((a, b) => byCodeUnits(a.service, b.service))
-    .map((renderer) => ({ renderer, settings: settingsOf(renderer, sorted) }))
-  const groups = concerned(sorted, groupsOf(sorted, rendered))
-  const guests = Object.assign({}, ...renderers.map(({ making }) => making?.(sorted) ?? {})) as PerHost<NewGuest>
-  const held = holdings(fingerprints)
-  const found = foundIn(lab)
-  const asBefore = takenOver(before, lab, fingerprints)
-  // Host by host, so that of each text no more than its content is kept.
+    .toSorted((a, b) => compareCodeUnits(a.service, b.service))
+    .map((renderer) => ({ renderer, settings: settingsByHost(renderer, sorted) }))
+  const groups = groupsByHost(sorted, collectGroups(sorted, rendered))
+  const guests = Object.assign(
+    {},
+    ...renderers.map(({ making }) => making?.(sorted) ?? {}),
+  ) as PerHost<GuestCreationPlan>
+  const store = createContentStore(fingerprints)
+  const overlay = createAsFoundOverlay(lab)
+  const reuseParts = createPartReuser(before, lab, fingerprints)
+  // Renders one host at a time, so that only one copy of each text is kept in memory.
   const bundles = Object.values(sorted.hosts).map((host) => {
-    const services = servicesOf(host.name, rendered).map((service) => asBefore(host.name, service))
-    const known = services.flatMap((service) => service.known ?? [])
-    const parts = found.partsOf(host.name, partsOf(host.name, services, findings))
-    findings.push(...findingsOf(sorted, host, parts, known))
-    for (const part of known) held.takeOver(part, before!.rendering)
-    const all = [...known, ...parts.map(held.hold)].toSorted((a, b) => byCodeUnits(a.id, b.id))
-    return bundleOf(sorted, host, services, all, groups.get(host.name) ?? [], guests[host.name])
+    const services = hostServices(host.name, rendered).map((service) => reuseParts(host.name, service))
+    const reused = services.flatMap((service) => service.reusedParts ?? [])
+    const parts = overlay.apply(host.name, renderHostParts(host.name, services, findings))
+    findings.push(...validateHostFiles(sorted, host, parts, reused))
+    for (const part of reused) store.addFromRendering(part, before!.rendering)
+    const all = [...reused, ...parts.map(store.add)].toSorted((a, b) => compareCodeUnits(a.id, b.id))
+    return buildBundle(sorted, host, services, all, groups.get(host.name) ?? [], guests[host.name])
   })
-  const { contents, secrets, findings: clashing } = held.all()
-  findings.push(...clashing, ...found.findings())
+  const { contents, secrets, findings: secretConflicts } = store.all()
+  findings.push(...secretConflicts, ...overlay.findings())
   const repositories = rendered.flatMap(({ renderer }) => Object.entries(renderer.repositories?.(sorted) ?? {}))
-  const traffic = labTraffic(
+  const traffic = collectLabTraffic(
     sorted,
     rendered.map(({ renderer }) => renderer),
   )
@@ -80,37 +84,42 @@ export function renderLab(
       ...(Object.keys(guests).length === 0 ? {} : { guests }),
       ...(traffic === null ? {} : { traffic }),
     },
-    findings: findings.toSorted((a, b) => byCodeUnits(sortKey(a), sortKey(b))),
+    findings: findings.toSorted((a, b) => compareCodeUnits(sortKey(a), sortKey(b))),
   }
 }
 
-/** What hosts hold that nothing was ever rendered for. */
+/** The rendering that stands for hosts to which nothing has been deployed. */
 export function emptyRendering(lab: string): Rendering {
   return { format: 1, lab, hosts: {}, contents: {}, secrets: {} }
 }
 
-function settingsOf(renderer: Renderer, lab: Lab): PerHost<Json> {
-  const settings = settingsIn(lab, renderer)
-  const stranger = Object.keys(settings).find((host) => !Object.hasOwn(lab.hosts, host))
-  if (stranger === undefined) return settings
-  throw new Error(`the renderer "${renderer.service}" has settings for "${stranger}", which is no host of the lab`)
+function settingsByHost(renderer: Renderer, lab: Lab): PerHost<Json> {
+  const settings = cachedServiceSettings(lab, renderer)
+  const unknownHost = Object.keys(settings).find((host) => !Object.hasOwn(lab.hosts, host))
+  if (unknownHost === undefined) return settings
+  throw new Error(`the renderer "${renderer.service}" has settings for "${unknownHost}", which is no host of the lab`)
 }
 
-function partsOf(host: string, services: readonly HostService[], findings: Finding[]): readonly ServicePart[] {
+function renderHostParts(host: string, services: readonly HostService[], findings: Finding[]): readonly ServicePart[] {
   return services
-    .filter(({ known }) => known === null)
-    .flatMap(({ renderer, settings }) => partsOfService(host, renderer, settings, findings))
-    .toSorted((a, b) => byCodeUnits(a.id, b.id))
+    .filter(({ reusedParts }) => reusedParts === null)
+    .flatMap(({ renderer, settings }) => renderServiceParts(host, renderer, settings, findings))
+    .toSorted((a, b) => compareCodeUnits(a.id, b.id))
 }
 
-function servicesOf(host: string, rendered: readonly Rendered[]): readonly HostService[] {
+function hostServices(host: string, rendered: readonly ServiceSettings[]): readonly HostService[] {
   return rendered.flatMap(({ renderer, settings }) => {
-    const its = Object.hasOwn(settings, host) ? settings[host] : undefined
-    return its === undefined ? [] : [{ renderer, settings: its, known: null }]
+    const hostSettings = Object.hasOwn(settings, host) ? settings[host] : undefined
+    return hostSettings === undefined ? [] : [{ renderer, settings: hostSettings, reusedParts: null }]
   })
 }
 
-function partsOfService(host: string, renderer: Renderer, settings: Json, findings: Finding[]): readonly ServicePart[] {
+function renderServiceParts(
+  host: string,
+  renderer: Renderer,
+  settings: Json,
+  findings: Finding[],
+): readonly ServicePart[] {
   const { service } = renderer
   try {
     const parts = renderer.parts(host, settings)
@@ -124,23 +133,23 @@ function partsOfService(host: string, renderer: Renderer, settings: Json, findin
     if (!(error instanceof TemplateError)) throw error
     const help = `see what ${error.template} prints there, and the value in the lab that it comes from`
     const message = `${service} cannot be rendered for ${host}: ${error.message}`
-    findings.push({ rule: 'not-renderable', severity: 'error', at: servicePlace(service), message, help })
+    findings.push({ rule: 'not-renderable', severity: 'error', at: serviceLabPath(service), message, help })
     return []
   }
 }
 
-function groupsOf(lab: Lab, rendered: readonly Rendered[]): readonly Group[] {
-  const groups = rendered.flatMap(({ renderer }) => groupsIn(lab, renderer))
-  return [...groups, ...guestGroups(lab)].toSorted((a, b) => byCodeUnits(a.id, b.id))
+function collectGroups(lab: Lab, rendered: readonly ServiceSettings[]): readonly Group[] {
+  const groups = rendered.flatMap(({ renderer }) => cachedServiceGroups(lab, renderer))
+  return [...groups, ...guestDependencyGroups(lab)].toSorted((a, b) => compareCodeUnits(a.id, b.id))
 }
 
-function bundleOf(
+function buildBundle(
   lab: Lab,
   host: Host,
   running: readonly HostService[],
   parts: readonly PartManifest[],
   groups: readonly Group[],
-  made: NewGuest | undefined,
+  newGuest: GuestCreationPlan | undefined,
 ): Bundle {
   const services = running.map(
     ({ renderer, settings }) => [renderer.service, { version: renderer.version, settings }] as const,
@@ -152,47 +161,53 @@ function bundleOf(
     kind: host.kind,
     platform: host.platform,
     ...(host.debian === undefined ? {} : { debian: host.debian }),
-    way: { ...wayTo(lab, host), ...(made === undefined ? {} : { guest: { tool: made.tool, vmid: made.vmid } }) },
+    way: {
+      ...buildSshRoute(lab, host),
+      ...(newGuest === undefined ? {} : { guest: { tool: newGuest.tool, vmid: newGuest.vmid } }),
+    },
     services: Object.fromEntries(services),
     parts,
     groups,
   }
 }
 
-/** The groups by host, in their order: a group is known on every host with a member, and on the nodes that carry a guest of it. */
-function concerned(lab: Lab, groups: readonly Group[]): ReadonlyMap<string, readonly Group[]> {
-  const known = new Map<string, Group[]>()
+/**
+ * Maps each host to its groups, in their original order. A group is listed on every host with a member, and on the
+ * nodes that run its member guests.
+ */
+function groupsByHost(lab: Lab, groups: readonly Group[]): ReadonlyMap<string, readonly Group[]> {
+  const byHost = new Map<string, Group[]>()
   for (const group of groups) {
     const hosts = group.members.flatMap(({ host }) => [host, lab.hosts[host]?.guest?.node ?? host])
     for (const host of new Set(hosts)) {
-      const there = known.get(host)
-      if (there === undefined) known.set(host, [group])
-      else there.push(group)
+      const hostGroups = byHost.get(host)
+      if (hostGroups === undefined) byHost.set(host, [group])
+      else hostGroups.push(group)
     }
   }
-  return known
+  return byHost
 }
 
-/** `known`: parts that were found to be sound before, by themselves. */
-function findingsOf(
+/** `reused` parts have been validated before, so they are only checked for path conflicts. */
+function validateHostFiles(
   lab: Lab,
   host: Host,
   parts: readonly ServicePart[],
-  known: readonly PartManifest[],
+  reused: readonly PartManifest[],
 ): readonly Finding[] {
-  const single = parts.flatMap((part) => part.files.flatMap((file) => fileFindings(host.name, part.service, file)))
-  const all = [...known, ...parts]
-  return [...single, ...clashes(host.name, all), ...(all.length === 0 ? [] : unreachable(lab, host))]
+  const single = parts.flatMap((part) => part.files.flatMap((file) => validateFile(host.name, part.service, file)))
+  const all = [...reused, ...parts]
+  return [...single, ...findPathConflicts(host.name, all), ...(all.length === 0 ? [] : missingAddressErrors(lab, host))]
 }
 
-/** A host that gets files has to have an address for them. */
-function unreachable(lab: Lab, host: Host): readonly Finding[] {
-  if (wayTo(lab, host).addresses.length > 0) return []
+/** A host that receives files needs an address at which quorate can reach it. */
+function missingAddressErrors(lab: Lab, host: Host): readonly Finding[] {
+  if (buildSshRoute(lab, host).addresses.length > 0) return []
   const wanted =
     host.guest === null ? `in the network "${lab.management.network}"` : `in a network of ${host.guest.node}`
   const message = `quorate cannot reach ${host.name}: it has no address ${wanted}`
   const help = `give it an address ${wanted}`
-  return [{ rule: 'no-way-to-host', severity: 'error', at: hostPlace(host, 'addresses'), message, help, onKey: true }]
+  return [{ rule: 'no-way-to-host', severity: 'error', at: hostLabPath(host, 'addresses'), message, help, onKey: true }]
 }
 
 function sortKey(finding: Finding): string {

@@ -1,16 +1,19 @@
-/** A rendering: what every host of a lab should hold, and all that is known about it. Plain JSON, the same bytes for the same lab. */
+/**
+ * A rendering is the desired state of every host in a lab, with its metadata. It is plain JSON, and the same lab always
+ * gives the same bytes.
+ */
 import type {
-  File,
+  ManagedFile,
   Group,
   Host,
   Id,
   Json,
-  NewGuest,
+  GuestCreationPlan,
   Part,
   PerHost,
-  Release,
+  DebianRelease,
   SecretKind,
-  Text,
+  FileContent,
 } from '../../../renderers/renderer.ts'
 import type { LabTraffic } from './lab-traffic.ts'
 
@@ -19,68 +22,76 @@ export type Sha256 = string
 export interface Rendering {
   readonly format: 1
   readonly lab: string
-  /** Deployments install the packages that parts need. Absent: a person does. */
+  /** If set, deployments install the packages that parts need. Otherwise the user installs them. */
   readonly packages?: 'install'
-  /** By node, which of Proxmox's package repositories it uses. Absent if the lab leaves the sources alone. */
+  /** The Proxmox package repository that each node uses. Absent if the lab does not manage the APT sources. */
   readonly repositories?: PerHost<string>
   readonly hosts: PerHost<Bundle>
-  /** Equal content is held once. A file names its content by digest. */
-  readonly contents: Readonly<Record<Sha256, Text>>
+  /** File contents by digest. Identical contents are stored once. */
+  readonly contents: Readonly<Record<Sha256, FileContent>>
   readonly secrets: Readonly<Record<Id, DeclaredSecret>>
-  /** Guests that a deployment makes where they do not exist yet. Absent where there is none. */
-  readonly guests?: PerHost<NewGuest>
+  /** Guests that a deployment creates if they do not exist yet. Absent if there are none. */
+  readonly guests?: PerHost<GuestCreationPlan>
   /** Absent if the lab has neither a firewall nor a flow, and in renderings by older releases. */
   readonly traffic?: LabTraffic
 }
 
 export interface DeclaredSecret {
   readonly kind: SecretKind
-  /** Of the ciphertext; "unset" where the secret has no value yet, "on-host" where it is none of the lab's. Says nothing about the value. */
+  /**
+   * The fingerprint of the ciphertext, which reveals nothing about the value. It is "unset" if the secret has no value
+   * yet, and "on-host" if the secret is generated on a host.
+   */
   readonly fingerprint: string
-  /** Of a key pair that is made on a host, and not kept in the lab: that host. */
+  /** The host that generates this key pair. Only set for pairs that are not stored in the lab. */
   readonly madeOn?: string
 }
 
-/** What one host should hold; on the host it is kept as manifest.json. */
+/** The desired state of one host. It is stored on the host as manifest.json. */
 export interface Bundle {
   readonly format: 1
   readonly lab: string
   readonly host: string
   readonly kind: Host['kind']
   readonly platform: Host['platform']
-  /** The release that the lab says. Absent: it says none, or this was written down before it could. */
-  readonly debian?: Release
-  readonly way: Way
-  /** The lab has it no more: this is what it is left with. */
+  /**
+   * The Debian release that the lab specifies. Absent if it specifies none, and in manifests that predate this field.
+   */
+  readonly debian?: DebianRelease
+  readonly way: SshRoute
+  /** The host has been removed from the lab, and this bundle is its final state. */
   readonly leaves?: true
-  /** By service: the settings a later change is judged by. */
+  /** The settings of each service, against which a later change is evaluated. */
   readonly services: Readonly<Record<string, { readonly version: number; readonly settings: Json }>>
   readonly parts: readonly PartManifest[]
-  /** The groups that have a member here, or that something here carries. */
+  /** The groups with a member on this host or on one of its guests. */
   readonly groups: readonly Group[]
 }
 
-/** How the deployer gets to the host. */
-export interface Way {
+/** How quorate connects to a host over SSH. */
+export interface SshRoute {
   /** In order of preference. */
   readonly addresses: readonly string[]
   readonly port: number
-  /** Ports on which sshd answers besides, while the port is being changed. Absent: none. */
+  /** Additional ports on which sshd listens while the port is being changed. Absent if there are none. */
   readonly otherPorts?: readonly number[]
   readonly user: string
-  /** Nodes to jump through, in order of preference: any one of them will do. Empty: directly. */
+  /** Alternative jump hosts, in order of preference. Empty for a direct connection. */
   readonly via: readonly string[]
-  /** Of a guest whose node tells its SSH host keys, so that nobody has to compare them. Absent of all others. */
+  /** Only set for a guest whose SSH host keys are read from its node, so the user does not need to pin them. */
   readonly guest?: { readonly tool: 'pct' | 'qm'; readonly vmid: number }
-  /** What carries it. Absent in manifests of hosts that were deployed before this was written down. */
-  readonly carriers?: readonly Carrier[]
+  /** The network attachments that the connection depends on. Absent in manifests that predate this field. */
+  readonly carriers?: readonly SshCarrier[]
 }
 
-/** An attachment to a network, on the host itself or on the node that a guest is reached through. */
-export interface Carrier {
-  /** "net:public@pve1". */
+/**
+ * A network attachment that an SSH route depends on, either of the host itself or of the node through which a guest is
+ * reached.
+ */
+export interface SshCarrier {
+  /** For example "net:public@pve1". */
   readonly net: Id
-  /** "vmbr0"; null where the lab names none. */
+  /** For example "vmbr0". Null if the lab names no interface. */
   readonly interface: string | null
 }
 
@@ -89,14 +100,17 @@ export interface PartManifest extends Omit<Part, 'files'> {
   readonly files: readonly FileManifest[]
 }
 
-export interface FileManifest extends Omit<File, 'text'> {
-  /** Of a file that others write too: our entries, by name, as they stand in it. */
+export interface FileManifest extends Omit<ManagedFile, 'text'> {
+  /** For a file shared with other writers: the text of each entry that quorate manages, by name. */
   readonly entries?: Readonly<Record<string, string>>
   readonly content: Sha256
-  /** Fingerprints of the secrets in it, by id. Of a pair that is made on a host, once it is deployed: see made-key.ts. */
+  /**
+   * The fingerprints of the file's secrets, by ID. For host-generated key pairs after deployment, see
+   * host-generated-keys.ts.
+   */
   readonly secrets: Readonly<Record<Id, string>>
-  /** Of the text with its holes and the fingerprints of the secrets in them: public. */
+  /** Hash of the text with its placeholders and of the secrets' fingerprints. It is safe to publish. */
   readonly renderHash: Sha256
-  /** Its text was found on the host: the settings of its service do not tell what it says. */
+  /** The text comes from as-found/, so the service's settings do not describe it. */
   readonly asFound?: true
 }

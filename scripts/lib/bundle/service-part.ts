@@ -1,12 +1,12 @@
-/** A part as its renderer made it, and whose it is. */
-import type { File, Part } from '../../../renderers/renderer.ts'
+/** A part as its renderer returned it, with the name of its service. */
+import type { ManagedFile, Part } from '../../../renderers/renderer.ts'
 
 export interface ServicePart extends Omit<Part, 'files'> {
   readonly service: string
   readonly files: readonly ServiceFile[]
 }
 
-export interface ServiceFile extends File {
-  /** Its text was found on the host, and is none of the service's. */
+export interface ServiceFile extends ManagedFile {
+  /** The text comes from as-found/ instead of from the service. */
   readonly asFound?: true
 }

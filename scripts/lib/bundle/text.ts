@@ -1,48 +1,54 @@
-/** What can be said about a file's text while its holes are still open. */
-import type { SecretHole, SecretKind, SerialHole, Text } from '../../../renderers/renderer.ts'
-import { byCodeUnits } from './canonical.ts'
+/** Helpers for a file's text before its placeholders are filled. */
+import type { SecretPlaceholder, SecretKind, SerialPlaceholder, FileContent } from '../../../renderers/renderer.ts'
+import { compareCodeUnits } from './canonical.ts'
 
-/** A whole PEM, of a certificate with those that it rests on too; counted for every hole, so that a full file cannot be over its limit either. Bytes. */
-export const longestValue = 16_384
+/**
+ * Large enough for a PEM with a full certificate chain. Every placeholder is counted at this size, so a filled file
+ * cannot exceed its size limit.
+ */
+export const maxSecretBytes = 16_384
 
-/** The same text in its shortest form: neighbouring strings joined, empty ones left out. */
-export function normalText(text: Text): Text {
-  const joined: (string | SecretHole | SerialHole)[] = []
+/** Joins adjacent strings and drops empty ones. */
+export function normalizeText(text: FileContent): FileContent {
+  const joined: (string | SecretPlaceholder | SerialPlaceholder)[] = []
   for (const segment of text) {
     const last = joined.at(-1)
-    if (typeof segment !== 'string') joined.push(normalHole(segment))
+    if (typeof segment !== 'string') joined.push(normalizePlaceholder(segment))
     else if (typeof last === 'string') joined[joined.length - 1] = last + segment
     else if (segment !== '') joined.push(segment)
   }
   return joined
 }
 
-/** The secrets in a text, sorted by id, each half once. */
-export function secretsOf(text: Text): readonly SecretHole[] {
-  const holes = text.filter((segment) => typeof segment !== 'string' && 'secret' in segment)
-  const byName = new Map(holes.map((hole) => [`${hole.secret} ${hole.half}`, hole]))
-  return [...byName].toSorted(([a], [b]) => byCodeUnits(a, b)).map(([, hole]) => hole)
+/** Lists the secret placeholders in a text, sorted by ID. Each half of a secret is listed once. */
+export function secretPlaceholders(text: FileContent): readonly SecretPlaceholder[] {
+  const placeholders = text.filter((segment) => typeof segment !== 'string' && 'secret' in segment)
+  const byName = new Map(placeholders.map((placeholder) => [`${placeholder.secret} ${placeholder.half}`, placeholder]))
+  return [...byName].toSorted(([a], [b]) => compareCodeUnits(a, b)).map(([, placeholder]) => placeholder)
 }
 
-/** Text for people: a hole shows as what belongs there, never as a value. */
-export function shownText(text: Text): string {
-  return text.map(shownSegment).join('')
+/** Formats a text for display. A placeholder is shown by name, never by value. */
+export function textWithPlaceholders(text: FileContent): string {
+  return text.map(formatSegment).join('')
 }
 
-/** True where the last line will end with a newline once the holes are filled. A PEM brings its own. */
-export function endsWithNewline(text: Text): boolean {
+/**
+ * Whether the text will end with a newline once its placeholders are filled. A PEM value includes its own final
+ * newline.
+ */
+export function endsWithNewline(text: FileContent): boolean {
   const last = text.at(-1)
   if (typeof last === 'string') return last.endsWith('\n')
-  return last !== undefined && 'secret' in last && isPem(last.kind)
+  return last !== undefined && 'secret' in last && isPemKind(last.kind)
 }
 
-/** The most bytes the text can take once its holes are filled. */
-export function mostBytes(text: Text): number {
-  const sizes = text.map((segment) => (typeof segment === 'string' ? Buffer.byteLength(segment) : longestValue))
+/** The maximum size of the text once its placeholders are filled. */
+export function maxFilledBytes(text: FileContent): number {
+  const sizes = text.map((segment) => (typeof segment === 'string' ? Buffer.byteLength(segment) : maxSecretBytes))
   return sizes.reduce((sum, size) => sum + size, 0)
 }
 
-function shownSegment(segment: Text[number]): string {
+function formatSegment(segment: FileContent[number]): string {
   if (typeof segment === 'string') return segment
   if ('serial' in segment) return '<serial>'
   const { secret, half, madeOn } = segment
@@ -50,19 +56,21 @@ function shownSegment(segment: Text[number]): string {
   return half === 'whole' ? `<secret ${secret}>` : `<secret ${secret} (${half})>`
 }
 
-function normalHole(hole: SecretHole | SerialHole): SecretHole | SerialHole {
-  if ('serial' in hole) return { serial: hole.serial }
-  const { secret, kind, half, madeOn, without } = hole
-  const made = madeOn === undefined ? { secret, kind, half } : { secret, kind, half, madeOn }
-  return without === undefined ? made : { ...made, without }
+function normalizePlaceholder(
+  placeholder: SecretPlaceholder | SerialPlaceholder,
+): SecretPlaceholder | SerialPlaceholder {
+  if ('serial' in placeholder) return { serial: placeholder.serial }
+  const { secret, kind, half, madeOn, without } = placeholder
+  const normalized = madeOn === undefined ? { secret, kind, half } : { secret, kind, half, madeOn }
+  return without === undefined ? normalized : { ...normalized, without }
 }
 
-/** Whether the value is a PEM: of several lines, the last of which ends. */
-export function isPem(kind: SecretKind): boolean {
+/** Whether values of this kind are PEM, which has several lines and ends with a newline. */
+export function isPemKind(kind: SecretKind): boolean {
   return kind === 'rsa-key-pair' || kind === 'certificate-and-key'
 }
 
-/** Either half of such a pair. */
-export function isX25519(value: string): boolean {
+/** Whether the value has the form of an X25519 public or private key. */
+export function isX25519Key(value: string): boolean {
   return /^[A-Za-z0-9+/]{43}=$/.test(value)
 }

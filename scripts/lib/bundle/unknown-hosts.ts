@@ -1,9 +1,11 @@
-/** Names that a person typed, and that the lab does not know. */
-import { remedyForName } from '../../../renderers/shared/nearest.ts'
+import { suggestValidName } from '../../../renderers/shared/did-you-mean.ts'
 import { FailureError } from '../failure.ts'
 import type { Rendering } from './rendering.ts'
 
-/** Throws a FailureError (exit 2) for the first that is no host of the lab. `where`: the option that named it; `now`: how things stand. */
+/**
+ * Throws a FailureError (exit 2) for the first name that is not a host of the lab. `where` is the option that gave the
+ * name, and `now` describes the current state.
+ */
 export function refuseUnknownHosts(
   { hosts }: Pick<Rendering, 'hosts'>,
   names: readonly string[],
@@ -12,6 +14,6 @@ export function refuseUnknownHosts(
 ): void {
   const unknown = names.find((name) => !Object.hasOwn(hosts, name))
   if (unknown === undefined) return
-  const next = remedyForName(unknown, Object.keys(hosts), 'host')
+  const next = suggestValidName(unknown, Object.keys(hosts), 'host')
   throw new FailureError({ code: 'unknown-host', what: `"${unknown}" is not a host of the lab`, where, now, next }, 2)
 }

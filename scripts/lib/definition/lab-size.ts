@@ -1,28 +1,34 @@
-/** How large a lab may be: more than people have, and no more than is checked, planned and shown in a minute or two. */
+/**
+ * Limits on the size of a lab. They exceed any real lab, but keep checking, planning and reporting within a minute or
+ * two.
+ */
 import { labFile } from '../../../renderers/shared/model/lab.ts'
-import { mistake } from '../../../renderers/shared/model/mistake.ts'
+import { errorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { Finding } from '../../../renderers/renderer.ts'
-import { fileKind } from './file-kind.ts'
+import { classifyLabFile } from './file-kind.ts'
 
-/** Nodes and guests. */
-export const mostHosts = 5000
-/** In the lab's folder. */
-export const mostFiles = 20_000
+/** Counts both nodes and guests. */
+export const maxLabHosts = 5000
+/** Counts all files in the lab's folder. */
+export const maxLabFiles = 20_000
 
-/** What is too much about a lab with these files; null where nothing is. Looks at their names only, so that nobody waits for the answer. */
-export function tooLarge(paths: readonly string[]): Finding | null {
+/**
+ * Returns an error if a lab with these files exceeds a limit, otherwise null. Only the paths are checked, so that the
+ * result is immediate.
+ */
+export function labTooLargeError(paths: readonly string[]): Finding | null {
   const isHost = (path: string) => {
-    const kind = fileKind(path)
+    const kind = classifyLabFile(path)
     return kind.kind === 'definition' && (kind.of === 'node' || kind.of === 'guest')
   }
   const hosts = paths.filter(isHost).length
-  if (hosts > mostHosts) return said('too-many-hosts', hosts, 'nodes and guests', mostHosts)
-  return paths.length > mostFiles ? said('too-many-files', paths.length, 'files', mostFiles) : null
+  if (hosts > maxLabHosts) return limitError('too-many-hosts', hosts, 'nodes and guests', maxLabHosts)
+  return paths.length > maxLabFiles ? limitError('too-many-files', paths.length, 'files', maxLabFiles) : null
 }
 
-function said(rule: string, count: number, what: string, most: number): Finding {
-  const [has, may] = [count, most].map((number) => number.toLocaleString('en'))
-  const message = `the lab has ${has} ${what}, and at most ${may} are allowed`
+function limitError(rule: string, count: number, what: string, max: number): Finding {
+  const [actual, allowed] = [count, max].map((number) => number.toLocaleString('en'))
+  const message = `the lab has ${actual} ${what}, and at most ${allowed} are allowed`
   const help = 'make several labs of it, each with a folder of its own (--lab DIR)'
-  return mistake(rule, { file: labFile, path: [] }, message, help)
+  return errorFinding(rule, { file: labFile, path: [] }, message, help)
 }

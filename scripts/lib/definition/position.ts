@@ -1,12 +1,15 @@
-/** Turns offsets of a text into what a problem says about its place. */
-import { characters, excerptOf } from './excerpt.ts'
+/** Converts text offsets into the line, column and excerpt of a problem. */
+import { countCodePoints, lineExcerpt } from './excerpt.ts'
 import type { Problem } from './problem.ts'
-import type { Span } from './yaml/yaml-fault.ts'
+import type { TextSpan } from './yaml/yaml-errors.ts'
 
-export type Position = Pick<Problem, 'line' | 'column' | 'length' | 'excerpt'>
+export type SourcePosition = Pick<Problem, 'line' | 'column' | 'length' | 'excerpt'>
 
-/** Line, column and length in characters, cut at the end of the line; `hidden` texts get no excerpt. */
-export function positionOf(text: string, span: Span, hidden: boolean): Position {
+/**
+ * Column and length are in characters, and the length stops at the end of the line. If `hidden` is set, the excerpt is
+ * empty.
+ */
+export function spanToPosition(text: string, span: TextSpan, hidden: boolean): SourcePosition {
   const start = Math.min(span.start, text.length)
   const lineStart = text.lastIndexOf('\n', start - 1) + 1
   const newline = text.indexOf('\n', start)
@@ -15,19 +18,19 @@ export function positionOf(text: string, span: Span, hidden: boolean): Position 
   const value = text.slice(start, Math.min(span.end, lineEnd)).trimEnd()
   return {
     line: lineNumber(text, lineStart),
-    column: characters(text.slice(lineStart, start)) + 1,
-    length: Math.max(1, characters(value)),
-    excerpt: hidden ? '' : excerptOf(line, start - lineStart),
+    column: countCodePoints(text.slice(lineStart, start)) + 1,
+    length: Math.max(1, countCodePoints(value)),
+    excerpt: hidden ? '' : lineExcerpt(line, start - lineStart),
   }
 }
 
-/** Where the lines begin in the text that was asked about last: whoever has many questions asks them file by file. */
-let latest: { readonly text: string; readonly starts: readonly number[] } = { text: '', starts: [0] }
+/** Caches the line starts of the most recent text, because positions are looked up file by file. */
+let lineStartCache: { readonly text: string; readonly starts: readonly number[] } = { text: '', starts: [0] }
 
 function lineNumber(text: string, lineStart: number): number {
-  if (latest.text !== text)
-    latest = { text, starts: [0, ...Array.from(text.matchAll(/\n/g), ({ index }) => index + 1)] }
-  const { starts } = latest
+  if (lineStartCache.text !== text)
+    lineStartCache = { text, starts: [0, ...Array.from(text.matchAll(/\n/g), ({ index }) => index + 1)] }
+  const { starts } = lineStartCache
   let [low, high] = [0, starts.length - 1]
   while (low < high) {
     const middle = Math.ceil((low + high) / 2)

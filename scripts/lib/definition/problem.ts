@@ -1,18 +1,18 @@
-/** A problem in the definition: what is wrong with which value, where, and what to do. */
+/** An error or warning in the lab's files, with its position and a suggested fix. */
 
 export interface Problem {
   readonly severity: 'error' | 'warning'
-  /** Kebab-case and stable: "address-outside-network". */
+  /** A stable kebab-case ID, such as "address-outside-network". */
   readonly rule: string
-  /** Relative to the repository's root, with "/". */
+  /** Relative to the repository root, with "/". */
   readonly file: string
-  /** From 1. */
+  /** Starts at 1. */
   readonly line: number
-  /** From 1, in characters. */
+  /** Starts at 1 and counts characters. */
   readonly column: number
-  /** How many characters the value takes on its line, at least 1. */
+  /** The number of characters that the value occupies on its line, at least 1. */
   readonly length: number
-  /** The line itself, cut to 120 characters around the column; empty where there is none. */
+  /** The source line, cut to 120 characters around the column. Empty if there is none. */
   readonly excerpt: string
   readonly message: string
   readonly help: string

@@ -1,29 +1,29 @@
-/** What a lab has to be, as requirements.yaml says it. */
-import type { Json, Place } from '../../../renderers/shared/model/lab.ts'
-import { isSound, type LabFile } from './lab-file.ts'
+/** The requirements that a lab must meet, from requirements.yaml. */
+import type { Json, LabPath } from '../../../renderers/shared/model/lab.ts'
+import { isValidDefinitionFile, type DefinitionFile } from './definition-file.ts'
 
 export interface Requirement {
-  /** MoSCoW. wont: it will not be so by now. */
+  /** The MoSCoW priority. "wont" means that the requirement will not be met for now. */
   readonly priority: 'must' | 'should' | 'could' | 'wont'
   readonly text: string
-  /** The check's name, "nodes". */
+  /** The name of the check, such as "nodes". */
   readonly check: string
-  /** As the check's schema promises. */
+  /** The check's argument, already validated against the check's schema. */
   readonly asked: Json
-  /** Of what is asked. */
-  readonly at: Place
+  /** The location of the argument. */
+  readonly at: LabPath
 }
 
-interface Written extends Pick<Requirement, 'priority' | 'text'> {
+interface RawRequirement extends Pick<Requirement, 'priority' | 'text'> {
   readonly check: Readonly<Record<string, Json>>
 }
 
-/** None where the file is missing or has a mistake. */
-export function requirementsIn(files: readonly LabFile[]): readonly Requirement[] {
+/** Returns an empty list if the file is missing or has an error. */
+export function parseRequirements(files: readonly DefinitionFile[]): readonly Requirement[] {
   const file = files.find(({ kind }) => kind.of === 'requirements')
-  if (file === undefined || !isSound(file)) return []
-  return (file.value as readonly Written[]).flatMap(({ priority, text, check: written }, index) =>
-    Object.entries(written).map(([check, asked]) => {
+  if (file === undefined || !isValidDefinitionFile(file)) return []
+  return (file.value as readonly RawRequirement[]).flatMap(({ priority, text, check: checks }, index) =>
+    Object.entries(checks).map(([check, asked]) => {
       return { priority, text, check, asked, at: { file: file.path, path: [index, 'check', check] } }
     }),
   )

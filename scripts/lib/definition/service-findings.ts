@@ -1,123 +1,136 @@
-/** What the services themselves find wrong with a lab. */
+/** Collects the problems that the services find in a lab. */
 import {
-  builtinGroups,
-  networkPlace,
-  netId,
-  nodesIn,
+  builtinHostGroups,
+  networkLabPath,
+  networkAttachmentId,
+  listNodes,
   type Finding,
   type Lab,
   type Network,
-  type Place,
+  type LabPath,
   type Renderer,
 } from '../../../renderers/renderer.ts'
-import { doubt, mistake } from '../../../renderers/shared/model/mistake.ts'
-import type { Draft, Unsure } from './resolve/draft.ts'
-import { nearest } from '../../../renderers/shared/nearest.ts'
-import { groupsIn } from './service-settings.ts'
+import { warningFinding, errorFinding } from '../../../renderers/shared/model/findings.ts'
+import type { DraftLab, UnresolvedNames } from './resolve/draft.ts'
+import { closestMatch } from '../../../renderers/shared/did-you-mean.ts'
+import { cachedServiceGroups } from './service-settings.ts'
 
 /**
- * Asks the services that the lab runs. What they say only because of a mistake that `general` names already is left out: a service takes the
- * name of what could not be understood for a mistake, and what it should hold for missing.
+ * Runs the checks of the lab's services. Follow-up errors of those in `general` are dropped, because a service would
+ * report an unresolved item as unknown and its contents as missing.
  */
-export function serviceFindings(
-  draft: Draft,
+export function collectServiceFindings(
+  draft: DraftLab,
   renderers: readonly Renderer[],
   general: readonly Finding[],
-  valueAt: (place: Place) => unknown,
+  valueAt: (location: LabPath) => unknown,
 ): readonly Finding[] {
-  const { lab, unsure } = draft
-  const said = [
-    ...running(lab, renderers).flatMap((renderer) => renderer.problems(lab)),
+  const { lab, unresolved } = draft
+  const reported = [
+    ...enabledRenderers(lab, renderers).flatMap((renderer) => renderer.problems(lab)),
     ...renderers.flatMap(({ service, missed }) =>
-      Object.hasOwn(lab.services, service) || unsure.services.has(service) ? [] : (missed?.(lab) ?? []),
+      Object.hasOwn(lab.services, service) || unresolved.services.has(service) ? [] : (missed?.(lab) ?? []),
     ),
   ]
-  const certain = isWhole(unsure) ? said : said.filter((finding) => isCertain(finding, unsure, valueAt))
+  const certain = isFullyResolved(unresolved)
+    ? reported
+    : reported.filter((finding) => isCertain(finding, unresolved, valueAt))
   return certain.filter(({ at }) => !general.some((other) => isWithin(at, other.at)))
 }
 
-function isWhole({ hosts, networks, services, files }: Unsure): boolean {
+function isFullyResolved({ hosts, networks, services, files }: UnresolvedNames): boolean {
   return networks !== null && hosts.size + networks.size + services.size + files.size === 0
 }
 
-function isCertain({ severity, at, message }: Finding, unsure: Unsure, valueAt: (place: Place) => unknown): boolean {
+function isCertain(
+  { severity, at, message }: Finding,
+  unsure: UnresolvedNames,
+  valueAt: (location: LabPath) => unknown,
+): boolean {
   if (severity === 'warning' || unsure.networks === null || unsure.files.has(at.file)) return false
-  const groups = unsure.hosts.size > 0 ? builtinGroups : []
+  const groups = unsure.hosts.size > 0 ? builtinHostGroups : []
   const names = [...unsure.hosts, ...unsure.tags, ...groups, ...unsure.networks, ...unsure.services]
   return !names.some((name) => at.path.includes(name) || valueAt(at) === name || mentions(message, name))
 }
 
-/** Whether a place is another, or inside of it. */
-function isWithin(place: Place, other: Place): boolean {
-  return place.file === other.file && other.path.every((step, index) => String(step) === String(place.path[index]))
+/** Whether `location` equals `other` or is nested in it. */
+function isWithin(location: LabPath, other: LabPath): boolean {
+  return (
+    location.file === other.file && other.path.every((step, index) => String(step) === String(location.path[index]))
+  )
 }
 
-/** As a word of its own. */
+/** Matches whole words only. */
 function mentions(message: string, name: string): boolean {
   return message.split(/[^\p{L}\p{N}_-]+/u).includes(name)
 }
 
 /**
- * Networks that nothing brings to a node which stands in them: their carrier is a service, but none that carries them. To be asked of a lab
- * without mistakes only.
+ * Reports networks whose carrier is a service that does not provide them to every attached node. The lab must have no
+ * errors.
  */
-export function uncarriedNetworks(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
+export function uncarriedNetworkErrors(lab: Lab, renderers: readonly Renderer[]): readonly Finding[] {
   const networks = Object.values(lab.networks)
-  const without = (provided: ReadonlySet<string>, network: string) =>
-    nodesIn(lab, network).filter((node) => !provided.has(netId(network, node.name)))
+  const nodesWithout = (provided: ReadonlySet<string>, network: string) =>
+    listNodes(lab, network).filter((node) => !provided.has(networkAttachmentId(network, node.name)))
   const named = new Set(networks.map(({ carrier }) => carrier))
-  const all = running(lab, renderers)
-  // To ask every service for its groups takes a while, and a carrier is nearly always named by its own service.
-  const own = providedBy(
+  const all = enabledRenderers(lab, renderers)
+  // Checks the services named as carriers first, because computing the groups of all services is slow and a network is
+  // nearly always provided by the service it names.
+  const providedByCarriers = providedIds(
     lab,
     all.filter(({ service }) => named.has(service)),
   )
-  if (networks.every(({ name, carrier }) => carrier === 'physical' || without(own, name).length === 0)) return []
-  const provided = providedBy(lab, all)
-  const isBrought = ({ name }: Network) => nodesIn(lab).some((node) => provided.has(netId(name, node.name)))
-  const carriers = new Set(['physical', ...networks.filter(isBrought).map(({ carrier }) => carrier)])
+  if (
+    networks.every(({ name, carrier }) => carrier === 'physical' || nodesWithout(providedByCarriers, name).length === 0)
+  )
+    return []
+  const provided = providedIds(lab, all)
+  const isProvided = ({ name }: Network) =>
+    listNodes(lab).some((node) => provided.has(networkAttachmentId(name, node.name)))
+  const carriers = new Set(['physical', ...networks.filter(isProvided).map(({ carrier }) => carrier)])
   return networks.flatMap(({ name, carrier }) => {
     if (carrier === 'physical') return []
-    const left = without(provided, name)
-    if (left.length === 0) return []
-    const message = `${carrier} does not carry the network "${name}" to ${left.map((node) => node.name).join(', ')}`
+    const missing = nodesWithout(provided, name)
+    if (missing.length === 0) return []
+    const message = `${carrier} does not carry the network "${name}" to ${missing.map((node) => node.name).join(', ')}`
     const help = carriers.has(carrier)
       ? `add "${name}" to services/${carrier}.yaml, or name another carrier`
       : `name another carrier: ${[...carriers].join(', ')}`
-    return [mistake('network-not-carried', networkPlace(name, 'carrier'), message, help)]
+    return [errorFinding('network-not-carried', networkLabPath(name, 'carrier'), message, help)]
   })
 }
 
-function providedBy(lab: Lab, renderers: readonly Renderer[]): ReadonlySet<string> {
-  const groups = renderers.flatMap((renderer) => groupsIn(lab, renderer))
+function providedIds(lab: Lab, renderers: readonly Renderer[]): ReadonlySet<string> {
+  const groups = renderers.flatMap((renderer) => cachedServiceGroups(lab, renderer))
   return new Set(groups.flatMap(({ members }) => members.flatMap(({ provides }) => provides)))
 }
 
 /**
- * Virtual routers that nobody plays: no service speaks VRRP in the network, and no file of the user's own names the address. To be asked of a lab without
- * mistakes, that has its flows.
+ * Warns about router addresses that no host serves: no service uses VRRP in the network, and no custom file mentions
+ * the address. The lab must have no errors and must include its flows.
  */
-export function unheldRouters({ networks, flows = [], files }: Lab): readonly Finding[] {
-  const played = new Set(
+export function unservedRouterWarnings({ networks, flows = [], files }: Lab): readonly Finding[] {
+  const vrrpNetworks = new Set(
     flows.filter(({ traffic }) => traffic.some(({ protocol }) => protocol === 'vrrp')).map(({ network }) => network),
   )
   const isNamed = (ip: string) => Object.values(files).some((text) => text.includes(ip) || text.includes('.router'))
   return Object.values(networks).flatMap(({ name, router }) => {
-    if (router.length === 0 || played.has(name) || router.some(isNamed)) return []
+    if (router.length === 0 || vrrpNetworks.has(name) || router.some(isNamed)) return []
     const message = `no host has ${router.join(', ')}, the address of the router of "${name}": hosts that use it as their gateway reach nothing`
     const help = 'let a service of the lab hold the address, or remove "router:"'
-    return [{ ...doubt('router-unheld', networkPlace(name, 'router'), message, help), onKey: true }]
+    return [{ ...warningFinding('router-unheld', networkLabPath(name, 'router'), message, help), onKey: true }]
   })
 }
 
-/** A file in services/ that is no service's. */
-export function unknownService(path: string, service: string, renderers: readonly Renderer[]): Finding {
+/** The error for a file in services/ that matches no service. */
+export function unknownServiceError(path: string, service: string, renderers: readonly Renderer[]): Finding {
   const known = renderers.map((renderer) => renderer.service)
-  const meant = nearest(service, known)
-  const help = meant === null ? `choose one of ${known.join(', ')}` : `did you mean services/${meant}.yaml?`
-  return mistake('unknown-service', { file: path, path: [] }, `there is no service "${service}"`, help)
+  const suggestion = closestMatch(service, known)
+  const help = suggestion === null ? `choose one of ${known.join(', ')}` : `did you mean services/${suggestion}.yaml?`
+  return errorFinding('unknown-service', { file: path, path: [] }, `there is no service "${service}"`, help)
 }
 
-function running(lab: Lab, renderers: readonly Renderer[]): readonly Renderer[] {
+function enabledRenderers(lab: Lab, renderers: readonly Renderer[]): readonly Renderer[] {
   return renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
 }

@@ -1,24 +1,26 @@
 import type { Group, Json, Lab, PerHost, Renderer } from '../../../renderers/renderer.ts'
-import { sortedKeys } from './sorted-keys.ts'
+import { sortKeysDeep } from './sort-keys.ts'
 
-const known = new WeakMap<Lab, Map<Renderer, PerHost<Json>>>()
+const settingsCache = new WeakMap<Lab, Map<Renderer, PerHost<Json>>>()
 
-/** What a service is to be on each host. Worked out once for a lab: whoever checks it and whoever renders it both ask. */
-export function settingsIn(lab: Lab, renderer: Renderer): PerHost<Json> {
-  const ofLab = known.get(lab) ?? new Map<Renderer, PerHost<Json>>()
-  known.set(lab, ofLab)
-  const settings = ofLab.get(renderer) ?? sortedKeys(renderer.settings(lab))
-  ofLab.set(renderer, settings)
+/**
+ * Returns a service's settings for each host. They are cached per lab, because both validation and rendering need them.
+ */
+export function cachedServiceSettings(lab: Lab, renderer: Renderer): PerHost<Json> {
+  const byRenderer = settingsCache.get(lab) ?? new Map<Renderer, PerHost<Json>>()
+  settingsCache.set(lab, byRenderer)
+  const settings = byRenderer.get(renderer) ?? sortKeysDeep(renderer.settings(lab))
+  byRenderer.set(renderer, settings)
   return settings
 }
 
-const groups = new WeakMap<PerHost<Json>, { readonly of: Renderer; readonly all: readonly Group[] }>()
+const groupsCache = new WeakMap<PerHost<Json>, { readonly of: Renderer; readonly all: readonly Group[] }>()
 
-/** The groups of a service, likewise. */
-export function groupsIn(lab: Lab, renderer: Renderer): readonly Group[] {
-  const settings = settingsIn(lab, renderer)
-  const before = groups.get(settings)
-  const all = before?.of === renderer ? before.all : renderer.groups(settings)
-  groups.set(settings, { of: renderer, all })
+/** Returns a service's groups, cached like its settings. */
+export function cachedServiceGroups(lab: Lab, renderer: Renderer): readonly Group[] {
+  const settings = cachedServiceSettings(lab, renderer)
+  const cached = groupsCache.get(settings)
+  const all = cached?.of === renderer ? cached.all : renderer.groups(settings)
+  groupsCache.set(settings, { of: renderer, all })
   return all
 }

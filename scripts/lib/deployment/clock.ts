@@ -1,14 +1,16 @@
-/** The time a deployment goes by, handed in so that tests and the demo can let it pass faster. */
+/** The time source of a deployment. It is injected so that tests and the demo can speed time up. */
 export interface Clock {
-  /** Milliseconds since 1970, as it was when the run began; goes on evenly from there, whoever sets the machine's clock. */
+  /** Milliseconds since 1970. Monotonic from the start of the run, even if the system clock is changed. */
   now(): number
   sleep(ms: number): Promise<void>
-  /** Calls `act` once, after `ms`; the returned function calls it off. Keeps no process alive. */
-  after(ms: number, act: () => void): () => void
-  /** How many times faster than a wall clock; 1 where it is not given. This machine's own work takes that much longer by it. */
+  /** Calls `callback` once after `ms` and returns a function that cancels the call. Does not keep the process alive. */
+  after(ms: number, callback: () => void): () => void
+  /** Speed relative to real time (default 1). Measured by this clock, local work takes longer by the same factor. */
   readonly pace?: number
-  /** Between two looks during a soak, which always ends with one. Absent: as on real hosts. */
+  /**
+   * The pause between two checks during a soak. A soak always ends with a check. Defaults to the value for real hosts.
+   */
   readonly soakPauseMs?: number
-  /** The longest time between two questions whether daemons are well yet, or HA is. Absent: as on real hosts. */
-  readonly againMs?: number
+  /** The maximum interval for polling the health of daemons or HA. Defaults to the value for real hosts. */
+  readonly maxPollIntervalMs?: number
 }

@@ -1,64 +1,77 @@
-/** What the hosts hold, against what was last deployed to them. Asks for no secret: the hosts compare by themselves. */
+/**
+ * Compares the files on the hosts with what was last deployed. Needs no secrets, because each host does the comparison
+ * itself.
+ */
 import type { Rendering } from '../bundle/rendering.ts'
-import { findHostsBehind, type History } from './behind.ts'
-import { kindOf } from './guests/unmade.ts'
-import { few } from './run/arrival.ts'
-import { driftOf, type Drift } from './state/assess.ts'
-import type { Facts } from './state/facts.ts'
-import { pending } from './run/after-failure/finish-killed-run.ts'
-import { otherRelease, type OtherRelease } from './run/other-release.ts'
-import type { Connect } from './ssh/remote.ts'
+import { findHostsBehind, type DeploymentHistory } from './hosts-behind.ts'
+import { formatGuestLabel } from './proxmox-guests/missing-guests.ts'
+import { abbreviateHostList } from './run/deployment-coverage.ts'
+import { findDrift, type FileDrift } from './state/assess.ts'
+import type { HostFacts } from './state/facts.ts'
+import { describeUnfinishedWork } from './run/after-failure/finish-killed-run.ts'
+import { findReleaseMismatch, type DebianReleaseMismatch } from './run/debian-release-mismatch.ts'
+import type { HostConnector } from './ssh/remote.ts'
 import { openSession } from './host/session.ts'
-import { hostsToAsk, survey, type Survey } from './state/survey.ts'
+import { hostsToInspect, surveyHosts, type HostSurvey } from './state/survey.ts'
 import { wallClock } from './wall-clock.ts'
 
-export interface HostState {
+export interface HostDriftStatus {
   readonly reachable: boolean
-  /** Why it was not reached; null where it was. */
+  /** Why the host is unreachable, or null if it is reachable. */
   readonly why: string | null
-  /** The commit that was deployed last; null where there is none or the host is between two. */
+  /** The last deployed commit. Null if there is none or the host is partway between two commits. */
   readonly commit: string | null
-  /** ISO 8601; null where nothing was ever deployed. */
+  /** ISO 8601. Null if the host was never deployed. */
   readonly deployedAt: string | null
-  /** Files that somebody edited, removed or gave another mode since. */
-  readonly drift: readonly Pick<Drift, 'path' | 'kind'>[]
-  /** The commit whose files it lacks. Absent if it has them. */
+  /** Files that were edited, removed or given another mode after the deployment. */
+  readonly drift: readonly Pick<FileDrift, 'path' | 'kind'>[]
+  /** The commit whose files the host lacks. Absent if the host is not behind. */
   readonly behind?: string
-  /** What a killed run left, files that a step has put there which is not over, and options that wait for the next start of a guest. */
+  /**
+   * Unfinished work: leftovers of a killed run, files written by an unfinished step, and options that take effect when
+   * a guest next starts.
+   */
   readonly pending: readonly string[]
-  /** What needs a person: old copies, missing backups, failing disks, an unfinished update. Absent where nothing does. */
+  /**
+   * Problems that need an administrator, such as stale replicas, missing backups, failing disks or an unfinished
+   * update. Absent if there are none.
+   */
   readonly troubles?: readonly string[]
-  readonly lease: Facts['lease']
-  readonly ha: Facts['ha'] | null
-  /** The release of Debian that it runs, where the lab says another. Absent where they are the same. */
-  readonly otherRelease?: OtherRelease
-  /** Generations kept on the host, the newest last. */
+  readonly lease: HostFacts['lease']
+  readonly ha: HostFacts['ha'] | null
+  /** The host's Debian release, if it differs from the one in the lab. */
+  readonly otherRelease?: DebianReleaseMismatch
+  /** The generations kept on the host, oldest first. */
   readonly generations: readonly string[]
 }
 
-export interface LabState {
+export interface LabStatus {
   readonly format: 1
   readonly lab: string
-  readonly hosts: Readonly<Record<string, HostState>>
+  readonly hosts: Readonly<Record<string, HostDriftStatus>>
 }
 
-/** Inspects the hosts, changing nothing. `only`: these; empty: all that hold files, and the nodes. */
-export async function stateOfLab(
+/**
+ * Inspects the hosts without changing them. If `only` is empty, inspects the nodes and all hosts that have managed
+ * files.
+ */
+export async function queryLabStatus(
   rendering: Rendering,
   only: readonly string[],
-  connect: Connect,
-  history?: History,
-): Promise<LabState> {
-  const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
-  const session = openSession(connect, ways, '-', wallClock)
+  connect: HostConnector,
+  history?: DeploymentHistory,
+): Promise<LabStatus> {
+  const routes = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
+  const session = openSession(connect, routes, '-', wallClock)
   try {
-    const hosts = only.length > 0 ? only.toSorted() : hostsToAsk(rendering)
+    const hosts = only.length > 0 ? only.toSorted() : hostsToInspect(rendering)
     const empty = { ...rendering, hosts: {} }
-    const seen = await survey(session, empty, hosts)
-    const drifted = driftByHost(seen)
-    const behind = history === undefined ? null : await findHostsBehind([...seen.facts.values()], rendering, history)
+    const inspected = await surveyHosts(session, empty, hosts)
+    const drifted = driftByHost(inspected)
+    const behind =
+      history === undefined ? null : await findHostsBehind([...inspected.facts.values()], rendering, history)
     const states = hosts.map((host) => {
-      const [state, commit] = [stateOf(host, seen, drifted.get(host) ?? [], rendering), behind?.get(host)]
+      const [state, commit] = [toHostStatus(host, inspected, drifted.get(host) ?? [], rendering), behind?.get(host)]
       return [host, commit === undefined ? state : { ...state, behind: commit }] as const
     })
     return { format: 1, lab: rendering.lab, hosts: Object.fromEntries(states) }
@@ -67,32 +80,42 @@ export async function stateOfLab(
   }
 }
 
-/** Every host's files are looked through once, for all of them together. */
-function driftByHost({ facts }: Survey): ReadonlyMap<string, HostState['drift']> {
-  const files = new Map<string, HostState['drift'][number][]>([...facts.keys()].map((host) => [host, []]))
-  for (const { host, path, kind } of driftOf(facts)) files.get(host)?.push({ path, kind })
+/** Computes the drift of all hosts in a single pass over their files. */
+function driftByHost({ facts }: HostSurvey): ReadonlyMap<string, HostDriftStatus['drift']> {
+  const files = new Map<string, HostDriftStatus['drift'][number][]>([...facts.keys()].map((host) => [host, []]))
+  for (const { host, path, kind } of findDrift(facts)) files.get(host)?.push({ path, kind })
   return files
 }
 
-function stateOf(host: string, { facts, away }: Survey, drift: HostState['drift'], rendering: Rendering): HostState {
+function toHostStatus(
+  host: string,
+  { facts, unreachable }: HostSurvey,
+  drift: HostDriftStatus['drift'],
+  rendering: Rendering,
+): HostDriftStatus {
   const bundle = rendering.hosts[host]
   const fact = facts.get(host)
   if (fact === undefined) {
     const unknown = { commit: null, deployedAt: null, drift: [], pending: [], lease: null, ha: null, generations: [] }
-    return { reachable: false, why: away.get(host) ?? 'no answer', ...unknown }
+    return { reachable: false, why: unreachable.get(host) ?? 'no answer', ...unknown }
   }
   const owner = fact.manifest?.lab ?? rendering.lab
   const foreign =
     owner === rendering.lab ? [] : [`it belongs to the lab "${owner}", and was compared with what that lab deployed`]
   const troubles = [...foreign, ...(fact.troubles ?? [])]
-  const other = otherRelease(fact, bundle)
+  const other = findReleaseMismatch(fact, bundle)
   return {
     reachable: true,
     why: null,
     commit: fact.deployed?.commit ?? null,
     deployedAt: fact.deployed?.at ?? null,
     drift,
-    pending: [...pending([fact]), ...leftBy(fact), ...(fact.waiting ?? []), ...leftGuests(fact, rendering)],
+    pending: [
+      ...describeUnfinishedWork([fact]),
+      ...describePendingFiles(fact),
+      ...(fact.waiting ?? []),
+      ...describeRemovedGuests(fact, rendering),
+    ],
     ...(troubles.length === 0 ? {} : { troubles }),
     lease: fact.lease,
     ha: fact.ha,
@@ -101,17 +124,19 @@ function stateOf(host: string, { facts, away }: Survey, drift: HostState['drift'
   }
 }
 
-/** Guests that the lab has no more go on as they are, until somebody decides. */
-function leftGuests({ host, guests = [] }: Facts, { hosts }: Rendering): readonly string[] {
-  return guests.flatMap(({ vmid, called, node, tool }) => {
-    if (called === null || tool === null || node !== host || Object.hasOwn(hosts, called)) return []
-    const what = `${called} (${kindOf({ tool, vmid })}) is not in the lab any more, and keeps running`
+/** Guests that were removed from the lab keep running until an administrator decides what to do with them. */
+function describeRemovedGuests({ host, guests = [] }: HostFacts, { hosts }: Rendering): readonly string[] {
+  return guests.flatMap(({ vmid, recordedName, node, tool }) => {
+    if (recordedName === null || tool === null || node !== host || Object.hasOwn(hosts, recordedName)) return []
+    const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is not in the lab any more, and keeps running`
     return [`${what}: rm /etc/pve/quorate/guests/${vmid} ends this note, and ${tool} destroy ${vmid} the guest`]
   })
 }
 
-function leftBy({ host, managed }: Facts): readonly string[] {
+function describePendingFiles({ host, managed }: HostFacts): readonly string[] {
   const paths = managed.filter(({ intact }) => intact === 'pending').map(({ path }) => path)
   if (paths.length === 0) return []
-  return [`${host}: ${few(paths)} put there by a step that is not over: "quorate deploy --apply" finishes it`]
+  return [
+    `${host}: ${abbreviateHostList(paths)} put there by a step that is not over: "quorate deploy --apply" finishes it`,
+  ]
 }

@@ -1,13 +1,13 @@
-/** What a deployment tells while it runs; printing is somebody else's. */
+/** The progress events of a deployment. Printing them is up to the caller. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
 import type { Rollout } from '../rollout/rollout.ts'
 
-export type Phase = 'staged' | 'validated' | 'gated' | 'armed' | 'activated' | 'probed' | 'confirmed'
+export type StepPhase = 'staged' | 'validated' | 'gated' | 'armed' | 'activated' | 'probed' | 'confirmed'
 
-/** Steps that are carried out as one with the first of them. */
-type Also = readonly number[]
+/** The other steps that were merged into the reported step. */
+type MergedStepIds = readonly number[]
 
-export type Event =
+export type DeployEvent =
   | { readonly kind: 'lease'; readonly hosts: readonly string[]; readonly fence: number; readonly seconds: number }
   | {
       readonly kind: 'inspected'
@@ -16,27 +16,27 @@ export type Event =
       readonly drifted: number
     }
   | { readonly kind: 'recovered'; readonly host: string; readonly detail: string }
-  /** A guest is made, started or stopped. */
+  /** A guest is created, started or stopped. */
   | { readonly kind: 'guest'; readonly host: string; readonly detail: string }
-  /** A host made a key pair of its own. `fingerprint`: "SHA256:…", of the public half. */
+  /** A host generated a key pair. `fingerprint` is that of the public key ("SHA256:…"). */
   | { readonly kind: 'made'; readonly host: string; readonly key: Id; readonly fingerprint: string }
-  /** Packages that services need: what apt says while it installs them. */
+  /** Output of apt while it installs the packages that services need. */
   | { readonly kind: 'installing'; readonly host: string; readonly detail: string }
   | { readonly kind: 'planned'; readonly rollout: Rollout; readonly steps: number }
   | {
       readonly kind: 'phase'
       readonly step: number
-      readonly also?: Also
+      readonly also?: MergedStepIds
       readonly steps: number
       readonly hosts: readonly string[]
-      readonly phase: Phase
+      readonly phase: StepPhase
       readonly detail: string
       readonly takingBack: boolean
     }
   | {
       readonly kind: 'failed'
       readonly step: number
-      readonly also?: Also
+      readonly also?: MergedStepIds
       readonly steps: number
       readonly hosts: readonly string[]
       readonly why: string
@@ -44,18 +44,18 @@ export type Event =
   | {
       readonly kind: 'reverted'
       readonly step: number
-      readonly also?: Also
+      readonly also?: MergedStepIds
       readonly steps: number
       readonly host: string
       readonly detail: string
     }
-  /** Bytes that were not ours were replaced, and are kept on the host. */
+  /** Unmanaged file content was overwritten. A backup is kept on the host. */
   | { readonly kind: 'kept'; readonly host: string; readonly path: string; readonly at: string }
-  /** HA was disarmed for a step, or is armed again after it. */
+  /** HA was disarmed for a step, or re-armed after it. */
   | {
       readonly kind: 'ha'
       readonly step: number
-      readonly also?: Also
+      readonly also?: MergedStepIds
       readonly steps: number
       readonly ha: 'disarmed' | 'armed-again'
       readonly detail: string
@@ -65,5 +65,5 @@ export type Event =
   | { readonly kind: 'waiting'; readonly detail: string }
   | { readonly kind: 'done'; readonly detail: string }
 
-/** Called in the order in which things happen. */
-export type Report = (event: Event) => void
+/** Receives the events in the order in which they occur. */
+export type DeployEventListener = (event: DeployEvent) => void

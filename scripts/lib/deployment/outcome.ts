@@ -1,79 +1,92 @@
-/** How a deployment ended, per host and per step: never guessed. */
+/**
+ * The result of a deployment, per host and per step. A result that is not known is reported as unknown, never guessed.
+ */
 import type { LabEffect } from '../../../renderers/renderer.ts'
-import type { Snippet } from '../../../renderers/renderer.ts'
-import type { Commit } from '../bundle/revisions/git.ts'
-import type { Exit, Failure } from '../failure.ts'
-import type { Adopted } from './state/adopted.ts'
-import type { Edit } from './state/edits.ts'
+import type { ConfigSnippet } from '../../../renderers/renderer.ts'
+import type { CommitSummary } from '../bundle/revisions/git.ts'
+import type { ExitCode, Failure } from '../failure.ts'
+import type { AdoptedFile } from './state/adopted.ts'
+import type { ManualEdit } from './state/manual-edits.ts'
 
-/** Why a run ends before it is through. */
-export interface Ending {
+/** Why a run ended early. */
+export interface RunFailure {
   readonly failure: Failure
-  readonly exit: Exit
+  readonly exit: ExitCode
 }
 
-export interface Outcome {
-  /** Only of a run that does not apply. Absent if there is none. */
+export interface DeployOutcome {
+  /** Set only in a dry run, and absent if there are no effects. */
   readonly effects?: readonly LabEffect[]
   readonly format: 1
   readonly lab: string
-  /** The rollout's digest; null where none was carried out. */
+  /** The rollout's digest, or null if no rollout was run. */
   readonly rollout: string | null
   readonly commit: string | null
-  readonly exit: Exit
+  readonly exit: ExitCode
   readonly hosts: Readonly<Record<string, HostOutcome>>
   readonly steps: readonly StepOutcome[]
-  /** Why it did not go through; null where it did. */
+  /** Null on success. */
   readonly failure: Failure | null
   /**
-   * The files of the steps that failed, "host:path", where all was taken back: a commit that changes some of each step is deployed like any other. Absent
-   * where every other commit is held.
+   * The files of the failed steps as "host:path", set if everything was rolled back. A commit that changes at least one
+   * file of each failed step is deployed normally. If absent, all other commits are blocked.
    */
   readonly failedFiles?: readonly string[]
-  /** Where to read on, after a step was taken back: "pve2: journalctl -u keepalived --since …". Absent where there is nothing. */
+  /**
+   * Commands that show the relevant logs after a rollback, such as "pve2: journalctl -u keepalived --since …". Absent
+   * if there are none.
+   */
   readonly logs?: readonly string[]
-  /** Files that were on the hosts before quorate, and that stay as they are. Absent where there is none. */
-  readonly adopted?: readonly Adopted[]
-  /** Files that are no longer the lab's and stay as they are, for their hosts may need them. Absent where there is none. */
-  readonly left?: readonly Pick<Adopted, 'host' | 'path'>[]
-  /** Packages that hosts lack, or that this run has installed there. Absent where there is none. */
+  /** Files that existed before quorate managed them and were adopted unchanged. Absent if there are none. */
+  readonly adopted?: readonly AdoptedFile[]
+  /**
+   * Files that quorate no longer manages but leaves in place, because the host may need them. Absent if there are none.
+   */
+  readonly left?: readonly Pick<AdoptedFile, 'host' | 'path'>[]
+  /** Packages that hosts lack or that this run installed. Absent if there are none. */
   readonly packages?: readonly PackagesOutcome[]
-  /** What stands in the way on the hosts, and is not ours to overwrite. Absent where nothing does. */
-  readonly edits?: readonly Edit[]
+  /**
+   * Manual changes on the hosts that block the deployment, because quorate may not overwrite them. Absent if there are
+   * none.
+   */
+  readonly edits?: readonly ManualEdit[]
   /** Connections and flows that a firewall drops, and that did not stop the run. Absent if there are none. */
   readonly warnings?: readonly string[]
   /** Lines to paste that fix the failure or a warning. Absent if there are none. */
-  readonly snippets?: readonly Snippet[]
-  /** Why no host was contacted: the deployment before is not over. Absent otherwise. */
-  readonly held?: Held
+  readonly snippets?: readonly ConfigSnippet[]
+  /** Set if no host was contacted because the previous deployment is unfinished. */
+  readonly held?: UnfinishedDeployment
 }
 
-/** A deployment that has not ended with all hosts at its commit, and what another one would carry along. */
-export interface Held {
-  /** The commit whose deployment it was. */
+/** A deployment that did not bring all hosts to its commit, and the commits that the next deployment would include. */
+export interface UnfinishedDeployment {
+  /** The commit of the unfinished deployment. */
   readonly unfinished: string
-  /** The commit that all hosts were last brought to; null where none is known. */
+  /** The commit that was last deployed to all hosts, or null if unknown. */
   readonly deployed: string | null
-  /** The commits since that touch the lab: the newest first; empty where no deployed one is known. */
-  readonly carries: readonly Commit[]
+  /** The commits after `deployed` that change the lab, newest first. Empty if `deployed` is null. */
+  readonly carries: readonly CommitSummary[]
 }
 
 export interface HostOutcome {
   readonly outcome: 'unchanged' | 'applied' | 'reverted' | 'unknown'
-  /** What is known, in a sentence. */
+  /** One sentence about the host's known state. */
   readonly detail: string
-  /** Steps that would write on it and were not begun; absent where there is none. */
+  /** Steps that would write to the host but were not started. Absent if there are none. */
   readonly notBegun?: readonly number[]
-  /** It lacks something that no step of this run would have brought: `detail` says what. Absent where nothing is known to be missing. */
+  /** Set if the host is known to lack something that no step of this run would have deployed. `detail` says what. */
   readonly behind?: true
 }
 
 export interface PackagesOutcome {
   readonly host: string
-  /** lacking: a run that applies installs them. */
+  /** "lacking" packages are installed by the next run with --apply. */
   readonly state: 'lacking' | 'installed'
   readonly packages: readonly string[]
-  /** Units that came with them and are stopped and disabled, because no step that brings their files went through. Absent where there is none. */
+  /**
+   * Units from these packages that remain stopped and disabled, because no step that deploys their files succeeded.
+   * Absent if there are none.
+   */
   readonly off?: readonly string[]
 }
 
@@ -81,8 +94,8 @@ export interface StepOutcome {
   readonly id: number
   readonly outcome: 'confirmed' | 'reverted' | 'unknown' | 'not-started' | 'nothing-to-do'
   readonly detail: string
-  /** Everything that was not well, one per probe and group; absent where nothing was. `detail` says what is behind it. */
+  /** All failures, one per probe and group. `detail` gives their cause. Absent if there were none. */
   readonly faults?: readonly string[]
-  /** HA was disarmed for this step, and what became of it. Absent where it was left alone. */
+  /** The final HA state, if HA was disarmed for this step. */
   readonly ha?: 'armed-again' | 'disarmed'
 }

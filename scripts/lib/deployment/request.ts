@@ -1,83 +1,107 @@
-/** What a deployment is asked to do, and by what means. */
+/** The options and dependencies of a deployment. */
 import type { Id, PerHost, Renderer } from '../../../renderers/renderer.ts'
-import type { Secrets } from '../bundle/fill.ts'
-import type { Bundle, Rendering, Way } from '../bundle/rendering.ts'
+import type { SecretSource } from '../bundle/fill-placeholders.ts'
+import type { Bundle, Rendering, SshRoute } from '../bundle/rendering.ts'
 import type { Clock } from './clock.ts'
-import type { Report } from './event.ts'
-import type { Connect } from './ssh/remote.ts'
+import type { DeployEventListener } from './event.ts'
+import type { HostConnector } from './ssh/remote.ts'
 
 export interface DeployRequest {
-  /** What the hosts should hold. */
+  /** The desired state of the hosts. */
   readonly target: Rendering
   readonly renderers: readonly Renderer[]
-  /** Null: they cannot be read, which only a run that does not apply can do without. */
-  readonly secrets: Secrets | null
-  /** The commit that the target was rendered from; null where there is none. */
+  /** Null if the secrets cannot be read, which is allowed only in a dry run. */
+  readonly secrets: SecretSource | null
+  /** The commit that the target was rendered from, if any. */
   readonly commit: string | null
-  /** False: says what would be done, and writes nothing on any host. */
+  /** If false, this is a dry run that writes nothing on any host. */
   readonly apply: boolean
-  /** Only these hosts; empty: all. */
+  /** Limits the run to these hosts. Empty means all hosts. */
   readonly only: readonly string[]
-  /** Hosts that count as lost. */
+  /** Hosts to treat as lost. */
   readonly without: readonly string[]
-  /** Files that were there before us may be overwritten. */
+  /** Allows overwriting files that existed before quorate managed them. */
   readonly adopt: boolean
-  /** "host:path" of files that somebody edited, and that may be overwritten. */
+  /** Manually edited files that may be overwritten, as "host:path". */
   readonly override: readonly string[]
   readonly acceptOutage: readonly Id[]
-  /** Losses that are accepted: "backups@110", "storage@tank", "settings@pve4". "all" is for rehearsal hosts. */
+  /** Accepted losses, such as "backups@110", "storage@tank" or "settings@pve4". "all" is for rehearsal hosts. */
   readonly acceptLoss?: readonly string[] | 'all'
-  /** No guest is started anew now; what waits for that is said. Absent: they are, where a change asks for it. */
+  /**
+   * Do not restart guests, and report the changes that wait for a restart. By default a guest is restarted if a change
+   * requires it.
+   */
   readonly postponeRestarts?: boolean
-  /** Guests are migrated and renamed in Proxmox VE as the lab says. Absent for rehearsal hosts, whose guests cannot migrate. */
+  /**
+   * Migrate and rename guests in Proxmox VE to match the lab. Absent for rehearsal hosts, whose guests cannot migrate.
+   */
   readonly relocatesGuests?: boolean
   /** Guests whose disks change are backed up before the first step. */
   readonly backupFirst?: boolean
-  /** Key pairs made on their hosts that may be others than those that were deployed. */
+  /** Host-generated key pairs that may differ from the deployed ones. */
   readonly acceptKey: readonly Id[]
-  /** After a failure the earlier steps of the rollout stay. */
+  /** After a failure, keep the earlier steps instead of rolling them back. */
   readonly keep: boolean
-  /** A node that the others count on until right before this is carried out; only for a run that looks. */
-  readonly gone?: string
-  /** A new server that is about to get the quorum device's certificates from the other nodes. `gone` is one too. */
-  readonly replacing?: string
-  /** Digest of the rollout that was reviewed; any other is refused. Null: none was. */
-  readonly reviewed: string | null
-  /** How the hosts were reached until now; needed where an address of theirs is about to change. */
-  readonly formerWays?: PerHost<Way>
-  /** Hosts that got files until now: a guest whose last one leaves has to be asked once more. */
-  readonly holding?: readonly string[]
-  /** Hosts that come last. */
-  readonly last: readonly string[]
-  /** Those of them that this run is at work on, or goes out through. */
-  readonly own?: readonly string[]
-  readonly connect: Connect
-  readonly clock: Clock
-  readonly report: Report
   /**
-   * What all hosts were last brought to; empty where nothing is known. Asked after a failure that was taken back completely. Absent where it does not matter which
-   * step failed: no other commit is held, or it is held in any case.
+   * A node that will be removed from the cluster just before this deployment, but that the other nodes still count as a
+   * member. For dry runs only.
+   */
+  readonly gone?: string
+  /**
+   * A new server that is about to get the quorum device's certificates from the other nodes. The same is assumed for
+   * `gone`.
+   */
+  readonly replacing?: string
+  /** The digest of the reviewed rollout. Any other rollout is refused. Null if there was no review. */
+  readonly reviewed: string | null
+  /** The hosts' SSH routes before this deployment. Needed if an address is about to change. */
+  readonly formerWays?: PerHost<SshRoute>
+  /**
+   * Hosts that had managed files before this deployment. A guest whose last file is removed must be contacted once
+   * more.
+   */
+  readonly holding?: readonly string[]
+  /** Hosts that are deployed last. */
+  readonly last: readonly string[]
+  /** The hosts in `last` that this process runs on or connects through. */
+  readonly own?: readonly string[]
+  readonly connect: HostConnector
+  readonly clock: Clock
+  readonly report: DeployEventListener
+  /**
+   * Returns the bundles that were last deployed to all hosts, or none if they are unknown. Called after a failure that
+   * was fully rolled back. Absent if the failed step does not matter, because other commits are either never or always
+   * blocked.
    */
   lastDeployed?(): Promise<PerHost<Bundle>>
   /**
-   * Whether a commit that hosts are at (its full hash) is in the history of the one that is deployed. Absent where a person has named what is deployed, and may
-   * go back on purpose.
+   * Whether a commit that hosts are at (full hash) is an ancestor of the commit being deployed. Absent if the user
+   * chose the revision explicitly and may be going back on purpose.
    */
   isInHistory?(commit: string): Promise<boolean>
-  /** The lab at a commit that hosts are at (its full hash), rendered by this release; null if that fails. Absent outside a repository. */
+  /**
+   * Renders the lab at a commit that hosts are at (full hash) with this release. Returns null if that fails. Absent
+   * outside a repository.
+   */
   renderCommit?(commit: string): Promise<Rendering | null>
-  /** Called before the first host is written to; never where nothing has to be written anywhere. */
+  /** Called before the first write to a host. Not called if nothing has to be written. */
   begins?(): Promise<void>
-  /** Who deploys, for whoever comes second; where to look; and a random word that nobody else has. */
+  /**
+   * `owner` and `run` say who is deploying and where to find the run, for anyone who finds the lease taken. `token` is
+   * a random value unique to this run.
+   */
   readonly owner: string
   readonly run: string
   readonly token: string
-  /** The lease's length; a killed run blocks the next one for that long, and until its timers have fired. 60 where it is not given. */
+  /**
+   * The lease duration (default 60). A killed run blocks the next one for this long, and until its rollback timers have
+   * fired.
+   */
   readonly leaseSeconds?: number
 }
 
-/** All hosts, everything whole, nothing of anybody else's touched: what a run is asked where nobody asks for more. */
-export const noExceptions = {
+/** The strictest options: deploy to all hosts, accept no outage and overwrite no unmanaged or edited file. */
+export const defaultDeployOptions = {
   only: [],
   without: [],
   adopt: false,

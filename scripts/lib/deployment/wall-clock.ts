@@ -1,16 +1,16 @@
-/** Real time, for real hosts. */
+/** The real-time clock, used with real hosts. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Clock } from './clock.ts'
 
 export const wallClock: Clock = {
-  // Not the machine's own idea of the time: somebody may set that while a soak or a deadline runs.
+  // Monotonic, because the system clock may be changed during a soak or before a deadline.
   now: () => performance.timeOrigin + performance.now(),
   sleep: async (ms) => {
-    // Node rounds down, and who asks again a moment too early has to wait once more.
+    // Round up, because Node.js rounds down and a caller that wakes too early has to wait again.
     await sleep(Math.ceil(ms))
   },
-  after: (ms, act) => {
-    const timer = setTimeout(act, ms).unref()
+  after: (ms, callback) => {
+    const timer = setTimeout(callback, ms).unref()
     return () => clearTimeout(timer)
   },
 }

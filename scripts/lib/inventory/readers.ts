@@ -1,13 +1,13 @@
-import type { Reader, Renderer } from '../../../renderers/renderer.ts'
+import type { ImportReader, Renderer } from '../../../renderers/renderer.ts'
 
-export interface NamedReader {
+export interface ServiceImportReader {
   /** The service's name. */
   readonly of: string
-  readonly reader: Reader
+  readonly reader: ImportReader
 }
 
-/** Of the renderers that can read back. */
-export async function readersOf(renderers: readonly Renderer[]): Promise<readonly NamedReader[]> {
+/** Loads the reader of every renderer that supports importing. */
+export async function loadImportReaders(renderers: readonly Renderer[]): Promise<readonly ServiceImportReader[]> {
   const loaded = renderers.map(async (renderer) =>
     renderer.reader === undefined ? [] : [{ of: renderer.service, reader: await renderer.reader() }],
   )

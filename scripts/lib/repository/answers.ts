@@ -1,44 +1,49 @@
-/** What a person says about a new lab. */
-import { overlaps, readAddress, subnetOf } from '../definition/address.ts'
+/** The user's answers to `quorate init`, which describe a new lab. */
+import { doSubnetsOverlap, parseIpAddress, containingSubnet } from '../definition/ip-address.ts'
 
-export interface Answers {
+export interface InitAnswers {
   readonly name: string
   readonly domain: string
-  /** Of the nodes; the schema knows which there are. */
+  /** The nodes' platform. The schema lists the valid values. */
   readonly platform: string
-  /** Which of Proxmox's package repositories they use. Absent: their sources stay as they are. */
+  /** The Proxmox package repository that the nodes use. If absent, their APT sources are left unchanged. */
   readonly repository?: string
-  /** The physical interface of every node, "eno1". */
+  /** The physical interface of every node, such as "eno1". */
   readonly port: string
-  readonly nodes: readonly NewNode[]
-  /** The subnet of a VPN between the nodes, in CIDR form; null: there is none. */
+  readonly nodes: readonly InitNode[]
+  /** The subnet of a VPN between the nodes, in CIDR notation; null for no VPN. */
   readonly vpn: string | null
-  /** The service that carries it. Absent: the first of the registry that can, which also carries the guests. */
+  /**
+   * The service that carries that VPN. Defaults to the first VPN service in the registry, which also carries the guest
+   * network.
+   */
   readonly carrier?: string
-  /** The subnet of a network for guests, which the nodes carry between them and are the router of, in CIDR form; null: there is none. */
+  /** The subnet of a guest network that the nodes carry and route, in CIDR notation; null for none. */
   readonly guests: string | null
-  /** The address of a machine elsewhere that has a vote beside an even number of nodes; null: there is none. */
+  /** The address of an external quorum device that adds a vote to an even number of nodes; null for none. */
   readonly witness: string | null
-  /** Public keys of age of those who may read the secrets. */
+  /** The public age keys of the people who may read the secrets. */
   readonly recipients: readonly string[]
 }
 
-export interface NewNode {
+export interface InitNode {
   readonly name: string
-  /** With their prefixes, as written. */
+  /** In CIDR notation, as entered. */
   readonly addresses: readonly string[]
-  /** The next hops of its default routes. */
+  /** The node's default gateways. */
   readonly gateways: readonly string[]
 }
 
-/** The first subnet 10.N.0.0/24 that none of the nodes stands in, and that is none of the others. */
-export function freeSubnet(nodes: readonly NewNode[], others: readonly string[] = []): string {
-  const taken = [...others, ...nodes.flatMap(({ addresses }) => addresses).flatMap(subnetIn)]
+/** The first subnet 10.N.0.0/24 that overlaps neither the nodes' subnets nor `others`. */
+export function findFreeSubnet(nodes: readonly InitNode[], others: readonly string[] = []): string {
+  const taken = [...others, ...nodes.flatMap(({ addresses }) => addresses).flatMap(parseSubnet)]
   const subnets = Array.from({ length: 256 }, (_, number) => `10.${number}.0.0/24`)
-  return subnets.find((subnet) => !taken.some((other) => overlaps(subnet, other))) ?? subnets[0]!
+  return subnets.find((subnet) => !taken.some((other) => doSubnetsOverlap(subnet, other))) ?? subnets[0]!
 }
 
-function subnetIn(text: string): readonly string[] {
-  const address = readAddress(text)
-  return address === null || address.prefix === null ? [] : [subnetOf({ ip: address.ip, prefix: address.prefix })]
+function parseSubnet(text: string): readonly string[] {
+  const address = parseIpAddress(text)
+  return address === null || address.prefix === null
+    ? []
+    : [containingSubnet({ ip: address.ip, prefix: address.prefix })]
 }

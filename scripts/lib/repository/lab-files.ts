@@ -1,143 +1,153 @@
 /**
- * The definition of a new lab: its nodes, the network they are reached in, a VPN between them where one is wanted, the cluster that they make, and a
- * network for guests, of which they are the router.
+ * Generates the definition of a new lab: its nodes, their management network and cluster, and optionally a VPN between
+ * them and a guest network that they route.
  */
-import { networksFile, labFile, newestRelease, type Platform, type Renderer } from '../../../renderers/renderer.ts'
-import { addressAt, freeAddress, hostRange, readAddress } from '../definition/address.ts'
-import { define } from '../definition/definition.ts'
-import { fileKind } from '../definition/file-kind.ts'
-import { newestFormat } from '../definition/format.ts'
+import {
+  networksFile,
+  labFile,
+  newestDebianRelease,
+  type Platform,
+  type Renderer,
+} from '../../../renderers/renderer.ts'
+import { ipFromBigInt, nextFreeAddress, usableHostRange, parseIpAddress } from '../definition/ip-address.ts'
+import { buildLabDefinition } from '../definition/definition.ts'
+import { classifyLabFile } from '../definition/file-kind.ts'
+import { currentLabFormat } from '../definition/format-migrations.ts'
 import type { Problem } from '../definition/problem.ts'
-import { yamlWithSchema } from '../definition/yaml/yaml-text.ts'
-import type { Answers, NewNode } from './answers.ts'
+import { formatYamlWithSchemaHeader } from '../definition/yaml/format-yaml.ts'
+import type { InitAnswers, InitNode } from './answers.ts'
 
-/** By path relative to the lab's folder. */
+/** Keyed by path relative to the lab's folder. */
 type Files<Content> = Readonly<Record<string, Content>>
 
-const [management, between, forGuests] = ['public', 'cluster', 'services']
+const [management, clusterNetwork, guestNetwork] = ['public', 'cluster', 'services']
 
-/** Each file names the schema of the quorate that is installed beside the lab's folder. */
-export function labFiles(answers: Answers, renderers: readonly Renderer[]): Files<string> {
+/** Each file refers to the schema of the quorate package that is installed next to the lab's folder. */
+export function generateLabFiles(answers: InitAnswers, renderers: readonly Renderer[]): Files<string> {
   const files = { ...baseFiles(answers), ...nodeFiles(answers) }
-  const connected = answers.vpn === null ? files : withVpn(files, answers, answers.vpn, renderers)
+  const connected = answers.vpn === null ? files : addVpn(files, answers, answers.vpn, renderers)
   const all = { ...connected, ...clusterFile(answers, renderers), ...platformFiles(answers, renderers) }
-  const definitions = Object.entries(all).map(([path, value]) => [path, written(path, value)] as const)
+  const definitions = Object.entries(all).map(([path, value]) => [path, toYaml(path, value)] as const)
   return { ...Object.fromEntries(definitions), ...(answers.guests === null ? {} : routerFiles(answers, renderers)) }
 }
 
-/** The first error in what was answered so far; null where there is none. */
-export function firstMistake(answers: Answers, renderers: readonly Renderer[]): Problem | null {
-  const whole = answers.nodes.length === 0 ? { ...answers, nodes: [anyNode] } : answers
-  const sources = Object.entries(labFiles(whole, renderers)).map(([path, text]) => ({ path, text }))
-  return define(sources, 'lab', renderers).problems.find(({ severity }) => severity === 'error') ?? null
+/** The first validation error in the answers so far; null if there is none. */
+export function firstAnswerError(answers: InitAnswers, renderers: readonly Renderer[]): Problem | null {
+  const complete = answers.nodes.length === 0 ? { ...answers, nodes: [placeholderNode] } : answers
+  const sources = Object.entries(generateLabFiles(complete, renderers)).map(([path, text]) => ({ path, text }))
+  return buildLabDefinition(sources, 'lab', renderers).problems.find(({ severity }) => severity === 'error') ?? null
 }
 
-/** Stands in for those that are still to come: without one, nothing would look at their port. */
-const anyNode: NewNode = { name: 'node', addresses: ['192.0.2.1/24'], gateways: [] }
+/** Used until the first node is entered, because the port cannot be validated without a node. */
+const placeholderNode: InitNode = { name: 'node', addresses: ['192.0.2.1/24'], gateways: [] }
 
-function written(path: string, value: object): string {
-  const kind = fileKind(path)
-  // A name that makes it no file of a lab is refused by the lab's rules.
-  return yamlWithSchema(value, schemaFrom(path), kind.kind === 'definition' ? kind.def : '')
+function toYaml(path: string, value: object): string {
+  const kind = classifyLabFile(path)
+  // A path that is not a lab file gets no schema definition here. Validation rejects it later.
+  return formatYamlWithSchemaHeader(value, relativeSchemaPath(path), kind.kind === 'definition' ? kind.def : '')
 }
 
-function schemaFrom(path: string): string {
+function relativeSchemaPath(path: string): string {
   return `${'../'.repeat(path.split('/').length)}node_modules/quorate/lab.schema.json`
 }
 
-/** By platform, the bridge that its installer puts the port into. */
-const bridges = new Map([['proxmox', 'vmbr0']])
+/** The bridge to which each platform's installer adds the port. */
+const installerBridges = new Map([['proxmox', 'vmbr0']])
 
-function baseFiles({ name, domain, platform }: Answers): Files<object> {
-  const bridge = bridges.get(platform)
+function baseFiles({ name, domain, platform }: InitAnswers): Files<object> {
+  const bridge = installerBridges.get(platform)
   const network = { title: 'Where the nodes are reached', carrier: 'physical', ...(bridge && { bridge }) }
   return {
     [labFile]: {
       name,
       domain,
       platform,
-      debian: newestRelease,
+      debian: newestDebianRelease,
       packages: 'install',
       management: { network: management },
-      format: newestFormat,
+      format: currentLabFormat,
     },
     [networksFile]: { [management]: network },
   }
 }
 
-function nodeFiles({ nodes, port, vpn, guests }: Answers): Files<object> {
-  const taken = new Set(guests === null ? [] : [routerIn(guests)])
-  const nextIn = (network: string, subnet: string | null) => {
-    const own = subnet === null ? null : freeAddress(subnet, taken)
-    if (own === null) return {}
-    taken.add(own)
-    return { [network]: own }
+function nodeFiles({ nodes, port, vpn, guests }: InitAnswers): Files<object> {
+  const taken = new Set(guests === null ? [] : [routerAddress(guests)])
+  const allocateAddress = (network: string, subnet: string | null) => {
+    const address = subnet === null ? null : nextFreeAddress(subnet, taken)
+    if (address === null) return {}
+    taken.add(address)
+    return { [network]: address }
   }
   const entries = nodes.map(({ name, addresses, gateways }, index) => {
-    const gateway = gateways.length === 0 ? {} : { gateway: alone(gateways) }
-    const attachment = { port, address: alone(addresses), ...gateway }
-    const attachments = { [management]: attachment, ...nextIn(between, vpn), ...nextIn(forGuests, guests) }
+    const gateway = gateways.length === 0 ? {} : { gateway: scalarOrList(gateways) }
+    const attachment = { port, address: scalarOrList(addresses), ...gateway }
+    const attachments = {
+      [management]: attachment,
+      ...allocateAddress(clusterNetwork, vpn),
+      ...allocateAddress(guestNetwork, guests),
+    }
     return [`nodes/${name}.yaml`, { id: index + 1, addresses: attachments }] as const
   })
   return Object.fromEntries(entries)
 }
 
-/** The subnet's first address, where people look for it. */
-function routerIn(subnet: string): string {
-  return freeAddress(subnet, new Set()) ?? ''
+/** The subnet's first address, by convention. */
+function routerAddress(subnet: string): string {
+  return nextFreeAddress(subnet, new Set()) ?? ''
 }
 
-/** As a person writes it. */
-function alone(values: readonly string[]): string | readonly string[] {
+/** A single value is written as a scalar, as it would be by hand. */
+function scalarOrList(values: readonly string[]): string | readonly string[] {
   return values.length === 1 ? values[0]! : values
 }
 
-function withVpn(
+function addVpn(
   files: Files<object>,
-  answers: Answers,
+  answers: InitAnswers,
   subnet: string,
   renderers: readonly Renderer[],
 ): Files<object> {
   const carrier = renderers.find(({ carrying }) => carrying !== undefined)
   if (carrier?.carrying === undefined) throw new Error('no service of the registry carries a network')
-  const own = renderers.find(({ service }) => service === answers.carrier) ?? carrier
+  const clusterCarrier = renderers.find(({ service }) => service === answers.carrier) ?? carrier
   const file = ({ service, carrying }: Renderer, [first, ...others]: readonly string[]) =>
     first === undefined
       ? {}
       : { [`services/${service}.yaml`]: carrying?.(first, management, others, hasDetours(answers)) as object }
-  // Smaller packets leave room for what a VPN adds on their way through the internet.
-  const network = { title: 'The nodes among themselves', carrier: own.service, subnets: [subnet], mtu: 1400 }
+  // The lower MTU leaves room for the VPN's encapsulation overhead on the internet.
+  const network = { title: 'The nodes among themselves', carrier: clusterCarrier.service, subnets: [subnet], mtu: 1400 }
   const { guests } = answers
-  const more = guests === null ? {} : { [forGuests]: guestsNetwork(carrier.service, guests) }
+  const more = guests === null ? {} : { [guestNetwork]: guestNetworkDefinition(carrier.service, guests) }
   return {
     ...files,
-    [networksFile]: { ...files[networksFile], [between]: network, ...more },
-    ...file(own, [between]),
-    ...file(carrier, [...(own === carrier ? [between] : []), ...Object.keys(more)]),
+    [networksFile]: { ...files[networksFile], [clusterNetwork]: network, ...more },
+    ...file(clusterCarrier, [clusterNetwork]),
+    ...file(carrier, [...(clusterCarrier === carrier ? [clusterNetwork] : []), ...Object.keys(more)]),
   }
 }
 
-function guestsNetwork(carrier: string, subnet: string) {
+function guestNetworkDefinition(carrier: string, subnet: string) {
   const title = 'Guests, and what they use'
-  return { title, carrier, subnets: [subnet], bridge: 'vmbr1', mtu: 1400, router: routerIn(subnet) }
+  return { title, carrier, subnets: [subnet], bridge: 'vmbr1', mtu: 1400, router: routerAddress(subnet) }
 }
 
-/** Whatever it takes to lead guests to the internet, and a guest to begin with. */
-function routerFiles(answers: Answers, renderers: readonly Renderer[]): Files<string> {
+/** The service files that route guests to the internet, and an example guest. */
+function routerFiles(answers: InitAnswers, renderers: readonly Renderer[]): Files<string> {
   const { nodes, guests } = answers
   const names = nodes.map(({ name }) => name)
   const all = renderers.flatMap(({ service, routing }) => {
     if (routing === undefined) return []
-    const { service: content, files = {} } = routing(forGuests, management, names, hasDetours(answers))
-    const own = Object.entries(files).map(([path, text]) => [`files/${path}`, text] as const)
+    const { service: content, files = {} } = routing(guestNetwork, management, names, hasDetours(answers))
+    const extraFiles = Object.entries(files).map(([path, text]) => [`files/${path}`, text] as const)
     const path = `services/${service}.yaml`
-    return [[path, written(path, content as object)] as const, ...own]
+    return [[path, toYaml(path, content as object)] as const, ...extraFiles]
   })
   return { ...Object.fromEntries(all), [exampleGuest]: guestExample(names[0] ?? '', guests ?? '') }
 }
 
-/** What it takes to create guests, and to choose the nodes' package repository. */
-function platformFiles({ platform, repository, guests }: Answers, renderers: readonly Renderer[]): Files<object> {
+/** The service files that are needed to create guests and to select the nodes' package repository. */
+function platformFiles({ platform, repository, guests }: InitAnswers, renderers: readonly Renderer[]): Files<object> {
   if (guests === null && repository === undefined) return {}
   const files = renderers.flatMap(({ service, hosting }) => {
     const content = hosting?.(platform as Platform, repository) ?? null
@@ -148,10 +158,10 @@ function platformFiles({ platform, repository, guests }: Answers, renderers: rea
 
 const exampleGuest = 'guests/wiki.yaml'
 
-/** All of it is a comment: no guest is there yet. */
+/** Entirely commented out, so that the new lab has no guest yet. */
 function guestExample(node: string, subnet: string): string {
-  const { first } = hostRange(subnet)
-  return `# yaml-language-server: $schema=${schemaFrom(exampleGuest)}#/$defs/guest
+  const { first } = usableHostRange(subnet)
+  return `# yaml-language-server: $schema=${relativeSchemaPath(exampleGuest)}#/$defs/guest
 # A container that the next deployment makes, with its network card on vmbr1. The file's name is the guest's name.
 # To use it, remove "# " from the lines below, then run: npx quorate check
 #
@@ -160,7 +170,7 @@ function guestExample(node: string, subnet: string): string {
 # vmid: 110
 # node: ${node}
 # addresses:
-#   ${forGuests}: ${addressAt(4, first + 19n)}
+#   ${guestNetwork}: ${ipFromBigInt(4, first + 19n)}
 # create: {}
 #
 # Next: lab/services/haproxy.yaml brings visitors to it, lab/services/dnsmasq.yaml gives guests names and addresses.
@@ -169,12 +179,12 @@ function guestExample(node: string, subnet: string): string {
 }
 
 /**
- * Three nodes, or two with a witness, can lose one. Their cluster's own traffic has the VPN, and where that is down the network beneath it, which does not
- * fail together with the VPN's daemon.
+ * A cluster is created for three or more nodes, or two with a quorum device, because those can lose a node. Cluster
+ * traffic uses the VPN and falls back to the underlying network, which is unaffected if the VPN daemon fails.
  */
-function clusterFile(answers: Answers, renderers: readonly Renderer[]): Files<object> {
+function clusterFile(answers: InitAnswers, renderers: readonly Renderer[]): Files<object> {
   const { name, nodes, vpn, witness } = answers
-  const networks = [...(vpn === null ? [] : [between]), ...(areOfOneFamily(nodes) ? [management] : [])]
+  const networks = [...(vpn === null ? [] : [clusterNetwork]), ...(haveSameAddressFamily(nodes) ? [management] : [])]
   if (nodes.length + (witness === null ? 0 : 1) < 3 || networks.length === 0) return {}
   const cluster = renderers.find(({ clustering }) => clustering !== undefined)
   if (cluster?.clustering === undefined) throw new Error('no service of the registry makes a cluster of the nodes')
@@ -184,12 +194,12 @@ function clusterFile(answers: Answers, renderers: readonly Renderer[]): Files<ob
   }
 }
 
-/** In the VPN between the nodes, packets that cannot go from one to another go by way of a third. */
-function hasDetours({ nodes, vpn }: Answers): boolean {
+/** Whether the VPN between the nodes can reroute traffic through a third node. */
+function hasDetours({ nodes, vpn }: InitAnswers): boolean {
   return vpn !== null && nodes.length > 2
 }
 
-/** Whether the first address of each is IPv4, or of each IPv6: a link that has both is none. */
-function areOfOneFamily(nodes: readonly NewNode[]): boolean {
-  return new Set(nodes.map(({ addresses: [first = ''] }) => readAddress(first)?.family)).size === 1
+/** Whether the nodes' first addresses are all IPv4 or all IPv6. A cluster link cannot mix the two. */
+function haveSameAddressFamily(nodes: readonly InitNode[]): boolean {
+  return new Set(nodes.map(({ addresses: [first = ''] }) => parseIpAddress(first)?.family)).size === 1
 }

@@ -1,7 +1,7 @@
 import { basename } from 'node:path'
 
-/** What a lab in this folder is called, unless somebody says otherwise: as much of the folder's name as the name of a lab may hold. */
-export function labNameFor(folder: string): string {
+/** Derives the default lab name from the folder's name, keeping as much as is valid in a lab name. */
+export function defaultLabName(folder: string): string {
   const words =
     basename(folder)
       .toLowerCase()

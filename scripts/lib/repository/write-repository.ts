@@ -1,20 +1,22 @@
-/** A new repository on disk: whole or not at all, and over nobody's files. */
+/** Writes a new repository to disk, completely or not at all, and never overwrites existing files. */
 import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { openGit, startHistory } from '../bundle/revisions/git.ts'
+import { openGit, initGitRepository } from '../bundle/revisions/git.ts'
 import { FailureError } from '../failure.ts'
 import type { FailureCode } from '../failure-codes.ts'
 
-/** What became of git: "begun" here; "there" already, in the folder or around it; "missing" on this machine. */
-export type History = 'begun' | 'there' | 'missing'
+/**
+ * "begun": a git repository was initialized. "there": the folder was already in one. "missing": git is not installed.
+ */
+export type GitInitResult = 'begun' | 'there' | 'missing'
 
-/** Throws a FailureError (exit 2) where the folder holds anything but an empty git repository's own folder. */
-export async function requireEmpty(folder: string): Promise<void> {
-  const [first] = await strangers(folder)
+/** Throws a FailureError (exit 2) if the folder contains anything except .git. */
+export async function requireEmptyRepoFolder(folder: string): Promise<void> {
+  const [first] = await foreignEntries(folder)
   if (first === undefined) return
   const what = `${folder} already contains "${first}"`
-  throw failure(
+  throw writeError(
     'folder-not-empty',
     what,
     folder,
@@ -22,49 +24,52 @@ export async function requireEmpty(folder: string): Promise<void> {
   )
 }
 
-/** `files` by path relative to the folder, which is new or empty. Throws a FailureError (exit 2), and then everything is as it was. */
+/**
+ * `files` are keyed by path relative to the folder, which must be new or empty. On failure, throws a FailureError (exit
+ * 2) and leaves everything unchanged.
+ */
 export async function writeRepository(
   folder: string,
   files: Readonly<Record<string, string | Uint8Array>>,
-): Promise<History> {
-  await requireEmpty(folder)
+): Promise<GitInitResult> {
+  await requireEmptyRepoFolder(folder)
   try {
-    const isNew = (await entriesOf(folder)) === null
+    const isNew = (await listFolder(folder)) === null
     if (isNew) await mkdir(dirname(folder), { recursive: true })
-    // In the same file system as where it goes.
-    const half = join(isNew ? dirname(folder) : folder, `.${basename(folder)}-half-${randomUUID()}`)
+    // The temporary folder must be on the same file system as the target.
+    const tempFolder = join(isNew ? dirname(folder) : folder, `.${basename(folder)}-half-${randomUUID()}`)
     try {
-      await mkdir(half)
-      for (const [path, content] of Object.entries(files)) await writeInto(half, path, content)
-      const history = await begun(isNew ? dirname(folder) : folder, half)
-      await (isNew ? rename(half, folder) : moveInto(folder, half))
+      await mkdir(tempFolder)
+      for (const [path, content] of Object.entries(files)) await writeInto(tempFolder, path, content)
+      const history = await initGit(isNew ? dirname(folder) : folder, tempFolder)
+      await (isNew ? rename(tempFolder, folder) : moveInto(folder, tempFolder))
       return history
     } finally {
-      await rm(half, { recursive: true, force: true })
+      await rm(tempFolder, { recursive: true, force: true })
     }
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
+    const reason = error instanceof Error ? error.message : String(error)
     const next = 'name a folder that can be created: its parent has to be writable'
-    throw failure('file-unwritable', `the repository cannot be written: ${why}`, folder, next, error)
+    throw writeError('file-unwritable', `the repository cannot be written: ${reason}`, folder, next, error)
   }
 }
 
-async function begun(around: string, half: string): Promise<History> {
-  if ((await openGit(around)) !== null) return 'there'
-  return (await startHistory(half)) ? 'begun' : 'missing'
+async function initGit(parent: string, tempFolder: string): Promise<GitInitResult> {
+  if ((await openGit(parent)) !== null) return 'there'
+  return (await initGitRepository(tempFolder)) ? 'begun' : 'missing'
 }
 
-async function writeInto(half: string, path: string, content: string | Uint8Array): Promise<void> {
-  await mkdir(dirname(join(half, path)), { recursive: true })
-  await writeFile(join(half, path), content, { flag: 'wx' })
+async function writeInto(tempFolder: string, path: string, content: string | Uint8Array): Promise<void> {
+  await mkdir(dirname(join(tempFolder, path)), { recursive: true })
+  await writeFile(join(tempFolder, path), content, { flag: 'wx' })
 }
 
-/** The folder itself stays: somebody may stand in it. */
-async function moveInto(folder: string, half: string): Promise<void> {
+/** Keeps the folder itself, because it may be a shell's working directory. */
+async function moveInto(folder: string, tempFolder: string): Promise<void> {
   const moved: string[] = []
   try {
-    for (const name of await readdir(half)) {
-      await rename(join(half, name), join(folder, name))
+    for (const name of await readdir(tempFolder)) {
+      await rename(join(tempFolder, name), join(folder, name))
       moved.push(name)
     }
   } catch (error) {
@@ -73,23 +78,23 @@ async function moveInto(folder: string, half: string): Promise<void> {
   }
 }
 
-async function strangers(folder: string): Promise<readonly string[]> {
-  const entries = (await entriesOf(folder)) ?? []
+async function foreignEntries(folder: string): Promise<readonly string[]> {
+  const entries = (await listFolder(folder)) ?? []
   return entries.filter((name) => name !== '.git').toSorted()
 }
 
-/** Null where there is no such folder. */
-async function entriesOf(folder: string): Promise<readonly string[] | null> {
+/** Returns null if the folder does not exist. */
+async function listFolder(folder: string): Promise<readonly string[] | null> {
   try {
     return await readdir(folder)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT') return null
     const next = 'name a new or empty folder'
-    throw failure('file-unwritable', `${folder} cannot be used: ${(error as Error).message}`, folder, next, error)
+    throw writeError('file-unwritable', `${folder} cannot be used: ${(error as Error).message}`, folder, next, error)
   }
 }
 
-function failure(code: FailureCode, what: string, where: string, next: string, cause?: unknown): FailureError {
+function writeError(code: FailureCode, what: string, where: string, next: string, cause?: unknown): FailureError {
   return new FailureError({ code, what, where, now: 'nothing was written', next }, 2, { cause })
 }

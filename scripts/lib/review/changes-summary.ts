@@ -1,27 +1,27 @@
-/** How much changes, in a line. */
+/** One-line summaries of changes. */
 import type { FileDiff } from '../bundle/diff.ts'
-import { plural } from '../plural.ts'
+import { pluralize } from '../plural.ts'
 
-/** "5 files on 3 hosts: 2 new, 3 changed"; "no changes" where there are none. */
-export function changesSummary(diffs: readonly FileDiff[]): string {
+/** For example "5 files on 3 hosts: 2 new, 3 changed", or "no changes". */
+export function summarizeChanges(diffs: readonly FileDiff[]): string {
   if (diffs.length === 0) return 'no changes'
   const hosts = new Set(diffs.flatMap((diff) => diff.hosts)).size
   const files = diffs.reduce((sum, diff) => sum + diff.hosts.length, 0)
   const kinds = (['new', 'changed', 'removed'] as const).flatMap((kind) => {
-    const number = diffs.filter((diff) => diff.kind === kind).reduce((sum, diff) => sum + diff.hosts.length, 0)
-    return number === 0 ? [] : [`${number} ${kind}`]
+    const count = diffs.filter((diff) => diff.kind === kind).reduce((sum, diff) => sum + diff.hosts.length, 0)
+    return count === 0 ? [] : [`${count} ${kind}`]
   })
-  return `${plural(files, 'file')} on ${plural(hosts, 'host')}: ${kinds.join(', ')}`
+  return `${pluralize(files, 'file')} on ${pluralize(hosts, 'host')}: ${kinds.join(', ')}`
 }
 
-/** How much of one file changes: "new, 14 lines", "+1 −2", "removed". */
-export function fileSummary({ kind, added, removed, hunks }: FileDiff): string {
-  if (kind === 'new') return `new, ${plural(added, 'line')}`
-  if (kind === 'removed') return `removed, ${plural(removed, 'line')}`
+/** For example "new, 14 lines", "+1 −2" or "removed". */
+export function summarizeFileDiff({ kind, added, removed, hunks }: FileDiff): string {
+  if (kind === 'new') return `new, ${pluralize(added, 'line')}`
+  if (kind === 'removed') return `removed, ${pluralize(removed, 'line')}`
   return hunks === '' ? 'same text' : `+${added} −${removed}`
 }
 
-/** Why there are no lines to show. */
-export function withoutLines({ added, removed }: FileDiff): string {
-  return `too different to show line by line, or not known here: ${plural(removed, 'line')} before, ${plural(added, 'line')} after`
+/** Explains why a file has no line-by-line diff. */
+export function describeOmittedDiff({ added, removed }: FileDiff): string {
+  return `too different to show line by line, or not known here: ${pluralize(removed, 'line')} before, ${pluralize(added, 'line')} after`
 }

@@ -1,20 +1,20 @@
-/** Fewer and shorter diffs for a comment. The artifact has them all. */
+/** Reduces the number and size of diffs for a pull request comment. The artifact contains all of them. */
 import type { FileDiff } from '../bundle/diff.ts'
-import { grouped } from '../rollout/grouped.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
 
-/** Scripts and units that quorate ships, and that no key of the lab writes line by line. */
-export function isOwnScript({ path, kind }: FileDiff): boolean {
+/** True for a new script or unit that ships with quorate, whose lines do not come from keys of the lab. */
+export function isNewQuorateScript({ path, kind }: FileDiff): boolean {
   return kind === 'new' && /^\/usr\/local\/(?:s?bin|lib|libexec)\/quorate|^\/etc\/systemd\/system\/quorate-/.test(path)
 }
 
-/** Diffs of one file that are the same except for hashes become one, with the lines of the first host. */
-export function mergeByHash(diffs: readonly FileDiff[]): readonly FileDiff[] {
-  const keyOf = ({ path, part, kind, hunks, notes, hosts }: FileDiff) => {
+/** Merges diffs of the same file that differ only in hashes. The result shows the lines of the first host. */
+export function mergeDiffsIgnoringHashes(diffs: readonly FileDiff[]): readonly FileDiff[] {
+  const mergeKey = ({ path, part, kind, hunks, notes, hosts }: FileDiff) => {
     const lines = hunks?.match(/^[+-].*/gm)?.map((line) => line.replaceAll(/\b[0-9a-f]{12,64}\b/g, ''))
     return JSON.stringify([path, part, kind, notes, lines ?? hosts])
   }
-  return [...grouped(diffs, keyOf).values()].map((same) => ({
-    ...(same[0] as FileDiff),
-    hosts: same.flatMap(({ hosts }) => hosts),
+  return [...groupByKey(diffs, mergeKey).values()].map((group) => ({
+    ...(group[0] as FileDiff),
+    hosts: group.flatMap(({ hosts }) => hosts),
   }))
 }

@@ -1,9 +1,10 @@
-/** How many lines of each changed file differ. */
 import type { FileDiff } from '../bundle/diff.ts'
-import type { Lines } from './rollout-rows.ts'
+import type { LineCountLookup } from './rollout-rows.ts'
 
-/** Looks a change up in the differences; null for one that is not among them. */
-export function linesOf(diffs: readonly FileDiff[]): Lines {
+/**
+ * Returns a function that gives the number of changed lines for a file change, or null if the change is not in `diffs`.
+ */
+export function createLineCountLookup(diffs: readonly FileDiff[]): LineCountLookup {
   const counts = new Map(
     diffs.flatMap((diff) =>
       diff.hosts.map((host) => [`${host}:${diff.path}`, Math.max(diff.added, diff.removed)] as const),

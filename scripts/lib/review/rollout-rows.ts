@@ -1,123 +1,135 @@
-/** A rollout's steps as a reader sees them: steps of a wave that do the same on several hosts are one row. */
-import type { Act } from '../../../renderers/renderer.ts'
-import type { Change } from '../bundle/change.ts'
-import { harmless } from '../definition/shown.ts'
-import { grouped } from '../rollout/grouped.ts'
-import { hostOf } from '../rollout/safety/interruption.ts'
-import type { Lockstep, Rollout, Step, Write } from '../rollout/rollout.ts'
+/** Turns a rollout into display rows. Steps of one wave that do the same thing on several hosts share a row. */
+import type { HostAction } from '../../../renderers/renderer.ts'
+import type { FileChange } from '../bundle/file-change.ts'
+import { sanitizeForDisplay } from '../definition/display-value.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+import { extractHostFromId } from '../rollout/safety/interruption.ts'
+import type { LockstepPlan, Rollout, Step, HostWrite } from '../rollout/rollout.ts'
 
-/** Keeps a number with its unit; the table prints a blank. */
-export const noBreak = '\u00a0'
+/** Keeps a number and its unit on one line. The table prints it as a space. */
+export const nonBreakingSpace = '\u00a0'
 
-/** How many lines of a file differ; null where that is not known. */
-export type Lines = (change: Change) => number | null
+/** Returns the number of changed lines in a file, or null if unknown. */
+export type LineCountLookup = (change: FileChange) => number | null
 
-export interface Row {
-  /** From 1. */
+export interface RolloutRow {
+  /** Starts at 1. */
   readonly wave: number
-  /** At least one; more where all of them say the same. */
+  /** One step, or several that would be displayed identically. */
   readonly steps: readonly Step[]
   readonly part: string
   readonly hosts: readonly string[]
-  /** "keepalived/keepalived.conf ~2 lines": below /etc without it. */
+  /** For example "keepalived/keepalived.conf ~2 lines". The /etc/ prefix is omitted. */
   readonly changes: readonly string[]
-  /** "reload keepalived". */
+  /** Unit actions and commands, for example "reload keepalived". */
   readonly acts: readonly string[]
-  /** "pve2: corosync, interfaces ≤ 5 s". */
+  /** For example "pve2: corosync, interfaces ≤ 5 s". */
   readonly interrupts: readonly string[]
 }
 
-export function rolloutRows(rollout: Rollout, lines: Lines): readonly Row[] {
+export function buildRolloutRows(rollout: Rollout, lines: LineCountLookup): readonly RolloutRow[] {
   return rollout.waves.flatMap((wave, index) => {
-    const rows = new Map<string, Row & { steps: Step[]; hosts: string[] }>()
+    const rows = new Map<string, RolloutRow & { steps: Step[]; hosts: string[] }>()
     for (const step of wave) {
-      const row = rowOf(step, index + 1, lines)
-      const key = sameness(step, row)
-      const known = rows.get(key) ?? { ...row, steps: [] as Step[], hosts: [] as string[] }
-      known.steps.push(step)
-      known.hosts.push(...row.hosts)
-      rows.set(key, known)
+      const row = stepToRow(step, index + 1, lines)
+      const key = rowMergeKey(step, row)
+      const merged = rows.get(key) ?? { ...row, steps: [] as Step[], hosts: [] as string[] }
+      merged.steps.push(step)
+      merged.hosts.push(...row.hosts)
+      rows.set(key, merged)
     }
     return [...rows.values()]
   })
 }
 
-/** "pve1, pve2, pve3"; "12 hosts" where they are many. */
-export function hostList(hosts: readonly string[]): string {
+/** For example "pve1, pve2, pve3", or "12 hosts" if the list is long. */
+export function formatHostList(hosts: readonly string[]): string {
   const names = hosts.join(', ')
   return hosts.length > 1 && names.length > 24 ? `${hosts.length} hosts` : names
 }
 
-function rowOf(step: Step, wave: number, lines: Lines): Row {
+function stepToRow(step: Step, wave: number, lines: LineCountLookup): RolloutRow {
   return {
     wave,
     steps: [step],
     part: step.part,
     hosts: step.writes.map((write) => write.host),
-    changes: unique(step.writes.flatMap((write) => write.changes.map((change) => changeText(change, lines)))),
-    acts: step.lockstep === undefined ? unique(step.writes.flatMap(actsText)) : inTurn(step, step.lockstep),
-    interrupts: interruptsOf(step),
+    changes: unique(step.writes.flatMap((write) => write.changes.map((change) => formatChange(change, lines)))),
+    acts:
+      step.lockstep === undefined
+        ? unique(step.writes.flatMap(formatActions))
+        : formatLockstepActions(step, step.lockstep),
+    interrupts: formatInterruptions(step),
   }
 }
 
-/** Steps that take members from a group are told one by one. */
-function sameness(step: Step, row: Row): string {
-  const isQuiet = step.interrupts.length === 0 && step.groups.every((group) => group.during === group.before)
-  return JSON.stringify([step.part, row.changes, row.acts, isQuiet ? '' : step.id])
+/** Steps that take members out of a group each get their own row. */
+function rowMergeKey(step: Step, row: RolloutRow): string {
+  const isNonDisruptive = step.interrupts.length === 0 && step.groups.every((group) => group.during === group.before)
+  return JSON.stringify([step.part, row.changes, row.acts, isNonDisruptive ? '' : step.id])
 }
 
-function changeText(change: Change, lines: Lines): string {
-  const path = harmless(change.path.replace(/^\/etc\//, ''))
+function formatChange(change: FileChange, lines: LineCountLookup): string {
+  const path = sanitizeForDisplay(change.path.replace(/^\/etc\//, ''))
   if (change.stays === true) return `${path} stays`
   if (change.kind !== 'changed') return `${path} ${change.kind}`
   const count = lines(change)
   return count === null || count === 0 ? `${path} changed` : `${path} ~${count} ${count === 1 ? 'line' : 'lines'}`
 }
 
-/** "stop keepalived on pve2, pve3", "reload keepalived on pve1", "start keepalived on pve2, pve3" */
-function inTurn({ writes }: Step, { inCharge, isLast = false, stop }: Lockstep): readonly string[] {
+/** For example "stop keepalived on pve2, pve3", "reload keepalived on pve1", "start keepalived on pve2, pve3". */
+function formatLockstepActions({ writes }: Step, { inCharge, isLast = false, stop }: LockstepPlan): readonly string[] {
   const phases = [
-    Object.entries(stop).flatMap(([host, acts]) => acts.map((act) => ({ host, told: actText(act) }))),
-    ...[!isLast, isLast].map((isChief) =>
+    Object.entries(stop).flatMap(([host, acts]) => acts.map((act) => ({ host, told: formatAction(act) }))),
+    ...[!isLast, isLast].map((isActiveHost) =>
       writes
-        .filter(({ host }) => (host === inCharge) === isChief)
-        .flatMap((write) => actsText(write).map((told) => ({ host: write.host, told }))),
+        .filter(({ host }) => (host === inCharge) === isActiveHost)
+        .flatMap((write) => formatActions(write).map((told) => ({ host: write.host, told }))),
     ),
   ]
   return phases.flatMap((phase) =>
     unique(phase.map(({ told }) => told)).map((told) => {
-      const hosts = phase.flatMap((each) => (each.told === told ? [each.host] : []))
-      return `${told} on ${hostList(hosts)}`
+      const hosts = phase.flatMap((entry) => (entry.told === told ? [entry.host] : []))
+      return `${told} on ${formatHostList(hosts)}`
     }),
   )
 }
 
-/** What a reader wants to know of it: what the units are told. That systemd reads its files again and that a unit is enabled goes without saying. */
-function actsText({ acts, changes }: Write): readonly string[] {
+/**
+ * Lists the actions that matter to a reader. Omits daemon-reload, and enable if the unit is also started, reloaded or
+ * restarted.
+ */
+function formatActions({ acts, changes }: HostWrite): readonly string[] {
   const isFirst = changes.every((change) => change.kind === 'new')
-  const told = (unit: string, ...what: readonly string[]) =>
+  const hasAction = (unit: string, ...what: readonly string[]) =>
     acts.some((act) => 'unit' in act && act.unit === unit && what.includes(act.do))
   const shown = acts.filter((act) => {
     if (!('unit' in act)) return act.run.join(' ') !== 'systemctl daemon-reload'
-    if (act.do === 'enable') return !told(act.unit, 'start', 'reload', 'restart')
-    if (act.do === 'start') return isFirst || !told(act.unit, 'reload')
-    return act.do !== 'reload' || !isFirst || !told(act.unit, 'start')
+    if (act.do === 'enable') return !hasAction(act.unit, 'start', 'reload', 'restart')
+    if (act.do === 'start') return isFirst || !hasAction(act.unit, 'reload')
+    return act.do !== 'reload' || !isFirst || !hasAction(act.unit, 'start')
   })
-  return shown.map(actText)
+  return shown.map(formatAction)
 }
 
-function actText(act: Act): string {
-  return 'unit' in act ? `${act.do} ${harmless(act.unit.replace(/\.service$/, ''))}` : harmless(act.run.join(' '))
+function formatAction(act: HostAction): string {
+  return 'unit' in act
+    ? `${act.do} ${sanitizeForDisplay(act.unit.replace(/\.service$/, ''))}`
+    : sanitizeForDisplay(act.run.join(' '))
 }
 
-/** Members by host. What they provide (net:…) goes with them and is named only where no member is. */
-function interruptsOf(step: Step): readonly string[] {
+/**
+ * Lists the interrupted members by host. The things that they provide (net:…) are implied, and are listed only if no
+ * member is interrupted.
+ */
+function formatInterruptions(step: Step): readonly string[] {
   const members = step.interrupts.filter((id) => !id.includes(':'))
   const named = members.length > 0 ? members : step.interrupts
-  return [...grouped(named, hostOf)].map(([host, ids], index) => {
-    const own = ids.map((id) => harmless(host === '' ? id : id.slice(0, -host.length - 1)))
-    const bound = index === 0 && step.maxSeconds > 0 ? ` ≤${noBreak}${step.maxSeconds}${noBreak}s` : ''
-    return `${host === '' ? '' : `${host}: `}${own.join(', ')}${bound}`
+  return [...groupByKey(named, extractHostFromId)].map(([host, ids], index) => {
+    const names = ids.map((id) => sanitizeForDisplay(host === '' ? id : id.slice(0, -host.length - 1)))
+    const bound =
+      index === 0 && step.maxSeconds > 0 ? ` ≤${nonBreakingSpace}${step.maxSeconds}${nonBreakingSpace}s` : ''
+    return `${host === '' ? '' : `${host}: `}${names.join(', ')}${bound}`
   })
 }
 

@@ -1,26 +1,34 @@
-/** How long a rollout takes: nearly all of it is watching whether what changed stays well. */
+/** Estimates how long a rollout takes. Most of that time is spent watching that changed services stay healthy. */
 import type { Id } from '../../../renderers/renderer.ts'
-import type { Draft } from './steps/draft.ts'
+import type { DraftStep } from './steps/draft.ts'
 import type { Rollout } from './rollout.ts'
-import { bundleOf, type World } from './world.ts'
+import { findHostBundle, type PlannerModel } from './planner-model.ts'
 
-/** So long a unit that was told something has to go on as it is: longer than most daemons take to die of it. Seconds. */
-export const stableSeconds = 12
-/** Files sent and checked, groups asked, units told, new connections made: on hosts that answer at once. Seconds. */
-const workSeconds = 3
+/**
+ * How long a unit must keep running after a start, restart or reload. Most daemons that crash on a new configuration do
+ * so sooner.
+ */
+export const unitStabilitySeconds = 12
+/**
+ * The time to upload and check files, probe groups, run unit actions and reconnect, on hosts that respond immediately.
+ */
+const stepOverheadSeconds = 3
 
-/** `whole`: groups that have to hold still before it is confirmed. A host that nothing runs on yet is not watched. */
-export function secondsOf(world: World, { writes }: Draft, whole: readonly Id[]): number {
-  const soaks = whole.map((id) => (world.after.groups.get(id) ?? world.before.groups.get(id))?.soakSeconds ?? 0)
+/**
+ * `soakedGroups` must stay healthy for their soak time before the step is confirmed. A host that runs nothing yet is
+ * not watched.
+ */
+export function estimateStepSeconds(model: PlannerModel, { writes }: DraftStep, soakedGroups: readonly Id[]): number {
+  const soaks = soakedGroups.map((id) => (model.after.groups.get(id) ?? model.before.groups.get(id))?.soakSeconds ?? 0)
   const isWatched = writes.some(
     ({ host, acts }) =>
-      bundleOf(world.before.rendering, host) !== undefined &&
+      findHostBundle(model.before.rendering, host) !== undefined &&
       acts.some((act) => 'unit' in act && ['start', 'restart', 'reload'].includes(act.do)),
   )
-  return workSeconds + Math.max(isWatched ? stableSeconds : 0, ...soaks)
+  return stepOverheadSeconds + Math.max(isWatched ? unitStabilitySeconds : 0, ...soaks)
 }
 
-/** Steps of one wave go side by side. Seconds. */
-export function rolloutSeconds({ waves }: Pick<Rollout, 'waves'>): number {
+/** The steps of a wave run in parallel, so each wave takes as long as its slowest step. */
+export function estimateRolloutSeconds({ waves }: Pick<Rollout, 'waves'>): number {
   return waves.reduce((sum, wave) => sum + Math.max(...wave.map(({ seconds = 0 }) => seconds)), 0)
 }

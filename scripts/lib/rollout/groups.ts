@@ -1,30 +1,33 @@
-/** The groups that the bundles of a rendering tell of, put together. */
+/** Merges the groups that the bundles of a rendering declare. */
 import type { Group, Id } from '../../../renderers/renderer.ts'
-import { byCodeUnits } from '../bundle/canonical.ts'
+import { compareCodeUnits } from '../bundle/canonical.ts'
 import type { Rendering } from '../bundle/rendering.ts'
 
 /**
- * The groups by id. Hosts of an interrupted rollout may tell of different versions of a group: each is believed about its own
- * members, and the largest minimum holds.
+ * Returns the groups by id. After an interrupted rollout, hosts may declare different versions of a group. Each host is
+ * then authoritative for its own members, and the largest minimum applies.
  */
-export function groupsOf(rendering: Rendering): ReadonlyMap<Id, Group> {
+export function collectGroups(rendering: Rendering): ReadonlyMap<Id, Group> {
   const groups = new Map<Id, Group>()
-  const hosts = Object.keys(rendering.hosts).toSorted(byCodeUnits)
+  const hosts = Object.keys(rendering.hosts).toSorted(compareCodeUnits)
   for (const host of hosts) {
     for (const group of rendering.hosts[host]?.groups ?? []) {
       const known = groups.get(group.id)
-      // Bundles of one rendering share it: thousands of hosts may be in a group, and each tells of all.
+      // Fast path: the bundles of one rendering share the same object, and a group may have thousands of hosts that
+      // each list all members.
       if (known === group) continue
-      groups.set(group.id, known === undefined ? group : joined(known, group, host))
+      groups.set(group.id, known === undefined ? group : mergeGroupVersions(known, group, host))
     }
   }
-  return new Map([...groups].toSorted(([a], [b]) => byCodeUnits(a, b)))
+  return new Map([...groups].toSorted(([a], [b]) => compareCodeUnits(a, b)))
 }
 
-function joined(known: Group, told: Group, host: string): Group {
-  const own = new Map(told.members.filter((member) => member.host === host).map((member) => [member.id, member]))
-  const members = known.members.map((member) => own.get(member.id) ?? member)
+function mergeGroupVersions(known: Group, reported: Group, host: string): Group {
+  const hostMembers = new Map(
+    reported.members.filter((member) => member.host === host).map((member) => [member.id, member]),
+  )
+  const members = known.members.map((member) => hostMembers.get(member.id) ?? member)
   const ids = new Set(known.members.map((member) => member.id))
-  const more = told.members.filter((member) => !ids.has(member.id))
-  return { ...known, minimum: Math.max(known.minimum, told.minimum), members: [...members, ...more] }
+  const added = reported.members.filter((member) => !ids.has(member.id))
+  return { ...known, minimum: Math.max(known.minimum, reported.minimum), members: [...members, ...added] }
 }

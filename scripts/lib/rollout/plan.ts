@@ -1,179 +1,212 @@
-/** Changes → rollout, or the reasons why there is none. Pure. */
-import type { NewGuest, PerHost, Renderer } from '../../../renderers/renderer.ts'
-import { canonicalDigest, byCodeUnits } from '../bundle/canonical.ts'
-import type { Change } from '../bundle/change.ts'
+/** The planner turns changes into a rollout, or into the reasons why no safe rollout exists. Pure. */
+import type { GuestCreationPlan, PerHost, Renderer } from '../../../renderers/renderer.ts'
+import { canonicalSha256, compareCodeUnits } from '../bundle/canonical.ts'
+import type { FileChange } from '../bundle/file-change.ts'
 import type { Rendering } from '../bundle/rendering.ts'
-import { announced, announcedClaims } from './ordering/announced.ts'
-import { canaries, canaryClaims, passageClaims } from './ordering/canary.ts'
-import { cells } from './ordering/cells.ts'
-import { claimsOf, type Claims } from './safety/claims.ts'
-import { companyOf } from './steps/company.ts'
-import { deferred } from './ordering/deferred.ts'
-import { type Draft, drafts } from './steps/draft.ts'
-import { grouped } from './grouped.ts'
-import { waysIn } from './safety/management-path.ts'
-import { foundations, isOfNewGuest, newGuestsIn } from './steps/new-guests.ts'
-import { newcomerClaims } from './ordering/newcomers.ts'
-import type { Order } from './planner-options.ts'
-import { otherCarriers } from './steps/other-carrier.ts'
-import { precedenceOf } from './ordering/precedence.ts'
-import { readdressedClaims, readdressedIn } from './ordering/readdressed.ts'
-import { noWay, sortedRefusals } from './refusal.ts'
-import type { ByHand, Made, Plan, Refusal, Step } from './rollout.ts'
-import { type Assembled, assembled } from './steps/assembled.ts'
-import { orderOfSteps } from './ordering/order-of-steps.ts'
-import { withRollbacks } from './steps/rollback.ts'
-import { refusePostponed } from './steps/restarts.ts'
-import { sharedSecret } from './steps/shared-secret.ts'
-import { strandsOf, type Strand } from './ordering/strands.ts'
-import { transitionOf, type Way } from './steps/transition.ts'
+import { findNewVipSteps, newVipClaims } from './ordering/new-virtual-ips.ts'
+import { findCanarySteps, canaryClaims, jumpHostClaims } from './ordering/canary.ts'
+import { computeHostCells } from './ordering/cells.ts'
+import { computeStepClaims, type StepClaims } from './safety/claims.ts'
+import { stepMergeKey } from './steps/merge-key.ts'
+import { findSafeStepOrder } from './ordering/find-safe-order.ts'
+import { type DraftStep, draftServiceSteps } from './steps/draft.ts'
+import { groupByKey } from './group-by-key.ts'
+import { findSshAccessChanges } from './safety/ssh-access.ts'
+import { createGuestPrerequisiteLookup, isNewGuestConfig, findNewGuests } from './steps/new-guests.ts'
+import { newGroupClaims } from './ordering/new-groups.ts'
+import type { PlannerOptions } from './planner-options.ts'
+import { findCarrierChangeRefusals } from './steps/carrier-change.ts'
+import { buildStepPrecedence } from './ordering/precedence.ts'
+import { guestReaddressClaims, findGuestReaddressSteps } from './ordering/guest-address-changes.ts'
+import { unsafeChangeRefusal, sortRefusals } from './refusals.ts'
+import type { RolloutManualTask, GuestToCreate, RolloutPlan, PlanRefusal, Step } from './rollout.ts'
+import { type FinalizedWaves, finalizeSteps } from './steps/finalize-steps.ts'
+import { sortStepsByPrecedence } from './ordering/sort-steps.ts'
+import { addRollbackInfo } from './steps/rollback.ts'
+import { refusePostponedRestarts } from './steps/guest-restarts.ts'
+import { findSharedSecretRefusal } from './steps/shared-secret.ts'
+import { splitIntoIndependentStrands, type StepStrand } from './ordering/strands.ts'
+import { resolveServiceTransition, type PlannedTransition } from './steps/transition.ts'
 import { packIntoWaves } from './ordering/pack-into-waves.ts'
-import { withheld } from './steps/withheld.ts'
-import { bundleOf, type World, worldOf } from './world.ts'
+import { withholdServiceChanges } from './steps/withhold-services.ts'
+import { findHostBundle, type PlannerModel, buildPlannerModel } from './planner-model.ts'
 
-export type Planned =
-  | Extract<Plan, { readonly kind: 'refused' }>
-  /** `strands`: the same steps, by what has to keep its order. */
-  | (Extract<Plan, { readonly kind: 'rollout' }> & { readonly strands: readonly Strand[] })
+export type PlannerResult =
+  | Extract<RolloutPlan, { readonly kind: 'refused' }>
+  /** `strands` has the same steps, grouped into sequences that are independent of each other. */
+  | (Extract<RolloutPlan, { readonly kind: 'rollout' }> & { readonly strands: readonly StepStrand[] })
 
 /**
- * The order in which the hosts get from one rendering to the other such that no group that works falls below its minimum.
- * `changes`: what differs between the two; `renderers`: asked how their services pass from old to new settings.
+ * Orders the steps from one rendering to the other so that no working group falls below its minimum. `changes` is the
+ * difference between the two. The `renderers` define how each service moves from its old settings to its new ones.
  */
-export function plan(
+export function planRollout(
   before: Rendering,
   after: Rendering,
-  changes: readonly Change[],
+  changes: readonly FileChange[],
   renderers: readonly Renderer[],
-  order: Order,
-): Planned {
+  options: PlannerOptions,
+): PlannerResult {
   const carriers = renderers.filter(({ carrying }) => carrying !== undefined).map(({ service }) => service)
-  const moved = otherCarriers(before, after, carriers)
-  if (moved.length > 0) return { kind: 'refused', refusals: moved }
-  const ways = waysOf(before, after, changes, renderers, order.lost)
-  const byHand = toDoFirst(ways, order)
-  const later = byHand.map(({ service }) => service)
-  const both = worldOf(before, withheld(before, after, later), order.lost)
-  const guests = toMake(before, after, order)
-  const now = changes.filter((change) => !later.includes(change.service) && !isOfNewGuest(change, guests))
-  const { refusals, steps } = draftAll(both, now, ways, order)
-  if (refusals.length > 0) return { kind: 'refused', refusals: sortedRefusals(refusals) }
-  const precedence = precedenceOf(both, steps, order.last)
-  const usual = orderOfSteps(precedence)
-  const { claims, ...result } = inWaves(both, deferred(both, usual, precedence, order) ?? usual, order)
-  if (result.refusals.length > 0) return { kind: 'refused', refusals: sortedRefusals(result.refusals) }
-  const waves = withRollbacks(result.waves, { before, after }, renderers)
-  return { kind: 'rollout', rollout: signed(after.lab, waves, byHand, guests), strands: strandsOf(waves, claims) }
+  const carrierRefusals = findCarrierChangeRefusals(before, after, carriers)
+  if (carrierRefusals.length > 0) return { kind: 'refused', refusals: carrierRefusals }
+  const transitions = serviceTransitions(before, after, changes, renderers, options.lost)
+  const byHand = pendingManualTasks(transitions, options)
+  const postponed = byHand.map(({ service }) => service)
+  const model = buildPlannerModel(before, withholdServiceChanges(before, after, postponed), options.lost)
+  const guests = guestsToCreate(before, after, options)
+  const currentChanges = changes.filter(
+    (change) => !postponed.includes(change.service) && !isNewGuestConfig(change, guests),
+  )
+  const { refusals, steps } = draftAllSteps(model, currentChanges, transitions, options)
+  if (refusals.length > 0) return { kind: 'refused', refusals: sortRefusals(refusals) }
+  const precedence = buildStepPrecedence(model, steps, options.last)
+  const defaultOrder = sortStepsByPrecedence(precedence)
+  const { claims, ...result } = buildWaves(
+    model,
+    findSafeStepOrder(model, defaultOrder, precedence, options) ?? defaultOrder,
+    options,
+  )
+  if (result.refusals.length > 0) return { kind: 'refused', refusals: sortRefusals(result.refusals) }
+  const waves = addRollbackInfo(result.waves, { before, after }, renderers)
+  return {
+    kind: 'rollout',
+    rollout: buildRollout(after.lab, waves, byHand, guests),
+    strands: splitIntoIndependentStrands(waves, claims),
+  }
 }
 
-/** How every service that changes gets from the old settings to the new ones, sorted by service. */
-function waysOf(
+/** The transition of every changed service, sorted by service. */
+function serviceTransitions(
   before: Rendering,
   after: Rendering,
-  changes: readonly Change[],
+  changes: readonly FileChange[],
   renderers: readonly Renderer[],
   lost: readonly string[] = [],
-): ReadonlyMap<string, Way> {
-  const services = [...new Set(changes.map(({ service }) => service))].toSorted(byCodeUnits)
-  return new Map(services.map((service) => [service, transitionOf(before, after, service, renderers, lost)]))
+): ReadonlyMap<string, PlannedTransition> {
+  const services = [...new Set(changes.map(({ service }) => service))].toSorted(compareCodeUnits)
+  return new Map(
+    services.map((service) => [service, resolveServiceTransition(before, after, service, renderers, lost)]),
+  )
 }
 
-/** What a person has to do before these services can follow, while all others go on. */
-function toDoFirst(ways: ReadonlyMap<string, Way>, { settled = [] }: Order): readonly ByHand[] {
-  return [...ways].flatMap(([service, way]) => {
-    if (way.kind !== 'by-hand' || way.rest === 'waits' || settled.includes(service)) return []
-    return [{ service, why: way.why, manual: way.manual }]
+/** The manual tasks that some services wait for while all other services are deployed. */
+function pendingManualTasks(
+  transitions: ReadonlyMap<string, PlannedTransition>,
+  { settled = [] }: PlannerOptions,
+): readonly RolloutManualTask[] {
+  return [...transitions].flatMap(([service, transition]) => {
+    if (transition.kind !== 'by-hand' || transition.rest === 'waits' || settled.includes(service)) return []
+    return [{ service, why: transition.why, manual: transition.manual }]
   })
 }
 
-/** Steps in order, put into waves and counted; `claims`: in the order of the waves. */
-function inWaves(
-  both: World,
-  inOrder: readonly Draft[],
-  order: Order,
-): Assembled & { readonly claims: readonly Claims[] } {
-  const hosts = cells(both)
-  const ways = waysIn(both, inOrder)
-  const behind = canaries(inOrder, ways)
-  const viaOf = (host: string) =>
-    [both.before, both.after].flatMap(({ rendering }) => bundleOf(rendering, host)?.way.via ?? [])
-  const joining = newcomerClaims(both, inOrder)
-  const under = foundations(both)
-  const sent = announced(both, inOrder)
-  const readdressed = readdressedIn(both, inOrder)
+/** Packs ordered steps into waves and numbers them. `claims` in the result is in wave order. */
+function buildWaves(
+  model: PlannerModel,
+  ordered: readonly DraftStep[],
+  options: PlannerOptions,
+): FinalizedWaves & { readonly claims: readonly StepClaims[] } {
+  const cellMap = computeHostCells(model)
+  const accessChanges = findSshAccessChanges(model, ordered)
+  const canaryByStep = findCanarySteps(ordered, accessChanges)
+  const jumpHostsFor = (host: string) =>
+    [model.before, model.after].flatMap(({ rendering }) => findHostBundle(rendering, host)?.way.via ?? [])
+  const joinClaims = newGroupClaims(model, ordered)
+  const prerequisites = createGuestPrerequisiteLookup(model)
+  const newVips = findNewVipSteps(model, ordered)
+  const readdressed = findGuestReaddressSteps(model, ordered)
   const claims = new Map(
-    inOrder.map((draft) => {
-      const touched = ways.get(draft) ?? []
-      const company = companyOf(both, draft, touched.length > 0)
+    ordered.map((draft) => {
+      const touched = accessChanges.get(draft) ?? []
+      const claimMode = stepMergeKey(model, draft, touched.length > 0)
       return [
         draft,
         new Map([
-          ...claimsOf(both, hosts, draft, company, under(draft)),
-          ...joining(draft),
-          ...canaryClaims(draft, behind),
-          ...passageClaims(touched, viaOf),
-          ...announcedClaims(draft, sent),
-          ...readdressedClaims(draft, readdressed),
+          ...computeStepClaims(model, cellMap, draft, claimMode, prerequisites(draft)),
+          ...joinClaims(draft),
+          ...canaryClaims(draft, canaryByStep),
+          ...jumpHostClaims(touched, jumpHostsFor),
+          ...newVipClaims(draft, newVips),
+          ...guestReaddressClaims(draft, readdressed),
         ]),
       ]
     }),
   )
-  const numbers = packIntoWaves([...claims.values()])
+  const waveIndexes = packIntoWaves([...claims.values()])
   const byWave = [
-    ...grouped(
-      inOrder.map((draft, index) => ({ draft, wave: numbers[index] ?? 0 })),
+    ...groupByKey(
+      ordered.map((draft, index) => ({ draft, wave: waveIndexes[index] ?? 0 })),
       ({ wave }) => wave,
     ),
   ]
-  const ordered = byWave.toSorted(([a], [b]) => a - b).map(([, each]) => each.map(({ draft }) => draft))
-  return { ...assembled(both, ordered, order), claims: ordered.flat().map((draft) => claims.get(draft)!) }
+  const waveDrafts = byWave.toSorted(([a], [b]) => a - b).map(([, entries]) => entries.map(({ draft }) => draft))
+  return { ...finalizeSteps(model, waveDrafts, options), claims: waveDrafts.flat().map((draft) => claims.get(draft)!) }
 }
 
-/** The steps, and the services that know no way from old to new. */
-function draftAll(both: World, changes: readonly Change[], ways: ReadonlyMap<string, Way>, order: Order) {
-  const sorted = changes.toSorted((a, b) => byCodeUnits(a.host, b.host) || byCodeUnits(a.path, b.path))
-  const refusals: Refusal[] = []
-  const steps: Draft[] = []
-  const byService = grouped(sorted, (change) => change.service)
-  for (const [service, way] of ways) {
-    const own = byService.get(service)
-    if (own === undefined) continue
-    const { part, host } = own[0] as Change
-    if (way.kind === 'refuse' || (way.kind === 'by-hand' && order.settled?.includes(service) !== true)) {
-      refusals.push(noWay(service, part, host, way.why, way.manual))
+/** Returns the draft steps, and a refusal for each service that has no safe transition. */
+function draftAllSteps(
+  model: PlannerModel,
+  changes: readonly FileChange[],
+  transitions: ReadonlyMap<string, PlannedTransition>,
+  options: PlannerOptions,
+) {
+  const sorted = changes.toSorted((a, b) => compareCodeUnits(a.host, b.host) || compareCodeUnits(a.path, b.path))
+  const refusals: PlanRefusal[] = []
+  const steps: DraftStep[] = []
+  const byService = groupByKey(sorted, (change) => change.service)
+  for (const [service, transition] of transitions) {
+    const serviceChanges = byService.get(service)
+    if (serviceChanges === undefined) continue
+    const { part, host } = serviceChanges[0] as FileChange
+    if (
+      transition.kind === 'refuse' ||
+      (transition.kind === 'by-hand' && options.settled?.includes(service) !== true)
+    ) {
+      refusals.push(unsafeChangeRefusal(service, part, host, transition.why, transition.manual))
       continue
     }
-    const moves = way.kind === 'lockstep' ? way.moves : []
-    const shared = sharedSecret(both.before.rendering, both.after.rendering, service, moves)
+    const moves = transition.kind === 'lockstep' ? transition.moves : []
+    const shared = findSharedSecretRefusal(model.before.rendering, model.after.rendering, service, moves)
     if (shared !== null) {
       refusals.push(shared)
       continue
     }
-    const told = way.kind === 'rolling' ? (way.effects ?? {}) : {}
-    const first = way.kind === 'rolling' ? (way.first ?? null) : null
-    const more = {
+    const overrides = transition.kind === 'rolling' ? (transition.effects ?? {}) : {}
+    const first = transition.kind === 'rolling' ? (transition.first ?? null) : null
+    const extra = {
       moves,
       first,
-      spared: order.postponeRestarts === true,
-      ...(order.stores === undefined ? {} : { stores: order.stores }),
+      spared: options.postponeRestarts === true,
+      ...(options.stores === undefined ? {} : { stores: options.stores }),
     }
-    const made = drafts(both, own, order.last, told, way.kind === 'unlike' ? way.because : null, more)
-    refusals.push(...made.filter(isUnknown).map((draft) => unknownWay(draft)))
-    refusals.push(...made.flatMap(refusePostponed))
-    steps.push(...made)
+    const drafted = draftServiceSteps(
+      model,
+      serviceChanges,
+      options.last,
+      overrides,
+      transition.kind === 'unlike' ? transition.because : null,
+      extra,
+    )
+    refusals.push(...drafted.filter(hasUnknownTransition).map((draft) => unknownTransitionRefusal(draft)))
+    refusals.push(...drafted.flatMap(refusePostponedRestarts))
+    steps.push(...drafted)
   }
   return { refusals, steps }
 }
 
-/** What a whole cluster shares cannot go one host at a time, and nobody can say what the old settings meant. */
-function isUnknown(draft: Draft): boolean {
+/**
+ * A cluster-wide part cannot change one host at a time, which would be required because its old settings cannot be
+ * interpreted.
+ */
+function hasUnknownTransition(draft: DraftStep): boolean {
   return draft.unlike !== null && draft.reach === 'cluster' && draft.kind === 'changed'
 }
 
-function unknownWay(draft: Draft): Refusal {
+function unknownTransitionRefusal(draft: DraftStep): PlanRefusal {
   const host = draft.writes[0]?.host ?? ''
   const why = `${draft.unlike}, and the files of ${draft.part} change on all hosts at once`
-  return noWay(
+  return unsafeChangeRefusal(
     draft.service,
     draft.part,
     host,
@@ -182,19 +215,23 @@ function unknownWay(draft: Draft): Refusal {
   )
 }
 
-/** Guests that do not exist yet, as far as anybody said. */
-function toMake(before: Rendering, after: Rendering, { existing = [], lost = [] }: Order): PerHost<NewGuest> {
+/** The guests that are not known to exist yet. */
+function guestsToCreate(
+  before: Rendering,
+  after: Rendering,
+  { existing = [], lost = [] }: PlannerOptions,
+): PerHost<GuestCreationPlan> {
   const known = new Set([...existing, ...lost])
-  return Object.fromEntries(Object.entries(newGuestsIn(before, after)).filter(([host]) => !known.has(host)))
+  return Object.fromEntries(Object.entries(findNewGuests(before, after)).filter(([host]) => !known.has(host)))
 }
 
-function signed(
+function buildRollout(
   lab: string,
   steps: readonly (readonly Step[])[],
-  byHand: readonly ByHand[],
-  guests: PerHost<NewGuest>,
+  byHand: readonly RolloutManualTask[],
+  guests: PerHost<GuestCreationPlan>,
 ) {
-  const makes = Object.entries(guests).map(([host, { title }]): Made => ({ host, what: title }))
+  const makes = Object.entries(guests).map(([host, { title }]): GuestToCreate => ({ host, what: title }))
   const rollout = {
     format: 1,
     lab,
@@ -202,5 +239,5 @@ function signed(
     ...(byHand.length > 0 ? { byHand } : {}),
     ...(makes.length > 0 ? { makes } : {}),
   } as const
-  return { ...rollout, digest: canonicalDigest(rollout) }
+  return { ...rollout, digest: canonicalSha256(rollout) }
 }

@@ -1,40 +1,46 @@
-/** What the planner is told beyond the two renderings. */
+/** The planner's inputs besides the two renderings. */
 import type { Id, PerHost } from '../../../renderers/renderer.ts'
 import type { Bundle, Rendering } from '../bundle/rendering.ts'
 
-export interface Order {
-  /** Hosts that come last in their layer: the jump host, the deployer's own. */
+export interface PlannerOptions {
+  /** Hosts that are changed last within their layer: the jump host and the host that quorate runs on. */
   readonly last: readonly string[]
-  /** Hosts that count as dead: nothing on them stands, and nothing of theirs changes. */
+  /** Hosts that are treated as failed. Nothing on them counts as up, and they are not changed. */
   readonly lost?: readonly string[]
-  /** Services for which a person has done already what only a person can do. */
+  /** Services whose manual task has already been done. */
   readonly settled?: readonly string[]
-  /** By host: whose /etc/pve it has. Those with the same word share it; without this all do. */
+  /** Identifies each host's /etc/pve. Hosts with the same value share it. If absent, all hosts do. */
   readonly stores?: PerHost<string>
-  /** Hosts that exist, whatever the rendering before says. */
+  /** Hosts that exist even if the old rendering does not have them. */
   readonly existing?: readonly string[]
-  /** Groups that may fall below their minimum this once. */
+  /** Groups that may fall below their minimum in this rollout. */
   readonly acceptOutage?: readonly Id[]
-  /** No guest is started anew: what waits for that is said. */
+  /** Do not restart any guest; report the changes that wait for a restart instead. */
   readonly postponeRestarts?: boolean
 }
 
-/** The nodes that the deployer goes through to reach a guest: they come last, so that the way stays open for as long as possible. Sorted. */
-export function jumpHosts(rendering: Rendering): readonly string[] {
+/**
+ * The nodes through which quorate reaches guests, sorted. They are changed last, to keep that SSH route working as long
+ * as possible.
+ */
+export function listJumpHosts(rendering: Rendering): readonly string[] {
   return [...new Set(Object.values(rendering.hosts).flatMap(({ way }) => way.via.slice(0, 1)))].toSorted()
 }
 
-/** The machine that deploys: its host name and its addresses, without prefix. */
-export interface Machine {
+/** The machine that runs the deployment: its hostname and its addresses without prefix length. */
+export interface DeployerMachine {
   readonly hostname: string
   readonly addresses: readonly string[]
 }
 
-/** The hosts of the lab that the deployer runs on, and the node that carries it where it is a guest: with them it loses its own way out. Sorted. */
-export function ownHosts(rendering: Rendering, { hostname, addresses }: Machine): readonly string[] {
+/**
+ * The lab's hosts on which quorate itself runs and, for a guest, its node. Interrupting them cuts quorate's own network
+ * access. Sorted.
+ */
+export function findDeployerHosts(rendering: Rendering, { hostname, addresses }: DeployerMachine): readonly string[] {
   const bundles = Object.values(rendering.hosts)
-  const isOwn = ({ host, way }: Bundle) =>
+  const isDeployer = ({ host, way }: Bundle) =>
     host === hostname.split('.')[0] || way.addresses.some((address) => addresses.includes(address))
-  const own = bundles.filter(isOwn)
-  return [...new Set(own.flatMap(({ host, way }) => [host, ...way.via.slice(0, 1)]))].toSorted()
+  const matching = bundles.filter(isDeployer)
+  return [...new Set(matching.flatMap(({ host, way }) => [host, ...way.via.slice(0, 1)]))].toSorted()
 }

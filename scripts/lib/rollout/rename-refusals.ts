@@ -1,22 +1,27 @@
 import type { PerHost, Renderer } from '../../../renderers/renderer.ts'
-import type { Renames } from '../bundle/renames.ts'
+import type { GuestRenames } from '../bundle/guest-renames.ts'
 import type { Bundle } from '../bundle/rendering.ts'
-import { noWay } from './refusal.ts'
-import type { Refusal } from './rollout.ts'
+import { unsafeChangeRefusal } from './refusals.ts'
+import type { PlanRefusal } from './rollout.ts'
 
-/** For guests that run a service which knows its members by their names. `held`: by the new names. */
+/**
+ * Refuses to rename guests that run a service which identifies its members by name. `deployed` is keyed by the new
+ * names.
+ */
 export function findRenameRefusals(
-  renames: Renames,
-  held: PerHost<Bundle>,
+  renames: GuestRenames,
+  deployed: PerHost<Bundle>,
   renderers: readonly Renderer[],
-): readonly Refusal[] {
+): readonly PlanRefusal[] {
   return [...renames].flatMap(([old, name]) =>
     renderers
-      .filter(({ service, hasNamedMembers }) => hasNamedMembers === true && held[name]?.services[service] !== undefined)
+      .filter(
+        ({ service, hasNamedMembers }) => hasNamedMembers === true && deployed[name]?.services[service] !== undefined,
+      )
       .map(({ service }) => {
         const why = `${old} cannot be renamed to ${name}, because ${service} knows it by its name`
         const manual = `keep guests/${old}.yaml; or add a guest with another VMID, deploy, and then remove ${old}`
-        return noWay(service, service, name, why, manual)
+        return unsafeChangeRefusal(service, service, name, why, manual)
       }),
   )
 }

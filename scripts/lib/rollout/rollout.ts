@@ -1,29 +1,48 @@
-/** A rollout: the ordered waves of steps that take the hosts from one set of bundles to another. Plain data, sorted, with a digest. */
-import type { Act, AddressChange, Id, LabEffect, Layer, PerHost, Rollback } from '../../../renderers/renderer.ts'
-import type { Change } from '../bundle/change.ts'
-import type { WayIn } from './safety/management-path.ts'
+/**
+ * A rollout is the ordered waves of steps that take the hosts from one set of bundles to another. It is plain, sorted
+ * data with a digest.
+ */
+import type {
+  HostAction,
+  GuestAddressChange,
+  Id,
+  LabEffect,
+  RolloutLayer,
+  PerHost,
+  RollbackScope,
+} from '../../../renderers/renderer.ts'
+import type { FileChange } from '../bundle/file-change.ts'
+import type { SshAccessChange } from './safety/ssh-access.ts'
 
-export type Plan =
-  /** `effects`: the worst first. Absent in plans of older releases, and where the labs are not at hand. */
+export type RolloutPlan =
+  /**
+   * `effects` is sorted most severe first. It is absent in plans of older releases and if the labs are not available.
+   */
   | { readonly kind: 'rollout'; readonly rollout: Rollout; readonly effects?: readonly LabEffect[] }
-  | { readonly kind: 'refused'; readonly refusals: readonly Refusal[] }
+  | { readonly kind: 'refused'; readonly refusals: readonly PlanRefusal[] }
 
 export interface Rollout {
   readonly format: 1
-  /** SHA-256 over everything else but `packages`, hexadecimal. */
+  /** Hexadecimal SHA-256 of all other fields except `packages`. */
   readonly digest: string
   readonly lab: string
   /**
-   * Steps of one wave share no group that has something to lose; they may be carried out side by side. Those that write on one host are carried out as one,
-   * and come back as one (see joint.ts).
+   * The steps of a wave may run in parallel, because they share no group that could lose its minimum. Steps that write
+   * to the same host are applied and rolled back as one (see merge-steps.ts).
    */
   readonly waves: readonly (readonly Step[])[]
-  /** What a person has to do after these steps, before the rest of the services can follow. Absent where there is nothing. */
-  readonly byHand?: readonly ByHand[]
-  /** What hosts come to need and get before the first step, where it is not there. Only of a plan that asks no host; absent where there is nothing. */
+  /**
+   * Manual tasks that must be done after these steps, before the remaining services can be deployed. Absent if there
+   * are none.
+   */
+  readonly byHand?: readonly RolloutManualTask[]
+  /**
+   * Newly needed packages, which are installed before the first step if missing. Only in plans that do not query the
+   * hosts; absent if there are none.
+   */
   readonly packages?: readonly NeededPackages[]
-  /** Guests that are made, each before the first step that writes on it. Absent where none is. */
-  readonly makes?: readonly Made[]
+  /** Guests to create, each before the first step that writes to it. Absent if there are none. */
+  readonly makes?: readonly GuestToCreate[]
 }
 
 export interface NeededPackages {
@@ -31,102 +50,126 @@ export interface NeededPackages {
   readonly packages: readonly string[]
 }
 
-export interface Made {
+export interface GuestToCreate {
   readonly host: string
-  /** "container 110 on pve1: 8 GiB on local-lvm, 512 MiB of memory, from debian-13-standard". */
+  /** For example "container 110 on pve1: 8 GiB on local-lvm, 512 MiB of memory, from debian-13-standard". */
   readonly what: string
 }
 
-export interface ByHand {
+export interface RolloutManualTask {
   readonly service: string
   readonly why: string
-  /** The commands, in order. */
+  /** The commands to run, in order. */
   readonly manual: string
 }
 
 export interface Step {
-  /** From 1, in the order of the waves. */
+  /** Numbered from 1, in wave order. */
   readonly id: number
   readonly service: string
   readonly part: string
-  readonly layer: Layer
-  readonly writes: readonly Write[]
-  /** Hosts on which a group's member may be away meanwhile, and those written to: all are armed and probed. Sorted. */
+  readonly layer: RolloutLayer
+  readonly writes: readonly HostWrite[]
+  /**
+   * The hosts that are written to or on which a group member may be interrupted. All of them get a rollback timer and
+   * are probed. Sorted.
+   */
   readonly affects: readonly string[]
-  /** Everything that is away meanwhile, what the carriers carry included. Sorted. */
+  /** Everything that is down during the step, including what depends on an interrupted carrier. Sorted. */
   readonly interrupts: readonly Id[]
-  /** The longest the interruption may last. */
+  /** The maximum duration of the interruption. */
   readonly maxSeconds: number
-  /** How long it takes, about, where nothing goes wrong. Absent in plans of older releases. */
+  /** The estimated duration if nothing goes wrong. Absent in plans of older releases. */
   readonly seconds?: number
   /**
-   * Every group that worked before and of which the step changes, interrupts or weakens (one of two ways lost) a member, or of which a member
-   * is the other way that is left. Sorted.
+   * Every previously working group with a member that the step changes, interrupts or weakens (by cutting one of two
+   * redundant paths), or with a member that provides the remaining path. Sorted.
    */
   readonly groups: readonly GroupMargin[]
-  /** Groups that must be healthy before it starts, but for `missing`: all of `groups` that are not below their minimum anyway. Sorted. */
+  /**
+   * Groups that must be healthy before the step starts, except for the members in `missing`. These are all `groups`
+   * that are not already below their minimum. Sorted.
+   */
   readonly gate: readonly Id[]
   /**
-   * Members of groups in `gate` that are not there when it starts: on lost hosts, left unfinished by an earlier rollout, set up for a guest's old address, or not running
-   * where hosts are adopted. Nobody is asked for them; without them, and meanwhile, their groups must not fall below the minimum. Sorted.
+   * Members of the `gate` groups that are known to be down when the step starts: on lost hosts, left unfinished by an
+   * earlier rollout, configured for a guest's old address, or not running on adopted hosts. They are not probed. Their
+   * groups must keep their minimum without them, also during the step. Sorted.
    */
   readonly missing: readonly Id[]
-  /** Groups that must be healthy, and steady for their soak, before it is confirmed: those of `gate` and those it completes. Sorted. */
+  /**
+   * Groups that must be healthy, and stay so for their soak time, before the step is confirmed. These are `gate` plus
+   * `completes`. Sorted.
+   */
   readonly whole: readonly Id[]
   /**
-   * Those of `whole` that are as the new definition has them from here on: all their new members are asked. Of other groups, the
-   * members that the old definition has and that are still there are asked: a new one cannot be up before its peers know it. Sorted.
+   * The groups in `whole` that match the new definition after this step, so that all their new members are probed. In
+   * other groups only the remaining members of the old definition are probed, because a new member cannot be up before
+   * its peers know it. Sorted.
    */
   readonly completes: readonly Id[]
-  /** The deployer's own ways in that it touches: see there how they are probed. Sorted by host. */
-  readonly ways: readonly WayIn[]
-  /** Why it comes when it comes, in words for a person. */
+  /** The hosts whose SSH access the step may affect; SshAccessChange describes how they are tested. Sorted by host. */
+  readonly ways: readonly SshAccessChange[]
+  /** Human-readable reasons for the step's position in the rollout. */
   readonly because: readonly string[]
-  /** Guests that are started anew by it: everything on them is asked whether it is back. Absent where there is none. */
+  /** Guests that the step restarts. Everything on them is probed afterwards. Absent if there are none. */
   readonly restarts?: readonly string[]
-  /** Guests whose addresses it changes. Absent if there is none. */
-  readonly readdresses?: readonly AddressChange[]
-  /** Only where old and new do not understand each other, and the hosts written to change in turn. */
-  readonly lockstep?: Lockstep
+  /** Guests whose addresses the step changes. Absent if there are none. */
+  readonly readdresses?: readonly GuestAddressChange[]
+  /** Present only if the old and new settings are incompatible, so that the hosts must change in a fixed sequence. */
+  readonly lockstep?: LockstepPlan
 }
 
-/** In three phases: the others are stopped; who is in charge gets its files and is told; then the others get theirs and are told. */
-export interface Lockstep {
-  /** The host that goes on while the others are stopped, and decides for all; nothing may change on it. */
+/**
+ * A lockstep change has three phases: the other hosts stop the service, the master gets its files and reloads, and then
+ * the others do the same.
+ */
+export interface LockstepPlan {
+  /**
+   * The master, which keeps running while the others are stopped and whose result decides for all. It may have no
+   * changes of its own.
+   */
   readonly inCharge: string
-  /** It changes after the others, not before them. */
+  /** The master changes after the others instead of before them. */
   readonly isLast?: boolean
-  /** By every other host written to: what is told before anybody's files change. */
-  readonly stop: PerHost<readonly Act[]>
-  /** So long some hosts may have the old settings and others the new ones before they disturb each other. Seconds. */
+  /** For each of the other hosts, the actions to run before any host's files change. */
+  readonly stop: PerHost<readonly HostAction[]>
+  /** How long hosts with old and new settings can run side by side before they interfere with each other. */
   readonly apartSeconds: number
 }
 
-/** What one host gets in a step. */
-export interface Write {
+/** The changes that a step makes on one host. */
+export interface HostWrite {
   readonly host: string
-  /** Empty where another host of the step writes, on pmxcfs, what all share: this one only records that it has it now. */
-  readonly changes: readonly Change[]
-  /** In order, each once: what the units are told after the files are in place. */
-  readonly acts: readonly Act[]
+  /**
+   * Empty if another host of the step writes the shared files on pmxcfs. This host then only records the new version.
+   */
+  readonly changes: readonly FileChange[]
+  /** The actions to run after the files are in place, in order and without duplicates. */
+  readonly acts: readonly HostAction[]
   /** What a rollback restores besides files and units, and what it cannot undo. Absent if there is neither. */
-  readonly rollback?: Rollback
+  readonly rollback?: RollbackScope
 }
 
-/** While a quorum turns from one definition into another both have to hold: then these are the numbers of the tighter one. */
+/**
+ * While a quorum moves from one definition to another, both must hold. These are then the numbers of the stricter one.
+ */
 export interface GroupMargin {
   readonly group: Id
   readonly kind: 'quorum' | 'pool'
-  /** Votes of a quorum, members of a pool. */
+  /** Counted in votes for a quorum and in members for a pool. */
   readonly before: number
   readonly during: number
   readonly needs: number
-  /** How many hosts more, beside lost ones, could die during the step without the group falling below its minimum; −1: it does already, and that was accepted. */
+  /**
+   * How many more hosts, besides lost ones, could fail during the step before the group falls below its minimum. −1
+   * means that it falls below anyway, and that the outage was accepted.
+   */
   readonly margin: number
 }
 
-/** Why no safe order exists. */
-export interface Refusal {
+/** The reason why no safe rollout exists. */
+export interface PlanRefusal {
   readonly group: Id | null
   readonly service: string
   readonly part: string

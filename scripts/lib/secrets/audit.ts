@@ -1,118 +1,139 @@
-/** What can be said about a lab's encrypted secrets without a key: which are missing, and who reads them. */
+/** Audits a lab's encrypted secrets without a key: which secrets are missing, and who can decrypt them. */
 import type { Id } from '../../../renderers/shared/model/lab.ts'
-import { doubt, mistake, mistakenKey } from '../../../renderers/shared/model/mistake.ts'
+import { warningFinding, errorFinding, keyErrorFinding } from '../../../renderers/shared/model/findings.ts'
 import type { Finding, SecretKind } from '../../../renderers/renderer.ts'
-import { longPasswords, restoreSecrets, secretsFile, type EncryptedSecrets } from '../definition/secrets-file.ts'
+import {
+  vrrpPasswordLengthErrors,
+  restoreSecretsHelp,
+  secretsFileName,
+  type SecretsMetadata,
+} from '../definition/secrets-file.ts'
 import { FailureError } from '../failure.ts'
-import { sopsFile, type SopsFile } from './sops-file.ts'
-import type { SopsRule } from './sops-rule.ts'
+import { parseSopsFile, type SopsFile } from './sops-file.ts'
+import type { SopsCreationRule } from './creation-rule.ts'
 
-/** What each secret that the lab needs is for, and which host makes it where the lab does not hold it. */
-export type Declared = Readonly<Record<Id, { readonly kind: SecretKind; readonly madeOn?: string }>>
+/**
+ * The kind of each secret that the lab needs. `madeOn` is the host that generates a secret that is not stored in the
+ * lab.
+ */
+export type DeclaredSecrets = Readonly<Record<Id, { readonly kind: SecretKind; readonly madeOn?: string }>>
 
-export interface SecretsFound {
-  /** Null where there is no secrets.yaml. */
+export interface SecretsAuditInput {
+  /** Null if there is no secrets.yaml. */
   readonly text: string | null
-  readonly held: Omit<EncryptedSecrets, 'findings'>
-  readonly rule: SopsRule | null
+  readonly held: Omit<SecretsMetadata, 'findings'>
+  readonly rule: SopsCreationRule | null
 }
 
-/** What `check` does not find, because a lab without its secrets can be rendered all the same. */
-export function secretsFindings({ text, held, rule }: SecretsFound, declared: Declared): readonly Finding[] {
-  const isMade = (id: Id) => Object.hasOwn(declared, id) && declared[id]?.madeOn !== undefined
-  const unset = Object.keys(declared).filter((id) => !Object.hasOwn(held.fingerprints, id) && !isMade(id))
-  if (text === null) return unset.length === 0 ? [] : [noFile(unset)]
+/** Finds the problems that `check` does not report, because a lab can be rendered without its secrets. */
+export function auditSecrets({ text, held, rule }: SecretsAuditInput, declared: DeclaredSecrets): readonly Finding[] {
+  const isHostGenerated = (id: Id) => Object.hasOwn(declared, id) && declared[id]?.madeOn !== undefined
+  const unset = Object.keys(declared).filter((id) => !Object.hasOwn(held.fingerprints, id) && !isHostGenerated(id))
+  if (text === null) return unset.length === 0 ? [] : [missingFileError(unset)]
   const unused = Object.keys(held.fingerprints).filter((id) => !Object.hasOwn(declared, id))
   return [
-    ...unset.map(notSet),
-    ...unused.map(notUsed),
+    ...unset.map(unsetSecretError),
+    ...unused.map(unusedSecretWarning),
     ...Object.keys(held.fingerprints)
-      .filter(isMade)
-      .map((id) => madeElsewhere(id, declared[id]?.madeOn ?? '')),
-    ...longPasswords(held.sizes, declared),
+      .filter(isHostGenerated)
+      .map((id) => hostGeneratedWarning(id, declared[id]?.madeOn ?? '')),
+    ...vrrpPasswordLengthErrors(held.sizes, declared),
     ...metadataFindings(text, rule),
   ]
 }
 
-/** For a lab that has a secrets.yaml. It is an error if that holds nothing, because every deployment would be refused. */
-export function findUnsetSecrets(held: SecretsFound['held'], declared: Declared): readonly Finding[] {
+/** For a lab that has a secrets.yaml. An empty file is an error, because every deployment would be refused. */
+export function findUnsetSecrets(held: SecretsAuditInput['held'], declared: DeclaredSecrets): readonly Finding[] {
   const unset = Object.keys(declared).filter(
     (id) => !Object.hasOwn(held.fingerprints, id) && declared[id]?.madeOn === undefined,
   )
   if (unset.length === 0 || held.wrappedKeys.length + Object.keys(held.fingerprints).length > 0)
-    return unset.map((id) => ({ ...notSet(id), severity: 'warning' }))
-  const message = `${secretsFile} is empty, and the lab needs ${unset.length === 1 ? 'a secret' : `${unset.length} secrets`}`
-  return [mistake('secrets-emptied', { file: secretsFile, path: [] }, message, restoreSecrets)]
+    return unset.map((id) => ({ ...unsetSecretError(id), severity: 'warning' }))
+  const message = `${secretsFileName} is empty, and the lab needs ${unset.length === 1 ? 'a secret' : `${unset.length} secrets`}`
+  return [errorFinding('secrets-emptied', { file: secretsFileName, path: [] }, message, restoreSecretsHelp)]
 }
 
-function noFile(unset: readonly Id[]): Finding {
-  const message = `there is no ${secretsFile}, and the lab needs ${unset.map((id) => `"${id}"`).join(', ')}`
-  return mistake('secrets-missing', { file: secretsFile, path: [] }, message, `set each: ${setCommand('NAME')}`)
+function missingFileError(unset: readonly Id[]): Finding {
+  const message = `there is no ${secretsFileName}, and the lab needs ${unset.map((id) => `"${id}"`).join(', ')}`
+  return errorFinding(
+    'secrets-missing',
+    { file: secretsFileName, path: [] },
+    message,
+    `set each: ${setSecretCommand('NAME')}`,
+  )
 }
 
-function notSet(id: Id): Finding {
-  const at = { file: secretsFile, path: id.split('.') }
-  return mistakenKey('secret-unset', at, `the secret "${id}" has no value`, `set it: ${setCommand(id)}`)
+function unsetSecretError(id: Id): Finding {
+  const at = { file: secretsFileName, path: id.split('.') }
+  return keyErrorFinding('secret-unset', at, `the secret "${id}" has no value`, `set it: ${setSecretCommand(id)}`)
 }
 
-function notUsed(id: Id): Finding {
-  const at = { file: secretsFile, path: id.split('.') }
+function unusedSecretWarning(id: Id): Finding {
+  const at = { file: secretsFileName, path: id.split('.') }
   const help = 'remove it with "quorate secrets edit", or correct its name'
-  return { ...doubt('secret-unused', at, `nothing in the lab uses the secret "${id}"`, help), onKey: true }
+  return { ...warningFinding('secret-unused', at, `nothing in the lab uses the secret "${id}"`, help), onKey: true }
 }
 
-function madeElsewhere(id: Id, host: string): Finding {
-  const at = { file: secretsFile, path: id.split('.') }
+function hostGeneratedWarning(id: Id, host: string): Finding {
+  const at = { file: secretsFileName, path: id.split('.') }
   const help = 'remove it with "quorate secrets edit" once the key that was made there is deployed'
   const message = `the secret "${id}" is not used: ${host} makes this key by itself`
-  return { ...doubt('secret-made-on-host', at, message, help), onKey: true }
+  return { ...warningFinding('secret-made-on-host', at, message, help), onKey: true }
 }
 
-/** What to type to set a secret. */
-export function setCommand(id: Id): string {
+/** Returns the command line that sets a secret. */
+export function setSecretCommand(id: Id): string {
   return `quorate secrets set ${id}`
 }
 
-const metadata = { file: secretsFile, path: ['sops'] }
+const metadataPath = { file: secretsFileName, path: ['sops'] }
 
-function metadataFindings(text: string, rule: SopsRule | null): readonly Finding[] {
+function metadataFindings(text: string, rule: SopsCreationRule | null): readonly Finding[] {
   try {
-    return recipientFindings(sopsFile(text, secretsFile), rule)
+    return recipientFindings(parseSopsFile(text, secretsFileName), rule)
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
     const { what, next } = error.failure
-    return [mistakenKey('secrets-not-sops', metadata, what, next)]
+    return [keyErrorFinding('secrets-not-sops', metadataPath, what, next)]
   }
 }
 
-function recipientFindings({ recipients, otherKeys }: SopsFile, rule: SopsRule | null): readonly Finding[] {
-  const has = new Set(recipients.map(({ recipient }) => recipient))
+function recipientFindings({ recipients, otherKeys }: SopsFile, rule: SopsCreationRule | null): readonly Finding[] {
+  const actual = new Set(recipients.map(({ recipient }) => recipient))
   const noAge = `encrypted for ${otherKeys.join(' and ')} too: only age keys are read without the program sops`
-  const others = otherKeys.length > 0 ? [doubt('recipient-not-age', metadata, `the secrets are ${noAge}`, asOnly)] : []
-  if (rule === null) return [...others, doubt('recipients-unsaid', metadata, unsaid, howToSay)]
+  const others =
+    otherKeys.length > 0
+      ? [warningFinding('recipient-not-age', metadataPath, `the secrets are ${noAge}`, ageOnlyHelp)]
+      : []
+  if (rule === null) return [...others, warningFinding('recipients-unsaid', metadataPath, noRuleMessage, writeRuleHelp)]
   if (rule.fault !== null) {
-    return [...others, mistakenKey('recipients-unsaid', metadata, `${rule.file} ${rule.fault}`, howToSay)]
+    return [...others, keyErrorFinding('recipients-unsaid', metadataPath, `${rule.file} ${rule.fault}`, writeRuleHelp)]
   }
-  const missing = rule.recipients.filter((recipient) => !has.has(recipient))
-  const extra = [...has].filter((recipient) => !rule.recipients.includes(recipient))
+  const missing = rule.recipients.filter((recipient) => !actual.has(recipient))
+  const extra = [...actual].filter((recipient) => !rule.recipients.includes(recipient))
   return [
     ...others,
-    ...missing.map((one) => mistakenKey('recipient-missing', metadata, cannotRead(one, rule.file), rotate)),
-    ...extra.map((one) => mistakenKey('recipient-extra', metadata, canRead(one, rule.file), newValues)),
+    ...missing.map((one) =>
+      keyErrorFinding('recipient-missing', metadataPath, missingRecipientMessage(one, rule.file), rotateHelp),
+    ),
+    ...extra.map((one) =>
+      keyErrorFinding('recipient-extra', metadataPath, extraRecipientMessage(one, rule.file), newValuesHelp),
+    ),
   ]
 }
 
-const asOnly = 'use age recipients only in .sops.yaml, then "quorate secrets rotate"'
-const unsaid = 'nothing says for whom the secrets have to be encrypted: there is no .sops.yaml'
-const howToSay =
+const ageOnlyHelp = 'use age recipients only in .sops.yaml, then "quorate secrets rotate"'
+const noRuleMessage = 'nothing says for whom the secrets have to be encrypted: there is no .sops.yaml'
+const writeRuleHelp =
   'write .sops.yaml beside the lab: creation_rules, each with a path_regex and the public keys of age-keygen under age'
-const rotate = 'encrypt them for everybody in it: quorate secrets rotate'
-const newValues = 'run quorate secrets rotate, and set new values too: who could read the old ones may still know them'
+const rotateHelp = 'encrypt them for everybody in it: quorate secrets rotate'
+const newValuesHelp =
+  'run quorate secrets rotate, and set new values too: who could read the old ones may still know them'
 
-function cannotRead(recipient: string, file: string): string {
+function missingRecipientMessage(recipient: string, file: string): string {
   return `${recipient} cannot read the secrets, and ${file} says they are for them`
 }
 
-function canRead(recipient: string, file: string): string {
+function extraRecipientMessage(recipient: string, file: string): string {
   return `${recipient} can read the secrets, and ${file} does not name them`
 }

@@ -1,31 +1,38 @@
-/** A value as SOPS encrypts it: AES-256-GCM, and what it was encrypted for as additional data. */
+/** Parses and decrypts SOPS values, which use AES-256-GCM with the value's context as additional authenticated data. */
 import { createDecipheriv } from 'node:crypto'
 
-export interface Ciphertext {
+export interface SopsCiphertext {
   readonly data: Buffer
   readonly iv: Buffer
   readonly tag: Buffer
-  /** What the value was in YAML; SOPS authenticates it nowhere. */
+  /** The value's YAML type. SOPS does not authenticate it. */
   readonly type: string
 }
 
-const form = /^ENC\[AES256_GCM,data:([A-Za-z0-9+/=]+),iv:([A-Za-z0-9+/=]+),tag:([A-Za-z0-9+/=]+),type:([a-z]+)\]$/
+const ciphertextPattern =
+  /^ENC\[AES256_GCM,data:([A-Za-z0-9+/=]+),iv:([A-Za-z0-9+/=]+),tag:([A-Za-z0-9+/=]+),type:([a-z]+)\]$/
 
 /**
- * The parts of `ENC[AES256_GCM,data:…,iv:…,tag:…,type:…]`; null where a text is anything else. Base64 has to be as SOPS writes it: several
- * spellings stand for the same bytes, and Node's decoder takes them all.
+ * Parses `ENC[AES256_GCM,data:…,iv:…,tag:…,type:…]`, or returns null for any other text. The base64 must be canonical,
+ * as SOPS writes it, because Node's decoder accepts several spellings of the same bytes.
  */
-export function ciphertext(text: string): Ciphertext | null {
-  const [, data, iv, tag, type] = form.exec(text) ?? []
-  const [first, second, third] = [bytes(data), bytes(iv), bytes(tag)]
-  if (first === null || second === null || third?.length !== 16 || type === undefined) return null
-  return { data: first, iv: second, tag: third, type }
+export function parseSopsCiphertext(text: string): SopsCiphertext | null {
+  const [, data, iv, tag, type] = ciphertextPattern.exec(text) ?? []
+  const [dataBytes, ivBytes, tagBytes] = [decodeStrictBase64(data), decodeStrictBase64(iv), decodeStrictBase64(tag)]
+  if (dataBytes === null || ivBytes === null || tagBytes?.length !== 16 || type === undefined) return null
+  return { data: dataBytes, iv: ivBytes, tag: tagBytes, type }
 }
 
-/** The bytes that were encrypted with this key (32 bytes) for this; null where it was another key, another purpose, or other bytes. */
-export function plaintext({ data, iv, tag }: Ciphertext, key: Uint8Array, purpose: string): Buffer | null {
+/**
+ * Decrypts with a 32-byte key. Returns null if the key or the additional data is wrong, or the ciphertext was modified.
+ */
+export function decryptSopsValue(
+  { data, iv, tag }: SopsCiphertext,
+  key: Uint8Array,
+  additionalData: string,
+): Buffer | null {
   const decipher = createDecipheriv('aes-256-gcm', key, iv, { authTagLength: 16 })
-  decipher.setAAD(Buffer.from(purpose)).setAuthTag(tag)
+  decipher.setAAD(Buffer.from(additionalData)).setAuthTag(tag)
   try {
     return Buffer.concat([decipher.update(data), decipher.final()])
   } catch {
@@ -33,7 +40,7 @@ export function plaintext({ data, iv, tag }: Ciphertext, key: Uint8Array, purpos
   }
 }
 
-function bytes(base64: string | undefined): Buffer | null {
+function decodeStrictBase64(base64: string | undefined): Buffer | null {
   if (base64 === undefined) return null
   const decoded = Buffer.from(base64, 'base64')
   return decoded.toString('base64') === base64 ? decoded : null

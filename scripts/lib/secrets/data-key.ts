@@ -1,5 +1,5 @@
-/** The key that a SOPS file's values are encrypted with, from the age identity of somebody whom it is encrypted for. */
-import { dataKeyIsDamaged, identityIsMalformed } from './refusals.ts'
+/** Decrypts the data key of a SOPS file with the age identity of one of its recipients. */
+import { damagedDataKeyError, malformedAgeIdentityError } from './errors.ts'
 import type { AgeRecipient } from './sops-file.ts'
 
 /** An age identity (`AGE-SECRET-KEY-1…`), and where it was found. */
@@ -9,26 +9,27 @@ export interface AgeIdentity {
 }
 
 /**
- * The data key, 32 bytes; where the file is encrypted for none of the identities, their public halves.
- * `where`: what the file is called in refusals. Throws a FailureError, without an identity in it, where one is malformed or the key damaged.
+ * Returns the 32-byte data key, or the identities' public keys if none of them is a recipient. `where` is the file's
+ * name in error messages. Throws a FailureError, which never contains an identity, if an identity is malformed or the
+ * data key is damaged.
  */
-export async function dataKeyOf(
+export async function decryptDataKey(
   recipients: readonly AgeRecipient[],
   identities: readonly AgeIdentity[],
   where: string,
 ): Promise<{ readonly key: Uint8Array } | { readonly strangers: readonly string[] }> {
   if (identities.length === 0) return { strangers: [] }
-  // Takes a while to load, and most runs need no secret.
+  // Imported lazily, because it is slow to load and most runs need no secret.
   const { Decrypter, armor, identityToRecipient } = await import('age-encryption')
   const decrypter = new Decrypter()
-  const ours: string[] = []
+  const publicKeys: string[] = []
   for (const { text, place } of identities) {
     try {
-      ours.push(await identityToRecipient(text))
+      publicKeys.push(await identityToRecipient(text))
       decrypter.addIdentity(text)
     } catch {
-      // The library's words are about the identity, which is a secret.
-      throw identityIsMalformed(place)
+      // The library's error is dropped, because it may quote the identity, which is secret.
+      throw malformedAgeIdentityError(place)
     }
   }
   for (const { encrypted } of recipients) {
@@ -36,10 +37,10 @@ export async function dataKeyOf(
       const key = await decrypter.decrypt(armor.decode(encrypted))
       if (key.length === 32) return { key }
     } catch {
-      // For somebody else, or damaged: which of the two is told below.
+      // The key is either for another recipient or damaged. The code below tells these apart.
     }
   }
-  const damaged = recipients.find(({ recipient }) => ours.includes(recipient))
-  if (damaged !== undefined) throw dataKeyIsDamaged(where, damaged.recipient)
-  return { strangers: ours }
+  const damaged = recipients.find(({ recipient }) => publicKeys.includes(recipient))
+  if (damaged !== undefined) throw damagedDataKeyError(where, damaged.recipient)
+  return { strangers: publicKeys }
 }

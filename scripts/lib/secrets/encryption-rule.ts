@@ -1,48 +1,54 @@
-/** Which values of a SOPS file are encrypted: at most one rule about the keys on the way says so (getsops.io, sops.go). */
-import { goExpression } from './go-expression.ts'
-import type { Members } from './members.ts'
+/**
+ * Determines which values of a SOPS file are encrypted. At most one rule, which is matched against a value's key path,
+ * decides this (getsops.io, sops.go).
+ */
+import { compileGoRegExp } from './go-regexp.ts'
+import type { OrderedYamlMap } from './yaml-values.ts'
 
-const byName = {
+const keyRules = {
   unencrypted_suffix: { wanted: false, matches: (suffix: string) => (key: string) => key.endsWith(suffix) },
   encrypted_suffix: { wanted: true, matches: (suffix: string) => (key: string) => key.endsWith(suffix) },
-  unencrypted_regex: { wanted: false, matches: byExpression },
-  encrypted_regex: { wanted: true, matches: byExpression },
+  unencrypted_regex: { wanted: false, matches: regexMatcher },
+  encrypted_regex: { wanted: true, matches: regexMatcher },
 }
-const byComment = ['unencrypted_comment_regex', 'encrypted_comment_regex']
-const names = [...Object.keys(byName), ...byComment]
+const commentRules = ['unencrypted_comment_regex', 'encrypted_comment_regex']
+const ruleNames = [...Object.keys(keyRules), ...commentRules]
 
-/** Why quorate cannot tell which values are encrypted, as in "…, because it …"; null where it can. */
-export function rulesBeyondUs(metadata: Members): string | null {
-  const set = names.filter((name) => textOf(metadata, name) !== '')
+/** Returns why quorate cannot tell which values are encrypted, phrased to follow "because it". Null if it can. */
+export function unsupportedEncryptionRuleReason(metadata: OrderedYamlMap): string | null {
+  const set = ruleNames.filter((name) => stringSetting(metadata, name) !== '')
   if (set.length > 1) return `has more than one rule of what is encrypted: ${set.join(', ')}`
   const [name] = set
   if (name === undefined) return null
-  if (byComment.includes(name)) return `says by comments what is encrypted: ${name}`
+  if (commentRules.includes(name)) return `says by comments what is encrypted: ${name}`
   try {
-    isEncryptedBy(metadata)
+    createEncryptedPathMatcher(metadata)
     return null
   } catch {
     return `has an expression that only sops can read: ${name}`
   }
 }
 
-/** Whether the value below these keys is encrypted. SOPS asks of each key on the way; without a rule, `_unencrypted` at its end says no. */
-export function isEncryptedBy(metadata: Members): (path: readonly string[]) => boolean {
-  for (const [name, { wanted, matches }] of Object.entries(byName)) {
-    const rule = textOf(metadata, name)
+/**
+ * Returns a function that tells whether the value at a key path is encrypted. SOPS tests every key in the path. Without
+ * a rule, a key that ends in `_unencrypted` disables encryption.
+ */
+export function createEncryptedPathMatcher(metadata: OrderedYamlMap): (path: readonly string[]) => boolean {
+  for (const [name, { wanted, matches }] of Object.entries(keyRules)) {
+    const rule = stringSetting(metadata, name)
     if (rule === '') continue
-    const isNamed = matches(rule)
-    return (path) => path.some(isNamed) === wanted
+    const matchesKey = matches(rule)
+    return (path) => path.some(matchesKey) === wanted
   }
   return (path) => !path.some((key) => key.endsWith('_unencrypted'))
 }
 
-function textOf(metadata: Members, name: string): string {
+function stringSetting(metadata: OrderedYamlMap, name: string): string {
   const value = metadata.get(name)
   return typeof value === 'string' ? value : ''
 }
 
-function byExpression(expression: string): (key: string) => boolean {
-  const compiled = goExpression(expression)
+function regexMatcher(expression: string): (key: string) => boolean {
+  const compiled = compileGoRegExp(expression)
   return (key) => compiled.test(key)
 }

@@ -1,52 +1,55 @@
-/** A lab's secrets as far as they are known without a key, with everything that is wrong with them. */
+/** Inspects a lab's secrets without a key, and collects their problems. */
 import { join, relative, sep } from 'node:path'
 import { renderLab } from '../bundle/render.ts'
-import { define } from '../definition/definition.ts'
+import { buildLabDefinition } from '../definition/definition.ts'
 import type { Problem } from '../definition/problem.ts'
-import { loadRenderers } from '../definition/registry.ts'
-import { secretsFile } from '../definition/secrets-file.ts'
-import { readSources } from '../definition/source.ts'
+import { loadRenderers } from '../definition/load-renderers.ts'
+import { secretsFileName } from '../definition/secrets-file.ts'
+import { readLabSources } from '../definition/read-sources.ts'
 import { FailureError } from '../failure.ts'
-import { repoRootOf } from '../roots.ts'
-import { secretsFindings, type Declared, type SecretsFound } from './audit.ts'
-import { sopsRuleFor } from './sops-rule.ts'
+import { findRepoRoot } from '../roots.ts'
+import { auditSecrets, type DeclaredSecrets, type SecretsAuditInput } from './audit.ts'
+import { findSopsCreationRule } from './creation-rule.ts'
 
-export interface LabSecrets extends SecretsFound {
+export interface LabSecretsReport extends SecretsAuditInput {
   readonly lab: string
   readonly repoRoot: string
-  /** Absolute. */
+  /** An absolute path. */
   readonly file: string
-  /** What the lab needs. */
-  readonly declared: Declared
-  /** Those of the secrets; the definition has no errors besides. */
+  /** The secrets that the lab needs. */
+  readonly declared: DeclaredSecrets
+  /** The problems in the secrets file. The rest of the definition has no errors. */
   readonly problems: readonly Problem[]
 }
 
-/** `labFolder`: absolute. Throws a FailureError (exit 1) where the definition has other errors: then nobody knows what it needs. */
-export async function labSecrets(labFolder: string): Promise<LabSecrets> {
-  const repoRoot = repoRootOf(labFolder)
+/**
+ * `labFolder` must be absolute. Throws a FailureError (exit 1) if the definition has other errors, because the required
+ * secrets are then unknown.
+ */
+export async function inspectLabSecrets(labFolder: string): Promise<LabSecretsReport> {
+  const repoRoot = findRepoRoot(labFolder)
   const labPath = relative(repoRoot, labFolder).split(sep).join('/')
-  const sources = readSources(labFolder)
+  const sources = readLabSources(labFolder)
   const renderers = await loadRenderers(repoRoot)
-  // An error in the secrets' file must not hide which secrets the lab needs.
-  const without = define(
-    sources.filter(({ path }) => path !== secretsFile),
+  // The secrets file is left out, so that an error in it does not hide which secrets the lab needs.
+  const withoutSecrets = buildLabDefinition(
+    sources.filter(({ path }) => path !== secretsFileName),
     labPath,
     renderers,
   )
-  if (without.lab === null) throw otherErrors(labFolder)
-  const declared = renderLab(without.lab, renderers, {}).rendering.secrets
-  const defined = define(sources, labPath, renderers)
-  const text = sources.find(({ path }) => path === secretsFile)?.text ?? null
-  const file = join(labFolder, secretsFile)
-  const found = { text, held: defined.secrets, rule: await sopsRuleFor(file, repoRoot) }
-  const shown = labPath === '' ? secretsFile : `${labPath}/${secretsFile}`
-  const { problems } = defined.withFindings(secretsFindings(found, declared))
-  const ofSecrets = problems.filter((problem) => problem.file === shown)
-  return { ...found, lab: without.lab.name, repoRoot, file, declared, problems: ofSecrets }
+  if (withoutSecrets.lab === null) throw invalidLabError(labFolder)
+  const declared = renderLab(withoutSecrets.lab, renderers, {}).rendering.secrets
+  const defined = buildLabDefinition(sources, labPath, renderers)
+  const text = sources.find(({ path }) => path === secretsFileName)?.text ?? null
+  const file = join(labFolder, secretsFileName)
+  const found = { text, held: defined.secrets, rule: await findSopsCreationRule(file, repoRoot) }
+  const reportedPath = labPath === '' ? secretsFileName : `${labPath}/${secretsFileName}`
+  const { problems } = defined.withFindings(auditSecrets(found, declared))
+  const secretProblems = problems.filter((problem) => problem.file === reportedPath)
+  return { ...found, lab: withoutSecrets.lab.name, repoRoot, file, declared, problems: secretProblems }
 }
 
-function otherErrors(where: string): FailureError {
+function invalidLabError(where: string): FailureError {
   const what = 'the lab has errors, so it is not known which secrets it needs'
   const next = 'fix what "quorate check" reports, then run again'
   return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was changed', next }, 1)

@@ -1,43 +1,47 @@
-/** What failures cost, as a table. */
+/** An HTML table of failures and their impact. */
 import type { Lab } from '../../../renderers/renderer.ts'
-import type { Aftermath } from '../analysis/aftermath.ts'
-import { comesBack, type Remainder } from '../analysis/remainder.ts'
-import { leftWords, movesIn, told } from '../review/text/failures-text.ts'
-import type { Documentation } from './documentation.ts'
-import { link, linkedId, links } from './links.ts'
-import { html, type Markup, type Value } from './markup.ts'
-import { stacked, table } from './table.ts'
+import type { FailureImpact } from '../analysis/failure-impact.ts'
+import { recoversAfterFailover, type GroupCapacity } from '../analysis/group-capacity.ts'
+import { formatRemainingCapacity, describeFailovers, groupNotableFailures } from '../review/text/failures-text.ts'
+import type { SiteData } from './site-data.ts'
+import { pageLink, groupOrMemberLink, pageLinkList } from './links.ts'
+import { html, type Markup, type MarkupValue } from './markup.ts'
+import { htmlPlainList, htmlTable } from './table.ts'
 
-const outcomes = {
+const outcomeLabels = {
   outage: html`<span class="bad">outage</span>`,
   pause: html`<span class="doubtful">goes on after minutes</span>`,
   'no-margin': html`<span class="doubtful">goes on; one more failure may stop it</span>`,
   fine: html`<span class="good">goes on</span>`,
 } as const
 
-/** Failures that come to the same share a row. */
-export function failureTable({ lab }: Documentation, failures: readonly Aftermath[]): Markup {
-  const rows = told(failures).same.map((same): readonly Value[] => {
-    const [first] = same as [Aftermath]
+/** Failures with the same impact share a row. */
+export function failureImpactTable({ lab }: SiteData, failures: readonly FailureImpact[]): Markup {
+  const rows = groupNotableFailures(failures).same.map((same): readonly MarkupValue[] => {
+    const [first] = same as [FailureImpact]
     const { outcome, groups } = first
     return [
-      stacked(same.map((failure) => nameOf(lab, failure))),
-      outcomes[outcome],
+      htmlPlainList(same.map((failure) => failureLabel(lab, failure))),
+      outcomeLabels[outcome],
       groups.length === 0
         ? 'nothing stops working'
-        : stacked(groups.map((group) => leftOf(group, linkedId(lab, group.group)))),
-      stacked(movesIn(first)),
+        : htmlPlainList(groups.map((group) => remainingCapacity(group, groupOrMemberLink(lab, group.group)))),
+      htmlPlainList(describeFailovers(first)),
     ]
   })
-  return table({ label: 'Failures', kind: 'sortable' }, ['What fails', 'Outcome', 'What is left', 'What moves'], rows)
+  return htmlTable(
+    { label: 'Failures', kind: 'sortable' },
+    ['What fails', 'Outcome', 'What is left', 'What moves'],
+    rows,
+  )
 }
 
-function nameOf(lab: Lab, { network, carrier, hosts }: Aftermath): Value {
-  if (network !== null) return html`the network ${link('network', network)}`
-  return carrier === null ? links('host', hosts) : linkedId(lab, carrier)
+function failureLabel(lab: Lab, { network, carrier, hosts }: FailureImpact): MarkupValue {
+  if (network !== null) return html`the network ${pageLink('network', network)}`
+  return carrier === null ? pageLinkList('host', hosts) : groupOrMemberLink(lab, carrier)
 }
 
-function leftOf(remainder: Remainder, name: Markup): Markup {
-  const tone = remainder.margin >= 0 ? 'quiet' : comesBack(remainder) ? 'doubtful' : 'bad'
-  return html`${name} <span class="${tone}">${leftWords(remainder)}</span>`
+function remainingCapacity(remainder: GroupCapacity, name: Markup): Markup {
+  const tone = remainder.margin >= 0 ? 'quiet' : recoversAfterFailover(remainder) ? 'doubtful' : 'bad'
+  return html`${name} <span class="${tone}">${formatRemainingCapacity(remainder)}</span>`
 }

@@ -1,22 +1,22 @@
-/** The front page: what the lab is, whether it is as it has to be, and its machines. */
-import { nodesIn } from '../../../renderers/renderer.ts'
-import { listed } from '../definition/resolve/draft.ts'
-import { mustsText, type RequirementReport } from '../review/text/requirements-text.ts'
-import { groupsOf } from '../rollout/groups.ts'
-import type { Documentation } from './documentation.ts'
-import { hostsNow, summaryNow } from './live.ts'
-import { html, type Markup, type Value } from './markup.ts'
-import type { PageContent } from './page.ts'
-import { physicalDiagram, type Votes } from './physical-diagram.ts'
-import { table } from './table.ts'
-import { plural } from '../plural.ts'
+/** The front page: an overview of the lab, whether it meets its requirements, and its machines. */
+import { listNodes } from '../../../renderers/renderer.ts'
+import { joinWithAnd } from '../definition/resolve/draft.ts'
+import { formatMustsMet, type RequirementReport } from '../review/text/requirements-text.ts'
+import { collectGroups } from '../rollout/groups.ts'
+import type { SiteData } from './site-data.ts'
+import { liveHostsTable, liveStatusSummary } from './live-state.ts'
+import { html, type Markup, type MarkupValue } from './markup.ts'
+import type { PageContent } from './page-layout.ts'
+import { physicalTopologyDiagram, type QuorumNetwork } from './physical-diagram.ts'
+import { htmlTable } from './table.ts'
+import { pluralize } from '../plural.ts'
 
-export function frontPage(all: Documentation): PageContent {
-  const { lab, title, requirements, problems, live } = all
+export function frontPage(site: SiteData): PageContent {
+  const { lab, title, requirements, problems, live } = site
   const content = html`<h1>${title ?? `The lab ${lab.name}`}</h1>
-    <p class="lead">${sizeOf(all)}</p>
+    <p class="lead">${labSizeSummary(site)}</p>
     <dl class="state">
-      ${state(all).map(
+      ${statusItems(site).map(
         ([name, value]) =>
           html`<div>
             <dt>${name}</dt>
@@ -25,18 +25,18 @@ export function frontPage(all: Documentation): PageContent {
       )}
     </dl>
     <h2>Machines</h2>
-    ${physicalDiagram(lab, votesIn(all))} ${live === null ? null : hostsNow(live)}
+    ${physicalTopologyDiagram(lab, findQuorumNetwork(site))} ${live === null ? null : liveHostsTable(live)}
     ${
       requirements.length === 0
         ? null
         : html`<h2 id="requirements">Requirements</h2>
-            ${table({ label: 'Requirements' }, ['Requirement', 'Priority', 'State', 'Found'], requirements.map(requirementRow))}`
+            ${htmlTable({ label: 'Requirements' }, ['Requirement', 'Priority', 'State', 'Found'], requirements.map(requirementRow))}`
     }
     ${
       problems.length === 0
         ? null
         : html`<h2 id="warnings">Warnings</h2>
-            ${table(
+            ${htmlTable(
               { label: 'Warnings' },
               ['Warning', 'What to do', 'Where'],
               problems.map(({ file, line, message, help }) => [message, help, html`<code>${file}:${line}</code>`]),
@@ -45,8 +45,8 @@ export function frontPage(all: Documentation): PageContent {
   return { file: 'index.html', title: 'Overview', content }
 }
 
-function sizeOf({ lab }: Documentation): string {
-  const nodes = nodesIn(lab).length
+function labSizeSummary({ lab }: SiteData): string {
+  const nodes = listNodes(lab).length
   const guests = Object.keys(lab.hosts).length - nodes
   const counts = [
     [nodes, 'node'],
@@ -54,71 +54,76 @@ function sizeOf({ lab }: Documentation): string {
     [Object.keys(lab.networks).length, 'network'],
     [Object.keys(lab.services).length, 'service'],
   ] as const
-  return listed(counts.flatMap(([count, noun]) => (count === 0 ? [] : [plural(count, noun)])))
+  return joinWithAnd(counts.flatMap(([count, noun]) => (count === 0 ? [] : [pluralize(count, noun)])))
 }
 
-function state({ requirements, failures, problems, live }: Documentation): readonly (readonly [string, Value])[] {
+function statusItems({
+  requirements,
+  failures,
+  problems,
+  live,
+}: SiteData): readonly (readonly [string, MarkupValue])[] {
   const single = failures.filter(({ kind }) => kind !== 'two-nodes')
-  const alone = single.filter(({ outcome }) => outcome === 'outage').length
+  const outageCount = single.filter(({ outcome }) => outcome === 'outage').length
   const later = single.some(({ outcome }) => outcome === 'pause') ? ', some of it after minutes' : ''
   const musts = requirements.filter(({ priority }) => priority === 'must')
   const mustsHold = musts.every(({ kept }) => kept)
   return [
-    ...(live === null ? [] : [['Hosts now', summaryNow(live)] as const]),
+    ...(live === null ? [] : [['Hosts now', liveStatusSummary(live)] as const]),
     musts.length === 0
       ? ['Requirements', 'none']
-      : ['Requirements', marked(mustsHold, 'requirements', mustsText(requirements))],
+      : ['Requirements', statusLink(mustsHold, 'requirements', formatMustsMet(requirements))],
     [
       'When one thing fails',
-      alone === 0
+      outageCount === 0
         ? html`<a class="good" href="failures.html">everything goes on${later}</a>`
-        : html`<a class="bad" href="failures.html">${outageWords(single, alone)}</a>`,
+        : html`<a class="bad" href="failures.html">${describeOutages(single, outageCount)}</a>`,
     ],
     [
       'Checks',
       problems.length === 0
         ? html`<span class="good">no warnings</span>`
-        : html`<a class="doubtful" href="#warnings">${plural(problems.length, 'warning')}</a>`,
+        : html`<a class="doubtful" href="#warnings">${pluralize(problems.length, 'warning')}</a>`,
     ],
   ]
 }
 
-/** That nodes may fail is no contradiction: then it is something else that may not. */
-function outageWords(single: Documentation['failures'], alone: number): string {
-  const holds = single.every(({ kind, outcome }) => kind !== 'node' || outcome !== 'outage')
-  const other = holds ? 'other ' : ''
-  const words = `${plural(alone, `${other}failure`)} ${alone === 1 ? 'causes' : 'cause'} an outage`
-  return holds ? `any one node may fail; ${words}` : words
+/** If any node may fail, says "other failures", so that the two statements do not seem to contradict each other. */
+function describeOutages(single: SiteData['failures'], outageCount: number): string {
+  const nodesMayFail = single.every(({ kind, outcome }) => kind !== 'node' || outcome !== 'outage')
+  const other = nodesMayFail ? 'other ' : ''
+  const words = `${pluralize(outageCount, `${other}failure`)} ${outageCount === 1 ? 'causes' : 'cause'} an outage`
+  return nodesMayFail ? `any one node may fail; ${words}` : words
 }
 
-/** The first network between the nodes that a quorum of theirs needs; null where there is none. */
-function votesIn({ lab, rendering }: Documentation): Votes | null {
-  for (const { id, kind, members } of groupsOf(rendering).values()) {
-    const ways =
+/** Returns the first network other than the management network that a quorum of nodes depends on, or null. */
+function findQuorumNetwork({ lab, rendering }: SiteData): QuorumNetwork | null {
+  for (const { id, kind, members } of collectGroups(rendering).values()) {
+    const dependencies =
       kind === 'quorum'
         ? members.flatMap(({ host, needs }) => (lab.hosts[host]?.kind === 'node' ? needs.flat() : []))
         : []
-    const names = ways.flatMap((way) => /^net:([^@]+)@/.exec(way)?.[1] ?? [])
+    const names = dependencies.flatMap((dependency) => /^net:([^@]+)@/.exec(dependency)?.[1] ?? [])
     const network = names.find((name) => name !== lab.management.network && Object.hasOwn(lab.networks, name))
     if (network !== undefined) return { network, quorum: id }
   }
   return null
 }
 
-function marked(isWell: boolean, anchor: string, text: string): Markup {
-  return html`<a class="${isWell ? 'good' : 'bad'}" href="#${anchor}">${text}</a>`
+function statusLink(isGood: boolean, anchor: string, text: string): Markup {
+  return html`<a class="${isGood ? 'good' : 'bad'}" href="#${anchor}">${text}</a>`
 }
 
 const priorities = { must: 'must', should: 'should', could: 'could', wont: "won't" } as const
 
-/** What could be and is not is no fault. */
-function requirementRow({ priority, text, kept, found }: RequirementReport): readonly Value[] {
+/** An unmet "could" requirement is not shown as an error. */
+function requirementRow({ priority, text, kept, found }: RequirementReport): readonly MarkupValue[] {
   const tone = kept ? 'good' : { must: 'bad', should: 'doubtful', could: 'quiet', wont: 'doubtful' }[priority]
-  const said = priority === 'wont' ? (kept ? 'not so' : 'is so') : kept ? 'met' : 'not met'
+  const status = priority === 'wont' ? (kept ? 'not so' : 'is so') : kept ? 'met' : 'not met'
   return [
     text,
     priorities[priority],
-    html`<span class="${tone}">${said}</span>`,
+    html`<span class="${tone}">${status}</span>`,
     html`<span class="quiet">${found}</span>`,
   ]
 }

@@ -1,123 +1,124 @@
-/** A page per host: where it stands, what runs on it, what goes with it when it dies, and every file that it should hold. */
-import { hostFile, type Act, type Host } from '../../../renderers/renderer.ts'
-import type { Aftermath } from '../analysis/aftermath.ts'
+/** One page per host: its location, its services, the impact of its failure, and all its files. */
+import { hostDefinitionFile, type HostAction, type Host } from '../../../renderers/renderer.ts'
+import type { FailureImpact } from '../analysis/failure-impact.ts'
 import type { Bundle, PartManifest, Sha256 } from '../bundle/rendering.ts'
-import { shownText } from '../bundle/text.ts'
-import { written } from '../definition/resolve/mebibytes.ts'
-import { grouped } from '../rollout/grouped.ts'
-import type { Documentation } from './documentation.ts'
-import { failureTable } from './failure-table.ts'
-import { fileLink, link, links } from './links.ts'
-import { hostNow } from './live.ts'
-import { html, type Markup, type Value } from './markup.ts'
-import type { PageContent } from './page.ts'
-import { sharedTexts, type SharedText } from './shared-texts.ts'
-import { guestsOn, nodesWithGuests } from './standing.ts'
-import { facts, mono, stacked, table } from './table.ts'
+import { textWithPlaceholders } from '../bundle/text.ts'
+import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+import type { SiteData } from './site-data.ts'
+import { failureImpactTable } from './failure-table.ts'
+import { hostFileLink, pageLink, pageLinkList } from './links.ts'
+import { liveHostSection } from './live-state.ts'
+import { html, type Markup, type MarkupValue } from './markup.ts'
+import type { PageContent } from './page-layout.ts'
+import { findWidelySharedFiles, type SharedFileLocation } from './shared-files.ts'
+import { guestsOfNode, hostsGroupedByNode } from './host-order.ts'
+import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
 
-/** All of them in one table. */
-export function hostsPage({ lab, rendering }: Documentation): PageContent {
-  const rows = nodesWithGuests(lab).map((host): readonly Value[] => [
-    link('host', host.name),
+/** Lists all hosts in one table. */
+export function hostListPage({ lab, rendering }: SiteData): PageContent {
+  const rows = hostsGroupedByNode(lab).map((host): readonly MarkupValue[] => [
+    pageLink('host', host.name),
     host.title,
-    host.guest === null ? 'node' : html`${host.guest.type} on ${link('host', host.guest.node)}`,
-    stacked(Object.values(host.addresses).flatMap(({ addresses }) => addresses.map(({ ip }) => mono(ip)))),
-    links('service', Object.keys(rendering.hosts[host.name]?.services ?? {})),
+    host.guest === null ? 'node' : html`${host.guest.type} on ${pageLink('host', host.guest.node)}`,
+    htmlPlainList(
+      Object.values(host.addresses).flatMap(({ addresses }) => addresses.map(({ ip }) => monospaceSpan(ip))),
+    ),
+    pageLinkList('service', Object.keys(rendering.hosts[host.name]?.services ?? {})),
   ])
   const heads = ['Host', 'What it is', 'Kind', 'Addresses', 'Services']
   const content = html`<h1>Hosts</h1>
-    ${table({ label: 'Hosts', kind: 'sortable' }, heads, rows)}`
+    ${htmlTable({ label: 'Hosts', kind: 'sortable' }, heads, rows)}`
   return { file: 'hosts.html', title: 'Hosts', content }
 }
 
-/** One for each. */
-export function hostPages(all: Documentation): readonly PageContent[] {
-  const alone = all.failures.filter(({ hosts }) => hosts.length === 1)
-  const byHost = grouped(alone, ({ hosts }) => hosts[0])
-  const shared = sharedTexts(all.lab, all.rendering)
-  return Object.values(all.lab.hosts).map((host) => hostPage(all, host, byHost.get(host.name) ?? [], shared))
+export function hostDetailPages(site: SiteData): readonly PageContent[] {
+  const singleHostFailures = site.failures.filter(({ hosts }) => hosts.length === 1)
+  const byHost = groupByKey(singleHostFailures, ({ hosts }) => hosts[0])
+  const shared = findWidelySharedFiles(site.lab, site.rendering)
+  return Object.values(site.lab.hosts).map((host) => hostPage(site, host, byHost.get(host.name) ?? [], shared))
 }
 
-/** `own`: failures of this host, or of something on it. */
+/** `failures` are those of this host or of something that runs on it. */
 function hostPage(
-  all: Documentation,
+  site: SiteData,
   host: Host,
-  own: readonly Aftermath[],
-  shared: ReadonlyMap<Sha256, SharedText>,
+  failures: readonly FailureImpact[],
+  shared: ReadonlyMap<Sha256, SharedFileLocation>,
 ): PageContent {
-  const bundle = all.rendering.hosts[host.name]
+  const bundle = site.rendering.hosts[host.name]
   const content = html`<h1>${host.name}</h1>
     <p class="lead">${host.title}</p>
-    ${facts(factsOf(all, host))} ${all.live === null ? null : hostNow(all.live, host)}
+    ${htmlDefinitionList(hostFacts(site, host))} ${site.live === null ? null : liveHostSection(site.live, host)}
     <h2>Addresses</h2>
-    ${table({ label: 'Addresses' }, ['Network', 'Address', 'Interface', 'Gateway'], addressRows(all, host))}
+    ${htmlTable({ label: 'Addresses' }, ['Network', 'Address', 'Interface', 'Gateway'], addressRows(site, host))}
     <h2>When it fails</h2>
-    ${lossesOf(host, own)} ${own.length === 0 ? null : failureTable(all, own)}
-    ${bundle === undefined || bundle.parts.length === 0 ? nothingRuns : [partsOf(bundle), filesOf(all, bundle, shared)]}`
-  return { file: `host-${host.name}.html`, title: host.name, below: 'hosts.html', content }
+    ${dependentHosts(host, failures)} ${failures.length === 0 ? null : failureImpactTable(site, failures)}
+    ${bundle === undefined || bundle.parts.length === 0 ? noServicesSection : [partsSection(bundle), filesSection(site, bundle, shared)]}`
+  return { file: `host-${host.name}.html`, title: host.name, navSection: 'hosts.html', content }
 }
 
-const nothingRuns = html`<h2>What runs on it</h2>
+const noServicesSection = html`<h2>What runs on it</h2>
   <p>No service of this lab: quorate writes no files to this host.</p>`
 
-function factsOf({ lab }: Documentation, host: Host): readonly (readonly [string, Value])[] {
-  const guests = guestsOn(lab, host).map(({ name }) => name)
+function hostFacts({ lab }: SiteData, host: Host): readonly (readonly [string, MarkupValue])[] {
+  const guests = guestsOfNode(lab, host).map(({ name }) => name)
   const disk = host.guest?.create?.diskGiB
   return [
-    ['Kind', host.guest === null ? 'node' : html`${host.guest.type} on ${link('host', host.guest.node)}`],
+    ['Kind', host.guest === null ? 'node' : html`${host.guest.type} on ${pageLink('host', host.guest.node)}`],
     ['Platform', host.platform],
     ['Number', host.id],
     ['VMID', host.guest?.vmid ?? null],
-    ['Memory', host.memoryMiB === undefined ? null : written(host.memoryMiB)],
-    ['Disk', disk === undefined ? null : written(disk * 1024)],
+    ['Memory', host.memoryMiB === undefined ? null : formatMebibytes(host.memoryMiB)],
+    ['Disk', disk === undefined ? null : formatMebibytes(disk * 1024)],
     ['Tags', host.tags.length === 0 ? null : host.tags.join(', ')],
-    ['Guests', guests.length === 0 ? null : links('host', guests)],
-    ['Defined in', html`<code>${hostFile(host)}</code>`],
+    ['Guests', guests.length === 0 ? null : pageLinkList('host', guests)],
+    ['Defined in', html`<code>${hostDefinitionFile(host)}</code>`],
   ]
 }
 
-function addressRows({ lab }: Documentation, { addresses }: Host): readonly (readonly Value[])[] {
+function addressRows({ lab }: SiteData, { addresses }: Host): readonly (readonly MarkupValue[])[] {
   return Object.values(addresses).map((attachment) => [
-    link('network', attachment.network),
-    stacked(attachment.addresses.map(({ ip, prefix }) => mono(`${ip}/${prefix}`))),
+    pageLink('network', attachment.network),
+    htmlPlainList(attachment.addresses.map(({ ip, prefix }) => monospaceSpan(`${ip}/${prefix}`))),
     attachment.port ?? lab.networks[attachment.network]?.interface ?? '',
-    stacked(attachment.gateways.map(mono)),
+    htmlPlainList(attachment.gateways.map(monospaceSpan)),
   ])
 }
 
-/** Other hosts that miss something, whether their group goes on or not. */
-function lossesOf(host: Host, own: readonly Aftermath[]): Markup {
-  const death = own.find(({ carrier }) => carrier === null)
-  const away = (death?.away ?? []).map((id) => id.split('@')[1] ?? '')
-  const others = [...new Set(away)].filter((name) => name !== '' && name !== host.name)
+/** Lists the other hosts that lose something if this one fails, even if their group survives. */
+function dependentHosts(host: Host, failures: readonly FailureImpact[]): Markup {
+  const hostFailure = failures.find(({ carrier }) => carrier === null)
+  const affected = (hostFailure?.away ?? []).map((id) => id.split('@')[1] ?? '')
+  const others = [...new Set(affected)].filter((name) => name !== '' && name !== host.name)
   if (others.length === 0) return html`<p>No other host depends on it.</p>`
-  return html`<p>${links('host', others)} ${others.length === 1 ? 'depends' : 'depend'} on it.</p>`
+  return html`<p>${pageLinkList('host', others)} ${others.length === 1 ? 'depends' : 'depend'} on it.</p>`
 }
 
-function partsOf({ parts }: Bundle): Markup {
-  const rows = parts.map((part): readonly Value[] => [
+function partsSection({ parts }: Bundle): Markup {
+  const rows = parts.map((part): readonly MarkupValue[] => [
     html`<a href="service-${part.service}.html">${part.id}</a>`,
-    stacked(unitsOf(part).map(mono)),
+    htmlPlainList(affectedUnits(part).map(monospaceSpan)),
     Object.keys(part.needs.packages).join(', '),
-    stacked(part.probe.map(({ title }) => title)),
+    htmlPlainList(part.probe.map(({ title }) => title)),
   ])
   return html`<h2>What runs on it</h2>
-    ${table({ label: 'What runs on it' }, ['Part', 'Units', 'Packages', 'Works when'], rows)}`
+    ${htmlTable({ label: 'What runs on it' }, ['Part', 'Units', 'Packages', 'Works when'], rows)}`
 }
 
-/** Units that are told something when a file of the part changes, or when the part goes. */
-export function unitsOf({ files, onRemove }: Pick<PartManifest, 'files' | 'onRemove'>): readonly string[] {
-  const acts: readonly Act[] = [...files.flatMap(({ onChange }) => onChange.acts), ...onRemove.acts]
+/** Returns the systemd units that are acted on when one of the part's files changes or the part is removed. */
+export function affectedUnits({ files, onRemove }: Pick<PartManifest, 'files' | 'onRemove'>): readonly string[] {
+  const acts: readonly HostAction[] = [...files.flatMap(({ onChange }) => onChange.acts), ...onRemove.acts]
   return [...new Set(acts.flatMap((act) => ('unit' in act ? [act.unit] : [])))].toSorted()
 }
 
-function filesOf(
-  { rendering }: Documentation,
+function filesSection(
+  { rendering }: SiteData,
   { host, parts }: Bundle,
-  shared: ReadonlyMap<Sha256, SharedText>,
+  shared: ReadonlyMap<Sha256, SharedFileLocation>,
 ): Markup {
   const files = parts.flatMap((part) => part.files).toSorted((a, b) => (a.path < b.path ? -1 : 1))
-  // A browser opens what holds the place that a link leads to.
+  // The anchor is inside the details element, because a browser expands the element that contains a link's target.
   const shown = files.map(
     ({ path, mode, owner, own, content }) =>
       html`<details>
@@ -125,20 +126,22 @@ function filesOf(
         <p class="quiet" id="${path}">
           ${mode} ${owner}${own === undefined ? '' : ', only these entries: others write to this file as well'}
         </p>
-        ${elsewhere(host, shared.get(content)) ?? verbatim(shownText(rendering.contents[content] ?? []))}
+        ${sharedTextLink(host, shared.get(content)) ?? preformatted(textWithPlaceholders(rendering.contents[content] ?? []))}
       </details>`,
   )
   return html`<h2>Files</h2>
     ${shown}`
 }
 
-/** Null where the text is written out on this page. */
-function elsewhere(host: string, shared: SharedText | undefined): Markup | null {
+/** Returns null if the text is shown on this page. */
+function sharedTextLink(host: string, shared: SharedFileLocation | undefined): Markup | null {
   if (shared === undefined || shared.host === host) return null
-  return html`<p>${shared.hosts} hosts have the same text: see ${fileLink(shared.host, shared.path, shared.host)}.</p>`
+  return html`<p>
+    ${shared.hosts} hosts have the same text: see ${hostFileLink(shared.host, shared.path, shared.host)}.
+  </p>`
 }
 
-/** A browser leaves out the first newline in it. */
-function verbatim(text: string): Markup {
+/** Adds a newline, because a browser drops the first one in a pre element. */
+function preformatted(text: string): Markup {
   return html`<pre tabindex="0">${'\n'}${text}</pre>`
 }

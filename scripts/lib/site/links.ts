@@ -1,39 +1,38 @@
-/** Links between the pages. Names are those that the schema lets in; they are escaped all the same. */
+/** Links between the pages. The schema already restricts names, but they are escaped anyway. */
 import type { Lab } from '../../../renderers/renderer.ts'
-import { html, type Markup, type Value } from './markup.ts'
+import { html, type Markup, type MarkupValue } from './markup.ts'
 
-/** What has a page of its own for each. */
-export type Subject = 'host' | 'network' | 'service'
+/** The kinds of objects that each get their own page. */
+export type DetailPageKind = 'host' | 'network' | 'service'
 
-/** "host-pve1.html" */
-export function pageOf(subject: Subject, name: string): string {
-  return `${subject}-${encodeURIComponent(name)}.html`
+/** For example "host-pve1.html". */
+export function detailPageUrl(kind: DetailPageKind, name: string): string {
+  return `${kind}-${encodeURIComponent(name)}.html`
 }
 
-/** The name, linked to its page. */
-export function link(subject: Subject, name: string): Markup {
-  return html`<a href="${pageOf(subject, name)}">${name}</a>`
+/** Links a name to its page. */
+export function pageLink(kind: DetailPageKind, name: string): Markup {
+  return html`<a href="${detailPageUrl(kind, name)}">${name}</a>`
 }
 
-/** The names, each linked, with commas in between. */
-export function links(subject: Subject, names: readonly string[]): Markup {
-  return listed(names.map((name) => link(subject, name)))
+/** Links each name to its page, separated by commas. */
+export function pageLinkList(kind: DetailPageKind, names: readonly string[]): Markup {
+  return joinWithCommas(names.map((name) => pageLink(kind, name)))
 }
 
-/** Leads to a file on a host's page. */
-export function fileLink(host: string, path: string, text: string): Markup {
+/** Links to a file on a host's page. */
+export function hostFileLink(host: string, path: string, text: string): Markup {
   return html`<a href="host-${host}.html#${encodeURI(path)}">${text}</a>`
 }
 
-/** Markup with commas in between. */
-export function listed(all: readonly Value[]): Markup {
-  return html`${all.map((each, index) => [index === 0 ? '' : ', ', each])}`
+export function joinWithCommas(items: readonly MarkupValue[]): Markup {
+  return html`${items.map((item, index) => [index === 0 ? '' : ', ', item])}`
 }
 
-/** A group or member such as "keepalived.services@pve1", linked to the page of its service, or of the host that it ends with. */
-export function linkedId(lab: Lab, id: string): Markup {
+/** Links an ID such as "keepalived.services@pve1" to the page of its service or, failing that, of its host. */
+export function groupOrMemberLink(lab: Lab, id: string): Markup {
   const service = id.split(/[.@]/)[0] ?? ''
   const host = id.split('@')[1] ?? ''
-  if (Object.hasOwn(lab.services, service)) return html`<a href="${pageOf('service', service)}">${id}</a>`
-  return Object.hasOwn(lab.hosts, host) ? html`<a href="${pageOf('host', host)}">${id}</a>` : html`${id}`
+  if (Object.hasOwn(lab.services, service)) return html`<a href="${detailPageUrl('service', service)}">${id}</a>`
+  return Object.hasOwn(lab.hosts, host) ? html`<a href="${detailPageUrl('host', host)}">${id}</a>` : html`${id}`
 }

@@ -1,11 +1,11 @@
-/** HTML and SVG that can only be made from literals of this program and escaped values. */
+/** Safe HTML and SVG, which can be built only from this program's literals and from escaped values. */
 
-/** Text that is safe to stand between tags. Nobody outside of this file can make one from a value. */
+/** Text that is safe to insert between tags. Code outside this file cannot create one from a raw value. */
 class Markup {
   readonly #text: string
 
-  constructor(literals: readonly string[], values: readonly Value[]) {
-    this.#text = literals.map((literal, index) => literal + written(values[index] ?? null)).join('')
+  constructor(literals: readonly string[], values: readonly MarkupValue[]) {
+    this.#text = literals.map((literal, index) => literal + renderValue(values[index] ?? null)).join('')
   }
 
   toString(): string {
@@ -15,16 +15,19 @@ class Markup {
 
 export type { Markup }
 
-/** What may be put into markup: text is escaped, nothing is left out, lists are joined. */
-export type Value = string | number | null | Markup | readonly Value[]
+/** A value to interpolate into markup. Text is escaped, null is omitted, and lists are joined. */
+export type MarkupValue = string | number | null | Markup | readonly MarkupValue[]
 
-/** A template whose values are escaped: html`<a href="${path}">${name}</a>`. An attribute's value has to stand in quotes. */
-export function html(literals: TemplateStringsArray, ...values: readonly Value[]): Markup {
+/** A template tag that escapes its values: html`<a href="${path}">${name}</a>`. Attribute values must be quoted. */
+export function html(literals: TemplateStringsArray, ...values: readonly MarkupValue[]): Markup {
   return new Markup(literals, values)
 }
 
-/** A file of this program with places such as <!-- title --> in it, each filled with the value of that name. */
-export function filled(file: { readonly text: string }, values: Readonly<Record<string, Value>>): Markup {
+/** Replaces placeholders such as <!-- title --> in one of this program's own files with the value of that name. */
+export function fillHtmlTemplate(
+  file: { readonly text: string },
+  values: Readonly<Record<string, MarkupValue>>,
+): Markup {
   const [first = '', ...rest] = file.text.split('<!-- ')
   const ends = rest.map((piece) => piece.indexOf(' -->'))
   const names = rest.map((piece, index) => piece.slice(0, ends[index]))
@@ -37,11 +40,11 @@ export function filled(file: { readonly text: string }, values: Readonly<Record<
   )
 }
 
-function written(value: Value): string {
+function renderValue(value: MarkupValue): string {
   if (value === null) return ''
   if (value instanceof Markup) return value.toString()
-  if (typeof value === 'object') return value.map(written).join('')
-  return escaped(String(value))
+  if (typeof value === 'object') return value.map(renderValue).join('')
+  return escapeHtml(String(value))
 }
 
 const entities: Readonly<Record<string, string>> = {
@@ -51,9 +54,11 @@ const entities: Readonly<Record<string, string>> = {
   '"': '&quot;',
   "'": '&#39;',
 }
-/** All that turns the direction of reading, hides or means nothing to a browser. Lines and tabs of files stay. */
-const unseen = /[\p{Cf}\p{Cs}\p{Co}\p{Zl}\p{Zp}]|[^\P{Cc}\n\t]/gu
+/**
+ * Characters that change the text direction, are invisible or mean nothing to a browser. Newlines and tabs are kept.
+ */
+const invisibleCharacters = /[\p{Cf}\p{Cs}\p{Co}\p{Zl}\p{Zp}]|[^\P{Cc}\n\t]/gu
 
-function escaped(text: string): string {
-  return text.replaceAll(unseen, '\uFFFD').replaceAll(/[&<>"']/g, (character) => entities[character] ?? '')
+function escapeHtml(text: string): string {
+  return text.replaceAll(invisibleCharacters, '\uFFFD').replaceAll(/[&<>"']/g, (character) => entities[character] ?? '')
 }

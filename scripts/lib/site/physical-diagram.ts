@@ -1,124 +1,124 @@
-/** The machines: nodes on the network by which they are reached, with their addresses, and the guests inside of them. */
-import { nodesIn, type Host, type Lab } from '../../../renderers/renderer.ts'
-import { box, diagram, ending, label, line, pageWidth, widthOf } from './drawing.ts'
-import { pageOf } from './links.ts'
+/** Draws the nodes on the management network, with their addresses and the guests inside them. */
+import { listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
+import { svgRoundedBox, svgDiagram, svgTextRightAligned, svgText, svgLine, pageWidthPx, textWidthPx } from './svg.ts'
+import { detailPageUrl } from './links.ts'
 import { html, type Markup } from './markup.ts'
-import { guestsOn } from './standing.ts'
+import { guestsOfNode } from './host-order.ts'
 
 const gap = 20
-/** Between a row of nodes and the next one's rail. */
+/** Between a row of nodes and the rail of the next row. */
 const rowGap = 30
 const padding = 16
-const addressLine = 19
+const addressLineHeight = 19
 const guestHeight = 28
-/** Above a row of nodes: the rail, and the wires that go down from it. */
-const railRoom = 34
+/** Space above a row of nodes, for the rail and the wires that drop from it. */
+const railHeight = 34
 
-/** Where a column of nodes stands. */
+/** The layout of the node columns. */
 interface Grid {
   readonly columns: number
   readonly left: number
-  /** Of a node. */
+  /** Width of one node. */
   readonly width: number
   readonly right: number
 }
 
-/** What the nodes vote by, and the quorum that they vote in. */
-export interface Votes {
+/** The network that carries the nodes' votes, and the quorum that they vote in. */
+export interface QuorumNetwork {
   readonly network: string
   readonly quorum: string
 }
 
-export function physicalDiagram(lab: Lab, votes: Votes | null): Markup {
-  const nodes = nodesIn(lab)
-  const grid = gridFor(nodes.length)
+export function physicalTopologyDiagram(lab: Lab, quorumNetwork: QuorumNetwork | null): Markup {
+  const nodes = listNodes(lab)
+  const grid = layOutGrid(nodes.length)
   const rows = Array.from({ length: Math.ceil(nodes.length / grid.columns) }, (_, row) =>
     nodes.slice(row * grid.columns, (row + 1) * grid.columns),
   )
   const content = [heading(lab, grid)]
   let top = 28
   for (const [index, row] of rows.entries()) {
-    const height = Math.max(...row.map((node) => heightOf(lab, node, grid.width)))
-    const next = top + railRoom + height + rowGap
-    // One rail for all: it goes on to the next row along the edge.
-    if (index < rows.length - 1) content.push(line(2, top, 2, next, 'rail'))
+    const height = Math.max(...row.map((node) => nodeHeight(lab, node, grid.width)))
+    const next = top + railHeight + height + rowGap
+    // All rows share one rail, which continues along the left edge to the next row.
+    if (index < rows.length - 1) content.push(svgLine(2, top, 2, next, 'rail'))
     content.push(nodeRow(lab, row, grid, top, height))
     top = next
   }
-  const voting = votes === null ? null : votesRail(nodes, grid, top - rowGap, votes)
-  if (voting !== null) {
-    content.push(voting)
-    top += votesRoom
+  const quorumRailMarkup = quorumNetwork === null ? null : quorumRail(nodes, grid, top - rowGap, quorumNetwork)
+  if (quorumRailMarkup !== null) {
+    content.push(quorumRailMarkup)
+    top += quorumRailHeight
   }
-  const description = nodes.map((node) => described(lab, node)).join('; ')
-  return diagram(
+  const description = nodes.map((node) => describeNode(lab, node)).join('; ')
+  return svgDiagram(
     { name: 'physical', title: 'The nodes and their guests', description },
     { width: grid.right + 2, height: top - rowGap + 2, content },
   )
 }
 
-function gridFor(nodes: number): Grid {
-  const columns = columnsFor(nodes)
+function layOutGrid(nodes: number): Grid {
+  const columns = columnCount(nodes)
   const left = nodes > columns ? gap : 1
-  const width = Math.min(380, Math.floor((pageWidth - 2 - left - gap * (columns - 1)) / columns))
+  const width = Math.min(380, Math.floor((pageWidthPx - 2 - left - gap * (columns - 1)) / columns))
   return { columns, left, width, right: left + columns * (width + gap) - gap }
 }
 
 function heading(lab: Lab, { right }: Grid): Markup {
   const { name, title } = lab.networks[lab.management.network] ?? { name: lab.management.network, title: '' }
-  const x = widthOf(name, 'name') + 8
-  return html`<a href="${pageOf('network', name)}">${label(0, 14, name, 'name')}</a
-    >${label(x, 14, title, 'small', right - x)}`
+  const x = textWidthPx(name, 'name') + 8
+  return html`<a href="${detailPageUrl('network', name)}">${svgText(0, 14, name, 'name')}</a
+    >${svgText(x, 14, title, 'small', right - x)}`
 }
 
-/** Below the last row: the rail, and what it is. */
-const votesRoom = 52
+/** Space below the last row, for the quorum network's rail and its caption. */
+const quorumRailHeight = 52
 
-/** Wires lead to it from a single row only: through several they would cross the boxes. */
-function votesRail(nodes: readonly Host[], grid: Grid, top: number, { network, quorum }: Votes): Markup {
+/** Draws wires only if there is a single row, because with several rows they would cross the boxes. */
+function quorumRail(nodes: readonly Host[], grid: Grid, top: number, { network, quorum }: QuorumNetwork): Markup {
   const { columns, left, width, right } = grid
   const isOneRow = nodes.length <= columns
   const last = nodes.slice(0, columns)
   const rail = top + 26
-  const about = `carries the votes of ${quorum}${isOneRow ? '' : ' between all of them'}`
+  const caption = `carries the votes of ${quorum}${isOneRow ? '' : ' between all of them'}`
   return html`${last.map((node, column) => {
       const x = left + column * (width + gap) + width / 2
-      return isOneRow && Object.hasOwn(node.addresses, network) ? line(x, top, x, rail - 2, 'wire') : null
+      return isOneRow && Object.hasOwn(node.addresses, network) ? svgLine(x, top, x, rail - 2, 'wire') : null
     })}
-    ${line(2, rail, left + (last.length - 1) * (width + gap) + width - 2, rail, 'rail')}
-    <a href="${pageOf('network', network)}">${label(0, rail + 22, network, 'name')}</a
-    >${label(widthOf(network, 'name') + 8, rail + 22, about, 'small', right)}`
+    ${svgLine(2, rail, left + (last.length - 1) * (width + gap) + width - 2, rail, 'rail')}
+    <a href="${detailPageUrl('network', network)}">${svgText(0, rail + 22, network, 'name')}</a
+    >${svgText(textWidthPx(network, 'name') + 8, rail + 22, caption, 'small', right)}`
 }
 
 function nodeRow(lab: Lab, row: readonly Host[], { left, width }: Grid, top: number, height: number): Markup {
-  const xOf = (column: number) => left + column * (width + gap)
+  const columnX = (column: number) => left + column * (width + gap)
   const wired = row.map((node) => node.addresses[lab.management.network] !== undefined)
-  return html`${line(2, top, xOf(row.length - 1) + width - 2, top, 'rail')}
+  return html`${svgLine(2, top, columnX(row.length - 1) + width - 2, top, 'rail')}
   ${row.map((node, column) => [
     wired[column] === true
-      ? line(xOf(column) + width / 2, top + 2, xOf(column) + width / 2, top + railRoom, 'wire')
+      ? svgLine(columnX(column) + width / 2, top + 2, columnX(column) + width / 2, top + railHeight, 'wire')
       : null,
-    nodeBox(lab, node, xOf(column), top + railRoom, width, height),
+    nodeBox(lab, node, columnX(column), top + railHeight, width, height),
   ])}`
 }
 
-/** Few nodes stand side by side; many in rows that leave room for their addresses. */
-function columnsFor(nodes: number): number {
+/** A few nodes share one row. More are split into rows that leave room for their addresses. */
+function columnCount(nodes: number): number {
   if (nodes <= 4) return Math.max(1, nodes)
   return nodes <= 6 || nodes === 9 ? 3 : Math.min(5, Math.ceil(nodes / Math.ceil(nodes / 5)))
 }
 
 function nodeBox(lab: Lab, node: Host, x: number, y: number, width: number, height: number): Markup {
   const inside = width - 2 * padding
-  const attachments = attachmentsOf(lab, node)
-  const guests = guestsOn(lab, node)
+  const attachments = physicalAddressLabels(lab, node)
+  const guests = guestsOfNode(lab, node)
   const columns = guestColumns(guests.length, width)
   const guestWidth = (inside - (columns - 1) * 8) / columns
-  const first = y + 52 + attachments.length * addressLine + 10
-  return html`${box(x, y, width, height, 'box')}
-    <a href="${pageOf('host', node.name)}">${label(x + padding, y + 26, node.name, 'name', inside / 2)}</a>
-    ${label(x + padding, y + 44, node.title === node.name ? '' : node.title, 'small', inside)}
-    ${attachments.map((attachment, index) => label(x + padding, y + 66 + index * addressLine, attachment, 'address', inside))}
+  const first = y + 52 + attachments.length * addressLineHeight + 10
+  return html`${svgRoundedBox(x, y, width, height, 'box')}
+    <a href="${detailPageUrl('host', node.name)}">${svgText(x + padding, y + 26, node.name, 'name', inside / 2)}</a>
+    ${svgText(x + padding, y + 44, node.title === node.name ? '' : node.title, 'small', inside)}
+    ${attachments.map((attachment, index) => svgText(x + padding, y + 66 + index * addressLineHeight, attachment, 'address', inside))}
     ${guests.map((guest, index) => {
       const at = x + padding + (index % columns) * (guestWidth + 8)
       return guestBox(guest, at, first + Math.floor(index / columns) * (guestHeight + 6), guestWidth)
@@ -126,27 +126,31 @@ function nodeBox(lab: Lab, node: Host, x: number, y: number, width: number, heig
 }
 
 function guestBox(guest: Host, x: number, y: number, width: number): Markup {
-  const about = `${guest.guest?.type ?? ''} ${guest.guest?.vmid ?? ''}`
-  const room = width - 20
-  const used = Math.min(room, widthOf(guest.name, 'plain'))
-  const rest = room - used - 8
-  return html`<a href="${pageOf('host', guest.name)}"
-      >${box(x, y, width, guestHeight, 'chip')}${label(x + 10, y + 18.5, guest.name, 'plain', room)}</a
-    >${rest > widthOf(about, 'small') ? ending(x + width - 10, y + 18.5, about, 'small') : null}`
+  const caption = `${guest.guest?.type ?? ''} ${guest.guest?.vmid ?? ''}`
+  const maxWidth = width - 20
+  const used = Math.min(maxWidth, textWidthPx(guest.name, 'plain'))
+  const rest = maxWidth - used - 8
+  return html`<a href="${detailPageUrl('host', guest.name)}"
+      >${svgRoundedBox(x, y, width, guestHeight, 'chip')}${svgText(x + 10, y + 18.5, guest.name, 'plain', maxWidth)}</a
+    >${rest > textWidthPx(caption, 'small') ? svgTextRightAligned(x + width - 10, y + 18.5, caption, 'small') : null}`
 }
 
-function heightOf(lab: Lab, node: Host, width: number): number {
-  const guests = guestsOn(lab, node).length
+function nodeHeight(lab: Lab, node: Host, width: number): number {
+  const guests = guestsOfNode(lab, node).length
   const rows = Math.ceil(guests / guestColumns(guests, width))
-  return 52 + attachmentsOf(lab, node).length * addressLine + (rows === 0 ? 12 : 10 + rows * (guestHeight + 6) + 8)
+  return (
+    52 +
+    physicalAddressLabels(lab, node).length * addressLineHeight +
+    (rows === 0 ? 12 : 10 + rows * (guestHeight + 6) + 8)
+  )
 }
 
 function guestColumns(guests: number, width: number): number {
   return guests > 3 && width >= 300 ? 2 : 1
 }
 
-/** "eno1  198.51.100.11", of the networks that need a cable. */
-function attachmentsOf(lab: Lab, node: Host): readonly string[] {
+/** For example "eno1  198.51.100.11". Only physical networks are included. */
+function physicalAddressLabels(lab: Lab, node: Host): readonly string[] {
   const isMain = (network: string) => network === lab.management.network
   return Object.values(node.addresses)
     .filter(({ network }) => lab.networks[network]?.carrier === 'physical')
@@ -157,7 +161,7 @@ function attachmentsOf(lab: Lab, node: Host): readonly string[] {
     })
 }
 
-function described(lab: Lab, node: Host): string {
-  const guests = guestsOn(lab, node).map(({ name }) => name)
+function describeNode(lab: Lab, node: Host): string {
+  const guests = guestsOfNode(lab, node).map(({ name }) => name)
   return `${node.name} carries ${guests.length === 0 ? 'no guests' : guests.join(', ')}`
 }

@@ -1,31 +1,31 @@
-/** Who may be reached on which port: what the services say that they need. */
+/** An HTML table of the ports that the services declare, and of the sources that may reach them. */
 import type { Flow, Traffic } from '../../../renderers/renderer.ts'
-import { link, links } from './links.ts'
-import type { Markup, Value } from './markup.ts'
-import { stacked, table } from './table.ts'
+import { pageLink, pageLinkList } from './links.ts'
+import type { Markup, MarkupValue } from './markup.ts'
+import { htmlPlainList, htmlTable } from './table.ts'
 
-/** More names than these are told as a number. */
-const mostNames = 8
+/** Longer lists are shown as a count. */
+const maxNames = 8
 
-export function portTable(flows: readonly Flow[]): Markup {
-  const rows = flows.map((flow): readonly Value[] => [
+export function openPortsTable(flows: readonly Flow[]): Markup {
+  const rows = flows.map((flow): readonly MarkupValue[] => [
     flow.title,
-    stacked(flow.traffic.map(trafficText)),
-    flow.network === null ? 'any' : link('network', flow.network),
-    flow.to.length > mostNames ? `${flow.to.length} hosts` : links('host', flow.to),
-    fromText(flow),
+    htmlPlainList(flow.traffic.map(trafficText)),
+    flow.network === null ? 'any' : pageLink('network', flow.network),
+    flow.to.length > maxNames ? `${flow.to.length} hosts` : pageLinkList('host', flow.to),
+    sourceText(flow),
   ])
-  return table({ label: 'Ports', kind: 'sortable' }, ['What for', 'Port', 'Network', 'On', 'From'], rows)
+  return htmlTable({ label: 'Ports', kind: 'sortable' }, ['What for', 'Port', 'Network', 'On', 'From'], rows)
 }
 
-/** "tcp 80, 443", "udp 5405–5412", "vrrp". */
+/** For example "tcp 80, 443", "udp 5405–5412" or "vrrp". */
 function trafficText(traffic: Traffic): string {
   if (!('ports' in traffic)) return traffic.protocol
-  const ports = traffic.ports.map((each) => (typeof each === 'number' ? `${each}` : `${each[0]}–${each[1]}`))
+  const ports = traffic.ports.map((port) => (typeof port === 'number' ? `${port}` : `${port[0]}–${port[1]}`))
   return `${traffic.protocol} ${ports.join(', ')}`
 }
 
-function fromText({ from }: Flow): string {
+function sourceText({ from }: Flow): string {
   if (from === null) return 'anywhere'
-  return from.length > mostNames ? `${from.length} addresses` : from.join(', ')
+  return from.length > maxNames ? `${from.length} addresses` : from.join(', ')
 }

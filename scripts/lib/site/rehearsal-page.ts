@@ -1,78 +1,89 @@
-/** What a rehearsal of the rollout found: its steps in time, and what people would have noticed. */
+/** The page with the results of a rehearsal: a timeline of the steps, and what users would have noticed. */
 import type { Lab } from '../../../renderers/renderer.ts'
-import { faultLines, faultTitle, ranOn, verdict } from '../review/text/rehearsal-text.ts'
-import { floorSeconds, shown, type MeasuredStep, type RehearsalReport } from '../twin/report.ts'
-import { link, linkedId, listed } from './links.ts'
-import { html, type Markup, type Value } from './markup.ts'
-import type { PageContent } from './page.ts'
-import { stacked, table } from './table.ts'
-import { timeLine, type Away } from './time-line.ts'
+import {
+  describeFaultImpact,
+  formatInjectedFaultTitle,
+  describeNodeImage,
+  formatRehearsalVerdict,
+} from '../review/text/rehearsal-text.ts'
+import { minOutageSeconds, formatOutageSeconds, type MeasuredStep, type RehearsalReport } from '../twin/report.ts'
+import { pageLink, groupOrMemberLink, joinWithCommas } from './links.ts'
+import { html, type Markup, type MarkupValue } from './markup.ts'
+import type { PageContent } from './page-layout.ts'
+import { htmlPlainList, htmlTable } from './table.ts'
+import { timelineDiagram, type TimelineInterruption } from './timeline.ts'
 
 export function rehearsalPage(lab: Lab, report: RehearsalReport): PageContent {
   const { steps, offers, faults, violations, standIns, notRehearsed } = report
   const content = html`<h1>Rehearsal</h1>
-    <p class="lead">${sentence(verdict(report))}</p>
-    ${list('Problems', violations, 'bad')}
-    ${steps.length === 0 ? null : [html`<h2>Steps</h2>`, stepLine(steps), stepTable(lab, steps)]}
+    <p class="lead">${asSentence(formatRehearsalVerdict(report))}</p>
+    ${titledList('Problems', violations, 'bad')}
+    ${steps.length === 0 ? null : [html`<h2>Steps</h2>`, stepTimeline(steps), stepTable(lab, steps)]}
     ${
       offers.length === 0
         ? null
         : html`<h2>What people noticed</h2>
-            ${table(
+            ${htmlTable(
               { label: 'What people noticed' },
               ['What', 'Asked', 'Lost', 'Longest outage'],
-              offers.map(({ title, asked, lost, longestSeconds }) => [title, asked, lost, seconds(longestSeconds)]),
+              offers.map(({ title, asked, lost, longestSeconds }) => [
+                title,
+                asked,
+                lost,
+                formatSeconds(longestSeconds),
+              ]),
             )}`
     }
-    ${faults.map((fault) => list(faultTitle(fault), faultLines(fault)))} ${list('Ran on', ranOn(report))}
-    ${list('Simulated by a stand-in', standIns)} ${list('Not rehearsed', notRehearsed)}`
+    ${faults.map((fault) => titledList(formatInjectedFaultTitle(fault), describeFaultImpact(fault)))}
+    ${titledList('Ran on', describeNodeImage(report))} ${titledList('Simulated by a stand-in', standIns)}
+    ${titledList('Not rehearsed', notRehearsed)}`
   return { file: 'rehearsal.html', title: 'Rehearsal', content }
 }
 
-function stepLine(steps: readonly MeasuredStep[]): Markup {
+function stepTimeline(steps: readonly MeasuredStep[]): Markup {
   const lines = steps.map((step) => ({
     name: `${step.id} ${step.part}`,
     hosts: step.hosts.join(', '),
     during: { from: step.from, to: step.to },
     most: step.predicted.interrupts.length === 0 ? 0 : step.predicted.maxSeconds,
-    away: awayIn(step),
+    away: measuredInterruptions(step),
   }))
-  return timeLine('The steps of the rehearsal in time', lines)
+  return timelineDiagram('The steps of the rehearsal in time', lines)
 }
 
-/** Shorter than the floor is no interruption: so long a look takes. */
-function awayIn({ predicted, measured }: MeasuredStep): readonly Away[] {
+/** A gap shorter than the measurement floor is not an interruption, because one check takes that long. */
+function measuredInterruptions({ predicted, measured }: MeasuredStep): readonly TimelineInterruption[] {
   return measured.map(({ id, seconds: length }) => {
-    const isMeant = predicted.interrupts.includes(id) && length <= predicted.maxSeconds
-    return { id, seconds: length, isFault: length >= floorSeconds && !isMeant }
+    const isExpected = predicted.interrupts.includes(id) && length <= predicted.maxSeconds
+    return { id, seconds: length, isFault: length >= minOutageSeconds && !isExpected }
   })
 }
 
 function stepTable(lab: Lab, steps: readonly MeasuredStep[]): Markup {
-  const rows = steps.map((step): readonly Value[] => {
+  const rows = steps.map((step): readonly MarkupValue[] => {
     const { interrupts, maxSeconds } = step.predicted
-    const away = awayIn(step).map(
+    const away = measuredInterruptions(step).map(
       ({ id, seconds: length, isFault }) =>
-        html`${linkedId(lab, id)} <span class="${isFault ? 'bad' : 'quiet'}">${seconds(length)}</span>`,
+        html`${groupOrMemberLink(lab, id)} <span class="${isFault ? 'bad' : 'quiet'}">${formatSeconds(length)}</span>`,
     )
     return [
       step.id,
       step.part,
-      // One that leaves the lab has no page any more.
-      listed(step.hosts.map((host) => (Object.hasOwn(lab.hosts, host) ? link('host', host) : host))),
-      `${shown(step.from)}–${shown(step.to)} s`,
-      interrupts.length === 0 ? 'nothing' : [stacked(interrupts), `${maxSeconds} s at most`],
-      away.length === 0 ? 'nothing' : stacked(away),
+      // A host that is being removed from the lab has no page.
+      joinWithCommas(step.hosts.map((host) => (Object.hasOwn(lab.hosts, host) ? pageLink('host', host) : host))),
+      `${formatOutageSeconds(step.from)}–${formatOutageSeconds(step.to)} s`,
+      interrupts.length === 0 ? 'nothing' : [htmlPlainList(interrupts), `${maxSeconds} s at most`],
+      away.length === 0 ? 'nothing' : htmlPlainList(away),
     ]
   })
-  return table({ label: 'Steps' }, ['Step', 'Part', 'Host', 'When', 'May interrupt', 'Interrupted'], rows)
+  return htmlTable({ label: 'Steps' }, ['Step', 'Part', 'Host', 'When', 'May interrupt', 'Interrupted'], rows)
 }
 
-function seconds(length: number): string {
-  return length === 0 ? '–' : `${shown(length)} s`
+function formatSeconds(length: number): string {
+  return length === 0 ? '–' : `${formatOutageSeconds(length)} s`
 }
 
-function list(title: string, lines: readonly string[], tone = ''): Markup | null {
+function titledList(title: string, lines: readonly string[], tone = ''): Markup | null {
   if (lines.length === 0) return null
   return html`<h2>${title}</h2>
     <ul>
@@ -80,6 +91,6 @@ function list(title: string, lines: readonly string[], tone = ''): Markup | null
     </ul>`
 }
 
-function sentence(text: string): string {
+function asSentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`
 }

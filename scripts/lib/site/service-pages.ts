@@ -1,87 +1,101 @@
-/** A page per service: where it runs, how many of its members have to be there, and what it writes. */
+/** One page per service: its hosts, how many members have to be up, and its files. */
 import type { Group } from '../../../renderers/renderer.ts'
-import { byCodeUnits } from '../bundle/canonical.ts'
-import { grouped } from '../rollout/grouped.ts'
-import type { Documentation } from './documentation.ts'
-import { failureTable } from './failure-table.ts'
-import { unitsOf } from './host-pages.ts'
-import { fileLink, link, links, listed } from './links.ts'
-import { html, type Markup, type Value } from './markup.ts'
-import type { PageContent } from './page.ts'
-import { portTable } from './port-table.ts'
-import { addressesOf, membersOf, ruleOf, type RunningService } from './running-service.ts'
+import { compareCodeUnits } from '../bundle/canonical.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+import type { SiteData } from './site-data.ts'
+import { failureImpactTable } from './failure-table.ts'
+import { affectedUnits } from './host-pages.ts'
+import { hostFileLink, pageLink, pageLinkList, joinWithCommas } from './links.ts'
+import { html, type Markup, type MarkupValue } from './markup.ts'
+import type { PageContent } from './page-layout.ts'
+import { openPortsTable } from './port-table.ts'
+import {
+  groupFailoverAddresses,
+  groupMemberHosts,
+  describeGroupMinimum,
+  type ServiceOverview,
+} from './service-overview.ts'
 import { serviceDiagram } from './service-diagram.ts'
-import { facts, stacked, table } from './table.ts'
+import { htmlDefinitionList, htmlPlainList, htmlTable } from './table.ts'
 
-/** The diagram, and all of them in one table. */
-export function servicesPage({ lab }: Documentation, services: readonly RunningService[]): PageContent {
-  const rows = services.map(({ name, about, hosts }): readonly Value[] => [link('service', name), about, hosts.length])
+/** Shows the service diagram and a table of all services. */
+export function serviceListPage({ lab }: SiteData, services: readonly ServiceOverview[]): PageContent {
+  const rows = services.map(({ name, about, hosts }): readonly MarkupValue[] => [
+    pageLink('service', name),
+    about,
+    hosts.length,
+  ])
   const content = html`<h1>Services</h1>
     ${serviceDiagram(lab, services)}
-    ${table({ label: 'Services', kind: 'sortable' }, ['Service', 'What it is', 'Hosts'], rows)}`
+    ${htmlTable({ label: 'Services', kind: 'sortable' }, ['Service', 'What it is', 'Hosts'], rows)}`
   return { file: 'services.html', title: 'Services', content }
 }
 
-export function servicePage(all: Documentation, service: RunningService): PageContent {
+export function serviceDetailPage(site: SiteData, service: ServiceOverview): PageContent {
   const { name, about, hosts, groups, flows } = service
-  const units = [...new Set(service.parts.flatMap(({ part }) => unitsOf(part)))].toSorted()
-  const own = new Set(groups.map(({ id }) => id))
-  const lost = all.failures.filter(
-    ({ kind, groups: hit }) => kind !== 'two-nodes' && hit.some(({ group }) => own.has(group)),
+  const units = [...new Set(service.parts.flatMap(({ part }) => affectedUnits(part)))].toSorted()
+  const groupIds = new Set(groups.map(({ id }) => id))
+  const relatedFailures = site.failures.filter(
+    ({ kind, groups: hit }) => kind !== 'two-nodes' && hit.some(({ group }) => groupIds.has(group)),
   )
   const content = html`<h1>${name}</h1>
     <p class="lead">${about}</p>
-    ${facts([
-      ['Runs on', hosts.length === 0 ? 'no host' : links('host', hosts)],
-      ['Units', units.length === 0 ? null : stacked(units.map((unit) => html`<code>${unit}</code>`))],
+    ${htmlDefinitionList([
+      ['Runs on', hosts.length === 0 ? 'no host' : pageLinkList('host', hosts)],
+      ['Units', units.length === 0 ? null : htmlPlainList(units.map((unit) => html`<code>${unit}</code>`))],
       ['Defined in', html`<code>services/${name}.yaml</code>`],
     ])}
     ${
       groups.length === 0
         ? null
         : html`<h2>What has to be up</h2>
-            ${table(
+            ${htmlTable(
               { label: 'What has to be up' },
               ['Group', 'Rule', 'Members', 'Provides'],
-              groups.map((group) => groupRow(all, group)),
+              groups.map((group) => groupRow(site, group)),
             )}`
     }
     ${
       flows.length === 0
         ? null
         : html`<h2>Open ports</h2>
-            ${portTable(flows)}`
+            ${openPortsTable(flows)}`
     }
     ${
-      lost.length === 0
+      relatedFailures.length === 0
         ? null
         : html`<h2>When something fails</h2>
-            ${failureTable(all, lost)}`
+            ${failureImpactTable(site, relatedFailures)}`
     }
     <h2>Files</h2>
-    ${filesOf(service)}`
-  return { file: `service-${name}.html`, title: name, below: 'services.html', content }
+    ${filesTable(service)}`
+  return { file: `service-${name}.html`, title: name, navSection: 'services.html', content }
 }
 
-function groupRow({ lab }: Documentation, group: Group): readonly Value[] {
-  const moving = addressesOf(group)
+function groupRow({ lab }: SiteData, group: Group): readonly MarkupValue[] {
+  const virtualIps = groupFailoverAddresses(group)
   const offers = (group.offers ?? []).map(({ title }) => title)
-  return [group.id, ruleOf(group), links('host', membersOf(lab, group)), stacked(offers.length > 0 ? offers : moving)]
+  return [
+    group.id,
+    describeGroupMinimum(group),
+    pageLinkList('host', groupMemberHosts(lab, group)),
+    htmlPlainList(offers.length > 0 ? offers : virtualIps),
+  ]
 }
 
-/** More hosts than these are told as a number. */
-const mostHosts = 12
+/** Further hosts are shown as a count. */
+const maxHosts = 12
 
-/** By path, the hosts that have it; its text is on their pages. */
-function filesOf({ parts }: RunningService): Markup {
+/** Lists the hosts that have each path. The file contents are on the hosts' pages. */
+function filesTable({ parts }: ServiceOverview): Markup {
   const files = parts.flatMap(({ host, part }) => part.files.map(({ path }) => ({ host, path })))
   if (files.length === 0) return html`<p>None.</p>`
-  const rows = [...grouped(files, ({ path }) => path)]
-    .toSorted(([a], [b]) => byCodeUnits(a, b))
-    .map(([path, all]): readonly Value[] => {
-      const hosts = all.slice(0, mostHosts).map(({ host }) => fileLink(host, path, host))
+  const rows = [...groupByKey(files, ({ path }) => path)]
+    .toSorted(([a], [b]) => compareCodeUnits(a, b))
+    .map(([path, all]): readonly MarkupValue[] => {
+      const hosts = all.slice(0, maxHosts).map(({ host }) => hostFileLink(host, path, host))
       const more = all.length - hosts.length
-      return [html`<code>${path}</code>`, [listed(hosts), more === 0 ? null : ` and ${more} more`]]
+      return [html`<code>${path}</code>`, [joinWithCommas(hosts), more === 0 ? null : ` and ${more} more`]]
     })
-  return table({ label: 'Files' }, ['File', 'On'], rows)
+  return htmlTable({ label: 'Files' }, ['File', 'On'], rows)
 }

@@ -1,18 +1,18 @@
-/** A table in a box that scrolls by itself where the page is too narrow. */
-import { html, type Markup, type Value } from './markup.ts'
+/** HTML tables and lists. A table scrolls on its own if the page is too narrow. */
+import { html, type Markup, type MarkupValue } from './markup.ts'
 
-export interface TableOptions {
-  /** What it shows, for those who do not see it beside its heading. */
+export interface HtmlTableOptions {
+  /** The table's accessible name, for screen readers. */
   readonly label: string
-  /** Readers can sort it by any column; an index can be searched besides. */
+  /** Both kinds can be sorted by any column. An index is also searchable. */
   readonly kind?: 'sortable' | 'index'
 }
 
-/** The first cell of every row names it. */
-export function table(
-  { label, kind }: TableOptions,
+/** The first cell of each row is its row header. */
+export function htmlTable(
+  { label, kind }: HtmlTableOptions,
   heads: readonly string[],
-  rows: readonly (readonly Value[])[],
+  rows: readonly (readonly MarkupValue[])[],
 ): Markup {
   const body = rows.map(
     ([first = null, ...rest]) =>
@@ -35,11 +35,11 @@ export function table(
   </div>`
 }
 
-/** Names and what is to say of each; what is null is left out. */
-export function facts(all: readonly (readonly [name: string, value: Value])[]): Markup {
-  const known = all.filter(([, value]) => value !== null)
+/** Omits entries whose value is null. */
+export function htmlDefinitionList(items: readonly (readonly [name: string, value: MarkupValue])[]): Markup {
+  const present = items.filter(([, value]) => value !== null)
   return html`<dl class="facts">
-    ${known.map(
+    ${present.map(
       ([name, value]) =>
         html`<dt>${name}</dt>
           <dd>${value}</dd>`,
@@ -47,14 +47,14 @@ export function facts(all: readonly (readonly [name: string, value: Value])[]): 
   </dl>`
 }
 
-/** One below the other. */
-export function stacked(all: readonly Value[]): Markup {
+/** Shows the items one below the other. */
+export function htmlPlainList(items: readonly MarkupValue[]): Markup {
   return html`<ul class="plain">
-    ${all.map((each) => html`<li>${each}</li>`)}
+    ${items.map((item) => html`<li>${item}</li>`)}
   </ul>`
 }
 
-/** Something that a machine reads as well: an address. */
-export function mono(text: string): Markup {
+/** For technical values such as addresses. */
+export function monospaceSpan(text: string): Markup {
   return html`<span class="mono">${text}</span>`
 }

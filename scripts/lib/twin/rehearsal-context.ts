@@ -1,153 +1,172 @@
-/** A twin that is set up for a rehearsal: its machines, values for every secret, and a deployer that can be sent to work on it. */
+/** Sets up a twin for a rehearsal, with its machines, a value for every secret, and a function that deploys to it. */
 import { mkdir } from 'node:fs/promises'
 import type { Group } from '../../../renderers/renderer.ts'
-import { groupsOf } from '../bundle/groups-of.ts'
+import { listGroups } from '../bundle/list-groups.ts'
 import type { Rendering } from '../bundle/rendering.ts'
-import type { Event } from '../deployment/event.ts'
+import type { DeployEvent } from '../deployment/event.ts'
 import { FailureError } from '../failure.ts'
-import { command } from './command.ts'
-import { startDeployer, type DeployerRun } from './deployer.ts'
-import type { RehearsalRequest, Tell } from './request.ts'
-import { findBase, keepBase, placeOf, unusable } from './kept-base.ts'
-import { secretsFor, type Furnished } from './sides.ts'
-import { newTwin, type Twin } from './twin.ts'
-import { untilHealthy } from './sampling/group-health.ts'
+import { runProcessOrThrow } from './run-process.ts'
+import { startDeployerProcess, type DeployerProcess } from './deployer-process.ts'
+import type { RehearsalRequest, RehearsalProgressListener } from './request.ts'
+import { loadCachedBase, saveCachedBase, baseCachePath, discardCachedBase } from './base-cache.ts'
+import { generateRehearsalSecrets, type RehearsalRevision } from './throwaway-secrets.ts'
+import { createTwin, type Twin } from './twin.ts'
+import { waitForTwinGroups } from './sampling/group-health.ts'
 
 export interface RehearsalContext {
   readonly twin: Twin
-  readonly sides: { readonly before: Furnished; readonly after: Furnished }
+  readonly sides: { readonly before: RehearsalRevision; readonly after: RehearsalRevision }
   readonly nodes: readonly string[]
   readonly guests: readonly string[]
-  /** Those of the new definition, each once. */
+  /** The groups of the new revision, without duplicates. */
   readonly groups: readonly Group[]
-  /** Sends the deployer; `report` is called as things happen. */
-  deploy(side: Furnished, how: How, report: (event: Event) => void): DeployerRun
-  stage(text: string): void
-  event(event: Event): void
-  /** The machines have the disks of an earlier rehearsal, on which the base is deployed. */
-  readonly hasBase: boolean
-  /** Throws what went wrong before the rollout; where the machines have a kept base, that is to blame, and is removed. */
-  blame(error: unknown): Promise<never>
-  /** Keeps the base, which is deployed now, for the next rehearsal. */
-  keepBase(): Promise<void>
+  /** Starts the deployer. `report` is called for each event. */
+  deploy(side: RehearsalRevision, options: TwinDeployOptions, report: (event: DeployEvent) => void): DeployerProcess
+  reportStage(text: string): void
+  reportEvent(event: DeployEvent): void
+  /** True if the machines start from cached disks that already have the base revision. */
+  readonly hasCachedBase: boolean
+  /**
+   * Rethrows an error from before the rollout. If the machines started from a cached base, that base is assumed to be
+   * the cause and is removed.
+   */
+  failSetup(error: unknown): Promise<never>
+  /** Caches the currently deployed base for the next rehearsal. */
+  cacheBase(): Promise<void>
 }
 
-export interface How {
-  /** What the hosts were reached by before. */
+export interface TwinDeployOptions {
+  /** The previous rendering, which has the hosts' previous SSH routes. */
   readonly former: Rendering
   readonly acceptKey?: readonly string[]
   readonly adopt: boolean
   readonly without: readonly string[]
-  /** From this step on every soak is as long as on real hosts. Absent: all are. */
+  /** Soaks are not shortened from this step on. If absent, no soak is shortened. */
   readonly fullSoaksFrom?: number
 }
 
-/** Of a run in which nothing goes wrong on purpose: a later step than there can be. */
-export const noFullSoaks = Number.MAX_SAFE_INTEGER
+/** The `fullSoaksFrom` value for runs without injected faults. It is higher than any step number. */
+export const shortenAllSoaks = Number.MAX_SAFE_INTEGER
 
-/** Groups get this long to become healthy. Milliseconds. */
-export const healthyMs = 120_000
+/** How long groups may take to become healthy. */
+export const twinHealthTimeoutMs = 120_000
 
-/** Expects namespaces of its own for network, mounts and processes. All machines are off. */
-export async function openContext(request: RehearsalRequest, tell: Tell): Promise<RehearsalContext> {
+/** Must run in private network, mount and PID namespaces. All machines are still powered off when it returns. */
+export async function createRehearsalContext(
+  request: RehearsalRequest,
+  onProgress: RehearsalProgressListener,
+): Promise<RehearsalContext> {
   const { wiring, before, after, images, cgroup, realNodes } = request
-  await mountPrivateFolders(request.folder)
+  await mountTwinFolders(request.folder)
   const guests = wiring.guests.map(({ name }) => name)
-  const place = await placeOf(request)
-  const kept = await findBase(place)
+  const cachePath = await baseCachePath(request)
+  const cached = await loadCachedBase(cachePath)
   const bundles = { ...before.hosts, ...after.hosts }
-  const blame = async (error: unknown): Promise<never> => {
-    throw kept === null ? error : await unusable(kept.folder, error)
+  const failSetup = async (error: unknown): Promise<never> => {
+    throw cached === null ? error : await discardCachedBase(cached.folder, error)
   }
-  const twin = await newTwin({ wiring, bundles, images, folder: request.folder, cgroup, kept, realNodes }).catch(blame)
-  const sides = secretsFor(before, after, kept?.belongings.made)
-  let runs = kept?.belongings.runs ?? 0
+  const twin = await createTwin({ wiring, bundles, images, folder: request.folder, cgroup, cached, realNodes }).catch(
+    failSetup,
+  )
+  const sides = generateRehearsalSecrets(before, after, cached?.metadata.made)
+  let runs = cached?.metadata.runs ?? 0
   return {
     twin,
     sides,
     nodes: wiring.nodes.map(({ name }) => name),
     guests,
-    groups: groupsOf(after),
-    deploy: (side, how, report) =>
-      startDeployer(
+    groups: listGroups(after),
+    deploy: (side, options, report) =>
+      startDeployerProcess(
         [...request.quorate, 'rehearse-part', 'deployer', '--lab', request.lab],
         {
-          ...how,
+          ...options,
           target: side.rendering,
           commit: side === sides.after ? request.commit : request.base,
           last: request.last,
           acceptOutage: request.acceptOutage,
           knownHosts: twin.knownHosts,
           privateKey: twin.privateKey,
-          secrets: Object.fromEntries(side.made),
+          secrets: Object.fromEntries(side.generated),
           token: `rehearsal${(runs += 1)}`,
         },
         report,
       ),
-    stage: (text) => tell({ kind: 'stage', text }),
-    event: (event) => tell({ kind: 'event', event }),
-    hasBase: kept !== null,
-    blame,
-    async keepBase() {
-      if (place === null) return
-      const made = Object.fromEntries(sides.before.made)
-      await keepBase(place, async (folder) => ({ ...(await twin.copyDisks(folder)), made, runs }))
+    reportStage: (text) => onProgress({ kind: 'stage', text }),
+    reportEvent: (event) => onProgress({ kind: 'event', event }),
+    hasCachedBase: cached !== null,
+    failSetup,
+    async cacheBase() {
+      if (cachePath === null) return
+      const made = Object.fromEntries(sides.before.generated)
+      await saveCachedBase(cachePath, async (folder) => ({ ...(await twin.copyDisks(folder)), made, runs }))
     },
   }
 }
 
-/** The nodes run, and have had the base since an earlier rehearsal: starts the guests, and waits for all as after a loss of power. */
-export async function wakeBase({ twin, sides, stage }: RehearsalContext): Promise<void> {
-  stage('starting from the base as an earlier rehearsal deployed it')
+/**
+ * Starts the guests on nodes that booted from a cached base, and waits until all groups are healthy, as after a power
+ * failure.
+ */
+export async function bootCachedBase({ twin, sides, reportStage }: RehearsalContext): Promise<void> {
+  reportStage('starting from the base as an earlier rehearsal deployed it')
   await twin.startGuests()
-  const unwell = await untilHealthy(groupsOf(sides.before.rendering), twin.machine, healthyMs)
-  if (unwell !== null) throw broken('does not work completely on the copies', unwell)
+  const healthProblem = await waitForTwinGroups(listGroups(sides.before.rendering), twin.machine, twinHealthTimeoutMs)
+  if (healthProblem !== null) throw baseFailure('does not work completely on the copies', healthProblem)
 }
 
-/** Deploys the base on nodes that run, then the guests, and keeps it; throws a FailureError where it does not become healthy. */
-export async function deployBase({
+/**
+ * Deploys the base revision to the running nodes and then to the guests, and caches the result. Throws a FailureError
+ * if it does not become healthy.
+ */
+export async function deployBaseRevision({
   twin,
   sides,
   guests,
   deploy,
-  stage,
-  event,
-  keepBase: keep,
+  reportStage,
+  reportEvent,
+  cacheBase: saveBase,
 }: RehearsalContext): Promise<void> {
   const { before } = sides
-  const how = { former: before.rendering, adopt: true, fullSoaksFrom: noFullSoaks }
-  const mustGoWell = async (without: readonly string[]) => {
-    const outcome = await deploy(before, { ...how, without }, event).outcome
+  const options = { former: before.rendering, adopt: true, fullSoaksFrom: shortenAllSoaks }
+  const deployOrThrow = async (without: readonly string[]) => {
+    const outcome = await deploy(before, { ...options, without }, reportEvent).outcome
     if (outcome?.exit === 0) return
-    throw broken('cannot be deployed on the copies', outcome?.failure?.what ?? 'the deployment ended without a result')
+    throw baseFailure(
+      'cannot be deployed on the copies',
+      outcome?.failure?.what ?? 'the deployment ended without a result',
+    )
   }
-  stage('deploying the base revision on bare nodes')
-  // Guests come to be once their nodes have something for them to hang on.
-  const later = guests.filter((guest) => before.rendering.hosts[guest] !== undefined)
-  await mustGoWell(later)
+  reportStage('deploying the base revision on bare nodes')
+  // Guests can start only after their nodes have bridges for them.
+  const deferredGuests = guests.filter((guest) => before.rendering.hosts[guest] !== undefined)
+  await deployOrThrow(deferredGuests)
   if (guests.length > 0) {
-    stage(`starting ${guests.length} ${guests.length === 1 ? 'guest' : 'guests'}`)
+    reportStage(`starting ${guests.length} ${guests.length === 1 ? 'guest' : 'guests'}`)
     await twin.startGuests()
-    if (later.length > 0) await mustGoWell([])
+    if (deferredGuests.length > 0) await deployOrThrow([])
   }
-  const mustBeHealthy = async () => {
-    const unwell = await untilHealthy(groupsOf(before.rendering), twin.machine, healthyMs)
-    if (unwell !== null) throw broken('does not work completely on the copies', unwell)
+  const assertHealthy = async () => {
+    const healthProblem = await waitForTwinGroups(listGroups(before.rendering), twin.machine, twinHealthTimeoutMs)
+    if (healthProblem !== null) throw baseFailure('does not work completely on the copies', healthProblem)
   }
-  await mustBeHealthy()
-  await keep().catch((error: unknown) =>
-    stage(`goes on; the base is not kept for the next one: ${error instanceof Error ? error.message : String(error)}`),
+  await assertHealthy()
+  await saveBase().catch((error: unknown) =>
+    reportStage(
+      `goes on; the base is not kept for the next one: ${error instanceof Error ? error.message : String(error)}`,
+    ),
   )
-  // Nobody moved while the disks were copied.
-  await mustBeHealthy()
+  // Check again, because the machines were frozen while their disks were copied.
+  await assertHealthy()
 }
 
-function broken(what: string, why: string): FailureError {
+function baseFailure(what: string, reason: string): FailureError {
   const next = 'rehearse the base itself first (--base with a commit before it), and fix what is wrong there'
   return new FailureError(
     {
       code: 'rehearsal-base-failed',
-      what: `the base revision ${what}: ${why}`,
+      what: `the base revision ${what}: ${reason}`,
       where: 'twin',
       now: 'no real host was touched',
       next,
@@ -156,16 +175,17 @@ function broken(what: string, why: string): FailureError {
   )
 }
 
-/** What `newTwin` expects in the mount namespace of its own. `folder`: for the machines' files. */
-export async function mountPrivateFolders(folder: string): Promise<void> {
-  await privateFolder('/run/netns')
-  // systemd-nspawn passes mounts on to a machine through a folder named after it, and twins' machines have the lab's names.
-  await privateFolder('/run/systemd/nspawn')
-  await privateFolder(folder)
+/** Creates the private mounts that `createTwin` needs. `folder` will hold the machines' files. */
+export async function mountTwinFolders(folder: string): Promise<void> {
+  await mountPrivateTmpfs('/run/netns')
+  // systemd-nspawn propagates mounts through a folder named after the machine. Machines use the lab's host names, so
+  // parallel twins would collide there.
+  await mountPrivateTmpfs('/run/systemd/nspawn')
+  await mountPrivateTmpfs(folder)
 }
 
-/** Nothing in it is seen outside, and nothing of it is left. */
-async function privateFolder(path: string): Promise<void> {
+/** The contents are invisible outside the mount namespace and disappear with it. */
+async function mountPrivateTmpfs(path: string): Promise<void> {
   await mkdir(path, { recursive: true })
-  await command(['mount', '-t', 'tmpfs', 'twin', path])
+  await runProcessOrThrow(['mount', '-t', 'tmpfs', 'twin', path])
 }

@@ -1,9 +1,19 @@
-/** What a rehearsal found: what was predicted, and what was measured. Plain data; its shape is a contract. */
-import type { Exit, Failure } from '../failure.ts'
+/**
+ * The rehearsal report, which compares predictions with measurements. It is plain data, and its shape is a public
+ * contract.
+ */
+import type { ExitCode, Failure } from '../failure.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
-import { netId, type Group } from '../../../renderers/renderer.ts'
-import type { Said } from './sampling/host-sampler.ts'
-import { gapsIn, longest, lostIn, type Gap, type Series, type Silence } from './sampling/series.ts'
+import { networkAttachmentId, type Group } from '../../../renderers/renderer.ts'
+import type { AgreementHistory } from './sampling/host-sampler.ts'
+import {
+  findAvailabilityGaps,
+  longestGapSeconds,
+  countFailedSamples,
+  type AvailabilityGap,
+  type AvailabilitySeries,
+  type MissingSamplePolicy,
+} from './sampling/series.ts'
 
 export interface RehearsalReport {
   readonly format: 1
@@ -11,22 +21,22 @@ export interface RehearsalReport {
   readonly base: string | null
   readonly commit: string | null
   readonly machines: { readonly nodes: number; readonly guests: number }
-  /** What the Proxmox VE nodes booted from. Absent: Debian with test doubles. */
+  /** The image that the Proxmox VE nodes booted from. Absent if they ran Debian with test doubles. */
   readonly nodeImage?: { readonly path: string; readonly version: string | null }
-  /** Nothing that counts against the rollout was found. */
+  /** True if there are no violations. */
   readonly well: boolean
-  /** Everything that does, in sentences. */
+  /** One sentence for each problem that counts against the rollout. */
   readonly violations: readonly string[]
-  /** What had to wait for a processor, so long that it may be taken for an interruption. Absent where nothing had to. */
+  /** Describes CPU starvation that lasted long enough to be mistaken for an outage. Absent if there was none. */
   readonly busy?: string
-  /** What only plays its part here: "pmxcfs on pve1, pve2, pve3". */
+  /** Components that were only simulated, such as "pmxcfs on pve1, pve2, pve3". */
   readonly standIns: readonly string[]
-  /** What could not be rehearsed, in sentences. */
+  /** One sentence for each thing that could not be rehearsed. */
   readonly notRehearsed: readonly string[]
   readonly seconds: { readonly boot: number; readonly base: number; readonly rollout: number; readonly total: number }
-  /** How the deployment ended. */
-  readonly deployment: { readonly exit: Exit; readonly digest: string | null; readonly failure: Failure | null }
-  /** What each host holds in the end: "old", "new", "unchanged", or the files that are not as the others. */
+  /** The result of the deployment. */
+  readonly deployment: { readonly exit: ExitCode; readonly digest: string | null; readonly failure: Failure | null }
+  /** The final state of each host's files: "old", "new", "unchanged", or a list of paths if the state is mixed. */
   readonly hosts: Readonly<Record<string, string>>
   readonly steps: readonly MeasuredStep[]
   readonly groups: readonly MeasuredGroup[]
@@ -38,21 +48,21 @@ export interface MeasuredStep {
   readonly id: number
   readonly part: string
   readonly hosts: readonly string[]
-  /** Seconds since the rollout began. */
+  /** Seconds since the start of the rollout. */
   readonly from: number
   readonly to: number
   readonly predicted: { readonly interrupts: readonly string[]; readonly maxSeconds: number }
-  /** What was away meanwhile, and for how long. */
+  /** The outages during the step, with their durations. */
   readonly measured: readonly { readonly id: string; readonly seconds: number }[]
 }
 
 export interface MeasuredGroup {
   readonly id: string
   readonly kind: 'quorum' | 'pool'
-  /** Votes of a quorum, members of a pool. */
+  /** Total votes of a quorum, or total members of a pool. */
   readonly all: number
   readonly needs: number
-  /** The fewest that were there at any moment of the rollout. */
+  /** The lowest number available at any time during the rollout. */
   readonly fewest: number
 }
 
@@ -66,42 +76,48 @@ export interface MeasuredOffer {
 export interface MeasuredFault {
   readonly name: string
   readonly host: string | null
-  /** When it happened: "after the rollout", "at step 3, armed". */
+  /** When the fault was injected, such as "after the rollout" or "at step 3, armed". */
   readonly when: string
-  /** How the rollout ended that it struck; null: it came after the rollout. */
+  /** The outcome of the affected rollout. Null if the fault came after the rollout. */
   readonly rollout: string | null
-  /** What was away for how long, from the fault on. */
+  /** The outages from the time of the fault on, with their durations. */
   readonly away: readonly { readonly id: string; readonly seconds: number; readonly open: boolean }[]
   readonly fewest: readonly { readonly group: string; readonly fewest: number }[]
-  /** What the failure analysis says would be left of these groups. Absent: it says nothing of such a fault. */
+  /**
+   * The votes or members that the failure analysis predicts to remain in each group. Absent if the analysis does not
+   * cover this fault.
+   */
   readonly predicted?: readonly { readonly group: string; readonly left: number }[]
-  /** From the moment at which the host was switched on, or the link fixed, until everything was healthy again; null where it never was. */
+  /** Time from powering the host on or repairing the link until everything was healthy. Null if it never recovered. */
   readonly wholeAfterSeconds: number | null
 }
 
-/** When a step was under way: milliseconds since 1970. */
-export interface Window {
+/** The period in which a step ran, in milliseconds since the epoch. */
+export interface StepWindow {
   readonly step: Step
   readonly from: number
   readonly to: number
 }
 
-/** Below this nothing is called an interruption: the samplers, and a busy machine, make as much by themselves. Seconds. */
-export const floorSeconds = 1
+/** Shorter gaps do not count as outages, because the samplers and a busy machine can cause them on their own. */
+export const minOutageSeconds = 1
 
-/** What was away while steps were under way, held against what they had declared. `behind`: the ids that an offer may be away with, by its title. */
-export function measuredSteps(
-  windows: readonly Window[],
-  series: readonly Series[],
-  behind: ReadonlyMap<string, readonly string[]>,
+/**
+ * Compares the outages during each step with the interruptions that the step declared. `dependencies` maps an offer's
+ * title to the IDs whose interruption may take it down.
+ */
+export function measureStepOutages(
+  windows: readonly StepWindow[],
+  series: readonly AvailabilitySeries[],
+  dependencies: ReadonlyMap<string, readonly string[]>,
   began: number,
 ): { readonly steps: readonly MeasuredStep[]; readonly violations: readonly string[] } {
   const violations: string[] = []
   const watched = series.filter(({ kind }) => kind !== 'offer')
   const steps = windows.map(({ step, from, to }): MeasuredStep => {
-    const measured = watched.flatMap((each) => {
-      const seconds = longest(gapsIn(each, from - each.every, to))
-      return seconds < Math.max(0.05, each.every / 1000) ? [] : [{ id: each.id, seconds }]
+    const measured = watched.flatMap((target) => {
+      const seconds = longestGapSeconds(findAvailabilityGaps(target, from - target.intervalMs, to))
+      return seconds < Math.max(0.05, target.intervalMs / 1000) ? [] : [{ id: target.id, seconds }]
     })
     return {
       id: step.id,
@@ -113,170 +129,207 @@ export function measuredSteps(
       measured,
     }
   })
-  for (const each of series) {
-    // What never answered, not before the rollout either, is not the steps' doing: a firewall may keep those out who ask for it.
-    if (each.kind === 'offer' && !each.samples.some(({ well }) => well)) continue
-    const ids = each.kind === 'offer' ? (behind.get(each.id) ?? []) : [each.id]
-    for (const { gap, during } of windowsOf(windows, each)) violations.push(...verdict(each, ids, gap, during))
+  for (const target of series) {
+    // Steps are not blamed for an offer that never responded, even before the rollout. A firewall may be blocking the
+    // test client.
+    if (target.kind === 'offer' && !target.samples.some(({ well: ok }) => ok)) continue
+    const ids = target.kind === 'offer' ? (dependencies.get(target.id) ?? []) : [target.id]
+    for (const { gap, during } of outagesDuringSteps(windows, target))
+      violations.push(...outageViolations(target, ids, gap, during))
   }
   return { steps, violations }
 }
 
-function windowsOf(windows: readonly Window[], each: Series) {
+function outagesDuringSteps(windows: readonly StepWindow[], target: AvailabilitySeries) {
   const first = Math.min(...windows.map(({ from }) => from))
   const last = Math.max(...windows.map(({ to }) => to))
   if (windows.length === 0) return []
-  return gapsIn(each, first - each.every, last).map((gap) => ({
+  return findAvailabilityGaps(target, first - target.intervalMs, last).map((gap) => ({
     gap,
     during: windows.filter(({ from, to }) => gap.from <= to && gap.to >= from).map(({ step }) => step),
   }))
 }
 
-function verdict({ id, every }: Series, ids: readonly string[], gap: Gap, during: readonly Step[]): readonly string[] {
-  if (gap.seconds < floorSeconds) return []
-  const declared = during.filter(({ interrupts }) => ids.some((each) => interrupts.includes(each)))
+function outageViolations(
+  { id, intervalMs }: AvailabilitySeries,
+  ids: readonly string[],
+  gap: AvailabilityGap,
+  during: readonly Step[],
+): readonly string[] {
+  if (gap.seconds < minOutageSeconds) return []
+  const declared = during.filter(({ interrupts }) => ids.some((candidate) => interrupts.includes(candidate)))
   const names = during.map((step) => `step ${step.id} (${step.part})`).join(' and ') || 'the rollout, between two steps'
   if (declared.length === 0)
-    return [`${id} was away for ${shown(gap.seconds)} s during ${names}, which is not declared to interrupt it`]
-  const most = declared.reduce((sum, { maxSeconds }) => sum + maxSeconds, 0)
-  if (gap.seconds <= most + every / 1000) return []
-  return [`${id} was away for ${shown(gap.seconds)} s during ${names}, and ${most} s at most were declared`]
+    return [
+      `${id} was away for ${formatOutageSeconds(gap.seconds)} s during ${names}, which is not declared to interrupt it`,
+    ]
+  const allowedSeconds = declared.reduce((sum, { maxSeconds }) => sum + maxSeconds, 0)
+  if (gap.seconds <= allowedSeconds + intervalMs / 1000) return []
+  return [
+    `${id} was away for ${formatOutageSeconds(gap.seconds)} s during ${names}, and ${allowedSeconds} s at most were declared`,
+  ]
 }
 
-/** By an offer's title: the members of its group, and the place in the network where somebody stands who asks for it. */
-export function behindOffers(
+/**
+ * Maps each offer's title to the IDs it depends on: the members of its group, and the network attachment of its test
+ * client.
+ */
+export function offerDependencies(
   groups: readonly Pick<Group, 'members' | 'offers'>[],
-  visitors: readonly { readonly network: string; readonly node: string }[],
+  clients: readonly { readonly network: string; readonly node: string }[],
 ): ReadonlyMap<string, readonly string[]> {
   const all = groups.flatMap(({ members, offers = [] }) =>
     offers.map(({ title, network }) => {
-      const attachments = visitors.filter((each) => each.network === network).map(({ node }) => netId(network, node))
+      const attachments = clients
+        .filter((client) => client.network === network)
+        .map(({ node }) => networkAttachmentId(network, node))
       return [title, [...members.map(({ id }) => id), ...attachments]] as const
     }),
   )
   return new Map(all)
 }
 
-/** Members of every group that are well, at the moment at which they were fewest. Gaps shorter than `leastSeconds` do not count. */
-export function measuredGroups(
+/**
+ * Finds the lowest number of healthy votes or members that each group had. Gaps shorter than `minSeconds` are ignored.
+ */
+export function measureGroupAvailability(
   groups: readonly Pick<Group, 'id' | 'kind' | 'minimum' | 'members'>[],
-  series: readonly Series[],
+  series: readonly AvailabilitySeries[],
   from: number,
   to: number,
-  { silenceOf, leastSeconds }: Counting = everyGap,
+  { missingSamplePolicy, minSeconds }: OutageCounting = countEveryGap,
 ): readonly MeasuredGroup[] {
   return groups.flatMap((group) => {
     const weight = (member: { readonly votes: number }) => (group.kind === 'quorum' ? member.votes : 1)
-    const asked = group.members.flatMap((member) => {
+    const sampledMembers = group.members.flatMap((member) => {
       const own = series.find(({ id, kind }) => kind === 'member' && id === member.id)
       return own === undefined || own.samples.length === 0
         ? []
         : [
             {
               weight: weight(member),
-              gaps: gapsIn(own, from, to, silenceOf(member.host)).filter(({ seconds }) => seconds >= leastSeconds),
+              gaps: findAvailabilityGaps(own, from, to, missingSamplePolicy(member.host)).filter(
+                ({ seconds }) => seconds >= minSeconds,
+              ),
             },
           ]
     })
-    if (asked.length === 0) return []
+    if (sampledMembers.length === 0) return []
     const all = group.members.reduce((sum, member) => sum + weight(member), 0)
-    const moments = asked.flatMap(({ gaps }) => gaps.map((gap) => (gap.from + gap.to) / 2))
-    const at = (moment: number) =>
-      asked.reduce(
+    const moments = sampledMembers.flatMap(({ gaps }) => gaps.map((gap) => (gap.from + gap.to) / 2))
+    const availableAt = (moment: number) =>
+      sampledMembers.reduce(
         (sum, { gaps, weight: own }) => sum + (gaps.some((gap) => gap.from < moment && gap.to > moment) ? 0 : own),
         0,
       )
-    const answering = asked.reduce((sum, { weight: own }) => sum + own, 0)
-    const fewest = Math.min(answering, ...moments.map(at))
+    const answering = sampledMembers.reduce((sum, { weight: own }) => sum + own, 0)
+    const fewest = Math.min(answering, ...moments.map(availableAt))
     return [{ id: group.id, kind: group.kind, all, needs: group.minimum, fewest }]
   })
 }
 
-/** What of a member counts as away: its silence, by host, and how long it has to be. */
-interface Counting {
-  readonly silenceOf: (host: string) => Silence
-  readonly leastSeconds: number
+/**
+ * Decides when a member counts as down: how missing samples are treated for each host, and the minimum length of a gap.
+ */
+interface OutageCounting {
+  readonly missingSamplePolicy: (host: string) => MissingSamplePolicy
+  readonly minSeconds: number
 }
 
-const everyGap: Counting = { silenceOf: () => 'unknown', leastSeconds: 0 }
+const countEveryGap: OutageCounting = { missingSamplePolicy: () => 'unknown', minSeconds: 0 }
 
-export function measuredOffers(series: readonly Series[], from: number, to: number): readonly MeasuredOffer[] {
+export function measureOfferAvailability(
+  series: readonly AvailabilitySeries[],
+  from: number,
+  to: number,
+): readonly MeasuredOffer[] {
   return series
     .filter(({ kind }) => kind === 'offer')
-    .map((each) => ({ title: each.id, ...lostIn(each, from, to), longestSeconds: longest(gapsIn(each, from, to)) }))
+    .map((offer) => ({
+      title: offer.id,
+      ...countFailedSamples(offer, from, to),
+      longestSeconds: longestGapSeconds(findAvailabilityGaps(offer, from, to)),
+    }))
 }
 
 /**
- * Times at which two hosts said at once that they have what only one may have. One that hands it over between two looks is not caught by
- * what was last seen of it: only what it said before and after counts.
+ * Finds periods in which two hosts both claimed an exclusive resource. A host counts as the owner only between two
+ * samples that both show it, so a handover between samples is not reported.
  */
-export function doubleOwners(said: readonly Said[], from: number, to: number): readonly string[] {
-  const single = said.filter(({ across }) => across === 'one')
-  const titles = [...new Set(single.map(({ title }) => title))]
+export function findSplitBrains(histories: readonly AgreementHistory[], from: number, to: number): readonly string[] {
+  const exclusive = histories.filter(({ across }) => across === 'one')
+  const titles = [...new Set(exclusive.map(({ title }) => title))]
   return titles.flatMap((title) => {
-    const held = single.filter((each) => each.title === title).flatMap((each) => stretches(each, from, to))
-    return held.flatMap((one, index) =>
-      held.slice(index + 1).flatMap((other) => {
+    const periods = exclusive
+      .filter((history) => history.title === title)
+      .flatMap((history) => ownershipPeriods(history, from, to))
+    return periods.flatMap((one, index) =>
+      periods.slice(index + 1).flatMap((other) => {
         const overlap = Math.min(one.to, other.to) - Math.max(one.from, other.from)
         if (one.host === other.host || overlap < 100) return []
-        return [`${title}: ${one.host} and ${other.host} both, for ${shown(overlap / 1000)} s`]
+        return [`${title}: ${one.host} and ${other.host} both, for ${formatOutageSeconds(overlap / 1000)} s`]
       }),
     )
   })
 }
 
-/** Who was not heard for so long was off, whatever it says afterwards: an answer takes 2 s at most. Milliseconds. */
-const silentMs = 3000
+/** A host with no sample for this long is treated as having been off, because a response takes at most 2 s. */
+const maxSilenceMs = 3000
 
-function stretches({ host, words }: Said, from: number, to: number) {
+function ownershipPeriods({ host, readings }: AgreementHistory, from: number, to: number) {
   const found: { host: string; from: number; to: number }[] = []
   let open: { host: string; from: number; to: number } | null = null
-  for (const { at, picked } of words) {
+  for (const { at, picked } of readings) {
     if (at < from || at > to) continue
     if (picked === '') open = null
-    else if (open === null || at - open.to > silentMs) found.push((open = { host, from: at, to: at }))
+    else if (open === null || at - open.to > maxSilenceMs) found.push((open = { host, from: at, to: at }))
     else open.to = at
   }
   return found
 }
 
-export function windowsIn(
+export function stepWindows(
   rollout: Rollout,
   times: ReadonlyMap<number, { readonly from: number; readonly to: number }>,
-): readonly Window[] {
+): readonly StepWindow[] {
   return rollout.waves.flat().flatMap((step) => {
     const time = times.get(step.id)
     return time === undefined ? [] : [{ step, ...time }]
   })
 }
 
-export function shown(seconds: number): string {
+export function formatOutageSeconds(seconds: number): string {
   return seconds >= 10 ? seconds.toFixed(0) : seconds.toFixed(1)
 }
 
 /**
- * What was away from a fault on, until all was healthy again. `from`, `to`: milliseconds since 1970. `taken`: hosts that it took, which say nothing
- * while they are away.
+ * Measures the outages from a fault until recovery. `from` and `to` are milliseconds since the epoch. `affectedHosts`
+ * are the hosts that the fault took down, which produce no samples while they are down.
  */
-export function faultOf(
+export function measureFaultImpact(
   { from, to, ...fault }: Omit<MeasuredFault, 'away' | 'fewest'> & { readonly from: number; readonly to: number },
   groups: readonly Group[],
-  series: readonly Series[],
-  taken: readonly string[],
+  series: readonly AvailabilitySeries[],
+  affectedHosts: readonly string[],
 ): MeasuredFault {
-  // Whoever else says nothing has no time for it: where several machines boot at once, that lasts for seconds.
-  const silenceOf = (host: string) => (taken.includes(host) ? 'away' : 'unknown')
+  // Missing samples from other hosts only indicate CPU load, which can last for seconds while several machines boot.
+  const missingSamplePolicy = (host: string) => (affectedHosts.includes(host) ? 'away' : 'unknown')
   const hosts = new Map(groups.flatMap(({ members }) => members.map(({ id, host }) => [id, host] as const)))
-  const away = series.flatMap((each) => {
-    const host = hosts.get(each.id)
-    const gaps = gapsIn(each, from - each.every, to, host === undefined ? 'away' : silenceOf(host))
-    const seconds = longest(gaps)
-    if (seconds < 0.2 || !each.samples.some(({ well }) => well)) return []
-    return [{ id: each.id, seconds, open: gaps.some(({ open }) => open) }]
+  const away = series.flatMap((target) => {
+    const host = hosts.get(target.id)
+    const gaps = findAvailabilityGaps(
+      target,
+      from - target.intervalMs,
+      to,
+      host === undefined ? 'away' : missingSamplePolicy(host),
+    )
+    const seconds = longestGapSeconds(gaps)
+    if (seconds < 0.2 || !target.samples.some(({ well: ok }) => ok)) return []
+    return [{ id: target.id, seconds, open: gaps.some(({ open }) => open) }]
   })
-  // Held against a prediction: what a busy machine misses for a moment is not what the fault took.
-  const lasting = { silenceOf, leastSeconds: floorSeconds }
-  const fewest = measuredGroups(groups, series, from, to, lasting).map(({ id: group, fewest: number }) => ({
+  // Ignore brief gaps caused by load, because the result is compared with a prediction.
+  const lasting = { missingSamplePolicy, minSeconds: minOutageSeconds }
+  const fewest = measureGroupAvailability(groups, series, from, to, lasting).map(({ id: group, fewest: number }) => ({
     group,
     fewest: number,
   }))

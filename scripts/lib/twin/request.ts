@@ -1,48 +1,51 @@
-/** What a rehearsal is asked to do, and what it tells meanwhile: plain data, for it runs in a process of its own. */
+/**
+ * The input and progress messages of a rehearsal. They are plain data, because the rehearsal runs in a separate
+ * process.
+ */
 import type { Rendering } from '../bundle/rendering.ts'
-import type { Event } from '../deployment/event.ts'
-import type { Fault } from './faults/fault.ts'
-import type { Image } from './machines/image.ts'
-import type { Wiring } from './machines/wiring.ts'
-import type { RealNodes } from './node-image/real-node.ts'
+import type { DeployEvent } from '../deployment/event.ts'
+import type { RehearsalFault } from './faults/fault.ts'
+import type { MachineImage } from './machines/image.ts'
+import type { TwinTopology } from './machines/topology.ts'
+import type { NodeImageSetup } from './node-image/node-files.ts'
 
 export interface RehearsalRequest {
-  readonly wiring: Wiring
+  readonly wiring: TwinTopology
   readonly before: Rendering
   readonly after: Rendering
-  /** Services of the lab that neither side has here: a person installs their programs. */
+  /** Services that are left out of both revisions, because their programs must be installed manually. */
   readonly absent: readonly string[]
-  /** Hosts whose bonds are plain ports here; absent where nobody looked. */
+  /** Hosts whose bonds are replaced by plain ports. Absent if this was not checked. */
   readonly bonded?: readonly string[]
   readonly base: string | null
   readonly commit: string | null
-  /** By host. */
-  readonly images: Readonly<Record<string, Image>>
-  /** Absent: the Proxmox VE nodes are Debian with test doubles. */
-  readonly realNodes?: RealNodes
-  /** VMs with "create" that run as machines of their own beside real nodes. */
+  /** Keyed by host. */
+  readonly images: Readonly<Record<string, MachineImage>>
+  /** If absent, the Proxmox VE nodes run Debian with test doubles. */
+  readonly realNodes?: NodeImageSetup
+  /** VMs with "create" that run as separate machines beside the real nodes. */
   readonly uncreatedVms?: readonly string[]
-  /** Where deployed bases are kept between rehearsals. Absent: none is. */
+  /** The folder where deployed bases are cached. If absent, nothing is cached. */
   readonly bases?: string
-  /** A folder of this rehearsal's own. */
+  /** A folder that only this rehearsal uses. */
   readonly folder: string
   readonly cgroup: string
-  /** Hosts that come last. */
+  /** Hosts to deploy last. */
   readonly last: readonly string[]
-  readonly faults: readonly Fault[]
-  /** After the rollout every node is killed in turn, and not only the one that has what only one may have. */
+  readonly faults: readonly RehearsalFault[]
+  /** After the rollout, kill every node in turn instead of only the active one. */
   readonly eachNode: boolean
   /** Groups that may fall below their minimum. */
   readonly acceptOutage: readonly string[]
-  /** The machines stay up after the report, until the process is ended. */
+  /** Keep the machines running after the report, until the process is stopped. */
   readonly keep: boolean
-  /** The lab's folder: the registry of renderers is found from it. */
+  /** The lab folder, which is used to locate the renderer registry. */
   readonly lab: string
-  /** How this quorate is started: the words before a part's name. */
+  /** The command line that starts this quorate, without a subcommand. */
   readonly quorate: readonly string[]
 }
 
-/** What a rehearsal tells while it runs. */
-export type Tell = (
-  word: { readonly kind: 'stage'; readonly text: string } | { readonly kind: 'event'; readonly event: Event },
+/** Receives progress messages while a rehearsal runs. */
+export type RehearsalProgressListener = (
+  message: { readonly kind: 'stage'; readonly text: string } | { readonly kind: 'event'; readonly event: DeployEvent },
 ) => void

@@ -1,124 +1,135 @@
-/** A twin: every node and guest of a lab as a machine of its own, wired as the lab says, in the namespaces of this process. */
+/**
+ * A twin is the rehearsal environment. It runs every node and guest of a lab as a separate machine, networked as the
+ * lab describes, inside the namespaces of this process.
+ */
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import pLimit from 'p-limit'
 import type { Bundle } from '../bundle/rendering.ts'
-import { bareGuest, bareNode, type BareFile } from './machines/as-installed.ts'
-import { command, run } from './command.ts'
-import { newKeyPair } from './embedded/server.ts'
-import type { Image } from './machines/image.ts'
-import type { Belongings, KeptBase } from './kept-base.ts'
-import { newMachine, type Machine } from './machines/machine.ts'
-import { proxmoxFiles } from './machines/proxmox-node.ts'
+import { initialGuestFiles, initialNodeFiles, type MachineFile } from './machines/initial-files.ts'
+import { runProcessOrThrow, runProcess } from './run-process.ts'
+import { generateSshKeyPair } from './simulated/ssh-server.ts'
+import type { MachineImage } from './machines/image.ts'
+import type { CachedBaseMetadata, CachedBase } from './base-cache.ts'
+import { createTwinMachine, type TwinMachine } from './machines/machine.ts'
+import { proxmoxTestDoubleFiles } from './machines/proxmox-doubles.ts'
 import {
-  cutLines,
-  guestPortLines,
-  lineCommands,
-  lineLines,
-  type LineState,
-  namespaceLines,
-  nodeLines,
-  powerOffLines,
-  visitorNamespace,
-  visitorPortLines,
-  visitorUnplugLines,
-  wan,
-  wanLines,
-} from './machines/wan.ts'
-import { untilBooted, untilSshAnswers, untilTrue } from './machines/wait.ts'
-import { containerOn, initOn } from './node-image/container.ts'
-import { hypervisorFor } from './node-image/hypervisor-for.ts'
-import { realNodeFiles, type RealNodes } from './node-image/real-node.ts'
-import type { GuestWires, NodeWires, Visitor, Wiring } from './machines/wiring.ts'
+  uplinkStateCommands,
+  connectGuestCommands,
+  netemCommands,
+  linkStateCommands,
+  type TwinLinkState,
+  createNetnsCommands,
+  nodeNetworkCommands,
+  nodeTeardownCommands,
+  testClientNamespace,
+  connectTestClientCommands,
+  disconnectTestClientCommands,
+  wanNamespace,
+  wanSetupCommands,
+} from './machines/network-commands.ts'
+import { waitForMachineBoot, waitForSshBanner, waitForTwinCondition } from './machines/wait.ts'
+import { containerAsMachine, findContainerInitPid } from './node-image/container.ts'
+import { prepareNestedGuestSupport } from './node-image/prepare-nested-guests.ts'
+import { nodeImageOverlayFiles, type NodeImageSetup } from './node-image/node-files.ts'
+import type { TwinGuestWiring, TwinNodeWiring, TwinTestClient, TwinTopology } from './machines/topology.ts'
 
 export interface TwinOptions {
-  readonly wiring: Wiring
-  /** Of both revisions, by host; those of the later one count. */
+  readonly wiring: TwinTopology
+  /** The bundles of both revisions, by host. The newer revision takes precedence. */
   readonly bundles: Readonly<Record<string, Bundle>>
-  /** By host. */
-  readonly images: Readonly<Record<string, Image>>
-  /** Where the machines' own files are; on tmpfs, so that nothing of them is left. */
+  /** Keyed by host. */
+  readonly images: Readonly<Record<string, MachineImage>>
+  /** The folder for the machines' files. It is on tmpfs, so that nothing is left behind. */
   readonly folder: string
-  /** The machines' cgroups are below it. */
+  /** The parent of the machines' cgroups. */
   readonly cgroup: string
-  /** What the machines begin with; null: with nothing. */
-  readonly kept: KeptBase | null
-  /** Undefined: Proxmox VE nodes get test doubles. */
-  readonly realNodes?: RealNodes | undefined
+  /** The cached base to start from, or null to start with fresh machines. */
+  readonly cached: CachedBase | null
+  /** If undefined, Proxmox VE nodes use test doubles. */
+  readonly realNodes?: NodeImageSetup | undefined
 }
 
 export interface Twin {
-  /** OpenSSH's known_hosts, with every machine's addresses. */
+  /** known_hosts content for all addresses of all machines. */
   readonly knownHosts: string
   /** The only key that may log in. */
   readonly privateKey: string
   readonly names: readonly string[]
-  /** By node: what the kernel said where it did not make its cables as slow and lossy as the lab says. */
-  readonly refusedLines: ReadonlyMap<string, string>
-  machine(host: string): Machine
-  /** A node and the guests on it. */
-  standingOn(node: string): readonly string[]
-  /** Boots nodes and waits until the deployer could log in. */
+  /** By node, the error that prevented applying the lab's latency and packet loss to its links. */
+  readonly linkShapingErrors: ReadonlyMap<string, string>
+  machine(host: string): TwinMachine
+  /** Returns the names of a node and of the guests on it. */
+  nodeWithGuests(node: string): readonly string[]
+  /** Boots the nodes and waits until they accept SSH connections. */
   startNodes(names: readonly string[]): Promise<void>
-  /** Boots guests whose nodes have the bridges they hang on, and plugs the visitors in. */
+  /** Boots the guests once their bridges exist, and connects the test clients. */
   startGuests(): Promise<void>
-  /** Who stands on the node as a user goes to another one. */
-  moveVisitors(node: string): Promise<void>
-  /** A node, with all guests on it, loses its power. */
+  /** Moves the test clients on this node to another node. */
+  moveTestClients(node: string): Promise<void>
+  /** Cuts the power of a node and all its guests. */
   powerOff(node: string): Promise<void>
-  /** `isUp`: called for the node and for each guest on it as soon as it can be asked. */
-  powerOn(node: string, isUp?: (host: string) => void): Promise<void>
-  cut(node: string, how: 'down' | 'up'): Promise<void>
-  /** The line between two nodes, which may go on reaching all others. */
-  line(ends: readonly [string, string], from: LineState, to: LineState): Promise<void>
-  /** Writes every machine's disk into a folder, and says by what keys machines with these disks are reached. */
-  copyDisks(folder: string): Promise<Pick<Belongings, 'client' | 'knownHosts'>>
+  /** `onUp` is called for the node and for each of its guests as soon as that host is up. */
+  powerOn(node: string, onUp?: (host: string) => void): Promise<void>
+  setUplinks(node: string, state: 'down' | 'up'): Promise<void>
+  /** Changes the link between two nodes without affecting their links to other nodes. */
+  setLinkState(ends: readonly [string, string], from: TwinLinkState, to: TwinLinkState): Promise<void>
+  /** Writes every machine's disk into a folder, and returns the SSH keys that belong to those disks. */
+  copyDisks(folder: string): Promise<Pick<CachedBaseMetadata, 'client' | 'knownHosts'>>
   close(): Promise<void>
 }
 
-/** How long a machine may take until its sshd answers. Milliseconds. */
-const debianBootMs = 30_000
-/** Proxmox VE's daemons take seconds of processor time each, and HA takes minutes to start a guest again. */
-const proxmoxBootMs = 360_000
+/** How long a machine may take until sshd responds. */
+const debianBootTimeoutMs = 30_000
+/** Each Proxmox VE daemon needs seconds of CPU time to start, and HA takes minutes to restart a guest. */
+const proxmoxBootTimeoutMs = 360_000
 
-/** Wires the twin and lays out its machines; all are off. Expects network and mount namespaces of its own, and an empty /run/netns. */
-export async function newTwin(options: TwinOptions): Promise<Twin> {
-  const { wiring, bundles, images, folder, cgroup, kept, realNodes } = options
-  const client = kept?.belongings.client ?? newKeyPair()
+/**
+ * Creates the twin's network and machines, all powered off. Needs private network and mount namespaces and an empty
+ * /run/netns.
+ */
+export async function createTwin(options: TwinOptions): Promise<Twin> {
+  const { wiring, bundles, images, folder, cgroup, cached, realNodes } = options
+  const client = cached?.metadata.client ?? generateSshKeyPair()
   const authkey = randomBytes(256)
-  await ip(wanLines(wiring))
+  await runIpBatch(wanSetupCommands(wiring))
   const forwarding = ['net.ipv4.ip_forward=1', 'net.ipv6.conf.all.forwarding=1']
-  await command(['ip', 'netns', 'exec', wan, 'sysctl', '--quiet', '--write', ...forwarding])
-  const machines = new Map<string, Machine>()
-  let knownHosts = kept?.belongings.knownHosts ?? ''
-  const hypervisor = realNodes === undefined ? null : await hypervisorFor(realNodes, join(folder, '.shared'))
-  const nodeFiles = realNodes === undefined ? proxmoxFiles : realNodeFiles(realNodes)
-  const lay = async (name: string, own: (bare: Parameters<typeof bareNode>[1]) => readonly BareFile[]) => {
+  await runProcessOrThrow(['ip', 'netns', 'exec', wanNamespace, 'sysctl', '--quiet', '--write', ...forwarding])
+  const machines = new Map<string, TwinMachine>()
+  let knownHosts = cached?.metadata.knownHosts ?? ''
+  const hypervisor =
+    realNodes === undefined ? null : await prepareNestedGuestSupport(realNodes, join(folder, '.shared'))
+  const nodeFiles = realNodes === undefined ? proxmoxTestDoubleFiles : nodeImageOverlayFiles(realNodes)
+  const prepareMachine = async (
+    name: string,
+    createFiles: (install: Parameters<typeof initialNodeFiles>[1]) => readonly MachineFile[],
+  ) => {
     const bundle = bundles[name]
-    const { folder: system, packages } = imageFor(images, name)
-    const hostKey = newKeyPair()
+    const { folder: system, packages } = hostImage(images, name)
+    const hostKey = generateSshKeyPair()
     const isMember = packages.includes('corosync')
     const isProxmox = bundle?.platform === 'proxmox' && bundle.kind === 'node'
-    const files = own({
+    const files = createFiles({
       hostKey,
       login: { user: bundle?.way.user ?? 'root', key: client.publicKey },
       ifupdown: packages.includes('ifupdown2'),
       chrony: packages.includes('chrony'),
       authkey: isMember && !isProxmox ? authkey : null,
     })
-    const machine = await newMachine({
+    const machine = await createTwinMachine({
       name,
       image: system,
       folder: join(folder, name),
       cgroup: `${cgroup}/${name}`,
-      files: kept === null ? [...files, ...(isProxmox ? nodeFiles : [])] : [],
-      disk: kept === null ? null : join(kept.folder, `${name}.tar`),
+      files: cached === null ? [...files, ...(isProxmox ? nodeFiles : [])] : [],
+      disk: cached === null ? null : join(cached.folder, `${name}.tar`),
       ...(isProxmox && hypervisor !== null ? { hypervisor } : {}),
     })
     machines.set(name, machine)
-    if (kept !== null) return
-    // Debian's package starts a cluster of one from its example; Proxmox VE's has none, and an owner who wants a cluster takes it away.
+    if (cached !== null) return
+    // Debian's package ships an example that starts a one-node cluster. Proxmox VE's package has none, and an
+    // administrator would remove it before creating a cluster.
     if (isMember) await rm(join(machine.root, 'etc/corosync/corosync.conf'), { force: true })
     for (const address of bundle?.way.addresses ?? []) {
       const port = bundle?.way.port ?? 22
@@ -126,82 +137,88 @@ export async function newTwin(options: TwinOptions): Promise<Twin> {
     }
   }
   await Promise.all([
-    ...wiring.nodes.map((node) => lay(node.name, (bare) => bareNode(node, bare))),
-    ...wiring.guests.map((guest) => lay(guest.name, (bare) => bareGuest(guest, bare))),
+    ...wiring.nodes.map((node) => prepareMachine(node.name, (install) => initialNodeFiles(node, install))),
+    ...wiring.guests.map((guest) => prepareMachine(guest.name, (install) => initialGuestFiles(guest, install))),
   ])
-  for (const { network } of wiring.visitors) await ip(namespaceLines(visitorNamespace(network)))
-  for (const { name } of wiring.guests) await ip(namespaceLines(name))
+  for (const { network } of wiring.visitors) await runIpBatch(createNetnsCommands(testClientNamespace(network)))
+  for (const { name } of wiring.guests) await runIpBatch(createNetnsCommands(name))
 
   const nodes = wiring.nodes.flatMap(({ name }) => machines.get(name) ?? [])
-  const containers = new Map(wiring.containers?.map(({ name, vmid }) => [name, containerOn(nodes, name, vmid)]))
-  /** By node, the containers that ran on it when it lost power. */
+  const containers = new Map(wiring.containers?.map(({ name, vmid }) => [name, containerAsMachine(nodes, name, vmid)]))
+  /** By node, the containers that were running when it lost power. */
   const stopped = new Map<string, readonly string[]>()
-  const bootMs = realNodes === undefined ? debianBootMs : proxmoxBootMs
+  const bootMs = realNodes === undefined ? debianBootTimeoutMs : proxmoxBootTimeoutMs
 
-  const machine = (host: string): Machine => {
+  const machine = (host: string): TwinMachine => {
     const found = machines.get(host) ?? containers.get(host)
     if (found === undefined) throw new Error(`there is no copy of the host ${host}`)
     return found
   }
-  const nodeWires = (name: string): NodeWires => {
+  const nodeWiring = (name: string): TwinNodeWiring => {
     const found = wiring.nodes.find((node) => node.name === name)
     if (found === undefined) throw new Error(`there is no copy of the node ${name}`)
     return found
   }
-  const refusedLines = new Map<string, string>()
+  const linkShapingErrors = new Map<string, string>()
   const startNode = async (name: string) => {
-    const wires = nodeWires(name)
-    await ip(nodeLines(wires))
-    const why = await refusalOf(lineCommands(wires))
-    if (why !== null) refusedLines.set(name, why)
+    const wired = nodeWiring(name)
+    await runIpBatch(nodeNetworkCommands(wired))
+    const shapingError = await runUntilError(netemCommands(wired))
+    if (shapingError !== null) linkShapingErrors.set(name, shapingError)
     await machine(name).boot()
-    const way = bundles[name]?.way
-    await untilSshAnswers(name, way?.addresses ?? [], way?.port ?? 22, bootMs)
-    if (realNodes !== undefined) await untilBooted(machine(name), bootMs)
+    const route = bundles[name]?.way
+    await waitForSshBanner(name, route?.addresses ?? [], route?.port ?? 22, bootMs)
+    if (realNodes !== undefined) await waitForMachineBoot(machine(name), bootMs)
   }
-  const untilSshd = (guest: string) =>
-    untilTrue(`sshd of ${guest}`, bootMs, async () => {
+  const waitForGuestSshd = (guest: string) =>
+    waitForTwinCondition(`sshd of ${guest}`, bootMs, async () => {
       const { exit } = await machine(guest).exec(['systemctl', 'is-active', 'ssh'])
       return exit === 0
     })
-  const startGuest = async (guest: GuestWires) => {
+  const startGuest = async (guest: TwinGuestWiring) => {
     for (const port of guest.ports) {
-      await bridgeThere(guest.node, port.bridge)
-      await ip(guestPortLines(guest.name, guest.node, port))
+      await waitForBridge(guest.node, port.bridge)
+      await runIpBatch(connectGuestCommands(guest.name, guest.node, port))
     }
     await machine(guest.name).boot()
-    await untilSshd(guest.name)
+    await waitForGuestSshd(guest.name)
   }
-  /** By visitor, the node that it is plugged into. */
-  const plugged = new Map<Visitor, string>()
-  /** Several nodes may go or come at once; visitors are moved for one at a time, and never to one that is going. */
-  const inTurn = pLimit(1)
-  const going = new Set<string>()
-  const plug = async (visitor: Visitor, node: string) => {
-    await bridgeThere(node, visitor.bridge)
-    await ip(visitorPortLines({ ...visitor, node }, wiring.visitors.indexOf(visitor)))
-    plugged.set(visitor, node)
+  /** The node that each test client is connected to. */
+  const plugged = new Map<TwinTestClient, string>()
+  /**
+   * Several nodes may power off or on at once. Test clients are moved for one node at a time, and never to a node that
+   * is powering off.
+   */
+  const serialize = pLimit(1)
+  const poweringOff = new Set<string>()
+  const plug = async (testClient: TwinTestClient, node: string) => {
+    await waitForBridge(node, testClient.bridge)
+    await runIpBatch(connectTestClientCommands({ ...testClient, node }, wiring.visitors.indexOf(testClient)))
+    plugged.set(testClient, node)
   }
-  const unplug = async (visitor: Visitor) => {
-    await ip(visitorUnplugLines(visitor))
-    plugged.delete(visitor)
+  const unplug = async (testClient: TwinTestClient) => {
+    await runIpBatch(disconnectTestClientCommands(testClient))
+    plugged.delete(testClient)
   }
-  /** Whoever would die with the node could tell nothing of what the others still have. */
-  const moveVisitors = async (node: string) => {
-    for (const [visitor, at] of plugged) {
+  /** A test client that went down with its node could not observe the remaining nodes. */
+  const moveTestClients = async (node: string) => {
+    for (const [testClient, at] of plugged) {
       if (at !== node) continue
-      for (const next of [visitor.node, ...visitor.elsewhere]) {
-        // A node that is new to the lab may have no bridge yet.
-        if (next === node || going.has(next) || !machine(next).on || !(await isBridge(next, visitor.bridge))) continue
-        await unplug(visitor)
-        await plug(visitor, next)
+      for (const next of [testClient.node, ...testClient.elsewhere]) {
+        // A newly added node may not have the bridge yet.
+        if (next === node || poweringOff.has(next) || !machine(next).on || !(await hasBridge(next, testClient.bridge)))
+          continue
+        await unplug(testClient)
+        await plug(testClient, next)
         break
       }
     }
   }
-  const guestsOn = (node: string) => wiring.guests.filter((guest) => guest.node === node)
-  const containersOn = (node: string) =>
-    (wiring.containers ?? []).filter(({ vmid }) => initOn(machine(node), vmid) !== null).map(({ name }) => name)
+  const nodeGuests = (node: string) => wiring.guests.filter((guest) => guest.node === node)
+  const runningContainers = (node: string) =>
+    (wiring.containers ?? [])
+      .filter(({ vmid }) => findContainerInitPid(machine(node), vmid) !== null)
+      .map(({ name }) => name)
 
   return {
     get knownHosts() {
@@ -209,84 +226,86 @@ export async function newTwin(options: TwinOptions): Promise<Twin> {
     },
     privateKey: client.privateKey,
     names: [...machines.keys()].toSorted(),
-    refusedLines,
+    linkShapingErrors,
     machine,
-    standingOn: (node) => [node, ...guestsOn(node).map(({ name }) => name), ...containersOn(node)],
+    nodeWithGuests: (node) => [node, ...nodeGuests(node).map(({ name }) => name), ...runningContainers(node)],
     startNodes: async (names) => {
       await Promise.all(names.map(startNode))
     },
     startGuests: async () => {
       await Promise.all(wiring.guests.map(startGuest))
-      for (const visitor of wiring.visitors) await plug(visitor, visitor.node)
+      for (const testClient of wiring.visitors) await plug(testClient, testClient.node)
     },
-    moveVisitors,
+    moveTestClients,
     async powerOff(node) {
-      going.add(node)
-      stopped.set(node, containersOn(node))
-      await inTurn(() => moveVisitors(node))
-      const all = [machine(node), ...guestsOn(node).map(({ name }) => machine(name))].filter(({ on }) => on)
-      await Promise.all(all.map((each) => each.powerOff()))
-      for (const [visitor, at] of plugged) if (at === node) await unplug(visitor)
-      // The namespace would keep bridges and the virtual address alive.
-      await ip(powerOffLines(nodeWires(node)))
-      for (const { name } of guestsOn(node)) await ip([`netns del ${name}`, ...namespaceLines(name)])
+      poweringOff.add(node)
+      stopped.set(node, runningContainers(node))
+      await serialize(() => moveTestClients(node))
+      const all = [machine(node), ...nodeGuests(node).map(({ name }) => machine(name))].filter(({ on }) => on)
+      await Promise.all(all.map((target) => target.powerOff()))
+      for (const [testClient, at] of plugged) if (at === node) await unplug(testClient)
+      // Delete the namespace, which would otherwise keep the bridges and the virtual IP alive.
+      await runIpBatch(nodeTeardownCommands(nodeWiring(node)))
+      for (const { name } of nodeGuests(node)) await runIpBatch([`netns del ${name}`, ...createNetnsCommands(name)])
     },
-    async powerOn(node, isUp = () => {}) {
+    async powerOn(node, onUp = () => {}) {
       await startNode(node)
-      going.delete(node)
-      isUp(node)
-      await Promise.all(guestsOn(node).map((guest) => startGuest(guest).then(() => isUp(guest.name))))
-      await Promise.all((stopped.get(node) ?? []).map((guest) => untilSshd(guest).then(() => isUp(guest))))
-      await inTurn(async () => {
-        for (const visitor of wiring.visitors)
-          if (!plugged.has(visitor) && [visitor.node, ...visitor.elsewhere].includes(node)) await plug(visitor, node)
+      poweringOff.delete(node)
+      onUp(node)
+      await Promise.all(nodeGuests(node).map((guest) => startGuest(guest).then(() => onUp(guest.name))))
+      await Promise.all((stopped.get(node) ?? []).map((guest) => waitForGuestSshd(guest).then(() => onUp(guest))))
+      await serialize(async () => {
+        for (const testClient of wiring.visitors)
+          if (!plugged.has(testClient) && [testClient.node, ...testClient.elsewhere].includes(node))
+            await plug(testClient, node)
       })
     },
-    cut: (node, how) => ip(cutLines(nodeWires(node), how)),
-    line: ([one, other], from, to) => ip(lineLines(nodeWires(one), nodeWires(other), from, to)),
+    setUplinks: (node, state) => runIpBatch(uplinkStateCommands(nodeWiring(node), state)),
+    setLinkState: ([one, other], from, to) =>
+      runIpBatch(linkStateCommands(nodeWiring(one), nodeWiring(other), from, to)),
     async copyDisks(into) {
-      await Promise.all([...machines].map(([name, each]) => each.copyDisk(join(into, `${name}.tar`))))
+      await Promise.all([...machines].map(([name, target]) => target.copyDisk(join(into, `${name}.tar`))))
       return { client, knownHosts }
     },
     async close() {
-      await Promise.all([...machines.values()].filter(({ on }) => on).map((each) => each.powerOff()))
+      await Promise.all([...machines.values()].filter(({ on }) => on).map((target) => target.powerOff()))
     },
   }
 }
 
-function imageFor(images: TwinOptions['images'], host: string): Image {
+function hostImage(images: TwinOptions['images'], host: string): MachineImage {
   const image = images[host]
   if (image === undefined) throw new Error(`no image was made for ${host}`)
   return image
 }
 
-/** In order; neighbours in one namespace go in one call. */
-async function ip(lines: readonly string[]): Promise<void> {
+/** Runs the lines in order. Consecutive lines for the same namespace share one `ip -batch` call. */
+async function runIpBatch(lines: readonly string[]): Promise<void> {
   const calls: { readonly where: readonly string[]; readonly lines: string[] }[] = []
   for (const line of lines) {
     const [, namespace, rest] = /^((?:-6 )?-n \S+) (.*)$/.exec(line) ?? [null, null, line]
-    const where = namespace === null || namespace === undefined ? [] : namespace.split(' ')
+    const namespaceArgs = namespace === null || namespace === undefined ? [] : namespace.split(' ')
     const last = calls.at(-1)
-    if (last !== undefined && last.where.join(' ') === where.join(' ')) last.lines.push(rest ?? '')
-    else calls.push({ where, lines: [rest ?? ''] })
+    if (last !== undefined && last.where.join(' ') === namespaceArgs.join(' ')) last.lines.push(rest ?? '')
+    else calls.push({ where: namespaceArgs, lines: [rest ?? ''] })
   }
-  for (const call of calls) await command(['ip', ...call.where, '-batch', '-'], `${call.lines.join('\n')}\n`)
+  for (const call of calls) await runProcessOrThrow(['ip', ...call.where, '-batch', '-'], `${call.lines.join('\n')}\n`)
 }
 
-/** What the first command said that did not go well; null where all did. */
-async function refusalOf(commands: readonly (readonly string[])[]): Promise<string | null> {
+/** Returns the error message of the first command that fails, or null if all succeed. */
+async function runUntilError(commands: readonly (readonly string[])[]): Promise<string | null> {
   for (const argv of commands) {
-    const { exit, stderr } = await run(argv).catch((error: unknown) => ({ exit: null, stderr: String(error) }))
+    const { exit, stderr } = await runProcess(argv).catch((error: unknown) => ({ exit: null, stderr: String(error) }))
     if (exit !== 0) return stderr.trim().split('\n')[0] || `${argv[0]} ended with ${exit ?? 'a signal'}`
   }
   return null
 }
 
-async function bridgeThere(node: string, bridge: string): Promise<void> {
-  await untilTrue(`the bridge ${bridge} on ${node}`, debianBootMs, () => isBridge(node, bridge))
+async function waitForBridge(node: string, bridge: string): Promise<void> {
+  await waitForTwinCondition(`the bridge ${bridge} on ${node}`, debianBootTimeoutMs, () => hasBridge(node, bridge))
 }
 
-async function isBridge(node: string, bridge: string): Promise<boolean> {
-  const { exit } = await run(['ip', '-n', node, 'link', 'show', bridge])
+async function hasBridge(node: string, bridge: string): Promise<boolean> {
+  const { exit } = await runProcess(['ip', '-n', node, 'link', 'show', bridge])
   return exit === 0
 }

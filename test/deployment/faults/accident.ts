@@ -1,19 +1,19 @@
-/** One accident in the middle of a step: what breaks, or who comes in between, and at which moment. */
+/** Injects one accident, a failure or a manual edit, at a chosen moment of a step. */
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import type { Dice } from '../../rollout/simulator/dice.ts'
-import type { Between } from '../between.ts'
-import { mortal } from './disturbance.ts'
-import { tripwire } from './tripwire.ts'
-import { leaseSeconds, type WatchedLab } from '../labs/watched-lab.ts'
+import type { MessageInterceptor } from '../between.ts'
+import { killableDeployer } from './disturbance.ts'
+import { armTripwire } from './tripwire.ts'
+import { testLeaseSeconds, type WatchedLab } from '../labs/watched-lab.ts'
 
-/** By the verb that carries it out on the host. */
-export const phases = {
+/** The phases of a step, keyed by their host script verb. */
+export const accidentPhases = {
   stage: 'staged',
   arm: 'armed',
   activate: 'put in place',
@@ -21,34 +21,34 @@ export const phases = {
   confirm: 'confirmed',
   revert: 'taken back',
 } as const
-export type Phase = keyof typeof phases
+export type AccidentPhase = keyof typeof accidentPhases
 
 const kinds = ['power cut', 'out of memory', 'deployer killed', 'network cut', 'disk full', 'slow', 'edit'] as const
-export type Kind = (typeof kinds)[number]
+export type AccidentKind = (typeof kinds)[number]
 
 export interface Accident {
   readonly host: string
-  readonly phase: Phase
-  /** Before the n-th program of the phase; behind the last one where there are fewer. */
+  readonly phase: AccidentPhase
+  /** The accident happens before the n-th program of the phase, or after the last one if there are fewer. */
   readonly at: number
-  readonly kind: Kind
-  /** Of the lab's time; of the wall's where something is slow. Milliseconds. */
+  readonly kind: AccidentKind
+  /** Duration in milliseconds of simulated time, or of real time for the kind "slow". */
   readonly lasts: number
-  /** Bytes that a file may still have while the disk is full. */
+  /** The maximum file size in bytes while the disk is full. */
   readonly room: number
   readonly edit: { readonly path: string; readonly line: string; readonly isReplaced: boolean }
 }
 
-/** `programs`: how many each phase starts. */
-export function drawn(
+/** `programs` is the number of programs that the phase starts. */
+export function randomAccident(
   dice: Dice,
   hosts: readonly string[],
-  phase: Phase,
+  phase: AccidentPhase,
   programs: number,
   line: string,
-  of: readonly Kind[] = kinds,
+  allowedKinds: readonly AccidentKind[] = kinds,
 ): Accident {
-  const kind = dice.pick(of)
+  const kind = dice.pick(allowedKinds)
   return {
     host: dice.pick(hosts),
     phase,
@@ -64,77 +64,87 @@ export function drawn(
   }
 }
 
-export interface Happened {
+export interface AccidentResult {
   readonly isMet: boolean
-  /** Where something was written by hand. */
+  /** Whether a file was edited by hand. */
   readonly isEdited: boolean
-  /** Null where nobody lived to see it. */
-  readonly outcome: Outcome | null
+  /** Null if the deployer was killed. */
+  readonly outcome: DeployOutcome | null
 }
 
-/** Deploys a rendering, and has the accident happen. Resolves when the run is over, or dead, and everything works again. */
-export async function suffered(lab: WatchedLab, accident: Accident, target: Rendering): Promise<Happened> {
+/**
+ * Deploys a rendering and injects the accident. Resolves once the run has ended or was killed, and the host has
+ * recovered.
+ */
+export async function deployWithAccident(
+  lab: WatchedLab,
+  accident: Accident,
+  target: Rendering,
+): Promise<AccidentResult> {
   const { host, phase, at, kind } = accident
   const folder = lab.bench.lab.folder(host)
-  const deployer = mortal(sturdy(lab.bench.connect))
-  const endings: (() => Promise<void> | void)[] = []
+  const deployer = killableDeployer(ignoreFileSizeSignal(lab.bench.connect))
+  const recoveries: (() => Promise<void> | void)[] = []
   let [isOnTrial, isMet, isEdited] = [false, false, false]
-  const step: Between = async (message, send) => {
+  const step: MessageInterceptor = async (message, send) => {
     if (message.host === host && message.verb === 'activate') isOnTrial = true
     if (isMet || message.host !== host || message.verb !== phase || (phase === 'probe' && !isOnTrial)) return send()
     isMet = true
-    const wire = tripwire(folder, at)
+    const wire = armTripwire(folder, at)
     const sending = send()
     await Promise.race([wire.tripped, sending.catch(() => {})])
-    if (kind === 'edit') isEdited = edited(folder, accident)
-    else await breaks(lab, accident, endings)
+    if (kind === 'edit') isEdited = applyManualEdit(folder, accident)
+    else await injectAccident(lab, accident, recoveries)
     wire.release(kind === 'out of memory' ? 'killed' : undefined)
     return kind === 'deployer killed' ? deployer.die() : sending
   }
   const connect = deployer.connect(step)
-  const run = lab.bench.deploy(target, { connect, clock: lab.clock, leaseSeconds })
+  const run = lab.bench.deploy(target, { connect, clock: lab.clock, leaseSeconds: testLeaseSeconds })
   const outcome = await Promise.race([deployer.death, run])
-  for (const end of endings) await end()
+  for (const recover of recoveries) await recover()
   return { isMet, isEdited, outcome }
 }
 
-/** What ends it goes into `endings`. */
-async function breaks(
+/** Adds the functions that end the fault to `recoveries`. */
+async function injectAccident(
   { bench: { lab }, note }: WatchedLab,
   { host, kind, lasts, room }: Accident,
-  endings: (() => Promise<void> | void)[],
+  recoveries: (() => Promise<void> | void)[],
 ): Promise<void> {
   const node = lab.node(host)
   const cut = join(node.folder, 'run/sim/cut')
   if (kind === 'power cut') {
     note(`${host} off`)
     await node.kill()
-    for (const pid of processesOn(node.folder)) ended(Number(pid))
-    const on = lab.clock.sleep(lasts).then(() => node.boot())
-    endings.push(() => on)
+    for (const pid of hostProcessIds(node.folder)) killIfRunning(Number(pid))
+    const rebooted = lab.clock.sleep(lasts).then(() => node.boot())
+    recoveries.push(() => rebooted)
   } else if (kind === 'network cut') {
     writeFileSync(cut, '')
-    const there = lab.clock.sleep(lasts).then(() => rmSync(cut))
-    endings.push(() => there)
+    const restored = lab.clock.sleep(lasts).then(() => rmSync(cut))
+    recoveries.push(() => restored)
   } else if (kind === 'disk full') {
-    limitFiles(node.folder, String(room))
-    endings.push(() => limitFiles(node.folder, 'unlimited'))
+    limitFileSize(node.folder, String(room))
+    recoveries.push(() => limitFileSize(node.folder, 'unlimited'))
   } else if (kind === 'slow') await wall(lasts)
 }
 
-/** Whoever runs on the host may write no file any longer than this. A signal would end him as well, where a full disk only says no: so it is ignored. */
-function limitFiles(folder: string, size: string): void {
-  for (const pid of processesOn(folder)) spawnSync('prlimit', ['--pid', pid, `--fsize=${size}:`])
+/**
+ * Limits the file size for all processes of the host. The limit also raises SIGXFSZ, which a full disk does not, so the
+ * host script ignores that signal.
+ */
+function limitFileSize(folder: string, size: string): void {
+  for (const pid of hostProcessIds(folder)) spawnSync('prlimit', ['--pid', pid, `--fsize=${size}:`])
 }
 
-/** Also those that timeout(1) has put into a group of their own. */
-function processesOn(folder: string): readonly string[] {
+/** Includes processes that timeout(1) has moved into their own process group. */
+function hostProcessIds(folder: string): readonly string[] {
   return readdirSync('/proc').filter(
-    (name) => /^[0-9]+$/.test(name) && environmentOf(name).includes(`QUORATE_ROOT=${folder}\0`),
+    (name) => /^[0-9]+$/.test(name) && readEnvironment(name).includes(`QUORATE_ROOT=${folder}\0`),
   )
 }
 
-function ended(pid: number): void {
+function killIfRunning(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch (error) {
@@ -142,7 +152,7 @@ function ended(pid: number): void {
   }
 }
 
-function environmentOf(pid: string): string {
+function readEnvironment(pid: string): string {
   try {
     return readFileSync(`/proc/${pid}/environ`, 'utf8')
   } catch {
@@ -150,9 +160,9 @@ function environmentOf(pid: string): string {
   }
 }
 
-function sturdy(connect: Connect): Connect {
-  return async (host, way) => {
-    const remote = await connect(host, way)
+function ignoreFileSizeSignal(connect: HostConnector): HostConnector {
+  return async (host, route) => {
+    const remote = await connect(host, route)
     return {
       ...remote,
       exec: (command, input, ms, parts) => remote.exec(`trap '' XFSZ; exec ${command}`, input, ms, parts),
@@ -160,8 +170,8 @@ function sturdy(connect: Connect): Connect {
   }
 }
 
-/** Whether there was such a file. */
-function edited(folder: string, { edit: { path, line, isReplaced } }: Accident): boolean {
+/** Returns whether the file existed. */
+function applyManualEdit(folder: string, { edit: { path, line, isReplaced } }: Accident): boolean {
   const file = join(folder, path)
   if (!existsSync(file)) return false
   if (!isReplaced) appendFileSync(file, `${line}\n`)

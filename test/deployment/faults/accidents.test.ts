@@ -14,33 +14,49 @@ import { env } from 'node:process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { allOf } from '../../../scripts/lib/deployment/all-of.ts'
-import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
-import { diceOf } from '../../rollout/simulator/dice.ts'
-import { drawn, phases, suffered, type Accident, type Happened, type Kind, type Phase } from './accident.ts'
-import { between } from '../between.ts'
-import { remainsOn, untilQuiet } from '../remains.ts'
-import { smallRendering } from '../labs/small-lab.ts'
-import { layTripwires, tripwire } from './tripwire.ts'
-import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
-import { closing } from '../../tools/closing.ts'
+import { mapConcurrently } from '../../../scripts/lib/deployment/map-concurrently.ts'
+import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { seededDice } from '../../rollout/simulator/dice.ts'
+import {
+  randomAccident,
+  accidentPhases,
+  deployWithAccident,
+  type Accident,
+  type AccidentResult,
+  type AccidentKind,
+  type AccidentPhase,
+} from './accident.ts'
+import { interceptMessages } from '../between.ts'
+import { findLeftovers, waitForLeasesAndTimers } from '../remains.ts'
+import { renderSmallLab } from '../labs/small-lab.ts'
+import { installTripwires, armTripwire } from './tripwire.ts'
+import {
+  watchedHosts,
+  testLeaseSeconds,
+  otherLabVersion,
+  watchedLabVersions,
+  startWatchedLab,
+  type WatchedLabVersion,
+  type WatchedLab,
+} from '../labs/watched-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
 
 const runs = 500
 const sideBySide = 3
 const pace = 100
-const all = Object.keys(phases) as readonly Phase[]
+const all = Object.keys(accidentPhases) as readonly AccidentPhase[]
 
-type Programs = Readonly<Record<Phase, number>>
+type Programs = Readonly<Record<AccidentPhase, number>>
 
 test('whatever happens in the middle of a step, nothing is lost, and the next deployment gets to the end', async () => {
   const wanted = env['QUORATE_SEED']
   const [first = 0, last] = (wanted ?? `0-${runs - 1}`).split('-').map(Number)
   const chosen = upTo(first, last)
   const seeds = chosen.values()
-  const met = new Map<Phase, number>()
+  const met = new Map<AccidentPhase, number>()
   const violations: string[] = []
-  await allOf(Array.from({ length: Math.min(sideBySide, chosen.length) }), () =>
-    closing(startLab(), async (lab) => {
+  await mapConcurrently(Array.from({ length: Math.min(sideBySide, chosen.length) }), () =>
+    useAndClose(startLab(), async (lab) => {
       const programs = await programsOf(lab)
       for (const seed of seeds) {
         const { accident, happened, found } = await tryOut(lab, seed, programs)
@@ -53,7 +69,7 @@ test('whatever happens in the middle of a step, nothing is lost, and the next de
       }
     }),
   )
-  const counts = all.map((phase) => `${met.get(phase) ?? 0} while it was ${phases[phase]}`)
+  const counts = all.map((phase) => `${met.get(phase) ?? 0} while it was ${accidentPhases[phase]}`)
   process.stdout.write(`${chosen.length} accidents in a step: ${counts.join(', ')}; ${violations.length} violations\n`)
   assert.equal(violations, [])
   if (wanted === undefined)
@@ -64,7 +80,7 @@ test('whatever happens in the middle of a step, nothing is lost, and the next de
 })
 
 test('a host that does not see what a person saves in the last moment is found out', () =>
-  closing(startLab({ sha256sum: 'case "$*" in *--check*) exit 0 ;; esac' }), async (lab) => {
+  useAndClose(startLab({ sha256sum: 'case "$*" in *--check*) exit 0 ;; esac' }), async (lab) => {
     const programs = await programsOf(lab)
     for (let seed = 0; seed < 40; seed += 1) {
       const { found } = await tryOut(lab, seed, programs, 'activate', ['edit'])
@@ -80,15 +96,15 @@ function upTo(first: number, last = first): readonly number[] {
 /** `faults`: what a program does instead, where that is to be seen. */
 async function startLab(faults: Readonly<Record<string, string>> = {}): Promise<WatchedLab> {
   const lab = await startWatchedLab(pace)
-  layTripwires(lab.bench.lab, 'n1', faults)
+  installTripwires(lab.bench.lab, 'n1', faults)
   return lab
 }
 
 /** How many programs each phase starts on a host, at most. */
 async function programsOf(lab: WatchedLab): Promise<Programs> {
   const counted: Partial<Record<string, number>> = {}
-  const connect = between(lab.bench.connect, async ({ host, verb }, send) => {
-    const wire = tripwire(lab.bench.lab.folder(host), 10_000)
+  const connect = interceptMessages(lab.bench.connect, async ({ host, verb }, send) => {
+    const wire = armTripwire(lab.bench.lab.folder(host), 10_000)
     try {
       return await send()
     } finally {
@@ -96,21 +112,21 @@ async function programsOf(lab: WatchedLab): Promise<Programs> {
       wire.release()
     }
   })
-  const old = lab.sideOf('n1') as Side
-  const more = { connect, clock: lab.clock, leaseSeconds }
-  assert.is((await lab.bench.deploy(failing(other(old)), more)).exit, 3)
-  assert.is((await lab.bench.deploy(sides[other(old)], more)).exit, 0)
+  const old = lab.sideOf('n1') as WatchedLabVersion
+  const more = { connect, clock: lab.clock, leaseSeconds: testLeaseSeconds }
+  assert.is((await lab.bench.deploy(failing(otherLabVersion(old)), more)).exit, 3)
+  assert.is((await lab.bench.deploy(watchedLabVersions[otherLabVersion(old)], more)).exit, 0)
   return Object.fromEntries(all.map((phase) => [phase, counted[phase] ?? 0])) as unknown as Programs
 }
 
 /** The side's files, with a probe that says no. */
-function failing(side: Side): Rendering {
-  return smallRendering({ body: side, tells: 'restart', more: side === 'two', asks: 'missing.service' })
+function failing(side: WatchedLabVersion): Rendering {
+  return renderSmallLab({ body: side, tells: 'restart', more: side === 'two', asks: 'missing.service' })
 }
 
 interface Tried {
   readonly accident: Accident
-  readonly happened: Happened
+  readonly happened: AccidentResult
   /** What is wrong; nothing where all is well. */
   readonly found: readonly string[]
 }
@@ -119,21 +135,25 @@ async function tryOut(
   lab: WatchedLab,
   seed: number,
   programs: Programs,
-  phase = all[seed % all.length] as Phase,
-  of?: readonly Kind[],
+  phase = all[seed % all.length] as AccidentPhase,
+  of?: readonly AccidentKind[],
 ): Promise<Tried> {
-  const old = lab.sideOf('n1') as Side
+  const old = lab.sideOf('n1') as WatchedLabVersion
   // A rollout that fails takes its first step back, and begins no other.
-  const accident = drawn(
-    diceOf(seed),
-    phase === 'revert' ? ['n1'] : hosts,
+  const accident = randomAccident(
+    seededDice(seed),
+    phase === 'revert' ? ['n1'] : watchedHosts,
     phase,
     programs[phase],
     `by hand ${seed}`,
     of,
   )
-  const happened = await suffered(lab, accident, phase === 'revert' ? failing(other(old)) : sides[other(old)])
-  await untilQuiet(lab.bench.lab, hosts)
+  const happened = await deployWithAccident(
+    lab,
+    accident,
+    phase === 'revert' ? failing(otherLabVersion(old)) : watchedLabVersions[otherLabVersion(old)],
+  )
+  await waitForLeasesAndTimers(lab.bench.lab, watchedHosts)
   const edit = happened.isEdited ? accident : null
   const found = await atRest(lab, edit)
   return { accident, happened, found: [...found, ...(await afterwards(lab, old, edit))] }
@@ -141,8 +161,8 @@ async function tryOut(
 
 /** Before anybody does anything about it. `edit`: what a person wrote. */
 async function atRest(lab: WatchedLab, edit: Accident | null): Promise<readonly string[]> {
-  const state = await stateOfLab(sides.one, [], lab.bench.connect)
-  return hosts.flatMap((host) => {
+  const state = await queryLabStatus(watchedLabVersions.one, [], lab.bench.connect)
+  return watchedHosts.flatMap((host) => {
     const { reachable, why, drift } = state.hosts[host] ?? { reachable: false, why: 'not asked', drift: [] }
     if (!reachable) return [`status does not know ${host}: ${why}`]
     const own = edit?.host === host ? edit.edit : null
@@ -157,19 +177,19 @@ async function atRest(lab: WatchedLab, edit: Accident | null): Promise<readonly 
   })
 }
 
-async function afterwards(lab: WatchedLab, old: Side, edit: Accident | null): Promise<readonly string[]> {
+async function afterwards(lab: WatchedLab, old: WatchedLabVersion, edit: Accident | null): Promise<readonly string[]> {
   const { lab: embedded, connect } = lab.bench
   // To the nearer side, as both have to be possible.
-  const side = hosts.filter((host) => lab.filesAs(host, null) === old).length > 1 ? old : other(old)
-  const ordinary = { clock: lab.clock, leaseSeconds }
-  let { exit, failure } = await lab.bench.deploy(sides[side], ordinary)
+  const side = watchedHosts.filter((host) => lab.filesAs(host, null) === old).length > 1 ? old : otherLabVersion(old)
+  const ordinary = { clock: lab.clock, leaseSeconds: testLeaseSeconds }
+  let { exit, failure } = await lab.bench.deploy(watchedLabVersions[side], ordinary)
   if (exit !== 0 && edit !== null) {
     const override = [`${edit.host}:/${edit.edit.path}`]
-    ;({ exit, failure } = await lab.bench.deploy(sides[side], { ...ordinary, override, adopt: true }))
+    ;({ exit, failure } = await lab.bench.deploy(watchedLabVersions[side], { ...ordinary, override, adopt: true }))
   }
-  const state = await stateOfLab(sides.one, [], connect)
+  const state = await queryLabStatus(watchedLabVersions.one, [], connect)
   // What is half written in a generation goes with it.
-  const found = hosts.flatMap((host) =>
+  const found = watchedHosts.flatMap((host) =>
     [
       ...lab.notHeld(host, side).map((path) => `${path} is not as side ${side} has it`),
       ...(state.hosts[host]?.drift ?? []).map(({ path }) => `${path} is called changed in the end`),
@@ -177,7 +197,7 @@ async function afterwards(lab: WatchedLab, old: Side, edit: Accident | null): Pr
         .touched(host)
         .filter((path) => !path.startsWith('var/lib/quorate/adopted'))
         .map((path) => `${path} is somebody else's, and not as it was`),
-      ...remainsOn(embedded.folder(host))
+      ...findLeftovers(embedded.folder(host))
         .filter((what) => !what.includes('/generations/'))
         .map((what) => `${what} is left`),
     ].map((what) => `${host}: ${what}`),
@@ -207,7 +227,7 @@ function isIn(file: string, line: string): boolean {
 
 function words({ host, phase, at, kind, edit }: Accident): string {
   const what = kind === 'edit' ? `edit of ${edit.path}` : kind
-  return `${what} on ${host} before program ${at} while it was ${phases[phase]}`
+  return `${what} on ${host} before program ${at} while it was ${accidentPhases[phase]}`
 }
 
 test.run()

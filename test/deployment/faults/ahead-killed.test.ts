@@ -1,11 +1,18 @@
 /** A deployer that is killed at any message while the next step's files lie ready on their host. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { disturbed } from './disturbance.ts'
-import { remainsOn, untilQuiet } from '../remains.ts'
-import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side } from '../labs/watched-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { someOf } from '../../tools/cases.ts'
+import { deployWithDisturbance } from './disturbance.ts'
+import { findLeftovers, waitForLeasesAndTimers } from '../remains.ts'
+import {
+  watchedHosts,
+  testLeaseSeconds,
+  otherLabVersion,
+  watchedLabVersions,
+  startWatchedLab,
+  type WatchedLabVersion,
+} from '../labs/watched-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { sampleCases } from '../../tools/cases.ts'
 
 /** What is sent to the second host while the first one is watched, and what ends that. */
 const messages = [
@@ -15,20 +22,27 @@ const messages = [
 ]
 
 test('whenever it is killed, the next run finishes, and nothing of the files that were sent ahead is left', () =>
-  closing(startWatchedLab(100), async (lab) => {
+  useAndClose(startWatchedLab(100), async (lab) => {
     // To the hosts a death before a message is one after the message before it.
-    for (const at of someOf(messages, 2)) {
+    for (const at of sampleCases(messages, 2)) {
       const what = `killed before ${at.host} ${at.verb}`
-      const side = other(lab.sideOf('n3') as Side)
-      const { isMet } = await disturbed(lab, { kind: 'fault', fault: 'killed', when: 'before', at }, sides[side])
+      const side = otherLabVersion(lab.sideOf('n3') as WatchedLabVersion)
+      const { isMet } = await deployWithDisturbance(
+        lab,
+        { kind: 'fault', fault: 'killed', when: 'before', at },
+        watchedLabVersions[side],
+      )
       assert.ok(isMet, what)
-      await untilQuiet(lab.bench.lab, hosts)
-      assert.is(lab.sideOf('n2'), other(side), `${what}: nothing of them is in place`)
-      const next = await lab.bench.deploy(sides[side], { clock: lab.clock, leaseSeconds })
+      await waitForLeasesAndTimers(lab.bench.lab, watchedHosts)
+      assert.is(lab.sideOf('n2'), otherLabVersion(side), `${what}: nothing of them is in place`)
+      const next = await lab.bench.deploy(watchedLabVersions[side], {
+        clock: lab.clock,
+        leaseSeconds: testLeaseSeconds,
+      })
       assert.is(next.exit, 0, `${what}: ${next.failure?.what}`)
-      for (const host of hosts) {
+      for (const host of watchedHosts) {
         assert.equal(lab.notHeld(host, side), [], `${what}: ${host}`)
-        assert.equal(remainsOn(lab.bench.lab.folder(host)), [], `${what}: ${host}`)
+        assert.equal(findLeftovers(lab.bench.lab.folder(host)), [], `${what}: ${host}`)
       }
     }
   }))

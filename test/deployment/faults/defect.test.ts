@@ -3,20 +3,20 @@ import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { fileOf, startBench } from '../bench.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { between } from '../between.ts'
-import { closing } from '../../tools/closing.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { hostFilePath, startTestBench } from '../bench.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { interceptMessages } from '../between.ts'
+import { useAndClose } from '../../tools/closing.ts'
 
-const one = smallRendering({ body: 'one' })
-const two = smallRendering({ body: 'two' })
+const one = renderSmallLab({ body: 'one' })
+const two = renderSmallLab({ body: 'two' })
 const hosts = ['n1', 'n2', 'n3']
 
 /** From the second activation on every probe meets a defect. */
-function defective(connect: Connect): Connect {
+function defective(connect: HostConnector): HostConnector {
   let activations = 0
-  return between(connect, async ({ verb }, send) => {
+  return interceptMessages(connect, async ({ verb }, send) => {
     if (verb === 'activate') activations += 1
     if (activations >= 2 && verb === 'probe') throw new TypeError('a defect')
     return send()
@@ -24,7 +24,7 @@ function defective(connect: Connect): Connect {
 }
 
 test('it comes out only once the step is undone and the lease given back', () =>
-  closing(startBench(one, 20, [web]), async (bench) => {
+  useAndClose(startTestBench(one, 20, [webRenderer]), async (bench) => {
     assert.is((await bench.deploy(one)).exit, 0)
     const thrown = await bench.deploy(two, { connect: defective(bench.connect) }).then(
       () => null,
@@ -32,12 +32,12 @@ test('it comes out only once the step is undone and the lease given back', () =>
     )
     assert.instance(thrown, TypeError)
     assert.equal(
-      hosts.map((host) => readFileSync(fileOf(bench, host, 'etc/web/web.conf'), 'utf8')),
+      hosts.map((host) => readFileSync(hostFilePath(bench, host, 'etc/web/web.conf'), 'utf8')),
       ['two\n', 'one\n', 'one\n'],
     )
     for (const host of hosts) {
-      assert.not.ok(existsSync(fileOf(bench, host, 'var/lib/quorate/lease')), `${host} has the lease back`)
-      const generations = fileOf(bench, host, 'var/lib/quorate/generations')
+      assert.not.ok(existsSync(hostFilePath(bench, host, 'var/lib/quorate/lease')), `${host} has the lease back`)
+      const generations = hostFilePath(bench, host, 'var/lib/quorate/generations')
       for (const name of readdirSync(generations))
         assert.not.ok(existsSync(join(generations, name, 'armed')), `${name} on ${host} is not armed`)
     }

@@ -1,68 +1,73 @@
-/** One run of a deployer that meets a fault at a message. */
+/** Runs a deployment and injects a fault at a chosen message. */
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { Connect, Remote } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { HostConnector, RemoteHost } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { between, never, type Between, type Message } from '../between.ts'
-import { leaseSeconds, type WatchedLab } from '../labs/watched-lab.ts'
+import { interceptMessages, neverSettles, type MessageInterceptor, type HostMessage } from '../between.ts'
+import { testLeaseSeconds, type WatchedLab } from '../labs/watched-lab.ts'
 
-export type Fault = 'killed' | 'dropped' | 'frozen' | 'restarted'
+export type MessageFault = 'killed' | 'dropped' | 'frozen' | 'restarted'
 
-export type Disturbance = { readonly at: At } & (
-  | { readonly kind: 'fault'; readonly fault: Fault; readonly when: 'before' | 'after' }
-  /** `late`: how much later than the host's timer fires its confirmation is sent, in the lab's time. Milliseconds. */
+export type Disturbance = { readonly at: MessageSelector } & (
+  | { readonly kind: 'fault'; readonly fault: MessageFault; readonly when: 'before' | 'after' }
+  /**
+   * `late` is the delay from the host's rollback timer firing to the confirmation being sent, in milliseconds of
+   * simulated time.
+   */
   | { readonly kind: 'race'; readonly late: number }
 )
 
-export type At = Pick<Message, 'host' | 'verb' | 'nth'>
+export type MessageSelector = Pick<HostMessage, 'host' | 'verb' | 'nth'>
 
-export interface Disturbed {
-  /** Whether the message came at all. */
+export interface DisturbanceResult {
+  /** Whether the selected message occurred. */
   readonly isMet: boolean
-  /** Null where nobody lived to see it. */
-  readonly outcome: Outcome | null
+  /** Null if the deployer was killed. */
+  readonly outcome: DeployOutcome | null
 }
 
-/** A lab that can be disturbed, and what else its deployer is told. */
-export type Disturbable = Pick<WatchedLab, 'bench' | 'clock' | 'note'>
+export type DisturbableLab = Pick<WatchedLab, 'bench' | 'clock' | 'note'>
 
-/** Deploys a rendering; resolves once the run is over, or dead. A link that was frozen thaws then, and what was on its way arrives late. */
-export async function disturbed(
-  lab: Disturbable,
+/**
+ * Deploys a rendering, and resolves once the run has ended or was killed. A frozen connection then resumes, so that
+ * pending data arrives late.
+ */
+export async function deployWithDisturbance(
+  lab: DisturbableLab,
   disturbance: Disturbance,
   target: Rendering,
   more: Partial<DeployRequest> = {},
-): Promise<Disturbed> {
+): Promise<DisturbanceResult> {
   const { at } = disturbance
   const isFrozen = (host: string) =>
     isMet && host === at.host && disturbance.kind === 'fault' && disturbance.fault === 'frozen'
-  const impatient = lab.bench.connectWithin(300)
-  const deployer = mortal((host, way) => (isFrozen(host) ? impatient : lab.bench.connect)(host, way))
+  const quickConnect = lab.bench.connectWithin(300)
+  const deployer = killableDeployer((host, route) => (isFrozen(host) ? quickConnect : lab.bench.connect)(host, route))
   let isMet = false
   let due = Infinity
-  const step: Between = async (message, send, remote) => {
+  const step: MessageInterceptor = async (message, send, remote) => {
     if (disturbance.kind === 'race' && message.host === at.host && message.verb === 'arm') {
-      const answer = await send()
+      const response = await send()
       due = lab.clock.now() + Number(message.call.split(' ').at(-1)) * 1000
-      return answer
+      return response
     }
-    if (isMet || !isSame(message, at)) return send()
+    if (isMet || !isSameMessage(message, at)) return send()
     isMet = true
-    if (disturbance.kind === 'fault') return meet(message, disturbance, send, remote)
+    if (disturbance.kind === 'fault') return sendWithFault(message, disturbance, send, remote)
     await lab.clock.sleep(due + disturbance.late - lab.clock.now())
     return send()
   }
-  const meet = async <T>(
-    message: Message,
+  const sendWithFault = async <T>(
+    message: HostMessage,
     { fault, when }: Extract<Disturbance, { readonly kind: 'fault' }>,
     send: () => Promise<T>,
-    remote: Remote,
+    remote: RemoteHost,
   ): Promise<T> => {
     if (when === 'after') await send()
     if (fault === 'killed') return deployer.die()
-    await plant(lab, message.host, fault)
+    await injectHostFault(lab, message.host, fault)
     if (when === 'before') return send()
-    // The fault is met by whatever is next on this connection.
+    // The fault hits the next command on this connection.
     await remote.exec('exit 0', '', 15_000)
     throw new Error(`${fault} ${when} ${message.call}: the connection outlived it`)
   }
@@ -70,8 +75,9 @@ export async function disturbed(
     ...more,
     connect: deployer.connect(step),
     clock: lab.clock,
-    leaseSeconds,
-    // Where only the link fails, the confirmed steps stay, and the next run goes on from there; else they are taken back.
+    leaseSeconds: testLeaseSeconds,
+    // If only the connection fails, confirmed steps are kept and the next run continues from there. Otherwise they are
+    // rolled back.
     keep: disturbance.kind === 'fault' && (disturbance.fault === 'dropped' || disturbance.fault === 'frozen'),
   })
   const outcome = await Promise.race([deployer.death, run])
@@ -79,7 +85,11 @@ export async function disturbed(
   return { isMet, outcome }
 }
 
-async function plant(lab: Disturbable, host: string, fault: Exclude<Fault, 'killed'>): Promise<void> {
+async function injectHostFault(
+  lab: DisturbableLab,
+  host: string,
+  fault: Exclude<MessageFault, 'killed'>,
+): Promise<void> {
   const node = lab.bench.lab.node(host)
   if (fault === 'dropped') return node.drop({ after: 1 })
   if (fault === 'frozen') return node.freeze({ after: 0 })
@@ -88,15 +98,15 @@ async function plant(lab: Disturbable, host: string, fault: Exclude<Fault, 'kill
   await node.boot()
 }
 
-/** A deployer that can be killed: nothing of it reaches any host then, and it learns of nothing any more. */
-export function mortal(connect: Connect) {
-  const open: Remote[] = []
+/** Wraps the connections of a deployer so that it can be killed. After that it sends and receives nothing. */
+export function killableDeployer(connect: HostConnector) {
+  const open: RemoteHost[] = []
   let isDead = false
-  let tellDeath = () => {}
-  const death = new Promise<null>((resolve) => (tellDeath = () => resolve(null)))
-  const alive = async <T>(doing: Promise<T>): Promise<T> => {
-    const [done] = await Promise.allSettled([doing])
-    if (isDead) return never
+  let signalDeath = () => {}
+  const death = new Promise<null>((resolve) => (signalDeath = () => resolve(null)))
+  const unlessKilled = async <T>(pending: Promise<T>): Promise<T> => {
+    const [done] = await Promise.allSettled([pending])
+    if (isDead) return neverSettles
     if (done.status === 'rejected') throw done.reason
     return done.value
   }
@@ -105,24 +115,24 @@ export function mortal(connect: Connect) {
     die(): Promise<never> {
       isDead = true
       for (const remote of open) remote.close()
-      tellDeath()
-      return never
+      signalDeath()
+      return neverSettles
     },
-    connect(step: Between): Connect {
-      const connected: Connect = async (host, way) => {
-        const remote = await connect(host, way)
+    connect(step: MessageInterceptor): HostConnector {
+      const connected: HostConnector = async (host, route) => {
+        const remote = await connect(host, route)
         open.push(remote)
         if (isDead) remote.close()
         return remote
       }
-      const watched = between(connected, (message, send, remote) =>
-        isDead ? never : alive(step(message, send, remote)),
+      const watched = interceptMessages(connected, (message, send, remote) =>
+        isDead ? neverSettles : unlessKilled(step(message, send, remote)),
       )
-      return (host, way) => (isDead ? never : alive(watched(host, way)))
+      return (host, route) => (isDead ? neverSettles : unlessKilled(watched(host, route)))
     },
   }
 }
 
-function isSame(a: At, b: At): boolean {
+function isSameMessage(a: MessageSelector, b: MessageSelector): boolean {
   return a.host === b.host && a.verb === b.verb && a.nth === b.nth
 }

@@ -13,24 +13,38 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { allOf } from '../../../scripts/lib/deployment/all-of.ts'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { between } from '../between.ts'
-import { disturbed, type At, type Disturbance, type Disturbed, type Fault } from './disturbance.ts'
-import { untilQuiet, remainsOn, timersOn } from '../remains.ts'
-import { hosts, leaseSeconds, other, sides, startWatchedLab, type Side, type WatchedLab } from '../labs/watched-lab.ts'
-import { isEveryCase } from '../../tools/cases.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { mapConcurrently } from '../../../scripts/lib/deployment/map-concurrently.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { interceptMessages } from '../between.ts'
+import {
+  deployWithDisturbance,
+  type MessageSelector,
+  type Disturbance,
+  type DisturbanceResult,
+  type MessageFault,
+} from './disturbance.ts'
+import { waitForLeasesAndTimers, findLeftovers, pendingTimers } from '../remains.ts'
+import {
+  watchedHosts,
+  testLeaseSeconds,
+  otherLabVersion,
+  watchedLabVersions,
+  startWatchedLab,
+  type WatchedLabVersion,
+  type WatchedLab,
+} from '../labs/watched-lab.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const struck: readonly string[] = isEveryCase ? hosts : ['n2']
+const struck: readonly string[] = isExhaustiveRun ? watchedHosts : ['n2']
 const pace = 100
-const sideBySide = isEveryCase ? 3 : 2
+const sideBySide = isExhaustiveRun ? 3 : 2
 /** Verbs that write nothing on the host. */
 const reading = ['inspect', 'fencing', 'look', 'probe', 'validate']
 /** Verbs that are sent to several hosts at the same time. */
 const together = ['fence', 'lease renew', 'lease drop']
 /** Milliseconds before and after the timer. However busy this machine is, the first comes before it, and the last after it. */
-const lateness = isEveryCase
+const lateness = isExhaustiveRun
   ? [-20_000, -200, -50, -20, -10, 0, 10, 20, 50, 200, 20_000]
   : [-20_000, -20, 0, 20, 20_000]
 
@@ -40,10 +54,10 @@ test('whatever breaks at whatever message, one more run makes every host wholly 
   const raced = new Set<string | undefined>()
   let count = 0
   try {
-    await allOf(Array.from({ length: sideBySide }), async () => labs.push(await startWatchedLab(pace)))
+    await mapConcurrently(Array.from({ length: sideBySide }), async () => labs.push(await startWatchedLab(pace)))
     // Before and after take turns in the list, so every second one is not simply every other.
     const all = allCases(await messagesOf(labs[0] as WatchedLab))
-    const cases = all.filter(({ kind }, index) => isEveryCase || kind === 'race' || index % 7 === 0).values()
+    const cases = all.filter(({ kind }, index) => isExhaustiveRun || kind === 'race' || index % 7 === 0).values()
     await Promise.all(
       labs.map(async (lab) => {
         for (const each of cases) {
@@ -70,20 +84,22 @@ function words({ at, ...how }: Disturbance): string {
 }
 
 /** Every message of a rollout that nothing disturbs. */
-async function messagesOf(lab: WatchedLab): Promise<readonly At[]> {
-  const messages: At[] = []
-  const connect = between(lab.bench.connect, ({ host, verb, nth }, send) => {
+async function messagesOf(lab: WatchedLab): Promise<readonly MessageSelector[]> {
+  const messages: MessageSelector[] = []
+  const connect = interceptMessages(lab.bench.connect, ({ host, verb, nth }, send) => {
     messages.push({ host, verb, nth })
     return send()
   })
-  await succeeded(lab.bench.deploy(sides.two, { connect, clock: lab.clock, leaseSeconds }))
+  await expectSuccess(
+    lab.bench.deploy(watchedLabVersions.two, { connect, clock: lab.clock, leaseSeconds: testLeaseSeconds }),
+  )
   return messages
 }
 
-function allCases(all: readonly At[]): readonly Disturbance[] {
+function allCases(all: readonly MessageSelector[]): readonly Disturbance[] {
   const messages = all.filter(({ host }) => struck.includes(host))
   const firsts = messages.filter(({ nth }) => nth === 1)
-  const faults = (fault: Fault, met: readonly At[]) =>
+  const faults = (fault: MessageFault, met: readonly MessageSelector[]) =>
     met.flatMap((at): readonly Disturbance[] =>
       (['before', 'after'] as const)
         .filter((when) => when === 'before' || !reading.includes(at.verb))
@@ -109,54 +125,57 @@ function allCases(all: readonly At[]): readonly Disturbance[] {
 }
 
 /** Of the message before this one on the same host. */
-function verbBefore(messages: readonly At[], index: number): string {
+function verbBefore(messages: readonly MessageSelector[], index: number): string {
   return messages.slice(0, index).findLast(({ host }) => host === messages[index]?.host)?.verb ?? ''
 }
 
-interface Tried extends Disturbed {
+interface Tried extends DisturbanceResult {
   /** What is wrong; nothing where all is well. */
   readonly found: readonly string[]
 }
 
 async function tryOut(lab: WatchedLab, each: Disturbance): Promise<Tried> {
-  const old = lab.sideOf('n1') as Side
+  const old = lab.sideOf('n1') as WatchedLabVersion
   const toldBefore = lab.told().length
-  const run = await disturbed(lab, each, sides[other(old)])
+  const run = await deployWithDisturbance(lab, each, watchedLabVersions[otherLabVersion(old)])
   // How often the lease is renewed depends on how long the run took.
   if (!run.isMet && each.at.verb !== 'lease renew')
     return { ...run, found: [`the message never came (${run.outcome?.failure?.what})`] }
-  await untilQuiet(lab.bench.lab, hosts)
+  await waitForLeasesAndTimers(lab.bench.lab, watchedHosts)
   const rest = atRest(lab, old, run.outcome)
-  const isMostlyOld = hosts.filter((host) => lab.sideOf(host) === old).length > 1
+  const isMostlyOld = watchedHosts.filter((host) => lab.sideOf(host) === old).length > 1
   // To the nearer side, as both have to be possible.
-  const side = isMostlyOld ? old : other(old)
-  const ordinary = await lab.bench.deploy(sides[side], { clock: lab.clock, leaseSeconds })
+  const side = isMostlyOld ? old : otherLabVersion(old)
+  const ordinary = await lab.bench.deploy(watchedLabVersions[side], {
+    clock: lab.clock,
+    leaseSeconds: testLeaseSeconds,
+  })
   const found = [...rest, ...afterwards(lab, side, ordinary), ...outages(lab.told().slice(toldBefore))]
   return { ...run, found }
 }
 
 /** Before anybody does anything about it: nothing is half done, and what the run said of a host that it knew of is so. */
-function atRest(lab: WatchedLab, old: Side, outcome: Outcome | null): readonly string[] {
-  const expected = { applied: other(old), reverted: old, unchanged: old, unknown: null }
-  return hosts.flatMap((host) => {
+function atRest(lab: WatchedLab, old: WatchedLabVersion, outcome: DeployOutcome | null): readonly string[] {
+  const expected = { applied: otherLabVersion(old), reverted: old, unchanged: old, unknown: null }
+  return watchedHosts.flatMap((host) => {
     const side = lab.sideOf(host)
     const said = outcome?.hosts[host]?.outcome ?? 'unknown'
     return [
       ...(side === null ? [`at rest ${host} is as no side has it`] : []),
       ...(expected[said] === null || expected[said] === side ? [] : [`${host} is said to be ${said}, and is ${side}`]),
       ...(lab.isFresh(host) ? [] : [`at rest the daemon of ${host} runs on other bytes than its files`]),
-      ...(timersOn(lab.bench.lab.folder(host)).length === 0 ? [] : [`a timer of ${host} never ends`]),
+      ...(pendingTimers(lab.bench.lab.folder(host)).length === 0 ? [] : [`a timer of ${host} never ends`]),
     ]
   })
 }
 
-function afterwards(lab: WatchedLab, side: Side, { exit, failure }: Outcome): readonly string[] {
+function afterwards(lab: WatchedLab, side: WatchedLabVersion, { exit, failure }: DeployOutcome): readonly string[] {
   const failed = exit === 0 ? [] : [`the ordinary run ended with exit ${exit}: ${failure?.what}`]
-  const found = hosts.flatMap((host) =>
+  const found = watchedHosts.flatMap((host) =>
     [
       ...lab.notHeld(host, side).map((path) => `${path} is not as side ${side} has it`),
       ...lab.touched(host).map((path) => `${path} is somebody else's, and not as it was`),
-      ...remainsOn(lab.bench.lab.folder(host)).map((what) => `${what} is left`),
+      ...findLeftovers(lab.bench.lab.folder(host)).map((what) => `${what} is left`),
       ...(lab.isFresh(host) ? [] : ['the daemon runs on other bytes than its files']),
     ].map((what) => `${host}: ${what}`),
   )

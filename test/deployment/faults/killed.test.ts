@@ -4,18 +4,18 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import type { Connect, Remote } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { startDeployed, type Bench } from '../bench.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import type { HostConnector, RemoteHost } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { startDeployedBench, type TestBench } from '../bench.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const test = suite<{ bench: Bench }>('a deployer that is killed')
+const test = suite<{ bench: TestBench }>('a deployer that is killed')
 
-const one = smallRendering({ body: 'one' })
-const two = smallRendering({ body: 'one' }, { n1: { body: 'two', more: true } })
+const one = renderSmallLab({ body: 'one' })
+const two = renderSmallLab({ body: 'one' }, { n1: { body: 'two', more: true } })
 
 test.before(async (context) => {
-  context.bench = await startDeployed(one, 30, [web])
+  context.bench = await startDeployedBench(one, 30, [webRenderer])
 })
 test.after(async ({ bench }) => {
   await bench?.close()
@@ -25,7 +25,7 @@ const gone = () =>
   new FailureError({ code: 'interrupted', what: 'killed', where: 'the deployer', now: 'dead', next: '-' }, 4)
 
 /** After the n-th message, whose answer it does not see, nothing of this deployer reaches any host. */
-function mortal(connect: Connect, at: number): { readonly connect: Connect; readonly dead: () => boolean } {
+function mortal(connect: HostConnector, at: number): { readonly connect: HostConnector; readonly dead: () => boolean } {
   let messages = 0
   const guarded = async <T>(does: () => Promise<T>): Promise<T> => {
     messages += 1
@@ -34,10 +34,10 @@ function mortal(connect: Connect, at: number): { readonly connect: Connect; read
     if (messages >= at) throw gone()
     return result
   }
-  const wrapped: Connect = async (host, way) => {
+  const wrapped: HostConnector = async (host, way) => {
     if (messages >= at) throw gone()
     const remote = await connect(host, way)
-    const dying: Remote = {
+    const dying: RemoteHost = {
       ...remote,
       exec: (command, stdin, ms, parts) => guarded(() => remote.exec(command, stdin, ms, parts)),
       put: (files, ms) => guarded(() => remote.put(files, ms)),
@@ -47,7 +47,7 @@ function mortal(connect: Connect, at: number): { readonly connect: Connect; read
   return { connect: wrapped, dead: () => messages >= at }
 }
 
-const content = (bench: Bench) => readFileSync(join(bench.lab.folder('n1'), 'etc/web/web.conf'), 'utf8')
+const content = (bench: TestBench) => readFileSync(join(bench.lab.folder('n1'), 'etc/web/web.conf'), 'utf8')
 
 test('a killed run keeps the next one out for its lease and its timers, and says who, where and how long', async ({
   bench,
@@ -98,7 +98,7 @@ test('a host that loses its power after the activation comes back with the old f
   })
   assert.ok(outcome.exit === 3 || outcome.exit === 4, JSON.stringify(outcome))
   assert.is(content(bench), 'one\n')
-  await succeeded(bench.deploy(one))
+  await expectSuccess(bench.deploy(one))
 })
 
 test('and has them as soon as it has started, before any deployer comes in', async ({ bench }) => {

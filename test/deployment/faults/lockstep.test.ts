@@ -4,34 +4,40 @@
  */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { allOf } from '../../../scripts/lib/deployment/all-of.ts'
-import { disturbed, type Disturbance } from './disturbance.ts'
-import { remainsOn, untilQuiet } from '../remains.ts'
-import { hosts, passwords, startRouterLab, type RouterLab, type Side } from '../labs/router-lab.ts'
-import { unwell } from '../labs/small-lab.ts'
-import { someOf, isEveryCase } from '../../tools/cases.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { mapConcurrently } from '../../../scripts/lib/deployment/map-concurrently.ts'
+import { deployWithDisturbance, type Disturbance } from './disturbance.ts'
+import { findLeftovers, waitForLeasesAndTimers } from '../remains.ts'
+import {
+  routerLabHosts,
+  routerPasswords,
+  startRouterLab,
+  type RouterLab,
+  type RouterLabVersion,
+} from '../labs/router-lab.ts'
+import { withUnhealthyProbes } from '../labs/small-lab.ts'
+import { sampleCases, isExhaustiveRun } from '../../tools/cases.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const sideBySide = isEveryCase ? 3 : 2
-const struck = isEveryCase ? hosts : ['n1', 'n2']
+const sideBySide = isExhaustiveRun ? 3 : 2
+const struck = isExhaustiveRun ? routerLabHosts : ['n1', 'n2']
 
 const test = suite<{ labs: RouterLab[]; lab: RouterLab }>('lockstep')
 
 test.before(async (context) => {
   context.labs = []
-  await allOf(Array.from({ length: sideBySide }), async () => context.labs.push(await startRouterLab(100)))
+  await mapConcurrently(Array.from({ length: sideBySide }), async () => context.labs.push(await startRouterLab(100)))
   context.lab = context.labs[0] as RouterLab
 })
 test.after(async ({ labs }) => {
   await Promise.all(labs.map(({ bench }) => bench.close()))
 })
 
-const other = (side: Side): Side => (side === 'old' ? 'young' : 'old')
-const now = (lab: RouterLab): Side => lab.sideOf('n1') ?? 'old'
+const other = (side: RouterLabVersion): RouterLabVersion => (side === 'old' ? 'young' : 'old')
+const now = (lab: RouterLab): RouterLabVersion => lab.sideOf('n1') ?? 'old'
 
 /** Moments in which daemons ran that do not hear each other, or none did. */
-function violations(side: Side, lines: readonly string[]): readonly string[] {
-  const speaks = new Map<string, string>(hosts.map((host) => [host, passwords[side]]))
+function violations(side: RouterLabVersion, lines: readonly string[]): readonly string[] {
+  const speaks = new Map<string, string>(routerLabHosts.map((host) => [host, routerPasswords[side]]))
   return lines.flatMap((line) => {
     const [host = '', what = '', password = ''] = line.split(' ')
     if (what === 'stop') speaks.delete(host)
@@ -43,10 +49,10 @@ function violations(side: Side, lines: readonly string[]): readonly string[] {
 test('the backups stop, the master changes and keeps its address, the backups start', async ({ lab }) => {
   const before = now(lab)
   const begin = lab.told().length
-  await succeeded(lab.deploy(other(before)))
+  await expectSuccess(lab.deploy(other(before)))
   const told = lab.told().slice(begin)
   assert.equal(violations(before, told), [])
-  const [was, is] = [passwords[before], passwords[other(before)]]
+  const [was, is] = [routerPasswords[before], routerPasswords[other(before)]]
   assert.equal(told.slice(0, 2).toSorted(), [`n2 stop ${was}`, `n3 stop ${was}`])
   assert.is(told[2], `n1 reload ${is}`)
   assert.equal(told.slice(3).toSorted(), [`n2 start ${is}`, `n3 start ${is}`])
@@ -56,13 +62,13 @@ test('what does not get well goes back in turn, too', async ({ lab }) => {
   const before = now(lab)
   const begin = lab.told().length
   const target = other(before)
-  const outcome = await lab.bench.deploy(unwell(lab.sides[target]), lab.request(target))
+  const outcome = await lab.bench.deploy(withUnhealthyProbes(lab.sides[target]), lab.request(target))
   assert.is(outcome.exit, 3, JSON.stringify(outcome))
   const told = lab.told().slice(begin)
-  assert.ok(told.includes(`n3 start ${passwords[target]}`), 'it was on all hosts')
+  assert.ok(told.includes(`n3 start ${routerPasswords[target]}`), 'it was on all hosts')
   assert.equal(violations(before, told), [])
   assert.equal(alike(lab, before), [])
-  for (const host of hosts) assert.is(outcome.hosts[host]?.outcome, 'reverted')
+  for (const host of routerLabHosts) assert.is(outcome.hosts[host]?.outcome, 'reverted')
 })
 
 test('while one host does not answer none goes back by itself: their timers take all back together', async ({
@@ -73,7 +79,7 @@ test('while one host does not answer none goes back by itself: their timers take
   const n3 = lab.bench.lab.node('n3')
   const begin = lab.told().length
   let touched: readonly string[] = []
-  const outcome = await lab.bench.deploy(unwell(lab.sides[target]), {
+  const outcome = await lab.bench.deploy(withUnhealthyProbes(lab.sides[target]), {
     ...lab.request(target),
     report: (event) => {
       if (event.kind === 'phase' && event.phase === 'activated') n3.refuse()
@@ -86,17 +92,17 @@ test('while one host does not answer none goes back by itself: their timers take
   assert.is(outcome.exit, 3, JSON.stringify(outcome))
   assert.equal(
     touched.filter((line) => line.startsWith('n1')),
-    [`n1 reload ${passwords[target]}`],
+    [`n1 reload ${routerPasswords[target]}`],
   )
   assert.equal(alike(lab, before), [])
 })
 
 /** What is not as on this side. */
-function alike(lab: RouterLab, side: Side): readonly string[] {
-  return hosts.flatMap((host) => [
+function alike(lab: RouterLab, side: RouterLabVersion): readonly string[] {
+  return routerLabHosts.flatMap((host) => [
     ...(lab.sideOf(host) === side ? [] : [`${host} holds what is ${lab.sideOf(host)}`]),
     ...(lab.speaks(host) === side ? [] : [`${host} speaks what is ${lab.speaks(host)}`]),
-    ...remainsOn(lab.bench.lab.folder(host)).map((what) => `${host}: ${what} is left`),
+    ...findLeftovers(lab.bench.lab.folder(host)).map((what) => `${host}: ${what} is left`),
   ])
 }
 
@@ -118,7 +124,7 @@ const cases = struck.flatMap((host) =>
 test('killed or restarted at every message that counts: no two masters stay, and one more run makes all alike', async ({
   labs,
 }) => {
-  const left = someOf(cases, 3).values()
+  const left = sampleCases(cases, 3).values()
   const found: string[] = []
   await Promise.all(
     labs.map(async (lab) => {
@@ -130,10 +136,12 @@ test('killed or restarted at every message that counts: no two masters stay, and
 
 async function tryOut(lab: RouterLab, each: Disturbance): Promise<readonly string[]> {
   const target = other(now(lab))
-  const { isMet, outcome } = await disturbed(lab, each, lab.sides[target], lab.request(target))
-  await untilQuiet(lab.bench.lab, hosts)
-  const said = new Set(hosts.flatMap((host) => lab.speaks(host) ?? []))
-  const rest = hosts.map((host) => `${host} holds ${lab.sideOf(host)} and speaks ${lab.speaks(host)}`).join(', ')
+  const { isMet, outcome } = await deployWithDisturbance(lab, each, lab.sides[target], lab.request(target))
+  await waitForLeasesAndTimers(lab.bench.lab, routerLabHosts)
+  const said = new Set(routerLabHosts.flatMap((host) => lab.speaks(host) ?? []))
+  const rest = routerLabHosts
+    .map((host) => `${host} holds ${lab.sideOf(host)} and speaks ${lab.speaks(host)}`)
+    .join(', ')
   const ordinary = await lab.deploy(target)
   return [
     ...(isMet ? [] : [`the message never came (${outcome?.failure?.what})`]),

@@ -4,15 +4,15 @@ import { join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { allOf } from '../../../scripts/lib/deployment/all-of.ts'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { pacedClock } from '../../../scripts/lib/twin/embedded/clock.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { between, type Between } from '../between.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { isEveryCase } from '../../tools/cases.ts'
+import { mapConcurrently } from '../../../scripts/lib/deployment/map-concurrently.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { createSimulatedClock } from '../../../scripts/lib/twin/simulated/clock.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { interceptMessages, type MessageInterceptor } from '../between.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
 
-const rounds = isEveryCase ? 16 : 8
+const rounds = isExhaustiveRun ? 16 : 8
 const sideBySide = 2
 const pace = 4
 /** Calls for the lease, of all deployers at all hosts, after which one of them is at work. */
@@ -34,15 +34,17 @@ const writing = [
   'prune',
 ]
 
-const one = smallRendering({ body: 'one' })
-const two = smallRendering({ body: 'one' }, { n1: { body: 'two' } })
+const one = renderSmallLab({ body: 'one' })
+const two = renderSmallLab({ body: 'one' }, { n1: { body: 'two' } })
 
 test('of two or three deployers that start together one is at work soon, never two, and the others name it', async () => {
-  const benches: Bench[] = []
+  const benches: TestBench[] = []
   const numbers = Array.from({ length: rounds }, (_, index) => index).values()
   const violations: string[] = []
   try {
-    await allOf(Array.from({ length: sideBySide }), async () => benches.push(await startBench(one, pace, [web])))
+    await mapConcurrently(Array.from({ length: sideBySide }), async () =>
+      benches.push(await startTestBench(one, pace, [webRenderer])),
+    )
     await Promise.all(
       benches.map(async (bench) => {
         await bench.deploy(two, { clock: hasty })
@@ -62,7 +64,7 @@ test('of two or three deployers that start together one is at work soon, never t
 })
 
 /** The deployers' time passes faster than the hosts', and they look seldom, so that a round is short; no lease and no timer runs out. */
-const fast = pacedClock(200)
+const fast = createSimulatedClock(200)
 const hasty = { ...fast, sleep: (ms: number) => fast.sleep(ms + 10_000) }
 
 interface Deployer {
@@ -72,7 +74,7 @@ interface Deployer {
   last: number
 }
 
-async function round(bench: Bench, number: number, target: typeof one): Promise<readonly string[]> {
+async function round(bench: TestBench, number: number, target: typeof one): Promise<readonly string[]> {
   const found: string[] = []
   let count = 0
   let calls = 0
@@ -85,7 +87,7 @@ async function round(bench: Bench, number: number, target: typeof one): Promise<
     const deployer: Deployer = { who: nameOf(number, index), first: Infinity, last: -Infinity }
     let isDecided = false
     const once = () => !isDecided && (isDecided = true) && decide()
-    const step: Between = async (message, send) => {
+    const step: MessageInterceptor = async (message, send) => {
       if (!writing.includes(message.verb)) {
         if (message.verb === 'lease take' && !isAtWork) calls += 1
         const answer = await send()
@@ -103,7 +105,7 @@ async function round(bench: Bench, number: number, target: typeof one): Promise<
       return answer
     }
     await wall(((number + 1) * (index + 3) * 7) % 40)
-    const connect = between(bench.connect, step)
+    const connect = interceptMessages(bench.connect, step)
     const outcome = await bench.deploy(target, { ...deployer.who, connect, clock: hasty })
     once()
     return { ...deployer, outcome }
@@ -118,7 +120,7 @@ function nameOf(number: number, index: number): Deployer['who'] {
 }
 
 /** The fencing numbers of all generations that are not over, on any host. */
-function openRuns({ lab }: Bench): readonly string[] {
+function openRuns({ lab }: TestBench): readonly string[] {
   const runs = ['n1', 'n2', 'n3'].flatMap((host) => {
     const folder = join(lab.folder(host), 'var/lib/quorate/generations')
     return (existsSync(folder) ? readdirSync(folder) : [])
@@ -138,7 +140,7 @@ function overlaps(ended: readonly Deployer[]): readonly string[] {
 }
 
 /** Those that were not told who is at work; exactly one was. */
-function unnamed(ended: readonly (Deployer & { readonly outcome: Outcome })[]): readonly string[] {
+function unnamed(ended: readonly (Deployer & { readonly outcome: DeployOutcome })[]): readonly string[] {
   const through = ended.filter(({ outcome }) => outcome.exit === 0)
   const [winner] = through
   if (through.length !== 1 || winner === undefined) return [`${through.length} of ${ended.length} went through`]

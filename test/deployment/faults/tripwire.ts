@@ -1,48 +1,54 @@
-/** Stops an embedded host right before the n-th program that its host side starts, until whatever is to happen in this moment has happened. */
+/**
+ * Pauses a simulated host just before the n-th program that its host script starts, so that a test can inject a fault
+ * at that moment.
+ */
 import { chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as wall } from 'node:timers/promises'
-import type { EmbeddedLab } from '../../../scripts/lib/twin/embedded/lab.ts'
-import { never } from '../between.ts'
+import type { SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import { neverSettles } from '../between.ts'
 
 export interface Tripwire {
-  /** Resolves when the host has come to that program, and waits. */
+  /** Resolves when the host has reached that program and is paused. */
   readonly tripped: Promise<void>
-  /** How many programs were started since, where it never came there. */
+  /** The number of programs started since arming, if the tripwire was not reached. */
   passed(): number
-  /** The host goes on; `killed`: but for the shell that started the program, as where memory is short. */
+  /** Resumes the host. "killed" also kills the shell that started the program, as the OOM killer would. */
   release(how?: 'killed'): void
 }
 
 const programs = 'base64 cat cmp cp grep head install ln mkdir mv perl rm sed sha256sum stat tail'.split(' ')
 
-/** Has the hosts of a lab look for a tripwire with every program; those that are simulated stay as they are. `faults`: what one does instead. */
-export function layTripwires(lab: EmbeddedLab, host: string, faults: Readonly<Record<string, string>>): void {
+/**
+ * Wraps the programs of the lab's hosts so that they check for a tripwire. Simulated programs are not wrapped. `faults`
+ * has shell code to run before a program, by name.
+ */
+export function installTripwires(lab: SimulatedLab, host: string, faults: Readonly<Record<string, string>>): void {
   const bin = join(lab.folder(host), '../.lab/bin')
-  for (const name of programs.filter((each) => !existsSync(join(bin, each)))) {
-    writeFileSync(join(bin, name), wire(name, faults[name] ?? ''))
+  for (const name of programs.filter((program) => !existsSync(join(bin, program)))) {
+    writeFileSync(join(bin, name), tripwireScript(name, faults[name] ?? ''))
     chmodSync(join(bin, name), 0o755)
   }
 }
 
-/** `at`: 1 for the next program. */
-export function tripwire(folder: string, at: number): Tripwire {
+/** `at` is 1 for the next program. */
+export function armTripwire(folder: string, at: number): Tripwire {
   const [fuse, stopped, killed] = ['fuse', 'stopped', 'killed'].map((name) => join(folder, 'run/sim', name)) as [
     string,
     string,
     string,
   ]
-  const over = new AbortController()
+  const released = new AbortController()
   writeFileSync(fuse, `${at}\n`)
   const wait = async () => {
-    while (!over.signal.aborted && !existsSync(stopped)) await wall(5)
-    if (over.signal.aborted) await never
+    while (!released.signal.aborted && !existsSync(stopped)) await wall(5)
+    if (released.signal.aborted) await neverSettles
   }
   return {
     tripped: wait(),
     passed: () => at - Number(existsSync(fuse) ? readFileSync(fuse, 'utf8') : 0),
     release(how) {
-      over.abort()
+      released.abort()
       rmSync(fuse, { force: true })
       if (how === 'killed' && existsSync(stopped)) writeFileSync(killed, '')
       rmSync(stopped, { force: true })
@@ -50,7 +56,7 @@ export function tripwire(folder: string, at: number): Tripwire {
   }
 }
 
-function wire(name: string, fault: string): string {
+function tripwireScript(name: string, fault: string): string {
   return `#!/bin/sh
 at=$QUORATE_ROOT/run/sim
 if [ -e "$at/fuse" ] && read -r left <"$at/fuse"; then

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { memoryFolder } from '../../memory-folder.ts'
+import { createMemoryFolder } from '../../memory-folder.ts'
 
 const script = fileURLToPath(new URL('../../../scripts/lib/deployment/as-host.sh', import.meta.url))
 const title = 'the host’s files are at their real paths, beside what this machine has'
@@ -14,7 +14,7 @@ const title = 'the host’s files are at their real paths, beside what this mach
 if (userInfo().uid !== 0) test.skip(`${title} (only root can mount)`, () => {})
 else
   test(title, () => {
-    const folder = memoryFolder('quorate-as-host-')
+    const folder = createMemoryFolder('quorate-as-host-')
     try {
       mkdirSync(join(folder, 'files/etc/motd.d'), { recursive: true })
       writeFileSync(join(folder, 'files/etc/motd.d/banner'), 'hello\n')

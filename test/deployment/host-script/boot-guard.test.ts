@@ -3,44 +3,48 @@ import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import type { Act } from '../../../renderers/renderer.ts'
-import { stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { call, manifest, sha, suiteWithHost, type LocalHost } from '../local-host.ts'
-import { stuckRollback } from '../raw-calls.ts'
+import type { HostAction } from '../../../renderers/renderer.ts'
+import { stageGeneration } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { callFencedVerb, minimalManifest, contentSha256, suiteWithHost, type LocalHost } from '../local-host.ts'
+import { decodeStuckRollback } from '../raw-calls.ts'
 
 const test = suiteWithHost('boot guard')
 
-async function arm(host: LocalHost, paths: readonly string[], { text = 'new\n', acts = [] as readonly Act[] } = {}) {
+async function arm(
+  host: LocalHost,
+  paths: readonly string[],
+  { text = 'new\n', acts = [] as readonly HostAction[] } = {},
+) {
   for (const path of paths) host.write(path, 'old\n')
   const file = {
     mode: '0644',
     owner: 'root:root',
     store: 'disk',
-    expect: sha('old\n'),
+    expect: contentSha256('old\n'),
     op: 'put',
     serial: null,
   } as const
   const files = paths.map((path) => ({
     ...file,
     path,
-    hash: sha(text),
-    renderHash: sha(text),
+    hash: contentSha256(text),
+    renderHash: contentSha256(text),
     source: Buffer.from(text),
   }))
-  await stage(host.session, {
+  await stageGeneration(host.session, {
     host: 'host',
     generation: 'g1',
     files,
     acts,
     copied: [],
-    record: { manifest, deployed: '{}\n' },
+    record: { manifest: minimalManifest, deployed: '{}\n' },
   })
-  await call(host, 'arm', 'g1', '600')
+  await callFencedVerb(host, 'arm', 'g1', '600')
 }
 
 async function activate(...args: Parameters<typeof arm>) {
   await arm(...args)
-  await call(args[0], 'activate', 'g1')
+  await callFencedVerb(args[0], 'activate', 'g1')
 }
 
 /** Runs the ExecStart of an installed unit. */
@@ -98,9 +102,9 @@ test('a unit that dies after it was restarted with the old files is reported, al
 }) => {
   await activate(host, ['/etc/web/web.conf'], { acts: [{ unit: 'web.service', do: 'restart' }] })
   host.replace('systemctl', '[ "$1 $2" != "is-active web.service" ]')
-  const { records } = await call(host, 'revert', 'g1')
+  const { records } = await callFencedVerb(host, 'revert', 'g1')
   assert.is(
-    stuckRollback(records)?.problem,
+    decodeStuckRollback(records)?.problem,
     'systemctl start web.service (it was active before the step, and is not now)',
   )
   assert.not.ok(isReverted(host))

@@ -2,15 +2,15 @@
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 
 const test = suite<{ host: LocalHost }>('among others')
 const path = '/etc/web/shared.cfg'
 const [old, ours, theirs] = ['# top\n\nold\n', 'ours\n\n', '\ntheirs\n']
 
 test.before.each(async (context) => {
-  const host = await localHost()
+  const host = await createLocalHost()
   context.host = host
   host.write(path, old)
   const file: StagedFile = {
@@ -18,17 +18,17 @@ test.before.each(async (context) => {
     mode: '0644',
     owner: 'root:root',
     store: 'disk',
-    expect: sha(old),
+    expect: contentSha256(old),
     amongOthers: true,
     op: 'put',
-    hash: sha(ours + old),
-    renderHash: sha('rendered'),
+    hash: contentSha256(ours + old),
+    renderHash: contentSha256('rendered'),
     source: Buffer.from(ours + old),
     serial: null,
   }
-  const record = { manifest, deployed: '{"commit":null}\n' }
-  await stage(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied: [], record })
-  await call(host, 'arm', 'g1', '600')
+  const record = { manifest: minimalManifest, deployed: '{"commit":null}\n' }
+  await stageGeneration(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied: [], record })
+  await callFencedVerb(host, 'arm', 'g1', '600')
 })
 test.after.each(({ host }) => host.close())
 
@@ -36,32 +36,32 @@ test('what is written in the moment before the new file comes into its place is 
   host,
 }) => {
   host.replace('sync', `case "$*" in *~) printf 'theirs\\n' >>${host.root}${path} ;; esac`)
-  const failed = await call(host, 'activate', 'g1').then(
+  const failed = await callFencedVerb(host, 'activate', 'g1').then(
     () => null,
     (error: unknown) => error,
   )
   assert.instance(failed, FailureError)
   assert.match((failed as FailureError).failure.what, '/etc/web/shared.cfg changed since it was staged')
   host.replace('sync', '')
-  const { records } = await call(host, 'revert', 'g1')
+  const { records } = await callFencedVerb(host, 'revert', 'g1')
   assert.equal(records.at(-1), ['reverted', 'deployer'])
   assert.is(host.read(path), `${old}theirs\n`)
 })
 
 test('a revert takes ours out and leaves what was written since, also when it is asked for twice', async ({ host }) => {
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   host.write(path, ours + old + theirs)
-  await call(host, 'revert', 'g1')
-  const { records } = await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
+  const { records } = await callFencedVerb(host, 'revert', 'g1')
   assert.equal(records, [['reverted', 'already']])
   assert.is(host.read(path), old + theirs)
 })
 
 test('where somebody has changed ours, the file is left as it is, and that is said each time', async ({ host }) => {
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   host.write(path, `theirs${ours}${old}`)
   for (const how of ['deployer', 'already']) {
-    const { records } = await call(host, 'revert', 'g1')
+    const { records } = await callFencedVerb(host, 'revert', 'g1')
     assert.equal(records.slice(-2), [
       ['left', path],
       ['reverted', how],

@@ -1,10 +1,10 @@
 /** A host's own copy of a file that all share, when the change of that file is taken back: the real host side over a folder. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { sha, localHost, type LocalHost } from '../local-host.ts'
-import { closing } from '../../tools/closing.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { contentSha256, createLocalHost, type LocalHost } from '../local-host.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { rawQuery, rawWrite } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('copies of what is shared')
@@ -18,13 +18,13 @@ const copy: StagedFile = {
   mode: '0644',
   owner: 'root:root',
   store: 'disk',
-  expect: sha(old),
+  expect: contentSha256(old),
   op: 'copy',
-  hash: sha(young),
+  hash: contentSha256(young),
   of: shared,
   serial: { prefix: 'version: ', onRevert: 3 },
 }
-const state = async (host: LocalHost) => (await inspect('host', host.session)).generations[0]?.state
+const state = async (host: LocalHost) => (await inspectHost('host', host.session)).generations[0]?.state
 const timer = (host: LocalHost) => rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
 const readOnly = (host: LocalHost) =>
   host.replace('tee', 'case $1 in */etc/pve/*) exit 1 ;; esac\nexec /usr/bin/tee "$@"')
@@ -34,7 +34,7 @@ const both = (host: LocalHost) => [host.read(shared), host.read(path)]
 
 async function armed(host: LocalHost, file: StagedFile = copy): Promise<void> {
   const copied = [{ unit: 'votes.service', do: 'restart' }] as const
-  await stage(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied, record: null })
+  await stageGeneration(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied, record: null })
   for (const verb of ['arm', 'activate'])
     await rawWrite(host.session, 'host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
 }
@@ -45,7 +45,7 @@ function changed(host: LocalHost): void {
 }
 
 test.before.each(async (context) => {
-  context.host = await localHost()
+  context.host = await createLocalHost()
   context.host.write('/etc/pve/.version', '')
   context.host.write(shared, old)
   context.host.write(path, old)
@@ -148,7 +148,7 @@ test('one that differs from what was seen is not armed', async ({ host }) => {
 
 test('killed anywhere on its way back, the next try ends it, and the daemon was told', async () => {
   for (let call = 1, killed = true; killed; call += 3) {
-    killed = await closing(localHost(), async (host) => {
+    killed = await useAndClose(createLocalHost(), async (host) => {
       host.write(shared, old)
       host.write(path, old)
       await armed(host)

@@ -4,15 +4,15 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { driftOf } from '../../../scripts/lib/deployment/state/assess.ts'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
-import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
-import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
-import { closing } from '../../tools/closing.ts'
-import { someOf } from '../../tools/cases.ts'
+import { findDrift } from '../../../scripts/lib/deployment/state/assess.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { rollBackStepHosts } from '../../../scripts/lib/deployment/step/roll-back-step.ts'
+import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
+import type { StepJob } from '../../../scripts/lib/deployment/step/job.ts'
+import type { StepContext } from '../../../scripts/lib/deployment/step/context.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { sampleCases } from '../../tools/cases.ts'
 import { rawQuery } from '../raw-calls.ts'
 
 const test = suite('a disk that has lost something')
@@ -22,8 +22,21 @@ const pathOf = (name: string) => `/etc/web/${name}.conf`
 const state = '/var/lib/quorate'
 
 function put(name: string, before: string, after: string): StagedFile {
-  const place = { path: pathOf(name), mode: '0644', owner: 'root:root', store: 'disk', expect: sha(before) } as const
-  return { ...place, op: 'put', hash: sha(after), renderHash: sha(after), source: Buffer.from(after), serial: null }
+  const place = {
+    path: pathOf(name),
+    mode: '0644',
+    owner: 'root:root',
+    store: 'disk',
+    expect: contentSha256(before),
+  } as const
+  return {
+    ...place,
+    op: 'put',
+    hash: contentSha256(after),
+    renderHash: contentSha256(after),
+    source: Buffer.from(after),
+    serial: null,
+  }
 }
 
 const text = (name: string, version: number) => `${name} ${version}\n`.repeat(5)
@@ -31,20 +44,20 @@ const text = (name: string, version: number) => `${name} ${version}\n`.repeat(5)
 async function activated(host: LocalHost, version: number): Promise<void> {
   const files = names.map((name) => put(name, text(name, version - 1), text(name, version)))
   const acts = [{ unit: 'web.service', do: 'restart' }] as const
-  const record = { manifest, deployed: `{"commit":null,"rollout":"${version}"}\n` }
+  const record = { manifest: minimalManifest, deployed: `{"commit":null,"rollout":"${version}"}\n` }
   const generation = `00000${version}-s0001`
-  await stage(host.session, { host: 'host', generation, files, acts, copied: [], record })
-  await call(host, 'arm', generation, '600')
-  await call(host, 'activate', generation)
+  await stageGeneration(host.session, { host: 'host', generation, files, acts, copied: [], record })
+  await callFencedVerb(host, 'arm', generation, '600')
+  await callFencedVerb(host, 'activate', generation)
 }
 
 /** At version 1 of two files, confirmed; `versions`: at a later one. */
 async function deployed(versions = 1): Promise<LocalHost> {
-  const host = await localHost()
+  const host = await createLocalHost()
   for (const name of names) host.write(pathOf(name), text(name, 0))
   for (let version = 1; version <= versions; version += 1) {
     await activated(host, version)
-    await call(host, 'confirm', `00000${version}-s0001`)
+    await callFencedVerb(host, 'confirm', `00000${version}-s0001`)
   }
   return host
 }
@@ -94,34 +107,34 @@ function saved(host: LocalHost): () => void {
 
 for (const [turn, [how, damage]] of Object.entries(damages).entries()) {
   test(`whatever file of a step on trial is ${how}, all goes back, and its unit is told`, () =>
-    closing(deployed(), async (host) => {
+    useAndClose(deployed(), async (host) => {
       await activated(host, 2)
       const restore = saved(host)
-      for (const name of someOf(pendingFiles, 2, turn)) {
+      for (const name of sampleCases(pendingFiles, 2, turn)) {
         restore()
         damage(join(host.root, state, 'generations/000002-s0001', name))
         const restarts = () => host.told().filter((line) => line === 'restart web.service').length
         const before = restarts()
-        const { records } = await call(host, 'revert', '000002-s0001')
+        const { records } = await callFencedVerb(host, 'revert', '000002-s0001')
         assert.equal([inPlace(host), records.at(-1)], [at(1), ['reverted', 'deployer']], `${name} ${how}`)
         assert.is(restarts(), before + 1, `${name} ${how}`)
       }
     }))
 
   test(`whatever is ${how} of what is known of a host, it is known all the same, and the next step finds its way`, () =>
-    closing(deployed(2), async (host) => {
+    useAndClose(deployed(2), async (host) => {
       const known = filesIn(join(host.root, state)).filter((name) => !/^(generations|adopted)\//.test(name))
       assert.ok(known.includes('files') && known.includes('fence'), known.join())
-      const before = await inspect('host', host.session)
+      const before = await inspectHost('host', host.session)
       const restore = saved(host)
       // What form the state has nobody may guess: that is said, with what to do.
       const guessable = known.filter((each) => each !== 'format')
-      for (const name of someOf(guessable, 2, turn)) {
+      for (const name of sampleCases(guessable, 2, turn)) {
         restore()
         host.write(pathOf('b'), 'by hand\n')
         damage(join(host.root, state, name))
-        const after = await inspect('host', host.session)
-        const drift = driftOf(new Map([['host', after]]))
+        const after = await inspectHost('host', host.session)
+        const drift = findDrift(new Map([['host', after]]))
         assert.equal(drift, [{ host: 'host', path: pathOf('b'), kind: 'edited' }], `${name} ${how}`)
         assert.equal([after.manifest, after.deployed], [before.manifest, before.deployed], `${name} ${how}`)
         host.write(pathOf('b'), text('b', 2))
@@ -129,17 +142,17 @@ for (const [turn, [how, damage]] of Object.entries(damages).entries()) {
         assert.is(raised.refused, null, `${name} ${how}`)
         host.session.setFence(3)
         await activated(host, 3)
-        await call(host, 'confirm', '000003-s0001')
+        await callFencedVerb(host, 'confirm', '000003-s0001')
         assert.equal(inPlace(host), at(3))
       }
     }))
 }
 
 test('a run that was overtaken is not let in by a fence that is lost', () =>
-  closing(deployed(2), async (host) => {
+  useAndClose(deployed(2), async (host) => {
     await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'other']], 10_000)
     writeFileSync(join(host.root, state, 'fence'), '')
-    const refused = await call(host, 'prune').then(
+    const refused = await callFencedVerb(host, 'prune').then(
       () => null,
       (error: Error) => error.message,
     )
@@ -147,18 +160,18 @@ test('a run that was overtaken is not let in by a fence that is lost', () =>
   }))
 
 test('where nobody has the old bytes any more the new file stays, and is named with the way to write it anew', () =>
-  closing(localHost(), async (host) => {
+  useAndClose(createLocalHost(), async (host) => {
     for (const name of names) host.write(pathOf(name), text(name, 0))
     await activated(host, 1)
     writeFileSync(join(host.root, state, 'generations/000001-s0001/old/1'), '')
     const clock = { now: () => 0, sleep: () => Promise.resolve() }
-    const tools = { session: host.session, clock, report: () => {} } as unknown as Tools
+    const tools = { session: host.session, clock, report: () => {} } as unknown as StepContext
     const job = {
       step: { ids: [1] },
       steps: 1,
       stages: [{ host: 'host', generation: '000001-s0001' }],
-    } as unknown as Job
-    const { host: end } = await revertHosts(tools, job, 0)
+    } as unknown as StepJob
+    const { host: end } = await rollBackStepHosts(tools, job, 0)
     assert.is(end?.state, 'unknown')
     assert.match(end?.detail ?? '', `${pathOf('b')}: the copy of what stood there is damaged`)
     assert.match(end?.detail ?? '', `--override host:${pathOf('b')}`)
@@ -166,10 +179,10 @@ test('where nobody has the old bytes any more the new file stays, and is named w
   }))
 
 test('a confirmed step that is taken back lays nothing that is damaged', () =>
-  closing(deployed(2), async (host) => {
+  useAndClose(deployed(2), async (host) => {
     writeFileSync(join(host.root, state, 'generations/000002-s0001/old/0'), '')
     const file = { ...put('a', text('a', 2), ''), hash: '-', source: '000002-s0001/old/0' } as StagedFile
-    await stage(host.session, {
+    await stageGeneration(host.session, {
       host: 'host',
       generation: '000002-b0001',
       files: [file],
@@ -177,19 +190,20 @@ test('a confirmed step that is taken back lays nothing that is damaged', () =>
       copied: [],
       record: null,
     })
-    for (const verb of ['arm', 'activate']) await call(host, verb, '000002-b0001', ...(verb === 'arm' ? ['600'] : []))
+    for (const verb of ['arm', 'activate'])
+      await callFencedVerb(host, verb, '000002-b0001', ...(verb === 'arm' ? ['600'] : []))
     assert.is(host.read(pathOf('a')), text('a', 1))
   }))
 
 test('what an earlier version wrote after a later one counts, and not the copy', () =>
-  closing(deployed(2), async (host) => {
+  useAndClose(deployed(2), async (host) => {
     const copy = (name: string) => host.read(`${state}/copy/${name}`) ?? ''
     assert.is(copy('files'), host.read(`${state}/files`))
     const [row = ''] = copy('files').split('\n')
     // As a step leaves it that took the last file away.
     host.write(`${state}/files`, `${row}\n`)
     host.write(`${state}/deployed`, '{"commit":null,"rollout":"later"}\n')
-    const { managed, deployed: last } = await inspect('host', host.session)
+    const { managed, deployed: last } = await inspectHost('host', host.session)
     assert.equal([managed.length, last?.rollout], [1, 'later'])
   }))
 

@@ -5,55 +5,69 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, s
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import type { Act } from '../../../renderers/renderer.ts'
+import type { HostAction } from '../../../renderers/renderer.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { callText } from '../../../scripts/lib/deployment/host/host-side.ts'
-import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { runOn } from '../../../scripts/lib/deployment/host/probe.ts'
+import { formatScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
+import { emptyInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { runBatchedCommands } from '../../../scripts/lib/deployment/host/probe.ts'
 import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
-import { revertHosts } from '../../../scripts/lib/deployment/step/take-back.ts'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { suiteWithHost, beforeSwap, call, sha, manifest, type LocalHost } from '../local-host.ts'
-import type { Job } from '../../../scripts/lib/deployment/step/job.ts'
-import type { Tools } from '../../../scripts/lib/deployment/step/tools.ts'
-import { failureOf } from '../../tools/failure-of.ts'
+import { rollBackStepHosts } from '../../../scripts/lib/deployment/step/roll-back-step.ts'
+import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import {
+  suiteWithHost,
+  injectBeforeSwap,
+  callFencedVerb,
+  contentSha256,
+  minimalManifest,
+  type LocalHost,
+} from '../local-host.ts'
+import type { StepJob } from '../../../scripts/lib/deployment/step/job.ts'
+import type { StepContext } from '../../../scripts/lib/deployment/step/context.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
 import { rawWrite, rawQuery, fakeSession } from '../raw-calls.ts'
 import { runProbeCommands } from '../../../scripts/lib/deployment/host/client/commands.ts'
 
 const test = suiteWithHost('host side in trouble', { '/etc/web/web.conf': 'old\n' })
 
 const state = async (host: LocalHost) =>
-  (await inspect('host', host.session)).generations.find(({ name }) => name === 'g1')?.state
-const restart: Act = { unit: 'web.service', do: 'restart' }
+  (await inspectHost('host', host.session)).generations.find(({ name }) => name === 'g1')?.state
+const restart: HostAction = { unit: 'web.service', do: 'restart' }
 const count = (host: LocalHost, line: string) => host.told().filter((each) => each === line).length
 const journal = (host: LocalHost) => host.read('/var/lib/quorate/generations/g1/journal') ?? ''
 
 function put(path: string, before: string, after: string, store: 'disk' | 'pmxcfs' = 'disk'): StagedFile {
-  const place = { path, mode: '0644', owner: 'root:root', store, expect: sha(before) } as const
+  const place = { path, mode: '0644', owner: 'root:root', store, expect: contentSha256(before) } as const
   const source = Buffer.from(after)
-  return { ...place, op: 'put', hash: sha(after), renderHash: sha(`rendered ${after}`), source, serial: null }
+  return {
+    ...place,
+    op: 'put',
+    hash: contentSha256(after),
+    renderHash: contentSha256(`rendered ${after}`),
+    source,
+    serial: null,
+  }
 }
 
 function gone(path: string, before: string): StagedFile {
-  return { path, mode: '0644', owner: 'root:root', store: 'disk', expect: sha(before), op: 'remove' }
+  return { path, mode: '0644', owner: 'root:root', store: 'disk', expect: contentSha256(before), op: 'remove' }
 }
 
-async function activated(host: LocalHost, files: readonly StagedFile[], acts: readonly Act[] = [restart]) {
+async function activated(host: LocalHost, files: readonly StagedFile[], acts: readonly HostAction[] = [restart]) {
   await armed(host, files, acts)
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
 }
 
-async function armed(host: LocalHost, files: readonly StagedFile[], acts: readonly Act[] = [restart]) {
-  await stage(host.session, {
+async function armed(host: LocalHost, files: readonly StagedFile[], acts: readonly HostAction[] = [restart]) {
+  await stageGeneration(host.session, {
     host: 'host',
     generation: 'g1',
     files,
     acts,
     copied: [],
-    record: { manifest, deployed: '{}\n' },
+    record: { manifest: minimalManifest, deployed: '{}\n' },
   })
-  await call(host, 'arm', 'g1', '600')
+  await callFencedVerb(host, 'arm', 'g1', '600')
 }
 
 const web = put('/etc/web/web.conf', 'old\n', 'new\n')
@@ -71,18 +85,18 @@ async function releaseHosts(child: ChildProcess): Promise<void> {
   await once(child, 'exit')
 }
 
-function tools(host: LocalHost): Tools {
+function tools(host: LocalHost): StepContext {
   let now = 0
   const pass = (ms: number) => Promise.resolve(void (now += ms))
-  return { session: host.session, clock: { now: () => now, sleep: pass } as Tools['clock'], report: () => {} }
+  return { session: host.session, clock: { now: () => now, sleep: pass } as StepContext['clock'], report: () => {} }
 }
 
-const job = { step: { ids: [1] }, steps: 1, stages: [{ host: 'host', generation: 'g1' }] } as unknown as Job
+const job = { step: { ids: [1] }, steps: 1, stages: [{ host: 'host', generation: 'g1' }] } as unknown as StepJob
 
 test('a call that broke off on the way does nothing, wherever it broke off', async ({ host }) => {
   await activated(host, [web])
-  await call(host, 'confirm', 'g1')
-  const whole = callText(
+  await callFencedVerb(host, 'confirm', 'g1')
+  const whole = formatScriptCall(
     'prune',
     [],
     [
@@ -110,7 +124,7 @@ for (const [what, name] of [
   ['what a file was', 'old/0.is'],
 ] as const) {
   test(`where ${what} cannot be written down whole nothing counts as staged`, async ({ host }) => {
-    await call(host, 'open', 'g1')
+    await callFencedVerb(host, 'open', 'g1')
     const folder = '/var/lib/quorate/generations/g1'
     host.write(`${folder}/new/0`, 'new\n')
     // As a disk on which there is no room for one byte more.
@@ -123,8 +137,8 @@ for (const [what, name] of [
       '0644',
       'root:root',
       'disk',
-      sha('new\n'),
-      sha('old\n'),
+      contentSha256('new\n'),
+      contentSha256('old\n'),
       'x',
       '-',
     ]
@@ -132,7 +146,7 @@ for (const [what, name] of [
       [...file, '-', '-'],
       ['act', 'systemctl', 'restart', 'web.service'],
     ]
-    const error = await failureOf(rawWrite(host.session, 'host', 'stage', ['g1'], lines, 60_000))
+    const error = await expectFailure(rawWrite(host.session, 'host', 'stage', ['g1'], lines, 60_000))
     assert.match(error.message, 'cannot be written down')
     assert.is(await state(host), 'open')
   })
@@ -177,13 +191,16 @@ for (const [what, file, after] of [
     const before = host.read(file.path)
     await armed(host, [file])
     const mount = unmounted(host)
-    assert.match((await failureOf(call(host, 'activate', 'g1'))).message, 'cannot be written: /etc/pve is not mounted')
+    assert.match(
+      (await expectFailure(callFencedVerb(host, 'activate', 'g1'))).message,
+      'cannot be written: /etc/pve is not mounted',
+    )
     mount()
-    await call(host, 'activate', 'g1')
+    await callFencedVerb(host, 'activate', 'g1')
     assert.is(host.read(file.path), after)
 
     const mountAgain = unmounted(host)
-    const { records } = await call(host, 'revert', 'g1')
+    const { records } = await callFencedVerb(host, 'revert', 'g1')
     assert.equal(records.at(-1)?.slice(0, 2), ['stuck', Buffer.from(` ${file.path}`).toString('base64')])
     mountAgain()
     await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
@@ -212,15 +229,15 @@ test('while a write to /etc/pve hangs, files on disk go back and their units are
 test('a step that is taken back while its write to /etc/pve hangs ends with the old bytes', async ({ host }) => {
   mounted(host)
   const files = [put('/etc/pve/shared.cfg', 'old\n', 'new\n', 'pmxcfs')]
-  await stage(host.session, {
+  await stageGeneration(host.session, {
     host: 'host',
     generation: 'g1',
     files,
     acts: [],
     copied: [],
-    record: { manifest, deployed: '{}\n' },
+    record: { manifest: minimalManifest, deployed: '{}\n' },
   })
-  await call(host, 'arm', 'g1', '600')
+  await callFencedVerb(host, 'arm', 'g1', '600')
   // The rename hangs, as pmxcfs does without quorum.
   host.replace(
     'mv',
@@ -235,13 +252,13 @@ test('a step that is taken back while its write to /etc/pve hangs ends with the 
 
 test('where nothing can be written down about a command, it did not succeed', async ({ host }) => {
   host.replace('timeout', 'rm -rf "$QUORATE_ROOT"/run/quorate.*')
-  const error = await failureOf(runOn('host', host.session, [['false']]))
+  const error = await expectFailure(runBatchedCommands('host', host.session, [['false']]))
   assert.match(error.message, 'is /run full?')
 })
 
 test('a command is the program of that name, and nothing that the shell itself can do', async ({ host }) => {
   host.replace('test', 'echo program')
-  const answers = await runOn('host', host.session, [['test', '-e', '/'], ['exit'], ['cd', '/']])
+  const answers = await runBatchedCommands('host', host.session, [['test', '-e', '/'], ['exit'], ['cd', '/']])
   assert.is(answers[0]?.stdout, 'program\n')
   assert.equal(
     answers.slice(1).map(({ exit }) => exit),
@@ -294,42 +311,42 @@ test('a file that somebody changes at the last moment stays theirs, and none of 
 }) => {
   for (const { path } of several) host.write(path, 'old\n')
   host.replace('sync', `case "$*" in *~) echo mine >'${host.root}/etc/web/b.conf' ;; esac`)
-  const error = await failureOf(activated(host, several))
+  const error = await expectFailure(activated(host, several))
   assert.match(error.message, '/etc/web/b.conf changed since it was staged')
   assert.equal(held(host), ['old\n', 'mine\n', 'old\n'])
-  assert.equal((await call(host, 'revert', 'g1')).records.at(-1), ['reverted', 'deployer'])
+  assert.equal((await callFencedVerb(host, 'revert', 'g1')).records.at(-1), ['reverted', 'deployer'])
   assert.equal(held(host), ['old\n', 'mine\n', 'old\n'])
   assert.equal(beside(host), [])
 })
 
 test('a step that is activated twice puts nothing in place again, and goes back whole', async ({ host }) => {
   await activated(host, [web])
-  assert.match((await failureOf(call(host, 'activate', 'g1'))).message, 'changed since it was staged')
-  await call(host, 'revert', 'g1')
+  assert.match((await expectFailure(callFencedVerb(host, 'activate', 'g1'))).message, 'changed since it was staged')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
   assert.equal(beside(host), [])
 })
 
 test('where nothing can be compared, nothing is staged and nothing comes into its place', async ({ host }) => {
   host.replace('sha256sum', 'exit 1')
-  assert.match((await failureOf(activated(host, [web]))).message, 'what was staged cannot be read back')
-  await call(host, 'discard', 'g1')
+  assert.match((await expectFailure(activated(host, [web]))).message, 'what was staged cannot be read back')
+  await callFencedVerb(host, 'discard', 'g1')
   host.replace(
     'sha256sum',
     '[ "$2" != --quiet ] || [ ! -e "$QUORATE_ROOT/etc/web/.quorate-g1-0~" ] || exit 1\nexec /usr/bin/sha256sum "$@"',
   )
-  assert.match((await failureOf(activated(host, [web]))).message, 'cannot be compared with what was staged')
+  assert.match((await expectFailure(activated(host, [web]))).message, 'cannot be compared with what was staged')
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
 })
 
 test('what somebody writes after a kill goes back only where a new file had come into its place', async ({ host }) => {
   for (const { path } of several) host.write(path, 'old\n')
-  beforeSwap(host, 'kill "KILL", 0 if $place =~ /b.conf$/')
+  injectBeforeSwap(host, 'kill "KILL", 0 if $place =~ /b.conf$/')
   await activated(host, several).catch(() => {})
   assert.equal(held(host), ['new\n', 'old\n', 'old\n'])
   host.write('/etc/web/c.conf', 'mine\n')
-  beforeSwap(host, '')
-  await call(host, 'revert', 'g1')
+  injectBeforeSwap(host, '')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(held(host), ['old\n', 'old\n', 'mine\n'])
   assert.equal(beside(host), [])
 })
@@ -342,7 +359,7 @@ test('an act that cannot be undone is not reverted: it is tried again, and those
   host.replace('ifreload', 'echo "Another instance of this program is already running." >&2; exit 89')
   host.replace('systemd-run', `echo "$*" >>"$QUORATE_ROOT/timers"`)
   const before = count(host, 'restart web.service')
-  const ends = await revertHosts(tools(host), job, 0)
+  const ends = await rollBackStepHosts(tools(host), job, 0)
   assert.is(ends['host']?.state, 'unknown')
   assert.match(ends['host']?.detail ?? '', 'Another instance')
   assert.is(await state(host), 'reverting')
@@ -375,10 +392,10 @@ test('a command that fails each time is given up, by name, once all else is back
   assert.equal([...new Set(pauses.slice(29))], [300], 'nobody has come in: the host may need just that')
   assert.is(host.read('/etc/web/web.conf'), 'old\n')
   assert.is(count(host, 'restart web.service'), before + 1)
-  const generation = async () => (await inspect('host', host.session)).generations[0]
-  assert.equal((await generation())?.trouble, { what: 'ifreload -a (no such folder)', isTriedAgain: true })
+  const generation = async () => (await inspectHost('host', host.session)).generations[0]
+  assert.equal((await generation())?.trouble, { what: 'ifreload -a (no such folder)', willRetry: true })
 
-  const facts = await inspect('host', host.session)
+  const facts = await inspectHost('host', host.session)
   const error = await finishKilledRun(tools(host), [facts]).catch((caught: unknown) => caught)
   assert.instance(error, FailureError)
   const { what, now, next } = (error as FailureError).failure
@@ -386,7 +403,7 @@ test('a command that fails each time is given up, by name, once all else is back
   assert.match(now, 'all its files are as before, and all other units run with them; host does not try it again')
   assert.match(next, 'run that command')
   assert.is((await triesOf(host, 1)).length, pauses.length, 'no timer is started any more')
-  assert.is((await generation())?.trouble?.isTriedAgain, false)
+  assert.is((await generation())?.trouble?.willRetry, false)
 
   host.replace('ifreload', 'exit 0')
   assert.is(await finishKilledRun(tools(host), [facts]), true)
@@ -432,7 +449,7 @@ test('where systemd takes no timer for another try, it starts the one that faile
   assert.is(records.find(([kind]) => kind === 'stuck')?.[3], '0')
   const timer = (generation: string) =>
     spawnSync('/bin/sh', ['-s'], {
-      input: `${hostScript}\n${callText('timer', [generation], [])}`,
+      input: `${hostScript}\n${formatScriptCall('timer', [generation], [])}`,
       env: { PATH: `${join(host.root, '../bin')}:/usr/bin:/bin`, QUORATE_ROOT: host.root },
     }).status
   assert.is.not(timer('g1'), 0)
@@ -444,12 +461,12 @@ test('where systemd takes no timer for another try, it starts the one that faile
 
 test('what a step has put in place that is not over is nobody’s edit', async ({ host }) => {
   await activated(host, [web])
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   const next = put('/etc/web/web.conf', 'new\n', 'newer\n')
   const wanted = { host: 'host', generation: 'g2', files: [next], acts: [], copied: [] }
-  await stage(host.session, { ...wanted, record: { manifest, deployed: '{}\n' } })
-  for (const verb of ['arm', 'activate']) await call(host, verb, 'g2', ...(verb === 'arm' ? ['600'] : []))
-  const intact = async () => (await inspect('host', host.session)).managed.map((each) => each.intact)
+  await stageGeneration(host.session, { ...wanted, record: { manifest: minimalManifest, deployed: '{}\n' } })
+  for (const verb of ['arm', 'activate']) await callFencedVerb(host, verb, 'g2', ...(verb === 'arm' ? ['600'] : []))
+  const intact = async () => (await inspectHost('host', host.session)).managed.map((each) => each.intact)
   assert.equal(await intact(), ['pending'])
   host.write('/etc/web/web.conf', 'by hand\n')
   assert.equal(await intact(), ['edited'])
@@ -461,10 +478,10 @@ test('a folder that units need and no package brings is there before they are to
   host.replace('ifreload', 'ls -d "$QUORATE_ROOT/etc/forgotten/by.d" >>"$QUORATE_ROOT/seen"')
   const acts = [{ run: ['ifreload', '-a'] }]
   const wanted = { host: 'host', generation: 'g1', files: [web], acts, copied: [], made: ['/etc/forgotten/by.d'] }
-  await stage(host.session, { ...wanted, record: { manifest, deployed: '{}\n' } })
-  await call(host, 'arm', 'g1', '600')
-  await call(host, 'activate', 'g1')
-  await call(host, 'revert', 'g1')
+  await stageGeneration(host.session, { ...wanted, record: { manifest: minimalManifest, deployed: '{}\n' } })
+  await callFencedVerb(host, 'arm', 'g1', '600')
+  await callFencedVerb(host, 'activate', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.is(await state(host), 'reverted')
   assert.is((host.read('/seen') ?? '').split('\n').length - 1, 2)
 })
@@ -478,7 +495,7 @@ test('a revert that succeeds at its second try, on the host, counts as reverted'
     await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     await clock.sleep(ms)
   }
-  const ends = await revertHosts({ ...rest, clock: { ...clock, sleep: timer } }, job, 0)
+  const ends = await rollBackStepHosts({ ...rest, clock: { ...clock, sleep: timer } }, job, 0)
   assert.is(ends['host']?.state, 'reverted')
 })
 
@@ -494,7 +511,7 @@ test('a deployer that comes in while the timer takes the step back waits for it,
   const before = count(host, 'restart web.service')
   const timer = rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
   while (!existsSync(join(host.root, 'slow'))) await sleep(20)
-  const ends = revertHosts(tools(host), job, 0)
+  const ends = rollBackStepHosts(tools(host), job, 0)
   await sleep(300)
   host.write('/gate', 'go on\n')
   const [{ refused }, { host: end }] = await Promise.all([timer, ends])
@@ -518,24 +535,24 @@ test('a deployer that cannot wait for the timer’s work any longer looks again'
     await rawQuery(host.session, 'host', 'timer', ['g1'], [], 60_000)
     await clock.sleep(ms)
   }
-  const ends = await revertHosts({ ...rest, clock: { ...clock, sleep: goesOn } }, job, 0)
+  const ends = await rollBackStepHosts({ ...rest, clock: { ...clock, sleep: goesOn } }, job, 0)
   assert.equal(ends['host'], { state: 'reverted', detail: 'reverted by its own timer, not at the first try' })
 })
 
 test('bytes that we did not write are kept for good, however many deployments follow', async ({ host }) => {
   await activated(host, [web])
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   assert.is(host.read('/var/lib/quorate/adopted/g1-0'), 'old\n')
   assert.is(host.read('/var/lib/quorate/adopted/list'), 'g1-0\t/etc/web/web.conf\n')
-  const next = { host: 'host', acts: [], copied: [], record: { manifest, deployed: '{}\n' } }
+  const next = { host: 'host', acts: [], copied: [], record: { manifest: minimalManifest, deployed: '{}\n' } }
   for (const [generation, before, after] of [
     ['g2', 'new\n', 'newer\n'],
     ['g3', 'newer\n', 'newest\n'],
   ] as const) {
-    await stage(host.session, { ...next, generation, files: [put('/etc/web/web.conf', before, after)] })
-    await call(host, 'arm', generation, '600')
-    await call(host, 'activate', generation)
-    await call(host, 'confirm', generation)
+    await stageGeneration(host.session, { ...next, generation, files: [put('/etc/web/web.conf', before, after)] })
+    await callFencedVerb(host, 'arm', generation, '600')
+    await callFencedVerb(host, 'activate', generation)
+    await callFencedVerb(host, 'confirm', generation)
     await rawWrite(host.session, 'host', 'prune', [], [['keep', generation]], 60_000)
   }
   assert.is(host.read('/var/lib/quorate/generations/g1/old/0'), null)
@@ -553,14 +570,14 @@ for (const [title, before, line] of [
   }) => {
     host.write('/etc/web/web.conf', before)
     const prefix = '  config_version: '
-    const facts = await inspect('host', host.session, {
-      ...noQuestions,
+    const facts = await inspectHost('host', host.session, {
+      ...emptyInspectionQuery,
       serials: [{ path: '/etc/web/web.conf', prefix }],
     })
     assert.is(facts.serials['/etc/web/web.conf'], 7)
     const file = put('/etc/web/web.conf', before, 'totem {\n  config_version: 8\n}\n') as StagedFile & { op: 'put' }
     await activated(host, [{ ...file, serial: { prefix, onRevert: 9 } }])
-    await call(host, 'revert', 'g1')
+    await callFencedVerb(host, 'revert', 'g1')
     assert.is(host.read('/etc/web/web.conf'), before.replace(line, line.replace('7', '9')), journal(host))
   })
 }
@@ -568,7 +585,12 @@ for (const [title, before, line] of [
 test('a word that only begins like the one before the number is another one', async ({ host }) => {
   host.write('/etc/web/web.conf', '# config_version: 3\nconfig_versions: 4\nserialno 5\nserial 6\n')
   const at = async (prefix: string) =>
-    (await inspect('host', host.session, { ...noQuestions, serials: [{ path: '/etc/web/web.conf', prefix }] })).serials
+    (
+      await inspectHost('host', host.session, {
+        ...emptyInspectionQuery,
+        serials: [{ path: '/etc/web/web.conf', prefix }],
+      })
+    ).serials
   assert.equal(await at('  config_version: '), { '/etc/web/web.conf': 0 })
   assert.equal(await at('serial '), { '/etc/web/web.conf': 6 })
 })
@@ -576,7 +598,7 @@ test('a word that only begins like the one before the number is another one', as
 test('a manifest that is no JSON makes its host one that cannot be understood', async ({ host }) => {
   for (const text of ['', '{', '7']) {
     host.write('/var/lib/quorate/manifest.json', text)
-    const error = await failureOf(inspect('host', host.session))
+    const error = await expectFailure(inspectHost('host', host.session))
     assert.match(error.message, 'manifest.json is not what was written there')
   }
 })

@@ -5,14 +5,14 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { simulateHa, type Ha } from '../labs/ha-lab.ts'
-import { localHost, type LocalHost } from '../local-host.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { simulateHa, type SimulatedHa } from '../labs/ha-lab.ts'
+import { createLocalHost, type LocalHost } from '../local-host.ts'
 import { rawWrite, rawQuery } from '../raw-calls.ts'
 
 interface Node {
   readonly host: LocalHost
-  readonly ha: Ha
+  readonly ha: SimulatedHa
 }
 
 const test = suite<Node>('HA on a host')
@@ -21,7 +21,7 @@ const step = '000001-s0002'
 const script = [['script', Buffer.from(hostScript).toString('base64')]]
 
 async function freshNode(): Promise<Node> {
-  const host = await localHost()
+  const host = await createLocalHost()
   const base = dirname(host.root)
   // Nobody waits for what is tried again.
   host.replace('sleep', 'exec /bin/sleep 0.05')
@@ -33,7 +33,7 @@ const write = ({ host }: Node, [word, ...words]: readonly string[], input: reado
 const note = (node: Node, of = step) => write(node, ['note', of, '300'], script)
 const disarm = (node: Node) => write(node, ['disarm', step, '200'])
 const timer = ({ host }: Node, of = step) => rawQuery(host.session, 'host', 'timer-ha', [of], [], 60_000)
-const looked = ({ host }: Node) => inspect('host', host.session)
+const looked = ({ host }: Node) => inspectHost('host', host.session)
 const isNoted = ({ host }: Node) => host.read('/var/lib/quorate/ha') !== null
 
 const refusal = (does: Promise<unknown>): Promise<string> =>

@@ -1,15 +1,15 @@
 /** The host side of a step whose hosts change in turn, on the one that is stopped while another changes. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
-import { stage, type Stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
+import { stageGeneration, type StageRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('host side in lockstep')
 
-const wanted: Stage = {
+const wanted: StageRequest = {
   host: 'host',
   generation: 'g1',
   files: [
@@ -18,10 +18,10 @@ const wanted: Stage = {
       mode: '0644',
       owner: 'root:root',
       store: 'disk',
-      expect: sha('old\n'),
+      expect: contentSha256('old\n'),
       op: 'put',
-      hash: sha('new\n'),
-      renderHash: sha('rendered'),
+      hash: contentSha256('new\n'),
+      renderHash: contentSha256('rendered'),
       source: Buffer.from('new\n'),
       serial: null,
     },
@@ -29,13 +29,13 @@ const wanted: Stage = {
   acts: [{ unit: 'web.service', do: 'start' }],
   copied: [],
   inTurn: { first: [{ unit: 'web.service', do: 'stop' }] },
-  record: { manifest, deployed: '{"commit":null}\n' },
+  record: { manifest: minimalManifest, deployed: '{"commit":null}\n' },
 }
 
 const unfenced = (host: LocalHost, verb: string, ...args: string[]) =>
   rawQuery(host.session, 'host', verb, args, [], 60_000)
 const file = (host: LocalHost) => host.read('/etc/web/web.conf')?.trim()
-const state = async (host: LocalHost) => (await inspect('host', host.session)).generations[0]?.state
+const state = async (host: LocalHost) => (await inspectHost('host', host.session)).generations[0]?.state
 
 /** What the unit was told since, with what its file held then. */
 const log = `case $1 in is-active | is-enabled) exit 0 ;; *web.service) ;; esac
@@ -45,11 +45,11 @@ const said = (host: LocalHost) =>
   (host.read('/said') ?? '').split('\n').filter((line) => /^(--no-block )?(start|stop) web/.test(line))
 
 async function armed(): Promise<LocalHost> {
-  const host = await localHost()
+  const host = await createLocalHost()
   host.write('/etc/web/web.conf', 'old\n')
   host.replace('systemctl', log)
-  await stage(host.session, wanted)
-  await call(host, 'arm', 'g1', '600')
+  await stageGeneration(host.session, wanted)
+  await callFencedVerb(host, 'arm', 'g1', '600')
   return host
 }
 
@@ -61,17 +61,17 @@ test.after.each(({ host }) => host.close())
 test('the unit is stopped before the file changes, and started after it; not without having been stopped', async ({
   host,
 }) => {
-  const error = await call(host, 'activate', 'g1').catch((thrown: unknown) => thrown)
+  const error = await callFencedVerb(host, 'activate', 'g1').catch((thrown: unknown) => thrown)
   assert.instance(error, HostRefusal)
   assert.is(file(host), 'old')
-  await call(host, 'begin', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
   assert.is(file(host), 'old')
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   assert.equal(said(host), ['stop web.service old', 'start web.service new'])
 })
 
 test('taken back after the stop, the unit starts with the old file', async ({ host }) => {
-  await call(host, 'begin', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
   await unfenced(host, 'timer', 'g1')
   assert.is(await state(host), 'reverted')
   assert.is(said(host).at(-1), 'start web.service old')
@@ -80,8 +80,8 @@ test('taken back after the stop, the unit starts with the old file', async ({ ho
 test('taken back at the end, the unit is stopped, and starts with the old file: it never goes on with the new one', async ({
   host,
 }) => {
-  await call(host, 'begin', 'g1')
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   await unfenced(host, 'timer', 'g1')
   const after = said(host).slice(2)
   assert.is(after[0], 'stop web.service new')
@@ -91,23 +91,23 @@ test('taken back at the end, the unit is stopped, and starts with the old file: 
 
 for (const end of ['confirm', 'revert'] as const) {
   test(`prepared, the timer only stops the unit; then ${end} decides`, async ({ host }) => {
-    await call(host, 'begin', 'g1')
-    await call(host, 'activate', 'g1')
-    await call(host, 'prepare', 'g1')
+    await callFencedVerb(host, 'begin', 'g1')
+    await callFencedVerb(host, 'activate', 'g1')
+    await callFencedVerb(host, 'prepare', 'g1')
     await unfenced(host, 'timer', 'g1')
     assert.is(await state(host), 'prepared')
     assert.is(file(host), 'new')
     assert.is(said(host).at(-1), 'stop web.service new')
-    await call(host, end, 'g1')
+    await callFencedVerb(host, end, 'g1')
     assert.is(await state(host), end === 'confirm' ? 'done' : 'reverted')
     assert.is(said(host).at(-1), end === 'confirm' ? 'start web.service new' : 'start web.service old')
   })
 }
 
 test('prepared, and stopped by its timer, a host has another one before a deployer takes it back', async ({ host }) => {
-  await call(host, 'begin', 'g1')
-  await call(host, 'activate', 'g1')
-  await call(host, 'prepare', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
+  await callFencedVerb(host, 'prepare', 'g1')
   await unfenced(host, 'timer', 'g1')
   host.write('/var/lib/quorate/generations/g1/deadline', '0 another-boot 600\n')
   host.replace(
@@ -115,7 +115,7 @@ test('prepared, and stopped by its timer, a host has another one before a deploy
     'echo "$*" >>"$QUORATE_ROOT/timers"\n[ -e "$QUORATE_ROOT/var/lib/quorate/generations/g1/prepared" ] || exit 1',
   )
   host.killAt(6)
-  await call(host, 'revert', 'g1').catch(() => {})
+  await callFencedVerb(host, 'revert', 'g1').catch(() => {})
   assert.equal([host.wasKilled(), await state(host)], [true, 'reverting'])
   assert.match(host.read('/timers') ?? '', '--on-active=10')
   await unfenced(host, 'timer', 'g1')
@@ -124,10 +124,10 @@ test('prepared, and stopped by its timer, a host has another one before a deploy
 })
 
 test('a unit that does not stop at the first try is stopped and started at the next one', async ({ host }) => {
-  await call(host, 'begin', 'g1')
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   host.replace('systemctl', `${log}\ncase $* in stop*web*) exit 1 ;; esac`)
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.is(await state(host), 'reverting')
   host.replace('systemctl', log)
   const before = said(host).length
@@ -137,10 +137,10 @@ test('a unit that does not stop at the first try is stopped and started at the n
 })
 
 test('a unit that started while its old file could not come back is stopped before it does', async ({ host }) => {
-  await call(host, 'begin', 'g1')
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   host.replace('install', 'exit 1')
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal([await state(host), file(host), said(host).at(-1)], ['reverting', 'new', 'start web.service new'])
   host.replace('install', 'exec /usr/bin/install "$@"')
   const before = said(host).length
@@ -150,21 +150,21 @@ test('a unit that started while its old file could not come back is stopped befo
 })
 
 test('confirmed in time, a prepared unit is told nothing', async ({ host }) => {
-  await call(host, 'begin', 'g1')
-  await call(host, 'activate', 'g1')
-  await call(host, 'prepare', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
+  await callFencedVerb(host, 'prepare', 'g1')
   const before = said(host).length
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   assert.is(said(host).length, before)
   assert.is(await state(host), 'done')
 })
 
 test('a run that is overtaken tells nobody to begin, to hold still or to wait for others', async ({ host }) => {
-  await call(host, 'begin', 'g1')
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'other']], 10_000)
   for (const verb of ['begin', 'hold', 'prepare']) {
-    const error = await call(host, verb, 'g1').catch((thrown: unknown) => thrown)
+    const error = await callFencedVerb(host, verb, 'g1').catch((thrown: unknown) => thrown)
     assert.is(error instanceof HostRefusal ? error.exit : error, 5, verb)
   }
   assert.is(await state(host), 'armed')
@@ -178,9 +178,9 @@ test('whatever call is killed, the timer has the unit run on the old file', asyn
     for (let at = 2; ; at += 5) {
       const host = await armed()
       try {
-        for (const before of verbs.slice(0, index)) await call(host, before, 'g1')
+        for (const before of verbs.slice(0, index)) await callFencedVerb(host, before, 'g1')
         host.killAt(at)
-        await call(host, verb, 'g1').catch(() => {})
+        await callFencedVerb(host, verb, 'g1').catch(() => {})
         if (!host.wasKilled()) break
         kills += 1
         await unfenced(host, 'timer', 'g1')
@@ -201,8 +201,8 @@ test('whatever call is killed, the timer has the unit run on the old file', asyn
 test('at boot the old file is back, and the unit does not start before the others’ timers must have fired', async ({
   host,
 }) => {
-  await call(host, 'begin', 'g1')
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   host.replace('systemd-run', 'echo "$*" >>"$QUORATE_ROOT/timers"')
   await unfenced(host, 'guard')
   assert.is(file(host), 'old')
@@ -216,9 +216,9 @@ test('at boot the old file is back, and the unit does not start before the other
 })
 
 test('at boot a prepared unit is not started at all, and its file stays', async ({ host }) => {
-  await call(host, 'begin', 'g1')
-  await call(host, 'activate', 'g1')
-  await call(host, 'prepare', 'g1')
+  await callFencedVerb(host, 'begin', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
+  await callFencedVerb(host, 'prepare', 'g1')
   await unfenced(host, 'guard')
   assert.is(await state(host), 'prepared')
   assert.is(file(host), 'new')

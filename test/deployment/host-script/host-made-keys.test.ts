@@ -3,12 +3,12 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:cry
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import type { MadeKey } from '../../../scripts/lib/deployment/state/facts.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { HostGeneratedKey } from '../../../scripts/lib/deployment/state/facts.ts'
 import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
-import { stage, type Stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { suiteWithHost, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
-import { closing } from '../../tools/closing.ts'
+import { stageGeneration, type StageRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { suiteWithHost, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { rawWrite } from '../raw-calls.ts'
 
 const test = suiteWithHost('keys that a host makes')
@@ -17,8 +17,8 @@ const id = 'tinc.mesh.n1'
 const place = `/var/lib/quorate/keys/${id}.pem`
 
 const make = (host: LocalHost, name = id) => rawWrite(host.session, 'host', 'keys', [], [['key', name]], 60_000)
-const known = async (host: LocalHost): Promise<MadeKey | undefined> =>
-  (await inspect('host', host.session, { paths: [], needs: [], serials: [], keys: [id] })).keys[id]
+const known = async (host: LocalHost): Promise<HostGeneratedKey | undefined> =>
+  (await inspectHost('host', host.session, { paths: [], needs: [], serials: [], keys: [id] })).keys[id]
 
 test('a key is made once, by whomever of two, and only its public half and a hash are told', async ({ host }) => {
   assert.is(await known(host), undefined)
@@ -28,8 +28,8 @@ test('a key is made once, by whomever of two, and only its public half and a has
   const publicHalf = createPublicKey(key).export({ type: 'pkcs1', format: 'der' }).toString('base64')
   assert.match(pem, /^-----BEGIN RSA PRIVATE KEY-----\n/)
   assert.is(key.asymmetricKeyDetails?.modulusLength, 2048)
-  for (const { records } of answers) assert.equal(records, [['key', id, sha(pem), publicHalf]])
-  assert.equal(await known(host), { hash: sha(pem), publicHalf })
+  for (const { records } of answers) assert.equal(records, [['key', id, contentSha256(pem), publicHalf]])
+  assert.equal(await known(host), { hash: contentSha256(pem), publicHalf })
   const folder = join(host.root, 'var/lib/quorate/keys')
   assert.equal(
     [folder, join(folder, `${id}.pem`)].map((path) => statSync(path).mode & 0o777),
@@ -40,7 +40,7 @@ test('a key is made once, by whomever of two, and only its public half and a has
 test('killed anywhere while it is made, the next run has one whole key and nothing besides', async () => {
   let kills = 0
   for (let at = 1, killed = true; killed; at++) {
-    killed = await closing(localHost(), async (host) => {
+    killed = await useAndClose(createLocalHost(), async (host) => {
       host.killAt(at)
       await make(host).catch(() => {})
       const isKilled = host.wasKilled()
@@ -85,7 +85,7 @@ for (const name of ['../lease', '.x', 'a/b', 'a b']) {
   })
 }
 
-const wanted = (hash: string): Stage => ({
+const wanted = (hash: string): StageRequest => ({
   host: 'host',
   generation: 'g1',
   files: [
@@ -97,23 +97,23 @@ const wanted = (hash: string): Stage => ({
       expect: 'absent',
       op: 'put',
       hash,
-      renderHash: sha('key'),
+      renderHash: contentSha256('key'),
       source: `keys/${id}.pem`,
       serial: null,
     },
   ],
   acts: [],
   copied: [],
-  record: { manifest, deployed: '{"commit":null}\n' },
+  record: { manifest: minimalManifest, deployed: '{"commit":null}\n' },
 })
 
 test('its private half comes into a file on the host itself, and outlives what is discarded', async ({ host }) => {
   await make(host)
   const pem = host.read(place) ?? ''
-  await stage(host.session, wanted(sha(pem)))
+  await stageGeneration(host.session, wanted(contentSha256(pem)))
   await rawWrite(host.session, 'host', 'discard', ['g1'], [], 10_000)
   assert.is(host.read(place), pem)
-  await stage(host.session, wanted(sha(pem)))
+  await stageGeneration(host.session, wanted(contentSha256(pem)))
   for (const verb of ['arm', 'activate', 'confirm'])
     await rawWrite(host.session, 'host', verb, verb === 'arm' ? ['g1', '600'] : ['g1'], [], 60_000)
   assert.is(host.read('/etc/web/key.priv'), pem)
@@ -121,7 +121,7 @@ test('its private half comes into a file on the host itself, and outlives what i
 
 test('a key that is another one by the time it is staged is refused', async ({ host }) => {
   await make(host)
-  const refused = await stage(host.session, wanted(sha('another'))).catch((error: unknown) => error)
+  const refused = await stageGeneration(host.session, wanted(contentSha256('another'))).catch((error: unknown) => error)
   assert.match((refused as Error).message, '/etc/web/key.priv did not arrive as it was sent')
 })
 

@@ -1,7 +1,7 @@
 /** What hundreds of files on one host cost it: programs that are started, for nothing else there takes as long. */
 import * as assert from 'uvu/assert'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { suiteWithHost, call, sha, manifest, type LocalHost } from '../local-host.ts'
+import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { suiteWithHost, callFencedVerb, contentSha256, minimalManifest, type LocalHost } from '../local-host.ts'
 import { rawQuery } from '../raw-calls.ts'
 
 const test = suiteWithHost('many files on a host')
@@ -29,14 +29,14 @@ function filesOf(host: LocalHost, generation: string, count: number): readonly S
       mode: '0644',
       owner: 'root:root',
       store: 'disk',
-      expect: index % 3 === 1 ? 'absent' : sha(before),
+      expect: index % 3 === 1 ? 'absent' : contentSha256(before),
     } as const
     if (index % 3 === 2) return { ...place, op: 'remove' }
     return {
       ...place,
       op: 'put',
-      hash: sha(after),
-      renderHash: sha(`r ${after}`),
+      hash: contentSha256(after),
+      renderHash: contentSha256(`r ${after}`),
       source: Buffer.from(after),
       serial: null,
     }
@@ -45,15 +45,15 @@ function filesOf(host: LocalHost, generation: string, count: number): readonly S
 
 async function armed(host: LocalHost, generation: string, count: number): Promise<readonly StagedFile[]> {
   const files = filesOf(host, generation, count)
-  await stage(host.session, {
+  await stageGeneration(host.session, {
     host: 'host',
     generation,
     files,
     acts: [],
     copied: [],
-    record: { manifest, deployed: '{}\n' },
+    record: { manifest: minimalManifest, deployed: '{}\n' },
   })
-  await call(host, 'arm', generation, '600')
+  await callFencedVerb(host, 'arm', generation, '600')
   return files
 }
 
@@ -63,12 +63,12 @@ test('a file goes back by no more programs than it came by', async ({ host }) =>
   const cost = async (generation: string, count: number) => {
     const files = await armed(host, generation, count)
     const before = files.map(({ path }) => host.read(path))
-    const there = await started(host, () => call(host, 'activate', generation))
+    const there = await started(host, () => callFencedVerb(host, 'activate', generation))
     assert.not.equal(
       files.map(({ path }) => host.read(path)),
       before,
     )
-    const back = await started(host, () => call(host, 'revert', generation))
+    const back = await started(host, () => callFencedVerb(host, 'revert', generation))
     assert.equal(
       files.map(({ path }) => host.read(path)),
       before,
@@ -83,7 +83,7 @@ test('a file goes back by no more programs than it came by', async ({ host }) =>
 
 test('where files are shown, the lists of what was written are read once', async ({ host }) => {
   const files = await armed(host, 'g1', 12)
-  for (const verb of ['activate', 'confirm']) await call(host, verb, 'g1')
+  for (const verb of ['activate', 'confirm']) await callFencedVerb(host, verb, 'g1')
   const show = (count: number) =>
     started(host, async () => {
       const shown = files.filter(({ op }) => op === 'put').slice(0, count)

@@ -3,9 +3,16 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { beforeSwap, call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
-import { refusalOf } from '../../tools/failure-of.ts'
+import { stageGeneration, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import {
+  injectBeforeSwap,
+  callFencedVerb,
+  contentSha256,
+  createLocalHost,
+  minimalManifest,
+  type LocalHost,
+} from '../local-host.ts'
+import { expectFailureMessage } from '../../tools/failure-of.ts'
 
 const test = suite<{ host: LocalHost }>('what a person saves in the moment of a step')
 
@@ -13,32 +20,32 @@ const names = ['a', 'b', 'gone'] as const
 const pathOf = (name: string) => `/etc/web/${name}.conf`
 
 test.before.each(async (context) => {
-  context.host = await localHost()
+  context.host = await createLocalHost()
   for (const name of names) context.host.write(pathOf(name), `old ${name}\n`)
 })
 test.after.each(({ host }) => host.close())
 
 const files = names.map((name): StagedFile => {
   const place = { path: pathOf(name), mode: '0644', owner: 'root:root', store: 'disk' } as const
-  const expect = sha(`old ${name}\n`)
+  const expect = contentSha256(`old ${name}\n`)
   if (name === 'gone') return { ...place, expect, op: 'remove' }
   const after = `new ${name}\n`
   return {
     ...place,
     expect,
     op: 'put',
-    hash: sha(after),
-    renderHash: sha(after),
+    hash: contentSha256(after),
+    renderHash: contentSha256(after),
     source: Buffer.from(after),
     serial: null,
   }
 })
 
 async function activated(host: LocalHost): Promise<void> {
-  const record = { manifest, deployed: '{}\n' }
-  await stage(host.session, { host: 'host', generation: 'g1', files, acts: [], copied: [], record })
-  await call(host, 'arm', 'g1', '600')
-  await call(host, 'activate', 'g1')
+  const record = { manifest: minimalManifest, deployed: '{}\n' }
+  await stageGeneration(host.session, { host: 'host', generation: 'g1', files, acts: [], copied: [], record })
+  await callFencedVerb(host, 'arm', 'g1', '600')
+  await callFencedVerb(host, 'activate', 'g1')
 }
 
 /** Right before a program moves what matches, somebody saves: `does`, in the folder of the files. */
@@ -63,7 +70,7 @@ for (const [how, does, saved] of [
     saving(host, '*/a.conf*', does)
     await activated(host)
     assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
-    await call(host, 'revert', 'g1')
+    await callFencedVerb(host, 'revert', 'g1')
     assert.equal(inPlace(host), ['old a\n', saved, 'old gone\n'])
     assert.equal(beside(host), [])
   })
@@ -73,7 +80,7 @@ for (const [how, does, saved] of [
   }) => {
     saving(host, '*/a.conf*', does)
     await activated(host)
-    const { records } = await call(host, 'confirm', 'g1')
+    const { records } = await callFencedVerb(host, 'confirm', 'g1')
     const [, , place = ''] =
       records.find(([kind, path, at]) => kind === 'kept' && path === pathOf('b') && at?.endsWith('edited')) ?? []
     assert.is(host.read(place), saved)
@@ -83,11 +90,11 @@ for (const [how, does, saved] of [
 
 test('by another file in its place, in the last moment before the two are swapped', async ({ host }) => {
   const saves = String.raw`open my $new, ">", "$place.new"; print $new "mine\n"; close $new; rename "$place.new", $place`
-  beforeSwap(host, saves)
+  injectBeforeSwap(host, saves)
   await activated(host)
   assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
-  beforeSwap(host, '')
-  await call(host, 'revert', 'g1')
+  injectBeforeSwap(host, '')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['mine\n', 'mine\n', 'old gone\n'])
   assert.equal(beside(host), [])
 })
@@ -95,33 +102,33 @@ test('by another file in its place, in the last moment before the two are swappe
 test('nothing, and the step is killed before the two are swapped: the new file is not taken for an edit', async ({
   host,
 }) => {
-  beforeSwap(host, 'kill "KILL", 0')
+  injectBeforeSwap(host, 'kill "KILL", 0')
   await activated(host).catch(() => {})
   assert.ok(beside(host).includes('.quorate-g1-0-was~'))
-  beforeSwap(host, '')
-  await call(host, 'revert', 'g1')
+  injectBeforeSwap(host, '')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
   assert.equal(beside(host), [])
 })
 
 test('nothing, and the revert is killed before the two are swapped: the next one ends it', async ({ host }) => {
   await activated(host)
-  beforeSwap(host, 'kill "KILL", 0')
-  await call(host, 'revert', 'g1').catch(() => {})
+  injectBeforeSwap(host, 'kill "KILL", 0')
+  await callFencedVerb(host, 'revert', 'g1').catch(() => {})
   assert.ok(beside(host).includes('.quorate-g1-0-off~'))
-  beforeSwap(host, '')
-  await call(host, 'revert', 'g1')
+  injectBeforeSwap(host, '')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
   assert.equal(beside(host), [])
 })
 
 test('into the file, on a file system that swaps nothing', async ({ host }) => {
   saving(host, '*/b.conf', 'echo mine >>b.conf')
-  beforeSwap(host, 'return -1')
+  injectBeforeSwap(host, 'return -1')
   await activated(host)
   assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
   saving(host, 'nothing', ':')
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\nmine\n', 'old gone\n'])
   assert.equal(beside(host), [])
 })
@@ -130,16 +137,16 @@ test('nothing, on a host without Perl: the files come and go all the same', asyn
   host.replace('perl', 'exit 127')
   await activated(host)
   assert.equal(inPlace(host), ['new a\n', 'new b\n', null])
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
   assert.equal(beside(host), [])
 })
 
 test('nothing, and Perl alone is killed between two files: the step fails, and goes back', async ({ host }) => {
-  beforeSwap(host, 'kill "KILL", $$ if $place =~ /b.conf$/')
-  assert.match(await refusalOf(activated(host)), 'cannot be put in place')
-  beforeSwap(host, '')
-  await call(host, 'revert', 'g1')
+  injectBeforeSwap(host, 'kill "KILL", $$ if $place =~ /b.conf$/')
+  assert.match(await expectFailureMessage(activated(host)), 'cannot be put in place')
+  injectBeforeSwap(host, '')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\n', 'old gone\n'])
   assert.equal(beside(host), [])
 })
@@ -147,7 +154,7 @@ test('nothing, and Perl alone is killed between two files: the step fails, and g
 test('in the last moment before the file is removed', async ({ host }) => {
   saving(host, '*/gone.conf*was~', 'echo mine >>gone.conf')
   await activated(host)
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   assert.is(host.read(pathOf('gone')), null)
   assert.ok(kept(host).includes('old gone\nmine\n'))
 })
@@ -155,7 +162,7 @@ test('in the last moment before the file is removed', async ({ host }) => {
 test('in the last moment before the old file comes back, however often', async ({ host }) => {
   await activated(host)
   saving(host, '*back~*/b.conf*', 'echo mine >>b.conf')
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(
     inPlace(host),
     names.map((name) => `old ${name}\n`),
@@ -169,21 +176,28 @@ test('when the step is killed before anybody has looked', async ({ host }) => {
   host.replace('sha256sum', 'case "$*" in *replaced) kill -KILL 0 ;; esac\nexec /usr/bin/sha256sum "$@"')
   await activated(host).catch(() => {})
   assert.is(host.read(pathOf('b')), 'new b\n')
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.equal(inPlace(host), ['old a\n', 'old b\nmine\n', 'old gone\n'])
   assert.equal(beside(host), [])
 })
 
 test('under a path that has no file yet: theirs stays, and the step goes back', async ({ host }) => {
   const added = { ...(files[0] as StagedFile & { op: 'put' }), path: pathOf('added'), expect: 'absent' }
-  await stage(host.session, { host: 'host', generation: 'g2', files: [added], acts: [], copied: [], record: null })
-  await call(host, 'arm', 'g2', '600')
+  await stageGeneration(host.session, {
+    host: 'host',
+    generation: 'g2',
+    files: [added],
+    acts: [],
+    copied: [],
+    record: null,
+  })
+  await callFencedVerb(host, 'arm', 'g2', '600')
   saving(host, '*/added.conf', 'echo mine >added.conf')
-  await call(host, 'activate', 'g2').then(
+  await callFencedVerb(host, 'activate', 'g2').then(
     () => assert.unreachable('it was overwritten'),
     () => {},
   )
-  await call(host, 'revert', 'g2')
+  await callFencedVerb(host, 'revert', 'g2')
   assert.is(host.read(pathOf('added')), 'mine\n')
 })
 

@@ -3,9 +3,9 @@ import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
-import { closing } from '../../tools/closing.ts'
+import { stageGeneration } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { rawQuery } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('host side that is let go')
@@ -15,25 +15,36 @@ const key = '-----BEGIN RSA PRIVATE KEY-----\n'
 
 /** A host with one file deployed over another one, and with a key that was made there. */
 async function deployed(upTo: 'armed' | 'confirmed' = 'confirmed'): Promise<LocalHost> {
-  const host = await localHost()
+  const host = await createLocalHost()
   host.write('/etc/web/web.conf', 'somebody\n')
   const place = { path: '/etc/web/web.conf', mode: '0644', owner: 'root:root', store: 'disk' } as const
-  const content = { hash: sha('ours\n'), renderHash: sha('ours\n'), source: Buffer.from('ours\n'), serial: null }
-  const file = { ...place, op: 'put', expect: sha('somebody\n'), ...content } as const
-  const record = { manifest, deployed: '{"commit":null}\n' }
-  await stage(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied: [], record })
-  await call(host, 'arm', 'g1', '600')
+  const content = {
+    hash: contentSha256('ours\n'),
+    renderHash: contentSha256('ours\n'),
+    source: Buffer.from('ours\n'),
+    serial: null,
+  }
+  const file = { ...place, op: 'put', expect: contentSha256('somebody\n'), ...content } as const
+  const record = { manifest: minimalManifest, deployed: '{"commit":null}\n' }
+  await stageGeneration(host.session, { host: 'host', generation: 'g1', files: [file], acts: [], copied: [], record })
+  await callFencedVerb(host, 'arm', 'g1', '600')
   if (upTo === 'armed') return host
-  await call(host, 'activate', 'g1')
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   host.write('/var/lib/quorate/keys/vpn.host.pem', key, 0o600)
   return host
 }
 
 /** The same state, written by hand: sooner there where it is needed many times. */
 async function written(): Promise<LocalHost> {
-  const host = await localHost()
-  const state = { 'manifest.json': manifest, deployed: '{}\n', files: '', 'host.sh': '', 'generations/g1/done': '' }
+  const host = await createLocalHost()
+  const state = {
+    'manifest.json': minimalManifest,
+    deployed: '{}\n',
+    files: '',
+    'host.sh': '',
+    'generations/g1/done': '',
+  }
   for (const [name, text] of Object.entries(state)) host.write(`/var/lib/quorate/${name}`, text)
   host.write('/var/lib/quorate/adopted/list', 'g1-0\t/etc/web/web.conf\n')
   host.write(adopted, 'somebody\n')
@@ -45,7 +56,7 @@ async function written(): Promise<LocalHost> {
 
 /** Why it does not let itself go. */
 async function refusal(host: LocalHost): Promise<string> {
-  const error = await call(host, 'release', 'apply').catch((thrown: unknown) => thrown)
+  const error = await callFencedVerb(host, 'release', 'apply').catch((thrown: unknown) => thrown)
   return error instanceof Error ? error.message : 'it did'
 }
 
@@ -61,11 +72,11 @@ function assertLetGo(host: LocalHost): void {
 }
 
 test("nothing of ours is left but what is somebody's only copy, and no service is told anything", () =>
-  closing(deployed(), async (host) => {
+  useAndClose(deployed(), async (host) => {
     assert.ok(host.read(guard))
     mkdirSync(join(host.root, 'run/quorate.abc123'))
     const told = host.told().length
-    const { records } = await call(host, 'release', 'apply')
+    const { records } = await callFencedVerb(host, 'release', 'apply')
     assert.equal(records, [
       ['kept', '/var/lib/quorate/keys/vpn.host.pem', '-'],
       ['kept', adopted, '/etc/web/web.conf'],
@@ -81,11 +92,11 @@ test("nothing of ours is left but what is somebody's only copy, and no service i
   }))
 
 test('of a file that still stands there as it was found no copy is kept', () =>
-  closing(deployed(), async (host) => {
+  useAndClose(deployed(), async (host) => {
     host.write('/etc/web/theirs.conf', 'theirs\n')
     host.write('/var/lib/quorate/adopted/g1-1', 'theirs\n')
     host.write('/var/lib/quorate/adopted/list', 'g1-1\t/etc/web/theirs.conf\ng1-0\t/etc/web/web.conf\n')
-    const { records } = await call(host, 'release', 'apply')
+    const { records } = await callFencedVerb(host, 'release', 'apply')
     assert.equal(
       records.filter(([kind]) => kind === 'kept').map(([, path]) => path),
       ['/var/lib/quorate/keys/vpn.host.pem', adopted],
@@ -99,16 +110,16 @@ test('killed at any program that changes something, it is let go by the next cal
   let wasKilled = true
   while (wasKilled) {
     calls += 1
-    wasKilled = await closing(written(), async (host) => {
+    wasKilled = await useAndClose(written(), async (host) => {
       host.killAt(calls)
-      await call(host, 'release', 'apply').catch(() => {})
+      await callFencedVerb(host, 'release', 'apply').catch(() => {})
       const isKilled = host.wasKilled()
       if (isKilled) {
         assert.is(host.read('/etc/web/web.conf'), 'ours\n')
         assert.is(host.read('/var/lib/quorate/keys/vpn.host.pem'), key)
         assert.is(host.read(adopted), 'somebody\n')
         await rawQuery(host.session, 'host', 'fence', [], [['raise', '1', 'token']], 10_000)
-        await call(host, 'release', 'apply')
+        await callFencedVerb(host, 'release', 'apply')
       }
       assertLetGo(host)
       return isKilled
@@ -118,7 +129,7 @@ test('killed at any program that changes something, it is let go by the next cal
 })
 
 test('a step that is not over keeps the host, and its way back', () =>
-  closing(deployed('armed'), async (host) => {
+  useAndClose(deployed('armed'), async (host) => {
     const why = await refusal(host)
     assert.match(why, 'host refuses to release: generation g1 is still armed')
     assert.ok(existsSync(join(host.root, 'var/lib/quorate/generations/g1/armed')))
@@ -126,7 +137,7 @@ test('a step that is not over keeps the host, and its way back', () =>
   }))
 
 test('a host where HA is to be armed again is kept', () =>
-  closing(written(), async (host) => {
+  useAndClose(written(), async (host) => {
     host.write('/var/lib/quorate/ha', 'step 1 boot\n')
     const why = await refusal(host)
     assert.match(why, 'HA is disarmed for a step, and armed again from here')
@@ -134,7 +145,7 @@ test('a host where HA is to be armed again is kept', () =>
   }))
 
 test('a run that another one has overtaken releases nothing', () =>
-  closing(written(), async (host) => {
+  useAndClose(written(), async (host) => {
     host.session.setFence(0)
     const why = await refusal(host)
     assert.match(why, 'another run has taken over')

@@ -4,18 +4,22 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { emptyInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { HostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
-import { stage, type Stage, type StagedFile } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { validate } from '../../../scripts/lib/deployment/step/files/validate.ts'
-import { call, sha, localHost, manifest, type LocalHost } from '../local-host.ts'
-import { failureOf } from '../../tools/failure-of.ts'
+import {
+  stageGeneration,
+  type StageRequest,
+  type StagedFile,
+} from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { validateStagedFiles } from '../../../scripts/lib/deployment/step/files/validate.ts'
+import { callFencedVerb, contentSha256, createLocalHost, minimalManifest, type LocalHost } from '../local-host.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
 import { rawQuery } from '../raw-calls.ts'
 
 const test = suite<{ host: LocalHost }>('host side')
 
 test.before.each(async (context) => {
-  context.host = await localHost()
+  context.host = await createLocalHost()
   context.host.write('/etc/web/changed.conf', 'old\n', 0o640)
   context.host.write('/etc/web/removed.conf', 'going\n')
 })
@@ -26,35 +30,35 @@ function put(path: string, content: string, expect: string): StagedFile {
   return {
     ...place,
     op: 'put',
-    hash: sha(content),
-    renderHash: sha(`rendered ${content}`),
+    hash: contentSha256(content),
+    renderHash: contentSha256(`rendered ${content}`),
     source: Buffer.from(content),
     serial: null,
   }
 }
 
-const wanted: Stage = {
+const wanted: StageRequest = {
   host: 'host',
   generation: 'g1',
   files: [
-    put('/etc/web/changed.conf', 'new\n', sha('old\n')),
+    put('/etc/web/changed.conf', 'new\n', contentSha256('old\n')),
     put('/etc/web/deep/er/added.conf', 'added\n', 'absent'),
     {
       path: '/etc/web/removed.conf',
       mode: '0644',
       owner: 'root:root',
       store: 'disk',
-      expect: sha('going\n'),
+      expect: contentSha256('going\n'),
       op: 'remove',
     },
   ],
   acts: [{ unit: 'web.service', do: 'reload' }],
   copied: [],
-  record: { manifest, deployed: '{"commit":null}\n' },
+  record: { manifest: minimalManifest, deployed: '{"commit":null}\n' },
 }
 
 const state = async (host: LocalHost) =>
-  (await inspect('host', host.session)).generations.find(({ name }) => name === 'g1')?.state ?? 'gone'
+  (await inspectHost('host', host.session)).generations.find(({ name }) => name === 'g1')?.state ?? 'gone'
 
 function look(host: LocalHost): 'old' | 'new' | 'mixed' {
   const mode = (path: string) => (existsSync(join(host.root, path)) ? statSync(join(host.root, path)).mode & 0o777 : 0)
@@ -74,28 +78,28 @@ async function recover(host: LocalHost): Promise<void> {
   const verb = { open: 'discard', staged: 'discard', armed: 'revert', reverting: 'revert', confirmed: 'settle' }[
     (await state(host)) as 'open'
   ]
-  if (verb !== undefined) await call(host, verb, 'g1')
+  if (verb !== undefined) await callFencedVerb(host, verb, 'g1')
 }
 
 async function armed(host: LocalHost): Promise<void> {
-  await stage(host.session, wanted)
-  await call(host, 'arm', 'g1', '600')
+  await stageGeneration(host.session, wanted)
+  await callFencedVerb(host, 'arm', 'g1', '600')
 }
 
 async function activated(host: LocalHost): Promise<void> {
   await armed(host)
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
 }
 
 /** Hosts that are alike, as many as are asked for: `prepare` is done once. Each is gone when the next one comes. */
 async function* alike(prepare: (host: LocalHost) => Promise<unknown>): AsyncGenerator<LocalHost> {
-  const first = await localHost()
+  const first = await createLocalHost()
   try {
     first.write('/etc/web/changed.conf', 'old\n', 0o640)
     first.write('/etc/web/removed.conf', 'going\n')
     await prepare(first)
     for (;;) {
-      const host = await localHost(first)
+      const host = await createLocalHost(first)
       try {
         yield host
       } finally {
@@ -111,7 +115,7 @@ async function* alike(prepare: (host: LocalHost) => Promise<unknown>): AsyncGene
 const beforehand = {
   // It opens the generation, too.
   stage: () => Promise.resolve(),
-  arm: (host: LocalHost) => stage(host.session, wanted),
+  arm: (host: LocalHost) => stageGeneration(host.session, wanted),
   activate: armed,
   confirm: activated,
   revert: activated,
@@ -120,21 +124,21 @@ const beforehand = {
 test('activate and confirm put every file in place, with mode, and write the manifest', async ({ host }) => {
   await armed(host)
   assert.is(look(host), 'old')
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   assert.is(look(host), 'new')
   assert.is(host.read('/var/lib/quorate/manifest.json'), null)
-  await call(host, 'confirm', 'g1')
-  assert.is(host.read('/var/lib/quorate/manifest.json'), manifest)
+  await callFencedVerb(host, 'confirm', 'g1')
+  assert.is(host.read('/var/lib/quorate/manifest.json'), minimalManifest)
   assert.is(await state(host), 'done')
   assert.ok(host.told().includes('reload web.service'))
 })
 
 test('revert brings back bytes, mode and absence, tells the same unit again, and can be repeated', async ({ host }) => {
   await armed(host)
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   const before = host.told().filter((line) => line === 'reload web.service').length
-  await call(host, 'revert', 'g1')
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.is(look(host), 'old')
   assert.is(host.told().filter((line) => line === 'reload web.service').length, before + 1)
   assert.is(await state(host), 'reverted')
@@ -143,7 +147,7 @@ test('revert brings back bytes, mode and absence, tells the same unit again, and
 test('files that did not change keep their modification time through a revert', async ({ host }) => {
   await armed(host)
   const { mtimeMs } = statSync(join(host.root, 'etc/web/changed.conf'))
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.is(statSync(join(host.root, 'etc/web/changed.conf')).mtimeMs, mtimeMs)
   assert.not.ok(host.told().includes('reload web.service'), 'nothing was told, so nothing is told again')
 })
@@ -155,7 +159,8 @@ for (const verb of ['stage', 'arm', 'activate', 'confirm', 'revert'] as const) {
     for await (const host of alike(beforehand[verb])) {
       host.killAt(at)
       const words = verb === 'arm' ? ['600'] : []
-      const doing = verb === 'stage' ? stage(host.session, wanted) : call(host, verb, 'g1', ...words)
+      const doing =
+        verb === 'stage' ? stageGeneration(host.session, wanted) : callFencedVerb(host, verb, 'g1', ...words)
       await doing.catch((error: unknown) => {
         if (!(error instanceof FailureError)) throw error
       })
@@ -187,7 +192,7 @@ test('a step that a deployer was taking back when it was killed is taken back by
   let at = 1
   for await (const host of alike(activated)) {
     host.killAt(at)
-    await call(host, 'revert', 'g1').catch((error: unknown) => {
+    await callFencedVerb(host, 'revert', 'g1').catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
     })
     if (!host.wasKilled()) break
@@ -206,7 +211,7 @@ test('of confirm and revert at the same moment exactly one wins', async () => {
   let round = 0
   for await (const host of alike(activated)) {
     const both = round % 2 === 0 ? ['confirm', 'revert'] : ['revert', 'confirm']
-    const ends = await Promise.allSettled(both.map((verb) => call(host, verb, 'g1')))
+    const ends = await Promise.allSettled(both.map((verb) => callFencedVerb(host, verb, 'g1')))
     assert.is(ends.filter(({ status }) => status === 'fulfilled').length, 1)
     const seen = look(host)
     assert.is(await state(host), seen === 'new' ? 'done' : 'reverted')
@@ -219,14 +224,21 @@ test('of confirm and revert at the same moment exactly one wins', async () => {
 
 test('folders that were made for a file go with it, also where a step came between', async ({ host }) => {
   const path = '/etc/web/deep/er/added.conf'
-  const gone = { path, mode: '0600', owner: 'root:root', store: 'disk', expect: sha('added\n'), op: 'remove' } as const
+  const gone = {
+    path,
+    mode: '0600',
+    owner: 'root:root',
+    store: 'disk',
+    expect: contentSha256('added\n'),
+    op: 'remove',
+  } as const
   const steps = [wanted.files, [put('/etc/web/other.conf', 'x\n', 'absent')], [gone]]
   const there: boolean[] = []
   for (const [index, files] of steps.entries()) {
     const generation = `g${index + 1}`
-    await stage(host.session, { ...wanted, generation, files })
-    await call(host, 'arm', generation, '600')
-    for (const verb of ['activate', 'confirm']) await call(host, verb, generation)
+    await stageGeneration(host.session, { ...wanted, generation, files })
+    await callFencedVerb(host, 'arm', generation, '600')
+    for (const verb of ['activate', 'confirm']) await callFencedVerb(host, verb, generation)
     there.push(existsSync(join(host.root, 'etc/web/deep')))
   }
   assert.equal(there, [true, true, false])
@@ -238,32 +250,32 @@ test('systemd reads its units anew where a step changes one, and only there', as
     ['g1', '/etc/web/other.conf', 0],
     ['g2', '/etc/systemd/system/web.service', 1],
   ] as const) {
-    await stage(host.session, { ...wanted, generation, files: [put(path, 'x\n', 'absent')] })
-    await call(host, 'arm', generation, '600')
+    await stageGeneration(host.session, { ...wanted, generation, files: [put(path, 'x\n', 'absent')] })
+    await callFencedVerb(host, 'arm', generation, '600')
     const before = reloads()
-    for (const verb of ['activate', 'confirm']) await call(host, verb, generation)
+    for (const verb of ['activate', 'confirm']) await callFencedVerb(host, verb, generation)
     assert.is(reloads() - before, more, path)
   }
 })
 
 test('what would put or remove a file is not written down without a step', async ({ host }) => {
   for (const [index, file] of wanted.files.entries()) {
-    await stage(host.session, { ...wanted, files: [file] })
-    assert.match((await failureOf(call(host, 'record', 'g1'))).message, 'without a step', String(index))
-    await call(host, 'discard', 'g1')
+    await stageGeneration(host.session, { ...wanted, files: [file] })
+    assert.match((await expectFailure(callFencedVerb(host, 'record', 'g1'))).message, 'without a step', String(index))
+    await callFencedVerb(host, 'discard', 'g1')
   }
 })
 
 test('what was not activated cannot be confirmed', async ({ host }) => {
   await armed(host)
-  assert.match((await failureOf(call(host, 'confirm', 'g1'))).message, 'was not activated')
+  assert.match((await expectFailure(callFencedVerb(host, 'confirm', 'g1'))).message, 'was not activated')
   assert.is(await state(host), 'armed')
 })
 
 test('a timer that fires after the confirmation does nothing', async ({ host }) => {
   await armed(host)
-  await call(host, 'activate', 'g1')
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   const answer = await rawQuery(host.session, 'host', 'timer', ['g1'], [], 10_000)
   assert.is(answer.refused?.code, 'overtaken')
   assert.is(look(host), 'new')
@@ -271,7 +283,7 @@ test('a timer that fires after the confirmation does nothing', async ({ host }) 
 
 test('the boot guard takes an armed generation back, and tells no unit that has not started yet', async ({ host }) => {
   await armed(host)
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   const told = host.told().length
   await rawQuery(host.session, 'host', 'guard', [], [], 10_000)
   assert.is(look(host), 'old')
@@ -285,7 +297,7 @@ test('the boot guard takes an armed generation back, and tells no unit that has 
 })
 
 test('an older fence is refused at every write', async ({ host }) => {
-  await stage(host.session, wanted)
+  await stageGeneration(host.session, wanted)
   await rawQuery(host.session, 'host', 'fence', [], [['raise', '2', 'other']], 10_000)
   for (const [verb, ...args] of [
     ['open', 'g2'],
@@ -299,7 +311,7 @@ test('an older fence is refused at every write', async ({ host }) => {
     ['record', 'g1'],
     ['prune'],
   ] as const) {
-    const error = await failureOf(call(host, verb, ...args))
+    const error = await expectFailure(callFencedVerb(host, verb, ...args))
     assert.is(error.exit, 5, verb)
   }
   const lower = await rawQuery(host.session, 'host', 'fence', [], [['raise', '1', 'token']], 10_000)
@@ -317,18 +329,18 @@ test('nobody raises the fence on a host whose lease somebody else holds', async 
 test('a file that was edited after it was staged is not touched', async ({ host }) => {
   await armed(host)
   host.write('/etc/web/changed.conf', 'edited meanwhile\n')
-  const error = await failureOf(call(host, 'activate', 'g1'))
+  const error = await expectFailure(callFencedVerb(host, 'activate', 'g1'))
   assert.instance(error, HostRefusal)
   assert.match(error.message, 'changed since it was staged')
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.is(host.read('/etc/web/changed.conf'), 'edited meanwhile\n')
 })
 
 test('bytes that somebody put there between activating and reverting are kept aside', async ({ host }) => {
   await armed(host)
-  await call(host, 'activate', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
   host.write('/etc/web/changed.conf', 'a third content\n')
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.is(look(host), 'old')
   assert.is(host.read('/var/lib/quorate/generations/g1/old/0.displaced'), 'a third content\n')
 })
@@ -336,31 +348,36 @@ test('bytes that somebody put there between activating and reverting are kept as
 test('what does not arrive as it was sent is refused', async ({ host }) => {
   const lying = {
     ...wanted,
-    files: [{ ...(wanted.files[0] as StagedFile & { op: 'put' }), hash: sha('something else') }],
+    files: [{ ...(wanted.files[0] as StagedFile & { op: 'put' }), hash: contentSha256('something else') }],
   }
-  const error = await failureOf(stage(host.session, lying))
+  const error = await expectFailure(stageGeneration(host.session, lying))
   assert.match(error.message, 'did not arrive as it was sent')
 })
 
 test('where there is no room to note what has to be looked at, nothing passes unseen', async ({ host }) => {
   const lying = {
     ...wanted,
-    files: [{ ...(wanted.files[0] as StagedFile & { op: 'put' }), hash: sha('something else') }],
+    files: [{ ...(wanted.files[0] as StagedFile & { op: 'put' }), hash: contentSha256('something else') }],
   }
   // A folder in the place of the note: writing it fails, as on a full disk.
   host.replace(
     'stat',
     `for each in ${host.root}/run/quorate.*; do mkdir -p "$each/expected"; done; exec /usr/bin/stat "$@"`,
   )
-  const error = await failureOf(stage(host.session, lying))
+  const error = await expectFailure(stageGeneration(host.session, lying))
   assert.match(error.message, 'what has to be looked at cannot be noted')
 })
 
 test('a link where a file should be is refused, and what it leads to stays', async ({ host }) => {
-  const facts = await inspect('host', host.session, { ...noQuestions, paths: ['/etc/web/changed.conf', '/etc/web'] })
+  const facts = await inspectHost('host', host.session, {
+    ...emptyInspectionQuery,
+    paths: ['/etc/web/changed.conf', '/etc/web'],
+  })
   assert.is(facts.paths['/etc/web']?.kind, 'other')
   mkdirSync(join(host.root, 'etc/web/changed.d'))
-  const error = await failureOf(stage(host.session, { ...wanted, files: [put('/etc/web/changed.d', 'x\n', 'other')] }))
+  const error = await expectFailure(
+    stageGeneration(host.session, { ...wanted, files: [put('/etc/web/changed.d', 'x\n', 'other')] }),
+  )
   assert.match(error.message, 'no regular file')
 })
 
@@ -373,39 +390,47 @@ const reading = (path: string) => ({
 const says = (path: string, text: string) => ({ ...reading(path), stdout: `^${text}$` })
 
 test('checkers see the staged bytes at their real paths, and nobody else does', async ({ host }) => {
-  await stage(host.session, wanted)
+  await stageGeneration(host.session, wanted)
   const absent = { ...reading('/etc/web/removed.conf'), exit: [1] }
   const checks = [says('/etc/web/changed.conf', 'new'), says('/etc/web/deep/er/added.conf', 'added'), absent]
-  const { real } = await validate(host.session, 'host', 'g1', checks)
+  const { real } = await validateStagedFiles(host.session, 'host', 'g1', checks)
   if (userInfo().uid === 0) assert.ok(real, 'root may mount')
   assert.is(look(host), 'old')
-  const error = await failureOf(validate(host.session, 'host', 'g1', [says('/etc/web/changed.conf', 'old')]))
+  const error = await expectFailure(
+    validateStagedFiles(host.session, 'host', 'g1', [says('/etc/web/changed.conf', 'old')]),
+  )
   assert.match(error.message, 'nothing was put in place')
 })
 
 test('where mounts are denied they see a copy instead, of a file and of its folder', async ({ host }) => {
   host.replace('unshare', 'exit 1')
-  await stage(host.session, wanted)
+  await stageGeneration(host.session, wanted)
   const inFolder = {
     ...says('/etc/web', 'new'),
     run: ['sh', '-c', 'cat "$QUORATE_ROOT$1/changed.conf" "$QUORATE_ROOT$1/deep/er/added.conf"', 'x', '/etc/web'],
   }
-  const { real } = await validate(host.session, 'host', 'g1', [says('/etc/web/changed.conf', 'new'), inFolder])
+  const { real } = await validateStagedFiles(host.session, 'host', 'g1', [
+    says('/etc/web/changed.conf', 'new'),
+    inFolder,
+  ])
   assert.is(real, false)
   assert.is(look(host), 'old')
-  await failureOf(validate(host.session, 'host', 'g1', [reading('/etc/web/other.conf')]))
+  await expectFailure(validateStagedFiles(host.session, 'host', 'g1', [reading('/etc/web/other.conf')]))
 })
 
 test('a number that may only rise is raised when its file is taken back', async ({ host }) => {
   host.write('/etc/web/changed.conf', 'totem {\n  config_version: 7\n  token: 1\n}\n')
   const before = host.read('/etc/web/changed.conf') ?? ''
   const content = 'totem {\n  config_version: 8\n  token: 2\n}\n'
-  const file = put('/etc/web/changed.conf', content, sha(before)) as StagedFile & { op: 'put' }
-  await stage(host.session, { ...wanted, files: [{ ...file, serial: { prefix: '  config_version: ', onRevert: 9 } }] })
-  await call(host, 'arm', 'g1', '600')
-  await call(host, 'activate', 'g1')
+  const file = put('/etc/web/changed.conf', content, contentSha256(before)) as StagedFile & { op: 'put' }
+  await stageGeneration(host.session, {
+    ...wanted,
+    files: [{ ...file, serial: { prefix: '  config_version: ', onRevert: 9 } }],
+  })
+  await callFencedVerb(host, 'arm', 'g1', '600')
+  await callFencedVerb(host, 'activate', 'g1')
   assert.is(host.read('/etc/web/changed.conf'), content)
-  await call(host, 'revert', 'g1')
+  await callFencedVerb(host, 'revert', 'g1')
   assert.is(host.read('/etc/web/changed.conf'), before.replace('7', '9'))
 })
 
@@ -417,17 +442,20 @@ test('what is back under a raised number is nobody’s edit, and what was edited
   }
   const taken = async (generation: string, onRevert: number) => {
     const content = `totem {\n  config_version: ${onRevert - 1}\n  token: 2\n}\n`
-    const expect = sha(host.read('/etc/web/changed.conf') ?? '')
-    await stage(host.session, { ...wanted, generation, files: [numbered(content, onRevert, expect)] })
-    await call(host, 'arm', generation, '600')
-    await call(host, 'activate', generation)
-    await call(host, 'revert', generation)
-    return (await inspect('host', host.session)).managed.map(({ intact }) => intact)
+    const expect = contentSha256(host.read('/etc/web/changed.conf') ?? '')
+    await stageGeneration(host.session, { ...wanted, generation, files: [numbered(content, onRevert, expect)] })
+    await callFencedVerb(host, 'arm', generation, '600')
+    await callFencedVerb(host, 'activate', generation)
+    await callFencedVerb(host, 'revert', generation)
+    return (await inspectHost('host', host.session)).managed.map(({ intact }) => intact)
   }
-  await stage(host.session, { ...wanted, files: [numbered(first, 3, sha(host.read('/etc/web/changed.conf') ?? ''))] })
-  await call(host, 'arm', 'g1', '600')
-  await call(host, 'activate', 'g1')
-  await call(host, 'confirm', 'g1')
+  await stageGeneration(host.session, {
+    ...wanted,
+    files: [numbered(first, 3, contentSha256(host.read('/etc/web/changed.conf') ?? ''))],
+  })
+  await callFencedVerb(host, 'arm', 'g1', '600')
+  await callFencedVerb(host, 'activate', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   assert.equal(await taken('g2', 3), ['yes'])
   assert.is(host.read('/etc/web/changed.conf'), first.replace('1', '3'))
   host.write('/etc/web/changed.conf', first.replace('1', '5'))
@@ -436,10 +464,10 @@ test('what is back under a raised number is nobody’s edit, and what was edited
 
 test('intact tells edited, mode and missing apart', async ({ host }) => {
   await armed(host)
-  await call(host, 'activate', 'g1')
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'activate', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   const managed = async () =>
-    Object.fromEntries((await inspect('host', host.session)).managed.map(({ path, intact }) => [path, intact]))
+    Object.fromEntries((await inspectHost('host', host.session)).managed.map(({ path, intact }) => [path, intact]))
   assert.equal(await managed(), { '/etc/web/changed.conf': 'yes', '/etc/web/deep/er/added.conf': 'yes' })
   host.write('/etc/web/changed.conf', 'new\n', 0o644)
   writeFileSync(join(host.root, 'etc/web/deep/er/added.conf'), 'edited\n')

@@ -3,17 +3,17 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { failureOf } from '../../tools/failure-of.ts'
-import { unless } from '../../tools/unless.ts'
-import { kernelHost, kernelHostSkip, type KernelHost } from '../kernel-host.ts'
-import { call, manifest, sha } from '../local-host.ts'
-import { stuckRollback } from '../raw-calls.ts'
+import { stageGeneration } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { startKernelHost, kernelHostSkipReason, type KernelHost } from '../kernel-host.ts'
+import { callFencedVerb, minimalManifest, contentSha256 } from '../local-host.ts'
+import { decodeStuckRollback } from '../raw-calls.ts'
 
 const all = suite<{ host: KernelHost }>('running state')
-const test = unless(kernelHostSkip, all)
-if (kernelHostSkip === null) {
-  all.before.each(async (context) => void (context.host = await kernelHost()))
+const test = testUnlessSkipped(kernelHostSkipReason, all)
+if (kernelHostSkipReason === null) {
+  all.before.each(async (context) => void (context.host = await startKernelHost()))
   all.after.each(({ host }) => host.close())
 }
 
@@ -26,24 +26,33 @@ async function activate(
   { old = ':', generation = 'g1', undoes = [] as string[] } = {},
 ) {
   if (undoes.length === 0) host.write(script, old)
-  const place = { path: script, mode: '0644', owner: 'root:root', store: 'disk', expect: sha(old) } as const
-  await stage(host.session, {
+  const place = { path: script, mode: '0644', owner: 'root:root', store: 'disk', expect: contentSha256(old) } as const
+  await stageGeneration(host.session, {
     host: 'host',
     generation,
-    files: [{ ...place, op: 'put', hash: sha(next), renderHash: sha(next), source: Buffer.from(next), serial: null }],
+    files: [
+      {
+        ...place,
+        op: 'put',
+        hash: contentSha256(next),
+        renderHash: contentSha256(next),
+        source: Buffer.from(next),
+        serial: null,
+      },
+    ],
     acts: [{ run: ['sh', '-e', join(host.root, script)] }],
     rollback: undoes.length === 0 ? { state: ['network', 'nftables', 'sysctl', 'wireguard'] } : {},
     undoes,
     copied: [],
-    record: { manifest, deployed: '{"commit":null}\n' },
+    record: { manifest: minimalManifest, deployed: '{"commit":null}\n' },
   })
-  await call(host, 'arm', generation, '600')
-  await call(host, 'activate', generation)
+  await callFencedVerb(host, 'arm', generation, '600')
+  await callFencedVerb(host, 'activate', generation)
 }
 
 async function rollBack(host: KernelHost, generation = 'g1'): Promise<void> {
-  const { records } = await call(host, 'revert', generation)
-  assert.is(stuckRollback(records)?.problem, undefined)
+  const { records } = await callFencedVerb(host, 'revert', generation)
+  assert.is(decodeStuckRollback(records)?.problem, undefined)
   assert.ok(records.some(([kind]) => kind === 'reverted'))
 }
 
@@ -173,9 +182,9 @@ test('elements that packets add to a set are not a difference', async ({ host })
 
 test('the state is restored if the action fails halfway, and also if the old command fails', async ({ host }) => {
   const before = observe(host)
-  await failureOf(activate(host, 'ip -4 address flush dev eno1; exit 1', { old: 'exit 1' }))
-  const { records } = await call(host, 'revert', 'g1')
-  assert.is(stuckRollback(records)?.on, 'units')
+  await expectFailure(activate(host, 'ip -4 address flush dev eno1; exit 1', { old: 'exit 1' }))
+  const { records } = await callFencedVerb(host, 'revert', 'g1')
+  assert.is(decodeStuckRollback(records)?.on, 'units')
   assert.equal(observe(host), before)
 })
 
@@ -184,8 +193,8 @@ test('a difference that cannot be repaired is reported with a command that works
 }) => {
   await activate(host, "sysctl -w 'net.ipv4.tcp_rmem=4096 65536 999999'")
   host.replace('sysctl', `[ "$1" = -a ] && echo 'net.ipv4.tcp_rmem = 4096 65536 999999'`)
-  const { records } = await call(host, 'revert', 'g1')
-  const stuck = stuckRollback(records)
+  const { records } = await callFencedVerb(host, 'revert', 'g1')
+  const stuck = decodeStuckRollback(records)
   assert.is(stuck?.on, 'state')
   assert.not.ok(records.some(([kind]) => kind === 'reverted'))
   assert.ok(existsSync(join(host.root, 'var/lib/quorate/generations/g1/reverting')))
@@ -202,15 +211,15 @@ test('a state that cannot be read is not taken for a restored one, and removing 
 }) => {
   await activate(host, 'ip address add 192.0.2.12/24 dev eno1')
   host.replace('ip', 'echo "Cannot open netlink socket" >&2; exit 1')
-  const { records } = await call(host, 'revert', 'g1')
-  assert.is(stuckRollback(records)?.problem, 'the running state cannot be read (Cannot open netlink socket)')
+  const { records } = await callFencedVerb(host, 'revert', 'g1')
+  assert.is(decodeStuckRollback(records)?.problem, 'the running state cannot be read (Cannot open netlink socket)')
   host.run(`rm -r ${host.root}/run/quorate-state`)
   await rollBack(host)
 })
 
 test('a step changes nothing if the state cannot be saved', async ({ host }) => {
   host.replace('ip', 'echo "Cannot open netlink socket" >&2; exit 1')
-  const { failure } = await failureOf(activate(host, 'true'))
+  const { failure } = await expectFailure(activate(host, 'true'))
   assert.match(failure.what, 'cannot save the running state for a rollback: Cannot open netlink socket')
   assert.is(host.read(script), ':')
 })
@@ -222,7 +231,7 @@ test('the step that rolls a confirmed one back restores its state too, and can i
   const step = `sysctl -w net.ipv4.conf.all.arp_ignore=2; ip address add 192.0.2.12/24 dev eno1\n${table('walls', 'accept')}`
   const idempotent = step.replace('address add', 'address replace')
   await activate(host, idempotent)
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   const confirmed = observe(host)
   await activate(host, ':', { old: idempotent, generation: 'g2', undoes: ['g1'] })
   assert.equal(observe(host), before)
@@ -235,9 +244,9 @@ test('the snapshots are removed when the run is over, and none is on disk', asyn
   const key = host.run('wg show wg0 private-key').trim()
   const holders = () => host.run(`grep -rlF -- '${key}' ${host.root} || :`).replaceAll(host.root, '')
   await activate(host, 'true')
-  await call(host, 'confirm', 'g1')
+  await callFencedVerb(host, 'confirm', 'g1')
   assert.match(holders(), /^(\/run\/quorate-state\/.*\n)+$/)
-  await call(host, 'prune')
+  await callFencedVerb(host, 'prune')
   assert.is(holders(), '')
 })
 

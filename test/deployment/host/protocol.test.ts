@@ -5,7 +5,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { hostScript, partsForVerb } from '../../../scripts/lib/deployment/host-script/host-script.ts'
 import { partDeclarations } from '../../../scripts/lib/deployment/host-script/parts.ts'
-import type { RecordLayout } from '../../../scripts/lib/deployment/host/protocol/records.ts'
+import type { ReplyRecordLayout } from '../../../scripts/lib/deployment/host/protocol/records.ts'
 import { hostVerbs, type HostVerb } from '../../../scripts/lib/deployment/host/protocol/verbs.ts'
 
 const verbs = Object.entries<HostVerb>(hostVerbs)
@@ -63,7 +63,7 @@ function countArguments(rest: string): number {
 }
 
 /** The numbers of fields that a layout accepts. Trailing fields that may be left out are left out together. */
-function acceptedRecords(kind: string, { fields }: RecordLayout): readonly string[] {
+function acceptedRecords(kind: string, { fields }: ReplyRecordLayout): readonly string[] {
   const decoders = Object.values(fields)
   const required = decoders.filter((decode) => decode(undefined) === undefined)
   return [...new Set([required.length, decoders.length])].map((count) => `${kind}/${count}`)
@@ -86,7 +86,7 @@ test('every verb in the table has a function in client/', () => {
   const source = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'))
   const called = Array.from(
     source.join('').matchAll(/(?:call|tryCall)\(\s*session,\s*\w+,\s*'([a-z-]+)'/g),
-    ([, verb]) => verb,
+    ([, verb = '']) => verb,
   )
   assert.equal([...new Set(called)].toSorted(), Object.keys(hostVerbs).toSorted())
 })

@@ -1,19 +1,19 @@
 /** The calls that a deployment, a rollback and a lockstep step send to each host, compared with a recording. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { assertGolden } from '../../tools/golden.ts'
-import { startDeployed } from '../bench.ts'
+import { startDeployedBench } from '../bench.ts'
 import { startRouterLab } from '../labs/router-lab.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 
 /** How often a probe is sent depends on timing, so the recording lists each once. Renewals of the lease are left out for the same reason. */
 const repeated = /^probe/
 
-function recorder(connect: Connect) {
+function recorder(connect: HostConnector) {
   const calls = new Map<string, string[]>()
   const add = (host: string, call: string) => calls.set(host, [...(calls.get(host) ?? []), call])
-  const recording: Connect = async (host, route) => {
+  const recording: HostConnector = async (host, route) => {
     const remote = await connect(host, route)
     return {
       ...remote,
@@ -44,13 +44,13 @@ function recorder(connect: Connect) {
   return { request: { connect: recording, token: 'token' }, text }
 }
 
-const one = smallRendering({ body: 'one' })
+const one = renderSmallLab({ body: 'one' })
 
 test('a deployment sends the recorded calls', async () => {
-  const bench = await startDeployed(one, 20, [web])
+  const bench = await startDeployedBench(one, 20, [webRenderer])
   try {
     const { request, text } = recorder(bench.connect)
-    assert.is((await bench.deploy(smallRendering({ body: 'two', more: true }), request)).exit, 0)
+    assert.is((await bench.deploy(renderSmallLab({ body: 'two', more: true }), request)).exit, 0)
     assertGolden('deployment/host/golden/deployment.txt', text())
   } finally {
     await bench.close()
@@ -58,10 +58,10 @@ test('a deployment sends the recorded calls', async () => {
 })
 
 test('a rollback sends the recorded calls', async () => {
-  const bench = await startDeployed(one, 20, [web])
+  const bench = await startDeployedBench(one, 20, [webRenderer])
   try {
     const { request, text } = recorder(bench.connect)
-    const failing = smallRendering({ body: 'two' }, { n2: { asks: 'missing.service' } })
+    const failing = renderSmallLab({ body: 'two' }, { n2: { asks: 'missing.service' } })
     assert.is((await bench.deploy(failing, request)).exit, 3)
     assertGolden('deployment/host/golden/rollback.txt', text())
   } finally {

@@ -1,27 +1,34 @@
-/** A copy of the demo's lab that a test edits as a person would. It is gone when the process ends. */
+/** A copy of the demo lab that a test edits as a user would. It is removed when the process exits. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
+import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
 
-export type DemoCopy = ReturnType<typeof demoCopy>
+export type DemoLabCopy = ReturnType<typeof copyDemoLab>
 
-/** What only takes time where nodes and their VPNs are tested. */
-export const besideNodes = ['files', 'guests', ...['custom', 'dnsmasq', 'keepalived'].map((s) => `services/${s}.yaml`)]
+/** Parts of the lab that only slow down tests of the nodes and their VPNs. */
+export const unneededForNodeTests = [
+  'files',
+  'guests',
+  ...['custom', 'dnsmasq', 'keepalived'].map((s) => `services/${s}.yaml`),
+]
 
-/** The same where one VPN is enough, that of corosync. */
-export const besideCluster = [...besideNodes, 'VPN services']
+/** The same, for tests that need only corosync's VPN. */
+export const unneededForClusterTests = [...unneededForNodeTests, 'VPN services']
 
 const folders: string[] = []
 process.once('exit', () => {
   for (const folder of folders) rmSync(folder, { recursive: true, force: true })
 })
 
-/** `without`: files and folders that it does not have, and VPNs, as "VPN cluster": each is asked after at every step. */
-export function demoCopy(...without: readonly string[]) {
+/**
+ * `without` lists the files, folders and VPNs (as "VPN cluster") to leave out. That saves time, because each is probed
+ * at every step.
+ */
+export function copyDemoLab(...without: readonly string[]) {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-edited-'))
   folders.push(folder)
   const lab = join(folder, 'lab')
@@ -31,7 +38,7 @@ export function demoCopy(...without: readonly string[]) {
   const remove = (...paths: readonly string[]) => {
     for (const path of paths) rmSync(join(lab, path), { recursive: true })
   }
-  /** Puts one text in the place of another. */
+  /** Replaces text in a file, and fails if the text is not there. */
   const edit = (path: string, from: string | RegExp, to: string) => {
     assert.ok(typeof from === 'string' ? read(path).includes(from) : from.test(read(path)), `${path} has no ${from}`)
     write(path, read(path).replace(from, to))
@@ -41,9 +48,9 @@ export function demoCopy(...without: readonly string[]) {
     edit('services/tinc.yaml', new RegExp(` {2}${name}:\n {4}port: [0-9]+\n`), '')
     edit('networks.yaml', new RegExp(`^${name}:\n(?: {2}.*\n)+`, 'm'), '')
   }
-  for (const each of without) {
-    if (each.startsWith('VPN ')) removeVpn(each.slice('VPN '.length))
-    else remove(each)
+  for (const item of without) {
+    if (item.startsWith('VPN ')) removeVpn(item.slice('VPN '.length))
+    else remove(item)
   }
   return {
     read,

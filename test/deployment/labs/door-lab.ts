@@ -1,34 +1,34 @@
-/** A lab whose deployments are about the way in: three servers with their interfaces, and sshd's ports. */
+/** A lab for deployments that affect SSH access: three nodes with their interfaces, and sshd's ports. */
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../../scripts/lib/definition/definition.ts'
+import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
 
-export interface DoorLab {
-  /** Of n1; the first by default. */
+export interface SshAccessLabOptions {
+  /** The addresses of n1. The default is `oldN1Address`. */
   readonly addresses?: readonly string[]
-  /** What lab.yaml says. */
+  /** The management port in lab.yaml. */
   readonly port?: number | readonly number[]
   readonly user?: string
-  /** Ports in sshd's file. */
+  /** The ports in sshd's configuration. */
   readonly listens?: readonly number[]
-  /** A kernel variable, which is nobody's way in. */
+  /** A sysctl value that does not affect SSH access. */
   readonly swappiness?: number
 }
 
-/** A second address of n1. */
-export const old = '198.51.100.11'
-export const young = '198.51.100.99'
+/** The default address of n1, and a second one to change to. */
+export const oldN1Address = '198.51.100.11'
+export const newN1Address = '198.51.100.99'
 
-export function doorLab({
-  addresses = [old],
+export function renderSshAccessLab({
+  addresses = [oldN1Address],
   port = 22,
   listens = [22],
   user = 'root',
   swappiness = 60,
-}: DoorLab): Rendering {
-  const node = (id: number, own: readonly string[], gateway: string) =>
-    `id: ${id}\naddresses:\n  public: { port: eno1, address: [${own.map((ip) => `${ip}/24`).join(', ')}], gateway: ${gateway} }\n`
+}: SshAccessLabOptions): Rendering {
+  const node = (id: number, ips: readonly string[], gateway: string) =>
+    `id: ${id}\naddresses:\n  public: { port: eno1, address: [${ips.map((ip) => `${ip}/24`).join(', ')}], gateway: ${gateway} }\n`
   const sources = {
     'lab.yaml': `name: doors\nplatform: debian\nmanagement: { port: ${JSON.stringify(port)}, user: ${user}, network: public }\n`,
     'networks.yaml': 'public: { carrier: physical }\n',
@@ -38,9 +38,9 @@ export function doorLab({
     'services/interfaces.yaml': 'hosts: [nodes]\n',
     'services/custom.yaml': custom,
     'services/sysctl.yaml': `values: { nodes: { vm.swappiness: ${swappiness} } }\n`,
-    'files/nodes/etc/ssh/sshd_config.d/10-lab.conf': listens.map((each) => `Port ${each}\n`).join(''),
+    'files/nodes/etc/ssh/sshd_config.d/10-lab.conf': listens.map((listenPort) => `Port ${listenPort}\n`).join(''),
   }
-  const { lab, problems } = define(
+  const { lab, problems } = buildLabDefinition(
     Object.entries(sources).map(([path, text]) => ({ path, text })),
     'lab',
     renderers,

@@ -1,38 +1,41 @@
-/** A copy of the demo's lab that is edited commit by commit, and simulated hosts that get each. */
+/** A copy of the demo lab that is edited commit by commit, and simulated hosts to deploy each commit to. */
 import * as assert from 'uvu/assert'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { succeeded } from '../../tools/succeeded.ts'
-import { type DemoCopy, demoCopy } from './demo-copy.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { type DemoLabCopy, copyDemoLab } from './demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
 
-export interface EditedLab extends DemoCopy {
-  readonly bench: Bench
-  deploy(more?: Partial<DeployRequest>): Promise<Outcome>
-  /** Deploys what the files say now; it has to go through, and a second time there has to be nothing to do. */
-  commit(more?: Partial<DeployRequest>): Promise<Outcome>
-  /** What a command prints on a host, as root in "/". */
+export interface EditedLab extends DemoLabCopy {
+  readonly bench: TestBench
+  deploy(more?: Partial<DeployRequest>): Promise<DeployOutcome>
+  /** Deploys the current files. The deployment must succeed, and a second one must have nothing to do. */
+  commit(more?: Partial<DeployRequest>): Promise<DeployOutcome>
+  /** Runs a command on a host, as root in "/", and returns its output. */
   told(host: string, command: string): Promise<string>
   close(): Promise<void>
 }
 
-/** `without`: files and folders that the lab does not have; `added`: by path, files that it has besides. The hosts are set up with that already. */
+/**
+ * `without` lists files and folders to leave out, and `added` has extra files by path. The hosts start out configured
+ * for the resulting lab.
+ */
 export async function startEditedLab(
   without: readonly string[],
   added: Readonly<Record<string, string>> = {},
 ): Promise<EditedLab> {
-  const files = demoCopy('requirements.yaml', ...without)
+  const files = copyDemoLab('requirements.yaml', ...without)
   for (const [path, text] of Object.entries(added)) files.write(path, text)
   const first = await files.rendered()
-  const bench = await startBench(first, 20, renderers, { configured: true })
+  const bench = await startTestBench(first, 20, renderers, { configured: true })
   const deploy = async (more?: Partial<DeployRequest>) => bench.deploy(await files.rendered(), more)
   return {
     bench,
     ...files,
     deploy,
     async commit(more) {
-      const outcome = await succeeded(deploy(more))
+      const outcome = await expectSuccess(deploy(more))
       const again = await deploy(more)
       assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
       return outcome

@@ -1,19 +1,19 @@
-/** A small lab that runs every service that can leave it by itself, all on two servers. */
+/** A small lab of two nodes that runs every service that can be removed on its own. */
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../../scripts/lib/definition/definition.ts'
-import { forSimulatedHosts } from '../../../scripts/demo/for-simulated-hosts.ts'
+import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
+import { stripUnsimulatedChecks } from '../../../scripts/demo/unsimulated-services.ts'
 
-/** By path, relative to the lab's folder; null takes a file away. */
-export type Files = Readonly<Record<string, string | null>>
+/** File contents by path relative to the lab's folder. Null removes a file. */
+export type LabFileOverrides = Readonly<Record<string, string | null>>
 
 const networks = `public: { carrier: physical }
 services: { carrier: tinc, subnets: [10.0.1.0/24], bridge: vmbr1, mtu: 1400, router: 10.0.1.1, virtual: { api: 10.0.1.2 } }
 `
 
-/** Those that others need stand last: a service leaves before what it needs. */
-export const services: Readonly<Record<string, string>> = {
+/** In removal order: each service is listed before the services that it needs. */
+export const removableServiceFiles: Readonly<Record<string, string>> = {
   k3s: `network: services
 servers: [nodes]
 api: api
@@ -50,23 +50,23 @@ page: { title: A page, hosts: [nodes], layer: monitoring, files: [/etc/page] }
   interfaces: 'hosts: [nodes]\n',
 }
 
-/** Servers are n1, n2 and so on; the deployer comes to port 2222, at which nobody listens who was not told to. */
-export function everyService(nodes: readonly number[] = [1, 2], files: Files = {}): Rendering {
-  const own = nodes.map((id) => {
+/** The nodes are n1, n2 and so on. The deployer uses port 2222, on which sshd listens only if it is configured to. */
+export function renderAllServicesLab(nodes: readonly number[] = [1, 2], files: LabFileOverrides = {}): Rendering {
+  const nodeFiles = nodes.map((id) => {
     const address = `public: { port: eno1, address: 192.0.2.${10 + id}/24, gateway: 192.0.2.1 }`
     return [`nodes/n${id}.yaml`, `id: ${id}\naddresses: { ${address}, services: 10.0.1.${10 + id} }\n`] as const
   })
   const texts = {
     'lab.yaml': 'name: small\nplatform: debian\nmanagement: { network: public, port: 2222 }\n',
     'networks.yaml': networks,
-    ...Object.fromEntries(own),
-    ...Object.fromEntries(Object.entries(services).map(([name, text]) => [`services/${name}.yaml`, text])),
+    ...Object.fromEntries(nodeFiles),
+    ...Object.fromEntries(Object.entries(removableServiceFiles).map(([name, text]) => [`services/${name}.yaml`, text])),
     'files/nodes/etc/sudoers.d/anna': 'anna ALL=(ALL) ALL\n',
     'files/nodes/etc/page': 'a page\n',
     ...files,
   }
   const sources = Object.entries(texts).flatMap(([path, text]) => (text === null ? [] : [{ path, text }]))
-  const { lab, problems } = define(sources, 'lab', renderers)
+  const { lab, problems } = buildLabDefinition(sources, 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems, null, 1))
-  return forSimulatedHosts(renderLab(lab, renderers, {}).rendering)
+  return stripUnsimulatedChecks(renderLab(lab, renderers, {}).rendering)
 }

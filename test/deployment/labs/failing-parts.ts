@@ -1,14 +1,14 @@
-/** A rendering whose steps fail after they were activated. */
+/** Makes the steps of a rendering fail after activation. */
 import type { Probe } from '../../../renderers/renderer.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 
-const failing: Probe = { title: 'a probe that always fails', run: ['false'], exit: [0], withinSeconds: 0 }
+const failingProbe: Probe = { title: 'a probe that always fails', run: ['false'], exit: [0], withinSeconds: 0 }
 
-/** `name`: a service, or one part. */
+/** `name` is a service or a single part. */
 export function withFailingProbe(rendering: Rendering, name: string): Rendering {
   const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => {
     const parts = bundle.parts.map((part) =>
-      part.service === name || part.id === name ? { ...part, probe: [...part.probe, failing] } : part,
+      part.service === name || part.id === name ? { ...part, probe: [...part.probe, failingProbe] } : part,
     )
     return [host, { ...bundle, parts }] as const
   })

@@ -1,50 +1,53 @@
-/** A lab in a real git repository, on embedded nodes: the verbs on it, as a person calls them. */
+/** A lab in a real Git repository with simulated nodes, for running commands as a user would. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
 import { deploy, type DeployOptions } from '../../../scripts/deploy.ts'
-import type { Reach } from '../../../scripts/cli/reach.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
+import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { startEmbeddedLab, type EmbeddedLab } from '../../../scripts/lib/twin/embedded/lab.ts'
-import { temporaryRepository, type TemporaryRepository } from '../../bundle/temporary-repository.ts'
-import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
-import { paper } from '../../tools/paper.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { startSimulatedLab, type SimulatedLab } from '../../../scripts/lib/twin/simulated/lab.ts'
+import { createTemporaryRepository, type TemporaryRepository } from '../../bundle/temporary-repository.ts'
+import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { recordingTerminal } from '../../tools/paper.ts'
 
 export interface GitLab {
   readonly repository: TemporaryRepository
-  readonly hosts: EmbeddedLab
-  readonly reach: Reach
+  readonly hosts: SimulatedLab
+  readonly reach: HostTransport
   /** The lab's folder. */
   readonly lab: string
-  /** Makes the lab hold exactly this, and commits it; the commit's hash. */
-  commit(files: LabFiles): Promise<string>
-  /** Calls the verb, with --apply unless told otherwise. `through`: who steps in between. */
-  deploy(options?: Partial<DeployOptions>, through?: (connect: Connect) => Connect): Promise<Called>
-  /** Where refs/quorate/deployed is; null where there is none. */
+  /** Replaces the lab with exactly these files and commits them. Returns the commit hash. */
+  commit(files: GitLabFiles): Promise<string>
+  /** Runs `quorate deploy`, by default with --apply. `through` wraps the connections. */
+  deploy(options?: Partial<DeployOptions>, through?: (connect: HostConnector) => HostConnector): Promise<CapturedRun>
+  /** Returns the commit of refs/quorate/deployed, or null if the ref does not exist. */
   deployed(): string | null
-  /** A host's file; null where there is none. */
+  /** Returns the content of a host's file, or null if it does not exist. */
   read(host: string, path: string): string | null
   close(): Promise<void>
 }
 
-/** By path, relative to the lab's folder. */
-export type LabFiles = Readonly<Record<string, string>>
+/** File contents by path relative to the lab's folder. */
+export type GitLabFiles = Readonly<Record<string, string>>
 
-export interface Called {
+export interface CapturedRun {
   readonly exit: number
   readonly out: string
   readonly note: string
 }
 
-const base: LabFiles = {
+const base: GitLabFiles = {
   'lab.yaml': 'name: small\nplatform: debian\nmanagement: { user: root, port: 22, network: public }\n',
   'networks.yaml': 'public:\n  title: Public\n  carrier: physical\n  subnets: [192.0.2.0/24]\n',
 }
 
-/** A lab of these nodes, n1 with 192.0.2.11 and so on; `items`: lab/services/custom.yaml; `files`: below lab/files. */
-export function labOf(nodes: readonly string[], items: string, files: LabFiles): LabFiles {
+/**
+ * Returns a lab with these nodes, where n1 has 192.0.2.11 and so on. `items` is the text of lab/services/custom.yaml,
+ * and `files` go below lab/files.
+ */
+export function buildGitLabFiles(nodes: readonly string[], items: string, files: GitLabFiles): GitLabFiles {
   const definitions = nodes.map((name) => [`nodes/${name}.yaml`, nodeFile(name)] as const)
   const sources = Object.entries(files).map(([path, text]) => [`files/${path}`, text] as const)
   return { ...base, ...Object.fromEntries([...definitions, ...sources]), 'services/custom.yaml': items }
@@ -55,26 +58,29 @@ function nodeFile(name: string): string {
   return `title: ${name}\nid: ${id}\naddresses:\n  public: { port: eno1, address: 192.0.2.${10 + id}/24, gateway: 192.0.2.1 }\n`
 }
 
-/** Starts the embedded nodes of a lab, bare; `whole` names every node and need that any commit will have. */
-export async function startGitLab(whole: LabFiles): Promise<GitLab> {
-  const repository = await temporaryRepository()
+/**
+ * Starts the unconfigured simulated nodes of a lab. `superset` must contain every node and every requirement of any
+ * later commit.
+ */
+export async function startGitLab(superset: GitLabFiles): Promise<GitLab> {
+  const repository = await createTemporaryRepository()
   const lab = join(repository.folder, 'lab')
-  const put = (files: LabFiles) => {
+  const writeLab = (files: GitLabFiles) => {
     rmSync(lab, { recursive: true, force: true })
     for (const [path, text] of Object.entries(files)) {
       mkdirSync(dirname(join(lab, path)), { recursive: true })
       writeFileSync(join(lab, path), text)
     }
   }
-  put(whole)
+  writeLab(superset)
   const silent = { note: (text: string) => process.stderr.write(text), colour: false, warnings: false }
   const rendering = await requireRendering(lab, repository.folder, renderers, silent)
   const folder = join(repository.folder, 'node_modules', 'hosts')
-  const hosts = await startEmbeddedLab({ rendering, folder, pace: 20 })
+  const hosts = await startSimulatedLab({ rendering, folder, pace: 20 })
   const knownHosts = parseKnownHosts(hosts.knownHosts)
   const identity = { privateKey: hosts.privateKey }
-  const reach: Reach = {
-    connect: (ways) => Promise.resolve(connector({ ways, knownHosts, identity, dial: hosts.dial })),
+  const reach: HostTransport = {
+    connect: (ways) => Promise.resolve(createSshConnector({ routes: ways, knownHosts, identity, dial: hosts.dial })),
     clock: hosts.clock,
   }
   return {
@@ -83,14 +89,14 @@ export async function startGitLab(whole: LabFiles): Promise<GitLab> {
     reach,
     lab,
     async commit(files) {
-      put(files)
+      writeLab(files)
       return repository.commit({ '.gitignore': 'node_modules/\n' })
     },
     async deploy(options = {}, through = (connect) => connect) {
-      const { printed, terminal } = paper({ columns: 120 })
-      const asked = { ...nothingSpecial, lab, apply: true, ...options }
-      const connect: Reach['connect'] = async (...input) => through(await reach.connect(...input))
-      const exit = await deploy(asked, terminal, { ...reach, connect })
+      const { printed, terminal } = recordingTerminal({ columns: 120 })
+      const allOptions = { ...plainDeployOptions, lab, apply: true, ...options }
+      const connect: HostTransport['connect'] = async (...input) => through(await reach.connect(...input))
+      const exit = await deploy(allOptions, terminal, { ...reach, connect })
       return { exit, ...printed }
     },
     deployed() {
@@ -111,8 +117,8 @@ export async function startGitLab(whole: LabFiles): Promise<GitLab> {
   }
 }
 
-/** No exception, and no document. */
-export const nothingSpecial = {
+/** No overrides and no JSON output. */
+export const plainDeployOptions = {
   only: [],
   cells: [],
   without: [],

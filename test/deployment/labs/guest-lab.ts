@@ -1,13 +1,13 @@
-/** Two nodes of Proxmox VE in one cluster, and a guest that the lab says how to make. */
+/** A cluster of two Proxmox VE nodes, and a guest that quorate creates. */
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../../scripts/lib/definition/definition.ts'
+import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
 
-export const labFile = 'name: guests\nplatform: proxmox\ndebian: 13\nmanagement: { network: public }\n'
+export const guestLabYaml = 'name: guests\nplatform: proxmox\ndebian: 13\nmanagement: { network: public }\n'
 
 const files = {
-  'lab.yaml': labFile,
+  'lab.yaml': guestLabYaml,
   'networks.yaml': 'public: { carrier: physical, subnets: [192.0.2.0/24], bridge: vmbr0 }\n',
   'nodes/pve1.yaml': 'id: 1\naddresses: { public: { port: eno1, address: 192.0.2.11, gateway: 192.0.2.1 } }\n',
   'nodes/pve2.yaml': 'id: 2\naddresses: { public: { port: eno1, address: 192.0.2.12, gateway: 192.0.2.1 } }\n',
@@ -16,12 +16,12 @@ const files = {
   'services/hosts.yaml': 'network: public\n',
 }
 
-/** `changed`: files, by path; null for one that is not there. */
-export function guestLab(changed: Readonly<Record<string, string | null>> = {}): Rendering {
+/** `changed` overrides files by path. Null removes a file. */
+export function renderGuestLab(changed: Readonly<Record<string, string | null>> = {}): Rendering {
   const sources = Object.entries({ ...files, ...changed }).flatMap(([path, text]) =>
     text === null ? [] : [{ path, text }],
   )
-  const { lab, problems, secrets } = define(sources, 'lab', renderers)
+  const { lab, problems, secrets } = buildLabDefinition(sources, 'lab', renderers)
   if (lab === null) throw new Error(problems.map(({ message }) => message).join('\n'))
   return renderLab(lab, renderers, secrets.fingerprints).rendering
 }

@@ -1,55 +1,58 @@
-/** HA of a Proxmox VE cluster as its hosts see it: one state that all share, told and read by a program in the place of ha-manager. */
+/** Simulates Proxmox VE HA with one state that all hosts share, which a fake ha-manager reads and changes. */
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 
-export type HaState = 'armed' | 'disarming' | 'disarmed'
-export type Defect =
-  /** ha-manager ends with an error and does nothing, as without quorum. */
+export type SimulatedHaState = 'armed' | 'disarming' | 'disarmed'
+export type HaDefect =
+  /** ha-manager fails and changes nothing, as it does without quorum. */
   | 'arm-fails'
   | 'disarm-fails'
-  /** What it is told is never carried out. */
+  /** The command is accepted but never takes effect. */
   | 'never-disarms'
   | 'no-quorum'
 
-export interface Ha {
-  readonly state: HaState
-  set(state: HaState): void
-  /** "disarm-ha freeze" and "arm-ha", in the order in which they were told; and "no note on n1" where it was told to disarm too early. */
+export interface SimulatedHa {
+  readonly state: SimulatedHaState
+  set(state: SimulatedHaState): void
+  /**
+   * The commands "disarm-ha freeze" and "arm-ha" in the order received. Also has "no note on n1" if HA was disarmed
+   * before n1 had recorded that.
+   */
   told(): readonly string[]
-  defect(which: Defect, on: boolean): void
-  /** Of pve-ha-manager; null where it is not known. */
+  defect(which: HaDefect, on: boolean): void
+  /** Sets the version of pve-ha-manager. Null means unknown. */
   version(text: string | null): void
 }
 
-const when = 'Mon Nov 23 00:00:00 2026'
+const timestamp = 'Mon Nov 23 00:00:00 2026'
 
 /**
- * `bin`: where the hosts' programs are; `roots`: the hosts' folders, by name. Every manager follows after a few looks at the status. The words
- * are those of PVE/API2/HA/Status.pm in pve-ha-manager 5.2.0.
+ * `bin` is the folder of the hosts' programs, and `roots` has the hosts' folders by name. Disarming completes after a
+ * few status queries. The output follows PVE/API2/HA/Status.pm in pve-ha-manager 5.2.0.
  */
-export function simulateHa(bin: string, roots: Readonly<Record<string, string>>, folder: string): Ha {
+export function simulateHa(bin: string, roots: Readonly<Record<string, string>>, folder: string): SimulatedHa {
   mkdirSync(folder, { recursive: true })
   const at = (name: string) => join(folder, name)
   const names = Object.keys(roots)
-  const lrms = (state: string) => names.map((name) => `lrm ${name} (${state}, ${when})`).join('\n')
+  const lrms = (state: string) => names.map((name) => `lrm ${name} (${state}, ${timestamp})`).join('\n')
   const mixed = names.map((name, index) => {
     const watchdog = index === names.length - 1 ? 'watchdog active' : 'watchdog released'
-    return `lrm ${name} (disarm mode, ${watchdog}, ${when})`
+    return `lrm ${name} (disarm mode, ${watchdog}, ${timestamp})`
   })
-  const status: Readonly<Record<HaState, string>> = {
+  const status: Readonly<Record<SimulatedHaState, string>> = {
     armed: `fencing armed (CRM watchdog active)\n${lrms('active, watchdog active')}`,
     disarming: `fencing disarming, resource mode: freeze (CRM watchdog active)\n${mixed.join('\n')}`,
     disarmed: `fencing disarmed, resource mode: freeze (CRM watchdog released)\n${lrms('disarm mode, watchdog released')}`,
   }
   for (const [state, text] of Object.entries(status)) {
-    const master = `master ${names[0]} (active, ${when})${state === 'armed' ? '' : ` - ${state}, resource mode: freeze`}`
+    const master = `master ${names[0]} (active, ${timestamp})${state === 'armed' ? '' : ` - ${state}, resource mode: freeze`}`
     writeFileSync(at(`status.${state}`), `${master}\n${text}\n`)
   }
   const notes = Object.entries(roots).map(
     ([name, root]) => `    [ -s '${root}/var/lib/quorate/ha' ] || echo 'no note on ${name}' >>'${at('told')}'`,
   )
-  program(
+  writeShellScript(
     join(bin, 'ha-manager'),
     `D='${folder}'
 read -r state <"$D/state"
@@ -81,10 +84,10 @@ crm-command:arm-ha)
 esac
 `,
   )
-  program(join(bin, 'dpkg-query'), `[ "$*" = '-W -f \${Version} pve-ha-manager' ] && cat '${at('version')}'\n`)
-  const ha: Ha = {
+  writeShellScript(join(bin, 'dpkg-query'), `[ "$*" = '-W -f \${Version} pve-ha-manager' ] && cat '${at('version')}'\n`)
+  const ha: SimulatedHa = {
     get state() {
-      return readFileSync(at('state'), 'utf8').trim() as HaState
+      return readFileSync(at('state'), 'utf8').trim() as SimulatedHaState
     },
     set: (state) => writeFileSync(at('state'), `${state}\n`),
     told: () => (existsSync(at('told')) ? readFileSync(at('told'), 'utf8').split('\n').slice(0, -1) : []),
@@ -102,13 +105,13 @@ esac
   return ha
 }
 
-function program(path: string, body: string): void {
+function writeShellScript(path: string, body: string): void {
   writeFileSync(path, `#!/bin/sh\n${body}`)
   chmodSync(path, 0o755)
 }
 
-/** The small lab with votes instead of a pool, and steps that interrupt them for so long. */
-export function voting(rendering: Rendering, maxSeconds: number): Rendering {
+/** Turns the small lab's pool into a quorum, which each step interrupts for up to `maxSeconds`. */
+export function withQuorumGroups(rendering: Rendering, maxSeconds: number): Rendering {
   const bundles = Object.values(rendering.hosts).map((bundle) => ({
     ...bundle,
     groups: bundle.groups.map((group) => ({ ...group, kind: 'quorum' as const })),

@@ -1,20 +1,22 @@
-/** The small lab with a VPN of tinc between its hosts. */
+/** The small lab with a tinc VPN between its hosts. */
 import type { Json, Lab } from '../../../renderers/renderer.ts'
 import { tinc } from '../../../renderers/tinc/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { smallLab } from './small-lab.ts'
+import { buildSmallLab } from './small-lab.ts'
 
-/** `fingerprints`: by secret; `network`: what lab/services/tinc.yaml says of the VPN besides its port. */
-export function meshRendering(
+/**
+ * `fingerprints` is keyed by secret. `network` has the VPN's settings in lab/services/tinc.yaml, other than its port.
+ */
+export function renderMeshLab(
   hosts: readonly string[],
   fingerprints: Readonly<Record<string, string>>,
   network: Readonly<Record<string, Json>> = {},
 ): Rendering {
-  const plain = smallLab(hosts)
-  const own = (index: number) => `10.9.0.${index + 1}`
+  const plain = buildSmallLab(hosts)
+  const meshAddress = (index: number) => `10.9.0.${index + 1}`
   const entries = Object.values(plain.hosts).map((host, index) => {
-    const mesh = { addresses: [{ ip: own(index), prefix: 24, family: 4 as const }] }
+    const mesh = { addresses: [{ ip: meshAddress(index), prefix: 24, family: 4 as const }] }
     return [host.name, { ...host, addresses: { ...host.addresses, mesh } }] as const
   })
   const [physical] = Object.values(plain.networks)

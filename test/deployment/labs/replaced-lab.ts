@@ -1,22 +1,30 @@
-/** Three servers that are one cluster. pve2 had guests, and is gone for good; a new server with another address stands in its place, as the installer leaves it. */
+/**
+ * A three-node cluster that has permanently lost pve2, which had guests. A freshly installed server with a different
+ * address replaces it.
+ */
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { findWay, makeWay, type Replaced, type ReplaceRequest } from '../../../scripts/lib/deployment/replace.ts'
-import type { Event } from '../../../scripts/lib/deployment/event.ts'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { memoryFolder } from '../../memory-folder.ts'
-import { startBench, startDeployed, type Bench } from '../bench.ts'
-import { nodes } from './fresh-cluster.ts'
-import { newLab } from './new-lab.ts'
-import { removeHosts } from '../remove-hosts.ts'
+import {
+  planNodeReplacement,
+  prepareNodeReplacement,
+  type ReplacementPlan,
+  type ReplaceRequest,
+} from '../../../scripts/lib/deployment/replace-node.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { createMemoryFolder } from '../../memory-folder.ts'
+import { startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
+import { freshClusterNodes } from './fresh-cluster.ts'
+import { renderInitLab } from './new-lab.ts'
+import { removeHostFolders } from '../remove-hosts.ts'
 
-export interface ReplacedLab {
-  readonly bench: Bench
-  /** With the new server's address. */
+export interface NodeReplacementLab {
+  readonly bench: TestBench
+  /** The lab with the new server's address. */
   readonly target: Rendering
   close(): Promise<void>
 }
@@ -33,13 +41,15 @@ const shared = {
 }
 const backup = 'nas:backup/vzdump-lxc-110-2026_12_01-02_30_00.tar.zst'
 
-let dead: Promise<string> | null = null
+let survivorsFolder: Promise<string> | null = null
 
-/** The folders of the two that are left, as they were when the power of all was cut. */
-async function afterDeath(pace: number): Promise<string> {
-  const folder = memoryFolder('quorate-replaced-')
-  process.once('exit', () => removeHosts(folder))
-  const bench = await startDeployed(await newLab(nodes), pace, renderers, { proxmox: 'as-installed' })
+/** Returns a folder with the two surviving nodes, as they were when all nodes were powered off. */
+async function prepareSurvivors(pace: number): Promise<string> {
+  const folder = createMemoryFolder('quorate-replaced-')
+  process.once('exit', () => removeHostFolders(folder))
+  const bench = await startDeployedBench(await renderInitLab(freshClusterNodes), pace, renderers, {
+    proxmox: 'as-installed',
+  })
   const write = (path: string, text: string) => {
     const file = join(bench.lab.folder('pve1'), 'etc/pve', path)
     mkdirSync(dirname(file), { recursive: true })
@@ -52,21 +62,21 @@ async function afterDeath(pace: number): Promise<string> {
   const top = dirname(bench.lab.folder('pve1'))
   await bench.lab.close()
   execFileSync('cp', ['-a', `${top}/.`, folder])
-  removeHosts(join(folder, 'pve2'))
+  removeHostFolders(join(folder, 'pve2'))
   await bench.close()
   return folder
 }
 
-/** `address`: of the new server, with its prefix. */
-export async function startReplaced(pace: number, address = '203.0.113.77/24'): Promise<ReplacedLab> {
-  const target = await newLab(nodes, (files) =>
+/** `address` is the new server's address, with its prefix length. */
+export async function startNodeReplacementLab(pace: number, address = '203.0.113.77/24'): Promise<NodeReplacementLab> {
+  const target = await renderInitLab(freshClusterNodes, (files) =>
     Object.fromEntries(
       Object.entries(files).map(([path, text]) => [path, text.replaceAll('203.0.113.12/24', address)]),
     ),
   )
-  const bench = await startBench(target, pace, renderers, {
+  const bench = await startTestBench(target, pace, renderers, {
     proxmox: 'as-installed',
-    like: await (dead ??= afterDeath(pace)),
+    like: await (survivorsFolder ??= prepareSurvivors(pace)),
   })
   const api = (path: string, value: unknown) => {
     const file = join(bench.lab.folder('pve1'), `run/sim/api/nodes/pve1/storage${path}.json`)
@@ -83,8 +93,11 @@ export async function startReplaced(pace: number, address = '203.0.113.77/24'): 
 
 let runs = 0
 
-/** What quorate replace does before it deploys. */
-export async function wayMade({ bench, target }: ReplacedLab, more: Partial<ReplaceRequest> = {}): Promise<Replaced> {
+/** Runs the part of `quorate replace` that precedes the deployment. */
+export async function runReplacePreparation(
+  { bench, target }: NodeReplacementLab,
+  more: Partial<ReplaceRequest> = {},
+): Promise<ReplacementPlan> {
   const request = {
     node: 'pve2',
     isOff: true,
@@ -94,25 +107,31 @@ export async function wayMade({ bench, target }: ReplacedLab, more: Partial<Repl
     renderers,
     connect: bench.connect,
     clock: bench.lab.clock,
-    report: (event: Event) => void bench.events.push(event),
+    report: (event: DeployEvent) => void bench.events.push(event),
     owner: 'test',
     run: 'quorate replace',
     token: `r${(runs += 1)}`,
     ...more,
   }
-  const found = await findWay(request)
-  if (request.apply) await makeWay(request, found)
+  const found = await planNodeReplacement(request)
+  if (request.apply) await prepareNodeReplacement(request, found)
   return found
 }
 
-/** All that quorate replace does. */
-export async function replaced(lab: ReplacedLab, connect: Connect = lab.bench.connect): Promise<Outcome> {
-  const { without, otherKeys } = await wayMade(lab, { connect })
+/** Runs all of `quorate replace`. */
+export async function runNodeReplacement(
+  lab: NodeReplacementLab,
+  connect: HostConnector = lab.bench.connect,
+): Promise<DeployOutcome> {
+  const { without, otherKeys } = await runReplacePreparation(lab, { connect })
   return await lab.bench.deploy(lab.target, { without, acceptKey: otherKeys, connect })
 }
 
-/** The dead server is none: it runs, with its corosync stopped, and is reached where the cluster knows it. Returns how it is switched off. */
-export function revived({ bench }: ReplacedLab): () => void {
+/**
+ * Simulates that the old server is still running, with corosync stopped, at the address that the cluster knows. Returns
+ * a function that powers it off.
+ */
+export function reviveOldNode({ bench }: NodeReplacementLab): () => void {
   const pve = join(bench.lab.folder('pve1'), 'etc/pve')
   const address = /name: pve2\n[^}]*ring0_addr: (\S+)/.exec(readFileSync(join(pve, 'corosync.conf'), 'utf8'))?.[1]
   const [, ...key] = readFileSync(join(pve, 'nodes/pve2/ssh_known_hosts'), 'utf8').split(' ')

@@ -1,4 +1,7 @@
-/** Three hosts with one virtual router, whose password is one of two: what it speaks and who runs is written down. */
+/**
+ * Three hosts with one virtual router that uses one of two passwords. The daemons log their starts and stops, and the
+ * password they use.
+ */
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { keepalived } from '../../../renderers/keepalived/index.ts'
@@ -7,38 +10,38 @@ import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { smallLab } from './small-lab.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { buildSmallLab } from './small-lab.ts'
 
-/** The master first. */
-export const hosts = ['n1', 'n2', 'n3'] as const
+/** The master is first. */
+export const routerLabHosts = ['n1', 'n2', 'n3'] as const
 
-export const passwords = { old: 'first', young: 'second' }
-export type Side = keyof typeof passwords
+export const routerPasswords = { old: 'first', young: 'second' }
+export type RouterLabVersion = keyof typeof routerPasswords
 
 export interface RouterLab {
-  readonly bench: Bench
+  readonly bench: TestBench
   readonly clock: Clock
-  readonly sides: Readonly<Record<Side, Rendering>>
-  deploy(side: Side, more?: Partial<DeployRequest>): Promise<Outcome>
-  /** What a deployer of that side is told beside its rendering. */
-  request(side: Side): Partial<DeployRequest>
-  /** By its file; null where it is neither. */
-  sideOf(host: string): Side | null
-  /** By what the daemon that runs has read; null where none runs. */
-  speaks(host: string): Side | null
-  /** "n1 start young", "n2 stop", and what was noted, in the order in which it happened. */
+  readonly sides: Readonly<Record<RouterLabVersion, Rendering>>
+  deploy(side: RouterLabVersion, more?: Partial<DeployRequest>): Promise<DeployOutcome>
+  /** The options to deploy that version with, other than its rendering. */
+  request(side: RouterLabVersion): Partial<DeployRequest>
+  /** The version in the host's configuration file, or null if it is neither. */
+  sideOf(host: string): RouterLabVersion | null
+  /** The version that the running daemon has loaded, or null if no daemon runs. */
+  speaks(host: string): RouterLabVersion | null
+  /** The log in chronological order: lines such as "n1 start young" and "n2 stop", and those added by `note`. */
   told(): readonly string[]
   note(line: string): void
 }
 
-/** At the start all hosts run with the old password. */
+/** All hosts start with the old password. */
 export async function startRouterLab(pace: number): Promise<RouterLab> {
-  const sides = { old: rendered('old'), young: rendered('young') }
-  const bench = await startBench(sides.old, pace, [keepalived], { keepaliveMs: 150 })
+  const sides = { old: renderRouterLab('old'), young: renderRouterLab('young') }
+  const bench = await startTestBench(sides.old, pace, [keepalived], { keepaliveMs: 150 })
   const { lab } = bench
-  // As in the watched lab: a slow deployer's time, and twice as long for this machine's own work.
+  // A slow deployer's clock, as in watched-lab.ts. It allows twice the usual time for this machine's own work.
   const clock: Clock = {
     ...lab.clock,
     sleep: (ms) => lab.clock.sleep(ms + 10_000),
@@ -48,18 +51,18 @@ export async function startRouterLab(pace: number): Promise<RouterLab> {
   const units = join(dirname(lab.folder('n1')), '.lab/bin/units')
   const log = join(units, '../../told')
   const daemon = join(units, 'keepalived.service')
-  writeFileSync(daemon, readFileSync(daemon, 'utf8').replace(/^case \$1 in$/m, `${diary}\n$&`))
+  writeFileSync(daemon, readFileSync(daemon, 'utf8').replace(/^case \$1 in$/m, `${logCommands}\n$&`))
   writeFileSync(log, '')
-  const request = (side: Side): Partial<DeployRequest> => ({
-    secrets: { value: () => passwords[side], seen: () => Object.values(passwords) },
+  const request = (side: RouterLabVersion): Partial<DeployRequest> => ({
+    secrets: { value: () => routerPasswords[side], usedValues: () => Object.values(routerPasswords) },
     clock,
     leaseSeconds: 45,
   })
-  const deploy = (side: Side, more: Partial<DeployRequest> = {}) =>
+  const deploy = (side: RouterLabVersion, more: Partial<DeployRequest> = {}) =>
     bench.deploy(sides[side], { ...request(side), ...more })
-  const sideIn = (path: string) => {
+  const detectVersion = (path: string) => {
     const text = existsSync(path) ? readFileSync(path, 'utf8') : ''
-    return (['old', 'young'] as const).find((side) => text.includes(passwords[side])) ?? null
+    return (['old', 'young'] as const).find((side) => text.includes(routerPasswords[side])) ?? null
   }
   const { exit, failure } = await deploy('old')
   if (exit !== 0) {
@@ -72,27 +75,27 @@ export async function startRouterLab(pace: number): Promise<RouterLab> {
     sides,
     request,
     deploy,
-    sideOf: (host) => sideIn(join(lab.folder(host), 'etc/keepalived/keepalived.conf')),
-    speaks: (host) => sideIn(join(lab.folder(host), 'run/sim/loaded/vrrp')),
+    sideOf: (host) => detectVersion(join(lab.folder(host), 'etc/keepalived/keepalived.conf')),
+    speaks: (host) => detectVersion(join(lab.folder(host), 'run/sim/loaded/vrrp')),
     told: () => readFileSync(log, 'utf8').split('\n').slice(0, -1),
     note: (line) => appendFileSync(log, `${line}\n`),
   }
 }
 
-/** What the daemon writes down before it does anything. */
-const diary = `first_line "$SIM/host"
+/** Shell code with which the daemon logs each action before performing it. */
+const logCommands = `first_line "$SIM/host"
 diary=$line
 while read -r word password; do [ "$word" != auth_pass ] || diary="$diary $1 $password"; done <"$FILE"
 printf '%s\n' "$diary" >>"$LAB/.lab/told"`
 
-function rendered(fingerprint: string): Rendering {
-  const plain = smallLab(hosts)
+function renderRouterLab(fingerprint: string): Rendering {
+  const plain = buildSmallLab(routerLabHosts)
   const network = plain.networks['public']
   if (network === undefined) throw new Error('the small lab has another network now')
   const router = { network: 'public', id: 10, password: true, priorities: { n1: 250, n2: 230, n3: 210 } }
   const lab: Lab = {
     ...plain,
-    // A host without a file for its interfaces is delivered with one of this name.
+    // A host without an interfaces file comes with an interface of this name.
     networks: { public: { ...network, interface: 'eth0', subnets: ['192.0.2.0/24'], router: ['192.0.2.1'] } },
     services: { keepalived: { routers: { main: router } } },
   }

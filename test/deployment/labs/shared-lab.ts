@@ -1,23 +1,23 @@
-/** Nodes of Proxmox VE that share a file below /etc/pve, in which others write too. */
+/** Proxmox VE nodes that share a file below /etc/pve, which other programs also write to. */
 import * as assert from 'uvu/assert'
-import { quiet, type Own, type Renderer } from '../../../renderers/renderer.ts'
+import { noEffect, type EntryOwnership, type Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { smallLab } from './small-lab.ts'
+import { buildSmallLab } from './small-lab.ts'
 
-export interface Shared {
-  /** Below /etc/pve. */
+export interface SharedFileSettings {
+  /** The path relative to /etc/pve. */
   readonly name: string
   readonly text: string
-  readonly own?: Own
-  /** What is run when it has changed. */
+  readonly own?: EntryOwnership
+  /** The command to run when the file has changed. */
   readonly run?: readonly string[]
-  /** What a later step runs. */
+  /** A command for a later step to run. */
   readonly fails?: readonly string[]
 }
 
-/** Writes its text into a shared file. */
-export const shared: Renderer = {
+/** Writes the configured text to a shared file. */
+export const sharedFileRenderer: Renderer = {
   service: 'shared',
   version: 1,
   schema: {},
@@ -25,13 +25,13 @@ export const shared: Renderer = {
   settings: ({ services, hosts }) =>
     Object.fromEntries(Object.keys(hosts).map((host) => [host, services['shared'] ?? null])),
   parts: (_host, settings) => {
-    const { name, text, own = { by: 'sections' }, run = ['true'], fails } = settings as unknown as Shared
+    const { name, text, own = { by: 'sections' }, run = ['true'], fails } = settings as unknown as SharedFileSettings
     const file = { mode: '0640', owner: 'root:www-data', store: 'pmxcfs', from: [] } as const
-    const onChange = { ...quiet, acts: [{ run }] }
+    const onChange = { ...noEffect, acts: [{ run }] }
     const files = [{ ...file, path: `/etc/pve/${name}`, own, text: [text], onChange }]
     const needs = { packages: {}, directories: [] }
-    const part = { onRemove: quiet, needs, check: [], probe: [] } as const
-    const failing = { ...quiet, acts: fails === undefined ? [] : [{ run: fails }] }
+    const part = { onRemove: noEffect, needs, check: [], probe: [] } as const
+    const failing = { ...noEffect, acts: fails === undefined ? [] : [{ run: fails }] }
     const last = { path: '/etc/last', mode: '0644', owner: 'root:root', store: 'disk', text: ['\n'], from: [] } as const
     return [
       { ...part, id: 'shared', layer: 1, reach: 'cluster', files },
@@ -44,12 +44,15 @@ export const shared: Renderer = {
   transition: () => ({ kind: 'rolling' }),
 }
 
-/** Null: without the service. */
-export function rendering(wanted: Shared | null, hosts: readonly string[] = ['n1', 'n2']): Rendering {
-  const lab = smallLab(hosts)
+/** Null renders the lab without the service. */
+export function renderSharedFileLab(
+  sharedFile: SharedFileSettings | null,
+  hosts: readonly string[] = ['n1', 'n2'],
+): Rendering {
+  const lab = buildSmallLab(hosts)
   const nodes = Object.entries(lab.hosts).map(([name, host]) => [name, { ...host, platform: 'proxmox' as const }])
-  const services = wanted === null ? {} : { shared: JSON.parse(JSON.stringify(wanted)) }
-  const made = renderLab({ ...lab, hosts: Object.fromEntries(nodes), services }, [shared], {})
-  assert.equal(made.findings, [])
-  return made.rendering
+  const services = sharedFile === null ? {} : { shared: JSON.parse(JSON.stringify(sharedFile)) }
+  const result = renderLab({ ...lab, hosts: Object.fromEntries(nodes), services }, [sharedFileRenderer], {})
+  assert.equal(result.findings, [])
+  return result.rendering
 }

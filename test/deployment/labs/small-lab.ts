@@ -1,31 +1,32 @@
-/** A small lab for deployments: hosts with one web service, two of which have to serve at any time. */
+/** A small lab for deployment tests: hosts with one web service, of which two must be up at all times. */
 import type { Host, Lab, Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 
-export interface Web {
-  /** What the service says. */
+export interface WebServiceSettings {
+  /** The content of web.conf. */
   readonly body: string
-  /** The unit that the probe asks for; one that does not exist makes it fail. */
+  /** The unit that the probe checks. A unit that does not exist makes the probe fail. */
   readonly asks?: string
-  /** Whether a second file is there, and a third one with a secret. */
+  /** Adds a second file, and a third one with a secret. */
   readonly more?: boolean
-  /** What the unit is told, in the end, when a file changed; "reload" where it is not given. */
+  /** The last unit action after a file has changed. The default is "reload". */
   readonly tells?: 'reload' | 'restart'
 }
 
-/** One service, by the interface that all renderers have. */
-export const web: Renderer = {
+export const webRenderer: Renderer = {
   service: 'web',
   version: 1,
   schema: { type: 'object' },
   problems: () => [],
   settings: (lab) => {
-    const { byHost, ...all } = lab.services['web'] as unknown as Web & { byHost?: Record<string, Web> }
+    const { byHost, ...all } = lab.services['web'] as unknown as WebServiceSettings & {
+      byHost?: Record<string, WebServiceSettings>
+    }
     return Object.fromEntries(Object.keys(lab.hosts).map((host) => [host, { ...all, ...byHost?.[host] }]))
   },
   parts: (host, settings) => {
-    const { body, asks = 'web.service', more = false, tells = 'reload' } = settings as unknown as Web
+    const { body, asks = 'web.service', more = false, tells = 'reload' } = settings as unknown as WebServiceSettings
     const onChange = {
       acts: [
         { unit: 'web.service', do: 'enable' },
@@ -89,18 +90,19 @@ export const web: Renderer = {
   transition: () => ({ kind: 'rolling' }),
 }
 
-/** `byHost`: settings that differ on a host. */
-export function smallRendering(
-  settings: Web,
-  byHost: Readonly<Record<string, Partial<Web>>> = {},
+/** `byHost` overrides settings on single hosts. */
+export function renderSmallLab(
+  settings: WebServiceSettings,
+  byHost: Readonly<Record<string, Partial<WebServiceSettings>>> = {},
   hosts = ['n1', 'n2', 'n3'],
   user = 'root',
 ): Rendering {
-  return renderLab({ ...smallLab(hosts, user), services: { web: { ...settings, byHost } } }, [web], {}).rendering
+  return renderLab({ ...buildSmallLab(hosts, user), services: { web: { ...settings, byHost } } }, [webRenderer], {})
+    .rendering
 }
 
-/** The hosts of it, without any service. */
-export function smallLab(hosts: readonly string[], user = 'root'): Lab {
+/** Returns the small lab's hosts, without any service. */
+export function buildSmallLab(hosts: readonly string[], user = 'root'): Lab {
   return {
     name: 'small',
     domain: null,
@@ -117,13 +119,13 @@ export function smallLab(hosts: readonly string[], user = 'root'): Lab {
         router: [],
       },
     },
-    hosts: Object.fromEntries(hosts.map((name, index) => [name, node(name, index + 1)])),
+    hosts: Object.fromEntries(hosts.map((name, index) => [name, smallLabNode(name, index + 1)])),
     services: {},
     files: {},
   }
 }
 
-function node(name: string, id: number): Host {
+function smallLabNode(name: string, id: number): Host {
   const addresses = [{ ip: `192.0.2.${10 + id}`, prefix: 24, family: 4 as const }]
   return {
     name,
@@ -137,8 +139,8 @@ function node(name: string, id: number): Host {
   }
 }
 
-/** With a probe that never passes. */
-export function unwell(rendering: Rendering): Rendering {
+/** Replaces the probes of every part with one that never passes. */
+export function withUnhealthyProbes(rendering: Rendering): Rendering {
   const probe = { title: 'it is as it should be', run: ['test', '-e', '/nowhere'], exit: [0], withinSeconds: 2 }
   const bundles = Object.entries(rendering.hosts).map(([host, bundle]) => {
     return [host, { ...bundle, parts: bundle.parts.map((part) => ({ ...part, probe: [probe] })) }] as const

@@ -1,102 +1,124 @@
-/** The small lab, watched: its daemon keeps what it read and writes down when it comes and goes, and files of others lie beside ours. */
+/**
+ * The small lab with instrumentation: its daemon records the files it loads and logs its starts and stops, and
+ * unmanaged files are placed next to the managed ones.
+ */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Clock } from '../../../scripts/lib/deployment/clock.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { differences, filesOn, foreignOn, heldOn, type Inventory } from '../remains.ts'
-import { smallRendering, web } from './small-lab.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import {
+  differingPaths,
+  webFilesInventory,
+  unmanagedInventory,
+  deployedInventory,
+  type FileInventory,
+} from '../remains.ts'
+import { renderSmallLab, webRenderer } from './small-lab.ts'
 
-export const hosts = ['n1', 'n2', 'n3'] as const
+export const watchedHosts = ['n1', 'n2', 'n3'] as const
 
-/** What the lab is deployed to, in turn: every file changes, one comes and goes with its folder, and one holds a secret. */
-export const sides = {
-  one: smallRendering({ body: 'one', tells: 'restart' }),
-  two: smallRendering({ body: 'two', tells: 'restart', more: true }),
+/**
+ * The two versions that are deployed alternately. Every file changes, one is added and removed with its folder, and one
+ * contains a secret.
+ */
+export const watchedLabVersions = {
+  one: renderSmallLab({ body: 'one', tells: 'restart' }),
+  two: renderSmallLab({ body: 'two', tells: 'restart', more: true }),
 }
-export type Side = keyof typeof sides
-export const other = (side: Side): Side => (side === 'one' ? 'two' : 'one')
+export type WatchedLabVersion = keyof typeof watchedLabVersions
+export const otherLabVersion = (side: WatchedLabVersion): WatchedLabVersion => (side === 'one' ? 'two' : 'one')
 
 export interface WatchedLab {
-  readonly bench: Bench
-  /** A slow deployer's time: it looks seldom, so that a run is short, and renews its lease before a step only, so that runs are alike. */
+  readonly bench: TestBench
+  /**
+   * A slow deployer's clock. It polls rarely, to keep runs short, and renews the lease only before a step, to keep runs
+   * alike.
+   */
   readonly clock: Clock
-  /** How the host's files are: wholly as one side has them, or null. */
-  sideOf(host: string): Side | null
-  /** The same of the files alone, whatever folders there are. `but`: one that does not count, by its path below the host's. */
-  filesAs(host: string, but: string | null): Side | null
-  /** What is not as the side has it, files and manifest. */
-  notHeld(host: string, side: Side): readonly string[]
-  /** Files of others that are not as they were at the start, or came since. */
+  /** The version that the host's files match completely, or null. */
+  sideOf(host: string): WatchedLabVersion | null
+  /** Like `sideOf`, but ignores folders and `ignoredPath`, which is relative to the host's folder. */
+  filesAs(host: string, ignoredPath: string | null): WatchedLabVersion | null
+  /** The files and manifest that differ from that version. */
+  notHeld(host: string, side: WatchedLabVersion): readonly string[]
+  /** Unmanaged files that were changed or added since the start. */
   touched(host: string): readonly string[]
-  /** Whether the daemon has read the files that are there now. */
+  /** Whether the daemon has loaded the current files. */
   isFresh(host: string): boolean
-  /** "n1 start", "n1 stop", and what was noted, in the order in which it happened. */
+  /** The log in chronological order: lines such as "n1 start" and "n1 stop", and those added by `note`. */
   told(): readonly string[]
   note(line: string): void
   close(): Promise<void>
 }
 
-/** So long a run's lease lasts here. Seconds. */
-export const leaseSeconds = 45
+export const testLeaseSeconds = 45
 
-/** At the start every host is as side one, by a deployment that adopted a file of somebody else. */
+/** Every host starts at version one, after a deployment that adopted an existing file. */
 export async function startWatchedLab(pace: number): Promise<WatchedLab> {
-  const bench = await startBench(sides.one, pace, [web], { keepaliveMs: 150 })
+  const bench = await startTestBench(watchedLabVersions.one, pace, [webRenderer], { keepaliveMs: 150 })
   const { lab } = bench
   const clock: Clock = {
     ...lab.clock,
     sleep: (ms) => lab.clock.sleep(ms + 10_000),
     after: () => () => {},
-    // Several labs share this process: a step is given three times as long for this machine's own work as where there is one.
+    // Several labs share this process, so a step gets three times the usual time for this machine's own work.
     pace: pace * 3,
   }
   const shared = join(dirname(lab.folder('n1')), '.lab')
   const log = join(shared, 'told')
   writeFileSync(join(shared, 'bin/units/web.service'), daemon)
   writeFileSync(log, '')
-  for (const host of hosts) plant(lab.folder(host))
-  const held = new Map<string, { readonly all: Inventory; readonly files: Inventory }>()
+  for (const host of watchedHosts) writeUnmanagedFiles(lab.folder(host))
+  const inventories = new Map<string, { readonly all: FileInventory; readonly files: FileInventory }>()
   for (const side of ['two', 'one'] as const) {
-    const { exit, failure } = await bench.deploy(sides[side], { clock, adopt: true })
+    const { exit, failure } = await bench.deploy(watchedLabVersions[side], { clock, adopt: true })
     if (exit !== 0) {
       await bench.close()
       throw new Error(`the lab cannot be deployed to: ${failure?.what}`)
     }
-    for (const host of hosts)
-      held.set(`${host} ${side}`, { all: heldOn(lab.folder(host)), files: filesOn(lab.folder(host)) })
+    for (const host of watchedHosts)
+      inventories.set(`${host} ${side}`, {
+        all: deployedInventory(lab.folder(host)),
+        files: webFilesInventory(lab.folder(host)),
+      })
   }
-  const foreign = new Map(hosts.map((host) => [host as string, foreignOn(lab.folder(host))]))
-  const as = (host: string, side: Side) => held.get(`${host} ${side}`) ?? { all: new Map(), files: new Map() }
+  const foreign = new Map(watchedHosts.map((host) => [host as string, unmanagedInventory(lab.folder(host))]))
+  const expectedInventory = (host: string, side: WatchedLabVersion) =>
+    inventories.get(`${host} ${side}`) ?? { all: new Map(), files: new Map() }
   return {
     bench,
     clock,
     sideOf: (host) => {
-      const files = filesOn(lab.folder(host))
-      return (['one', 'two'] as const).find((side) => differences(files, as(host, side).files).length === 0) ?? null
+      const files = webFilesInventory(lab.folder(host))
+      return (
+        (['one', 'two'] as const).find(
+          (side) => differingPaths(files, expectedInventory(host, side).files).length === 0,
+        ) ?? null
+      )
     },
-    filesAs(host, but) {
-      const files = filesOn(lab.folder(host))
-      const isFile = (path: string, at: Inventory) => at.get(path)?.startsWith('folder') === false
+    filesAs(host, ignoredPath) {
+      const files = webFilesInventory(lab.folder(host))
+      const isFile = (path: string, at: FileInventory) => at.get(path)?.startsWith('folder') === false
       return (
         (['one', 'two'] as const).find((side) => {
-          const wanted = as(host, side).files
-          return differences(files, wanted).every(
-            (path) => path === but || !(isFile(path, files) || isFile(path, wanted)),
+          const expected = expectedInventory(host, side).files
+          return differingPaths(files, expected).every(
+            (path) => path === ignoredPath || !(isFile(path, files) || isFile(path, expected)),
           )
         }) ?? null
       )
     },
-    notHeld: (host, side) => differences(heldOn(lab.folder(host)), as(host, side).all),
-    touched: (host) => differences(foreignOn(lab.folder(host)), foreign.get(host) ?? new Map()),
-    isFresh: (host) => hasRead(lab.folder(host)),
+    notHeld: (host, side) => differingPaths(deployedInventory(lab.folder(host)), expectedInventory(host, side).all),
+    touched: (host) => differingPaths(unmanagedInventory(lab.folder(host)), foreign.get(host) ?? new Map()),
+    isFresh: (host) => hasLoadedCurrentFiles(lab.folder(host)),
     told: () => readFileSync(log, 'utf8').split('\n').slice(0, -1),
     note: (line) => appendFileSync(log, `${line}\n`),
     close: () => bench.close(),
   }
 }
 
-/** The files that the daemon reads, in this order. */
-const reads = ['web.conf', 'sites/new/extra.conf', 'key.priv']
+/** The files that the daemon reads, in order. */
+const daemonFiles = ['web.conf', 'sites/new/extra.conf', 'key.priv']
 
 const daemon = `#!/bin/sh
 # web: $1 what to do.
@@ -105,17 +127,19 @@ first_line "$SIM/host"
 printf '%s %s\\n' "$line" "$1" >>"$LAB/.lab/told"
 cd "$QUORATE_ROOT/etc/web" || exit 1
 # Two that go at the same time are to be seen.
-if [ "$1" = stop ]; then sleep 0.1; else cat ${reads.join(' ')} 2>/dev/null >"$SIM/loaded/web"; fi
+if [ "$1" = stop ]; then sleep 0.1; else cat ${daemonFiles.join(' ')} 2>/dev/null >"$SIM/loaded/web"; fi
 exit 0
 `
 
-function hasRead(folder: string): boolean {
+function hasLoadedCurrentFiles(folder: string): boolean {
   const at = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : '')
-  return at(join(folder, 'run/sim/loaded/web')) === reads.map((name) => at(join(folder, 'etc/web', name))).join('')
+  return (
+    at(join(folder, 'run/sim/loaded/web')) === daemonFiles.map((name) => at(join(folder, 'etc/web', name))).join('')
+  )
 }
 
-/** Of somebody else: a file that ours takes the place of, and files beside all that we write. */
-function plant(folder: string): void {
+/** Writes one file that the deployment replaces, and unmanaged files in every folder that quorate writes to. */
+function writeUnmanagedFiles(folder: string): void {
   const paths = [
     'etc/web/web.conf',
     'etc/web/foreign.conf',

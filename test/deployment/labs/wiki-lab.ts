@@ -1,16 +1,18 @@
-/** A pull request that adds a wiki: a container, what runs in it, a name, and the way to it through HAProxy with a certificate. */
+/**
+ * A pull request that adds a wiki: a container, its web server, a DNS name, and an HAProxy frontend with a certificate.
+ */
 
-export interface Surroundings {
+export interface WikiPlacement {
   readonly network: string
   /** The guest that runs HAProxy and dnsmasq, and its address. */
   readonly front: readonly [host: string, address: string]
   readonly node: string
-  /** Of the new guest. */
+  /** The address of the new guest. */
   readonly address: string
 }
 
-/** By file, what comes to the lab; services/custom.yaml may have more. */
-export function wikiFiles({ network, front: [front], node, address }: Surroundings): Readonly<Record<string, string>> {
+/** Returns the text to add to the lab, by file. services/custom.yaml may have other entries too. */
+export function wikiFiles({ network, front: [front], node, address }: WikiPlacement): Readonly<Record<string, string>> {
   return {
     'guests/wiki.yaml': `type: lxc
 vmid: 110
@@ -47,7 +49,7 @@ backends:
   }
 }
 
-/** A line for dnsmasq: people find the wiki at HAProxy. */
-export function wikiName({ front: [, address] }: Surroundings): string {
+/** Returns a dnsmasq line that points the wiki's name to HAProxy. */
+export function wikiDnsRecord({ front: [, address] }: WikiPlacement): string {
   return `host-record=docs.example.lab,${address}`
 }

@@ -6,10 +6,10 @@ import { appendFileSync, chmodSync, existsSync, readFileSync, rmSync, writeFileS
 import { join, relative } from 'node:path'
 import type { Plugin } from 'esbuild'
 import { textFile, withoutComments } from '../../../scripts/build/text-files.js'
-import { sourceFolder } from './refusals.ts'
+import { deploymentSourceFolder } from './refusals.ts'
 
 /** Skips the statement or shell command that starts at `at`, or replaces the TypeScript expression from `at` to `end`. */
-export interface Fault {
+export interface PlantedFault {
   readonly file: string
   readonly at: number
   readonly replace?: { readonly end: number; readonly instead: string }
@@ -25,25 +25,25 @@ export interface FaultSwitches {
 const shellBase = 'host-script/base.sh'
 
 /** `folder` is empty and holds the switches. */
-export function faultSwitches(faults: readonly Fault[], folder: string): FaultSwitches {
+export function createFaultSwitches(faults: readonly PlantedFault[], folder: string): FaultSwitches {
   const reached = join(folder, 'reached')
-  const switchOf = (index: number | string | null) => join(folder, `planted-${index}`)
+  const switchPath = (index: number | string | null) => join(folder, `planted-${index}`)
   writeFileSync(reached, '')
   // Some tests run the host script as another user.
   chmodSync(folder, 0o755)
   chmodSync(reached, 0o666)
   const isPlanted = (index: number) => {
     appendFileSync(reached, `${index}\n`)
-    return existsSync(switchOf(index))
+    return existsSync(switchPath(index))
   }
   Object.assign(globalThis, { isPlanted })
-  const shellSwitch = `unless_planted() { echo "$1" 2>/dev/null >>"${reached}"; [ ! -e "${switchOf('$1')}" ] || return 0; shift; "$@"; }\n`
+  const shellSwitch = `unless_planted() { echo "$1" 2>/dev/null >>"${reached}"; [ ! -e "${switchPath('$1')}" ] || return 0; shift; "$@"; }\n`
   return {
     plugin: {
       name: 'fault-switches',
       setup: ({ onLoad }) =>
         onLoad({ filter: /\.(ts|sh)$/ }, ({ path }) => {
-          const file = relative(sourceFolder, path)
+          const file = relative(deploymentSourceFolder, path)
           if (file !== shellBase && !faults.some((fault) => fault.file === file)) return null
           const source = withSwitches(readFileSync(path, 'utf8'), file, faults)
           if (file.endsWith('.ts')) return { contents: source, loader: 'ts' }
@@ -53,14 +53,14 @@ export function faultSwitches(faults: readonly Fault[], folder: string): FaultSw
     },
     async during(planted, action) {
       writeFileSync(reached, '')
-      writeFileSync(switchOf(planted), '')
-      const result = await action().finally(() => rmSync(switchOf(planted)))
+      writeFileSync(switchPath(planted), '')
+      const result = await action().finally(() => rmSync(switchPath(planted)))
       return [result, [...new Set(readFileSync(reached, 'utf8').match(/\d+/g))].map(Number)]
     },
   }
 }
 
-function withSwitches(source: string, file: string, faults: readonly Fault[]): string {
+function withSwitches(source: string, file: string, faults: readonly PlantedFault[]): string {
   const insertions = faults.flatMap((fault, index): readonly (readonly [number, string])[] => {
     const { at, replace } = fault
     if (fault.file !== file) return []

@@ -10,8 +10,8 @@ export interface LoadedTest {
 
 type Handler = (context: object) => unknown
 
-/** The result loads one of `files` and returns its tests, without the skipped ones. */
-export async function testLoader(files: readonly string[], plugin: Plugin) {
+/** The returned function loads one of `files` and returns its tests, without the skipped ones. */
+export async function createTestLoader(files: readonly string[], plugin: Plugin) {
   const collected: LoadedTest[] = []
   Object.assign(globalThis, { collectingSuite: (_title?: string, context = {}) => suite(context, collected) })
   const imports = files.map((file) => `() => import(${JSON.stringify(file)})`)
@@ -44,24 +44,24 @@ const emptySuite = () => ({
 })
 
 function suite(context: object, collected: LoadedTest[]) {
-  let open = emptySuite()
-  const adder = (list: 'before' | 'beforeEach' | 'afterEach' | 'after') => (hook: Handler) => open[list].push(hook)
-  const inOrder = async (handlers: readonly Handler[]) => {
+  let current = emptySuite()
+  const adder = (list: 'before' | 'beforeEach' | 'afterEach' | 'after') => (hook: Handler) => current[list].push(hook)
+  const runInOrder = async (handlers: readonly Handler[]) => {
     for (const handler of handlers) await handler(context)
   }
-  return Object.assign((name: string, handler: Handler) => open.tests.push([name, handler]), {
+  return Object.assign((name: string, handler: Handler) => current.tests.push([name, handler]), {
     before: Object.assign(adder('before'), { each: adder('beforeEach') }),
     after: Object.assign(adder('after'), { each: adder('afterEach') }),
     skip() {},
     run() {
-      const { tests, before, beforeEach, afterEach, after } = open
-      open = emptySuite()
+      const { tests, before, beforeEach, afterEach, after } = current
+      current = emptySuite()
       for (const [name, handler] of tests) {
         const run = async () => {
           try {
-            await inOrder([...before, ...beforeEach, handler])
+            await runInOrder([...before, ...beforeEach, handler])
           } finally {
-            await inOrder([...afterEach, ...after])
+            await runInOrder([...afterEach, ...after])
           }
         }
         collected.push({ name, run })

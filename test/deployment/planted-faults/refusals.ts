@@ -5,10 +5,10 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-export const sourceFolder = join(import.meta.dirname, '../../../scripts/lib/deployment')
+export const deploymentSourceFolder = join(import.meta.dirname, '../../../scripts/lib/deployment')
 
-export interface Refusal {
-  /** Relative to `sourceFolder`. */
+export interface RefusalSite {
+  /** Relative to `deploymentSourceFolder`. */
   readonly file: string
   /** Offset of the statement or command in the file. */
   readonly at: number
@@ -18,14 +18,14 @@ export interface Refusal {
   readonly text: string
 }
 
-/** Source text by file, relative to `sourceFolder`. */
-export type Sources = ReadonlyMap<string, string>
+/** Source text by file, relative to `deploymentSourceFolder`. */
+export type DeploymentSources = ReadonlyMap<string, string>
 
-export function readSources(): Sources {
-  const files = readdirSync(sourceFolder, { recursive: true, encoding: 'utf8' }).filter((file) =>
+export function readDeploymentSources(): DeploymentSources {
+  const files = readdirSync(deploymentSourceFolder, { recursive: true, encoding: 'utf8' }).filter((file) =>
     /\.(ts|sh)$/.test(file),
   )
-  return new Map(files.toSorted().map((file) => [file, readFileSync(join(sourceFolder, file), 'utf8')]))
+  return new Map(files.toSorted().map((file) => [file, readFileSync(join(deploymentSourceFolder, file), 'utf8')]))
 }
 
 const syntax = {
@@ -38,22 +38,22 @@ const syntax = {
   sh: { refusal: /(?<![\w-])refuse(_\w+)?(?![\w(])/g, comment: /^\s*#/, owner: /^(\w+)\(\) \{/gm },
 }
 
-const syntaxOf = (file: string) => syntax[file.endsWith('.ts') ? 'ts' : 'sh']
+const fileSyntax = (file: string) => syntax[file.endsWith('.ts') ? 'ts' : 'sh']
 
 /** Name of the top-level function that contains the offset `at`. */
-export function ownerAt(file: string, source: string, at: number): string {
-  return [...source.slice(0, at).matchAll(syntaxOf(file).owner)].at(-1)?.[1] ?? ''
+export function enclosingFunctionName(file: string, source: string, at: number): string {
+  return [...source.slice(0, at).matchAll(fileSyntax(file).owner)].at(-1)?.[1] ?? ''
 }
 
-export function findRefusals(sources: Sources): readonly Refusal[] {
+export function findRefusalSites(sources: DeploymentSources): readonly RefusalSite[] {
   return [...sources].flatMap(([file, source]) => {
-    const { refusal, comment } = syntaxOf(file)
+    const { refusal, comment } = fileSyntax(file)
     return [...source.matchAll(refusal)].flatMap(({ index: at }) => {
       const lines = source.slice(0, at).split('\n')
       if (comment.test(lines.at(-1) ?? '')) return []
       const condition = conditionAbove(lines.at(-2) ?? '', lines.at(-1) ?? '')
-      const text = `${condition} ${lines.at(-1)}${statement(source.slice(at))}`.replaceAll(/\s+/g, ' ').trim()
-      return [{ file, at, owner: ownerAt(file, source, at), text }]
+      const text = `${condition} ${lines.at(-1)}${statementText(source.slice(at))}`.replaceAll(/\s+/g, ' ').trim()
+      return [{ file, at, owner: enclosingFunctionName(file, source, at), text }]
     })
   })
 }
@@ -65,7 +65,7 @@ function conditionAbove(previous: string, before: string): string {
 }
 
 /** The first line, and the lines up to the closing parenthesis if the formatter has wrapped a call. */
-function statement(source: string): string {
+function statementText(source: string): string {
   const wrapped = /^throw .*[({]\n[^]*?\n *\}?\)(?=\n)/.exec(source)
   return wrapped?.[0] ?? source.slice(0, source.indexOf('\n'))
 }

@@ -1,32 +1,32 @@
 /** Matches the rows of the table with the source. */
-import type { Fault } from './fault-switches.ts'
-import { findRefusals, ownerAt, type Refusal, type Sources } from './refusals.ts'
+import type { PlantedFault } from './fault-switches.ts'
+import { findRefusalSites, enclosingFunctionName, type RefusalSite, type DeploymentSources } from './refusals.ts'
 
 /** Rows by source file. table.ts explains them. */
-export type Table = Readonly<Record<string, readonly Row[]>>
+export type GuardTable = Readonly<Record<string, readonly Row[]>>
 type Row = readonly [guard: string, testFile: string, testName: string] | readonly [guard: string, whyUntested: string]
 
-export interface TestedFault extends Fault {
+export interface TestedFault extends PlantedFault {
   readonly guard: string
   /** Relative to test/. */
   readonly testFile: string
-  /** A part of the name. */
+  /** A substring of the test's name. */
   readonly testName: string
 }
 
-export interface ResolvedTable {
+export interface ResolvedGuardTable {
   readonly faults: readonly TestedFault[]
   readonly untested: number
-  /** Rows that match no place or several, and refusals without a row. */
+  /** Rows that match no location or several, and refusals without a row. */
   readonly problems: readonly string[]
 }
 
-export function resolveTable(table: Table, sources: Sources): ResolvedTable {
-  const refusals = findRefusals(sources)
-  const rows = Object.entries(table).flatMap(([file, ofFile]) =>
-    ofFile.map((row) => ({ file, row, places: placesOf(file, row[0], sources.get(file) ?? '', refusals) })),
+export function resolveGuardTable(table: GuardTable, sources: DeploymentSources): ResolvedGuardTable {
+  const refusals = findRefusalSites(sources)
+  const rows = Object.entries(table).flatMap(([file, fileRows]) =>
+    fileRows.map((row) => ({ file, row, places: findGuardLocations(file, row[0], sources.get(file) ?? '', refusals) })),
   )
-  const unclear = rows.filter(({ places }) => places.length !== 1)
+  const ambiguous = rows.filter(({ places }) => places.length !== 1)
   const listed = new Set(rows.flatMap(({ places }) => places.map(({ file, at }) => `${file} ${at}`)))
   const unlisted = refusals.filter(({ file, at }) => !listed.has(`${file} ${at}`))
   return {
@@ -37,21 +37,26 @@ export function resolveTable(table: Table, sources: Sources): ResolvedTable {
     ),
     untested: rows.filter(({ row }) => row.length === 2).length,
     problems: [
-      ...unclear.map(({ file, row, places }) => `${file}: the row "${row[0]}" matches ${places.length} places`),
+      ...ambiguous.map(({ file, row, places }) => `${file}: the row "${row[0]}" matches ${places.length} places`),
       ...unlisted.map(({ file, owner, text }) => `${file}: this refusal in ${owner} has no row: ${text}`),
     ],
   }
 }
 
-function placesOf(file: string, guard: string, source: string, refusals: readonly Refusal[]): readonly Fault[] {
+function findGuardLocations(
+  file: string,
+  guard: string,
+  source: string,
+  refusals: readonly RefusalSite[],
+): readonly PlantedFault[] {
   const [, owner = '', code = '', nth] = /^(\w+)(?:: (.*?))?(?: #(\d))?$/.exec(guard) ?? []
   const places = code.includes('«')
-    ? markedPlaces(file, code, source).filter(({ at }) => ownerAt(file, source, at) === owner)
+    ? findMarkedLocations(file, code, source).filter(({ at }) => enclosingFunctionName(file, source, at) === owner)
     : refusals.filter((refusal) => refusal.file === file && refusal.owner === owner && refusal.text.includes(code))
   return nth === undefined ? places : places.slice(Number(nth) - 1, Number(nth))
 }
 
-function markedPlaces(file: string, code: string, source: string): readonly Fault[] {
+function findMarkedLocations(file: string, code: string, source: string): readonly PlantedFault[] {
   const [before = '', marked = '', after = '', instead] = code.split(/«|»| → /)
   // Line breaks and indentation do not matter.
   const pattern = (text: string) => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll(' ', '\\s+')

@@ -11,11 +11,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { typescript } from '../../tools/typescript.ts'
-import { readSources } from './refusals.ts'
-import { resolveTable } from './resolve-table.ts'
+import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
+import { readDeploymentSources } from './refusals.ts'
+import { resolveGuardTable } from './resolve-table.ts'
 import { table } from './table.ts'
-import type { Progress, Verdict } from './worker.ts'
+import type { FaultWorkerProgress, FaultVerdict } from './worker.ts'
 
 const testTimeoutMs = 240_000
 
@@ -23,14 +23,14 @@ const { values, positionals: patterns } = parseArgs({
   allowPositionals: true,
   options: { verbose: { type: 'boolean', default: false } },
 })
-const { faults, untested, problems } = resolveTable(table, readSources())
+const { faults, untested, problems } = resolveGuardTable(table, readDeploymentSources())
 const names = faults.map(({ file, guard, testFile }) => `${file} ${guard} (${testFile})`)
 const selected = [...names.keys()].filter(
   (index) => patterns.length === 0 || patterns.some((pattern) => names[index]?.includes(pattern)),
 )
-const verdicts = new Map<number, Verdict>()
+const verdicts = new Map<number, FaultVerdict>()
 
-function record(verdict: Verdict): void {
+function record(verdict: FaultVerdict): void {
   const { index, isCaught, detail } = verdict
   verdicts.set(index, verdict)
   if (!isCaught || values.verbose)
@@ -40,11 +40,11 @@ function record(verdict: Verdict): void {
 /** Records at least one verdict. A fault that hangs or crashes the worker is missed, because no assertion caught it. */
 async function runWorker(indexes: readonly number[]): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-faults-'))
-  const words = typescript(join(import.meta.dirname, 'worker.ts'), folder, ...indexes.map(String))
-  const worker = spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+  const args = nodeTypeScriptArgs(join(import.meta.dirname, 'worker.ts'), folder, ...indexes.map(String))
+  const worker = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
   const timer = setTimeout(() => worker.kill('SIGKILL'), testTimeoutMs)
   let trying = indexes
-  worker.on('message', (progress: Progress) => {
+  worker.on('message', (progress: FaultWorkerProgress) => {
     timer.refresh()
     if ('trying' in progress) trying = progress.trying
     else progress.verdicts.forEach(record)
@@ -57,9 +57,9 @@ async function runWorker(indexes: readonly number[]): Promise<void> {
 }
 
 // Tests of one folder share a worker, because they copy the same deployed hosts.
-const folderOf = (index: number) => dirname(faults[index]?.testFile ?? '')
-for (const folder of new Set(selected.map(folderOf))) {
-  const remaining = () => selected.filter((index) => folderOf(index) === folder && !verdicts.has(index))
+const testFolder = (index: number) => dirname(faults[index]?.testFile ?? '')
+for (const folder of new Set(selected.map(testFolder))) {
+  const remaining = () => selected.filter((index) => testFolder(index) === folder && !verdicts.has(index))
   while (remaining().length > 0) await runWorker(remaining())
 }
 

@@ -4,13 +4,13 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { isEveryCase } from '../../tools/cases.ts'
-import { typescript } from '../../tools/typescript.ts'
-import { readSources } from './refusals.ts'
-import { resolveTable, type Table } from './resolve-table.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
+import { readDeploymentSources } from './refusals.ts'
+import { resolveGuardTable, type GuardTable } from './resolve-table.ts'
 import { table } from './table.ts'
 
-const { faults, problems } = resolveTable(table, readSources())
+const { faults, problems } = resolveGuardTable(table, readDeploymentSources())
 
 test('every refusal of the deployment has a row in planted-faults/table.ts, and every row matches one place', () => {
   assert.equal(problems, [])
@@ -28,10 +28,10 @@ test('every row in planted-faults/table.ts names a test that exists', () => {
 })
 
 // It takes about ten minutes, so only `npm run test:long` runs it.
-if (isEveryCase) {
+if (isExhaustiveRun) {
   test('every planted fault makes the test of its row fail', () => {
     const { QUORATE_EVERY_CASE: _, ...env } = process.env
-    const run = typescript(join(import.meta.dirname, 'run.ts'))
+    const run = nodeTypeScriptArgs(join(import.meta.dirname, 'run.ts'))
     const { status, stdout, stderr } = spawnSync(process.execPath, run, { env, encoding: 'utf8' })
     assert.is(status, 0, stdout + stderr)
   })
@@ -61,7 +61,7 @@ const sources = new Map([
   ['gate.ts', gate],
   ['arm.sh', arm],
 ])
-const complete: Table = {
+const complete: GuardTable = {
   'gate.ts': [
     ['gate: refuseLate', 'gate', 'is late'],
     ['gate: votes < 2', 'gate', 'has no quorum'],
@@ -74,7 +74,7 @@ const complete: Table = {
 }
 
 test('a row finds its guard by function and text', () => {
-  const resolved = resolveTable(complete, sources)
+  const resolved = resolveGuardTable(complete, sources)
   assert.equal([resolved.problems, resolved.untested], [[], 1])
   assert.equal(
     resolved.faults.map(({ file, at }) => sources.get(file)?.slice(at).split('\n')[0]),
@@ -83,7 +83,7 @@ test('a row finds its guard by function and text', () => {
 })
 
 test('a refusal without a row is reported, but not a comment, a rethrow or a bug', () => {
-  assert.equal(resolveTable({}, sources).problems, [
+  assert.equal(resolveGuardTable({}, sources).problems, [
     'gate.ts: this refusal in gate has no row: refuseLate()',
     "gate.ts: this refusal in gate has no row: if (votes < 2) throw stop('no quorum')",
     "gate.ts: this refusal in gate has no row: if (votes < 3) throw stop('no spare vote')",
@@ -93,7 +93,7 @@ test('a refusal without a row is reported, but not a comment, a rethrow or a bug
 
 test('a row that matches no place, or several, is reported', () => {
   const rows = [...(complete['gate.ts'] ?? []), ['gate: votes < 9', 'a reason'], ['gate: stop', 'a reason']] as const
-  assert.equal(resolveTable({ ...complete, 'gate.ts': rows }, sources).problems, [
+  assert.equal(resolveGuardTable({ ...complete, 'gate.ts': rows }, sources).problems, [
     'gate.ts: the row "gate: votes < 9" matches 0 places',
     'gate.ts: the row "gate: stop" matches 2 places',
   ])

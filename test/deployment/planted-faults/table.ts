@@ -1,4 +1,4 @@
-import type { Table } from './resolve-table.ts'
+import type { GuardTable } from './resolve-table.ts'
 
 /**
  * Every guard of scripts/lib/deployment by source file, with the test that fails without it: [guard, test file below test/, part of the test's name].
@@ -10,99 +10,99 @@ import type { Table } from './resolve-table.ts'
  *   'name: «code» → other'  the marked TypeScript expression is replaced
  */
 // prettier-ignore
-export const table: Table = {
-  'checkers.ts': [
-    ['refuseDisk', 'renderers/daemons/daemons', 'files cannot be laid out, that is said'],
-    ['refusals', 'needs a machine that allows namespaces and denies mounts in them'],
+export const table: GuardTable = {
+  'daemon-checks.ts': [
+    ['rethrowDiskError', 'renderers/daemons/daemons', 'files cannot be laid out, that is said'],
+    ['runHostChecks', 'needs a machine that allows namespaces and denies mounts in them'],
   ],
-  'cluster/backups.ts': [
-    ['runningOn', 'deployment/refusals/cluster', 'a list of guests that is cut off'],
+  'proxmox-cluster/newest-backups.ts': [
+    ['listRunningVmids', 'deployment/refusals/cluster', 'a list of guests that is cut off'],
   ],
-  'cluster/finish-moves.ts': [
-    ['finish', 'deployment/refusals/cluster', 'a join of an earlier run that'],
+  'proxmox-cluster/recover-cluster-jobs.ts': [
+    ['recoverNode', 'deployment/refusals/cluster', 'a join of an earlier run that'],
   ],
-  'cluster/form.ts': [
-    ['create', 'deployment/refusals/cluster', 'no node joins if pvecm exits with'],
-    ['writable', 'deployment/refusals/cluster', 'no node joins while /etc/pve is read-only'],
-    ['voting', 'deployment/refusals/cluster', 'no node joins a new cluster that'],
+  'proxmox-cluster/form-cluster.ts': [
+    ['createCluster', 'deployment/refusals/cluster', 'no node joins if pvecm exits with'],
+    ['requireWritablePmxcfs', 'deployment/refusals/cluster', 'no node joins while /etc/pve is read-only'],
+    ['requireStableQuorum', 'deployment/refusals/cluster', 'no node joins a new cluster that'],
   ],
-  'cluster/formation.ts': [
-    ['refuseHalf', 'deployment/cluster/formation', '--only does not make half a cluster'],
-    ['leaving: and cannot be asked', 'deployment/cluster/formation', 'a node leaves while it can be'],
-    ['leaving: they would be in', 'deployment/cluster/formation', 'a node leaves while it can be'],
-    ['orderOf: refuseUnasked', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['orderOf: refuseUnready', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['orderOf: withGuests', 'deployment/cluster/formation', 'of nodes in no cluster the one'],
-    ['orderOf: refuseFencing', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['orderOf: refuseThin', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['orderOf: refuseLong', 'deployment/cluster/formation', 'a cluster name that is too long'],
-    ['refuseUnasked', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['refuseUnready: /etc/pve is not there', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['refuseUnready: the nodes are in', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['refuseUnready: and has a corosync.conf', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['refuseFencing', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['refuseThin', 'deployment/cluster/formation', 'what would cost a server is refused'],
-    ['refuseLong', 'deployment/cluster/formation', 'a cluster name that is too long'],
+  'proxmox-cluster/plan-membership.ts': [
+    ['refusePartialMembershipChange', 'deployment/proxmox-cluster/plan-membership', '--only does not make half a cluster'],
+    ['findLeavingNodes: and cannot be asked', 'deployment/proxmox-cluster/plan-membership', 'a node leaves while it can be'],
+    ['findLeavingNodes: they would be in', 'deployment/proxmox-cluster/plan-membership', 'a node leaves while it can be'],
+    ['planJoinOrder: refuseUninspectedNodes', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['planJoinOrder: refuseUnreadyNodes', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['planJoinOrder: nodesHaveGuestsError', 'deployment/proxmox-cluster/plan-membership', 'of nodes in no cluster the one'],
+    ['planJoinOrder: refuseFencingRisk', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['planJoinOrder: refuseQuorumLoss', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['planJoinOrder: refuseLongClusterName', 'deployment/proxmox-cluster/plan-membership', 'a cluster name that is too long'],
+    ['refuseUninspectedNodes', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['refuseUnreadyNodes: /etc/pve is not there', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['refuseUnreadyNodes: the nodes are in', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['refuseUnreadyNodes: and has a corosync.conf', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['refuseFencingRisk', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['refuseQuorumLoss', 'deployment/proxmox-cluster/plan-membership', 'what would cost a server is refused'],
+    ['refuseLongClusterName', 'deployment/proxmox-cluster/plan-membership', 'a cluster name that is too long'],
   ],
-  'cluster/join.ts': [
-    ['join: stillJoining', 'deployment/refusals/cluster', 'a join that is still running after'],
-    ['join: did not join the', 'deployment/refusals/cluster', 'a join that pvecm does not confirm'],
-    ['introduce', 'deployment/refusals/cluster', 'a node does not join if root'],
+  'proxmox-cluster/join-cluster.ts': [
+    ['joinCluster: joinTimeoutError', 'deployment/refusals/cluster', 'a join that is still running after'],
+    ['joinCluster: did not join the', 'deployment/refusals/cluster', 'a join that pvecm does not confirm'],
+    ['setUpRootLogin', 'deployment/refusals/cluster', 'a node does not join if root'],
   ],
-  'cluster/leave.ts': [
-    ['tell', 'deployment/cluster/leave-cluster', 'a dead node is forgotten where pvecm'],
+  'proxmox-cluster/leave-cluster.ts': [
+    ['runPvecmWithRetries', 'deployment/proxmox-cluster/leave-cluster', 'a dead node is forgotten where pvecm'],
   ],
-  'cluster/newcomer.ts': [
-    ['refuseNewcomer', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],
+  'proxmox-cluster/replacement-server.ts': [
+    ['refuseReinstalledMember', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],
   ],
-  'cluster/still-runs.ts': [
-    ['refuseRunning', 'deployment/refusals/cluster', 'a node is not replaced while the'],
+  'proxmox-cluster/old-server-check.ts': [
+    ['refuseIfOldServerRuns', 'deployment/refusals/cluster', 'a node is not replaced while the'],
   ],
-  'cluster/vacancy.ts': [
-    ['vacancyOf: has no Proxmox VE', 'deployment/cluster/replace-judged', 'a server that could not join is'],
-    ['vacancyOf: living.length === 0', 'deployment/cluster/replace-judged', 'without a quorum nothing can be taken'],
-    ['vacancyOf: are in different clusters', 'deployment/cluster/replace-judged', 'no node is replaced while the others'],
-    ['vacancyOf: docs/quorum-lost.md of quorate says', 'deployment/cluster/replace-judged', 'without a quorum nothing can be taken'],
-    ['vacancyOf: is in another cluster', 'deployment/cluster/replace-judged', 'a server that could not join is'],
-    ['vacancyOf: is in the cluster', 'deployment/cluster/replace-judged', 'nobody is taken out who may still'],
-    ['vacancyOf: hear its corosync', 'deployment/cluster/replace-judged', 'nobody is taken out who may still'],
-    ['vacancyOf: and would join as', 'deployment/cluster/replace-judged', 'a server that could not join is'],
-    ['vacancyOf: has guests of its', 'deployment/cluster/replace-judged', 'a server that could not join is'],
-    ['vacancyOf: refuseThin', 'deployment/cluster/replace-judged', 'a quorum that was given by hand'],
-    ['refuseThin', 'deployment/cluster/replace-judged', 'a quorum that was given by hand'],
+  'proxmox-cluster/check-node-replacement.ts': [
+    ['checkNodeReplacement: has no Proxmox VE', 'deployment/proxmox-cluster/replace-judged', 'a server that could not join is'],
+    ['checkNodeReplacement: onlineNodes.length === 0', 'deployment/proxmox-cluster/replace-judged', 'without a quorum nothing can be taken'],
+    ['checkNodeReplacement: are in different clusters', 'deployment/proxmox-cluster/replace-judged', 'no node is replaced while the others'],
+    ['checkNodeReplacement: docs/quorum-lost.md of quorate says', 'deployment/proxmox-cluster/replace-judged', 'without a quorum nothing can be taken'],
+    ['checkNodeReplacement: is in another cluster', 'deployment/proxmox-cluster/replace-judged', 'a server that could not join is'],
+    ['checkNodeReplacement: is in the cluster', 'deployment/proxmox-cluster/replace-judged', 'nobody is taken out who may still'],
+    ['checkNodeReplacement: hear its corosync', 'deployment/proxmox-cluster/replace-judged', 'nobody is taken out who may still'],
+    ['checkNodeReplacement: and would join as', 'deployment/proxmox-cluster/replace-judged', 'a server that could not join is'],
+    ['checkNodeReplacement: has guests of its', 'deployment/proxmox-cluster/replace-judged', 'a server that could not join is'],
+    ['checkNodeReplacement: refuseQuorumLoss', 'deployment/proxmox-cluster/replace-judged', 'a quorum that was given by hand'],
+    ['refuseQuorumLoss', 'deployment/proxmox-cluster/replace-judged', 'a quorum that was given by hand'],
   ],
   'deploy.ts': [
-    ['deployRun: facts: seen', 'deployment/run/newer', 'takes no host back to yesterday, unless'],
-    ['deployRun: state: ahead', 'deployment/refusals/step', 'a new management address does not answer'],
-    ['deployRun: request: run, facts: begun', 'deployment/refusals/run', 'a deployment is refused if a newer'],
+    ['deployRun: facts: initialFacts', 'deployment/run/newer', 'takes no host back to yesterday, unless'],
+    ['deployRun: state: earlyPlan', 'deployment/refusals/step', 'a new management address does not answer'],
+    ['deployRun: request: run, facts: lockedRun', 'deployment/refusals/run', 'a deployment is refused if a newer'],
     ['deployRun: membership', 'deployment/refusals/run', 'a deployment is refused if a node'],
-    ['deployRun: state: course', 'deployment/step/ways-in', 'a user whom a host does not'],
-    ['deployRun: refuseClosingStep', 'deployment/traffic/deploy', 'a connection that appears during the run'],
+    ['deployRun: run, state }', 'deployment/step/verify-ssh-access', 'a user whom a host does not'],
+    ['deployRun: refuseStepClosingUsedPorts', 'deployment/traffic/deploy', 'a connection that appears during the run'],
   ],
-  'cluster/api.ts': [
-    ['rowsIn', 'deployment/refusals/answers', 'output of pvesh that is not JSON'],
-    ['liveGuests', 'deployment/refusals/answers', 'a guest without a node is refused'],
+  'proxmox-cluster/pvesh-api.ts': [
+    ['parseApiRows', 'deployment/refusals/answers', 'output of pvesh that is not JSON'],
+    ['listClusterGuests', 'deployment/refusals/answers', 'a guest without a node is refused'],
   ],
-  'guests/back-up.ts': [
-    ['backUp', 'deployment/refusals/guests', '--backup-first is refused for a guest that'],
+  'proxmox-guests/back-up-guest.ts': [
+    ['backUpGuest', 'deployment/refusals/guests', '--backup-first is refused for a guest that'],
   ],
-  'guests/make.ts': [
-    ['makeGuest: refuseLeftOver', 'deployment/guests/new-guest', 'the number of somebody else’s guest is'],
-    ['makeGuest: refuseLargeImage', 'deployment/guests/new-guest', 'an image is no leftover of an earlier guest'],
-    ['refuseLargeImage', 'deployment/guests/new-guest', 'an image is no leftover of an earlier guest'],
-    ['ended: notMade', 'deployment/guests/new-guest', 'who is quicker to take the number'],
-    ['ended: after half an hour', 'deployment/refusals/guests', 'the creation of a guest is given'],
-    ['refuseLeftOver', 'deployment/guests/new-guest', 'the number of somebody else’s guest is'],
-    ['reached', 'deployment/refusals/guests', 'a new guest that does not answer'],
+  'proxmox-guests/create-guest.ts': [
+    ['createAndStartGuest: refuseLeftoverVolumes', 'deployment/proxmox-guests/new-guest', 'the number of somebody else’s guest is'],
+    ['createAndStartGuest: refuseLargeImage', 'deployment/proxmox-guests/new-guest', 'an image is no leftover of an earlier guest'],
+    ['refuseLargeImage', 'deployment/proxmox-guests/new-guest', 'an image is no leftover of an earlier guest'],
+    ['waitForCreation: creationFailedError', 'deployment/proxmox-guests/new-guest', 'who is quicker to take the number'],
+    ['waitForCreation: after half an hour', 'deployment/refusals/guests', 'the creation of a guest is given'],
+    ['refuseLeftoverVolumes', 'deployment/proxmox-guests/new-guest', 'the number of somebody else’s guest is'],
+    ['waitForSsh', 'deployment/refusals/guests', 'a new guest that does not answer'],
   ],
-  'guests/unmade.ts': [
-    ['withUnmade: notSeen', 'deployment/guests/new-guest', 'where /etc/pve is not mounted nobody sees'],
-    ['withUnmade: another', 'deployment/guests/guest-changes', 'a container that is to be a'],
-    ['withUnmade: gone', 'deployment/guests/new-guest', 'a guest that was there before the'],
-    ['withUnmade: takenBy', 'deployment/guests/new-guest', 'the number of somebody else’s guest is'],
-    ['withUnmade: halfMade', 'deployment/guests/new-guest', 'a guest that was being made when'],
-    ['withUnmade: refuseBare', 'deployment/guests/new-guest', 'a guest whose services need packages is'],
-    ['refuseBare', 'deployment/guests/new-guest', 'a guest whose services need packages is'],
+  'proxmox-guests/missing-guests.ts': [
+    ['addUncreatedGuests: existenceUnknownError', 'deployment/proxmox-guests/new-guest', 'where /etc/pve is not mounted nobody sees'],
+    ['addUncreatedGuests: identityChangedError', 'deployment/proxmox-guests/guest-changes', 'a container that is to be a'],
+    ['addUncreatedGuests: lostGuestsError', 'deployment/proxmox-guests/new-guest', 'a guest that was there before the'],
+    ['addUncreatedGuests: vmidTakenError', 'deployment/proxmox-guests/new-guest', 'the number of somebody else’s guest is'],
+    ['addUncreatedGuests: halfCreatedError', 'deployment/proxmox-guests/new-guest', 'a guest that was being made when'],
+    ['addUncreatedGuests: refuseManualPackages', 'deployment/proxmox-guests/new-guest', 'a guest whose services need packages is'],
+    ['refuseManualPackages', 'deployment/proxmox-guests/new-guest', 'a guest whose services need packages is'],
   ],
   'host-script/activate.sh': [
     ['verb_begin', 'deployment/host-script/refusals/activate', 'a lockstep change is not reported as'],
@@ -158,7 +158,7 @@ export const table: Table = {
     ['abort_leave: what it had of', 'deployment/host-script/refusals/cluster', 'a node that cannot leave says so if its'],
     ['abort_leave: but pve-cluster does not', 'deployment/host-script/refusals/cluster', 'a node that cannot leave says so if pve-cluster'],
     ['abort_leave: but corosync does not', 'deployment/host-script/refusals/cluster', 'a node that cannot leave says so if corosync'],
-    ['abort_leave: the node is as', 'deployment/cluster/leave-cluster', 'cannot be moved away, the node stays in its cluster as before'],
+    ['abort_leave: the node is as', 'deployment/proxmox-cluster/leave-cluster', 'cannot be moved away, the node stays in its cluster as before'],
   ],
   'host-script/cluster-replace-node.sh': [
     ['cluster_rescue', 'deployment/host-script/refusals/cluster', 'the guests of a replaced node are'],
@@ -384,7 +384,7 @@ export const table: Table = {
     ['stage_file: absent) printf', 'deployment/host-script/refusals/stage', 'a new file is not staged if'],
     ['stage_file: cannot keep the old', 'deployment/host-script/refusals/stage', 'a file is not staged if its old'],
     ["stage_file: printf '%s", 'deployment/host-script/host-faults', 'what a file was'],
-    ['stage_file: refuse_locked_guest', 'deployment/guests/guest-options', 'a guest that Proxmox VE is at'],
+    ['stage_file: refuse_locked_guest', 'deployment/proxmox-guests/guest-options', 'a guest that Proxmox VE is at'],
     ['refuse_hash_mismatch: what was staged cannot', 'deployment/host-script/host-faults', 'where nothing can be compared, nothing is'],
     ['refuse_hash_mismatch: $f_path did not arrive', 'deployment/host-script/refusals/stage', 'a damaged upload of a file'],
     ['refuse_hash_mismatch: refuse_concurrent_write', 'deployment/host-script/host-copies', 'one that differs from what was seen'],
@@ -399,7 +399,7 @@ export const table: Table = {
     ['verb_open: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
     ['verb_stage: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
     ['verb_discard: «check_fence»', 'deployment/host-script/refusals/fence', 'every verb that writes'],
-    ['refuse_locked_guest', 'deployment/guests/guest-options', 'a guest that Proxmox VE is at'],
+    ['refuse_locked_guest', 'deployment/proxmox-guests/guest-options', 'a guest that Proxmox VE is at'],
   ],
   'host-script/state-restore.sh': [
     ['undo_confirmed_state', 'deployment/host-script/refusals/activate', 'a step that undoes another one fails'],
@@ -440,17 +440,17 @@ export const table: Table = {
     ['requestHaDisarm', 'deployment/refusals/answers', 'a request to disarm HA without a result'],
   ],
   'host/client/stage.ts': [
-    ['stage: «throw new Error»', 'deployment/refusals/step', 'nothing is uploaded to a folder'],
+    ['stageGeneration: «throw new Error»', 'deployment/refusals/step', 'nothing is uploaded to a folder'],
   ],
-  'host/commands.ts': [
-    ['commandsOver', 'deployment/refusals/answers', 'a long command that vanishes without a'],
-    ['followTask', 'deployment/refusals/answers', 'a long command is given up after'],
-    ['printed', 'deployment/refusals/answers', 'a command that exits with an error fails'],
+  'host/command-runner.ts': [
+    ['createCommandRunner', 'deployment/refusals/answers', 'a long command that vanishes without a'],
+    ['waitForHostTask', 'deployment/refusals/answers', 'a long command is given up after'],
+    ['requireCommandSuccess', 'deployment/refusals/answers', 'a command that exits with an error fails'],
   ],
-  'host/host-side.ts': [
-    ['callHost', 'deployment/ssh/host-side', 'an answer that breaks off is never'],
-    ['callText: «throw new Error»', 'deployment/ssh/host-side', 'the word '],
-    ['field: «throw new Error»', 'deployment/ssh/host-side', 'is refused, not escaped'],
+  'host/script-call.ts': [
+    ['callHostScript', 'deployment/ssh/host-side', 'an answer that breaks off is never'],
+    ['formatScriptCall: «throw new Error»', 'deployment/ssh/host-side', 'the word '],
+    ['validateField: «throw new Error»', 'deployment/ssh/host-side', 'is refused, not escaped'],
   ],
   'host/protocol/call.ts': [
     ['call: «throw result.refusal»', 'deployment/refusals/answers', 'a probe that the host refuses'],
@@ -461,228 +461,228 @@ export const table: Table = {
     ['decodeRecord: instead of', 'deployment/refusals/answers', 'a record with too many fields'],
     ['decodeRecord: value === undefined', 'deployment/refusals/answers', 'a fence that is not a number'],
   ],
-  'only.ts': [
-    ['onlyAsked', 'deployment/refusals/run', '--only is refused for a host that is not in the lab'],
+  'host-selection.ts': [
+    ['limitToSelectedHosts', 'deployment/refusals/run', '--only is refused for a host that is not in the lab'],
   ],
-  'packages/install.ts': [
-    ['installLacked', 'deployment/refusals/packages', 'an installation fails if apt succeeds and'],
-    ['install: planned.exit !== 0', 'deployment/upkeep/packages', 'what apt complains of is named, with'],
-    ['install: objection !== null', 'deployment/upkeep/packages', 'what apt would remove, or change beside'],
-    ['install: otherPlan', 'deployment/refusals/packages', 'an installation that apt fails is not'],
+  'packages/install-packages.ts': [
+    ['installMissingPackages', 'deployment/refusals/packages', 'an installation fails if apt succeeds and'],
+    ['planAndInstall: planned.exit !== 0', 'deployment/upkeep/packages', 'what apt complains of is named, with'],
+    ['planAndInstall: objection !== null', 'deployment/upkeep/packages', 'what apt would remove, or change beside'],
+    ['planAndInstall: planChangedExitCode', 'deployment/refusals/packages', 'an installation that apt fails is not'],
   ],
-  'packages/work.ts': [
-    ['followWork', 'deployment/refusals/packages', 'stops answering during an installation'],
+  'packages/apt-job.ts': [
+    ['waitForAptJob', 'deployment/refusals/packages', 'stops answering during an installation'],
   ],
   'release.ts': [
     ['releaseHosts: refuseIfCheckFails', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
-    ['releaseHosts: refuseAway', 'deployment/refusals/run', 'a host that does not answer is'],
+    ['releaseHosts: refuseUnreachable', 'deployment/refusals/run', 'a host that does not answer is'],
     ['releaseHosts: refuseUnfinished', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
-    ['releaseHosts: refuseMajority', 'deployment/release', 'two of three nodes are not released'],
-    ['release', 'deployment/refusals/run', 'a host is not released while a'],
-    ['refuseAway', 'deployment/refusals/run', 'a host that does not answer is'],
-    ['refuseUnfinished: unfinished', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
+    ['releaseHosts: refuseFenceLoss', 'deployment/release', 'two of three nodes are not released'],
+    ['releaseUnderLease', 'deployment/refusals/run', 'a host is not released while a'],
+    ['refuseUnreachable', 'deployment/refusals/run', 'a host that does not answer is'],
+    ['refuseUnfinished: unfinishedStepError', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
     ['refuseUnfinished: wait for that run', 'deployment/release', 'whoever deploys keeps the hosts, and so'],
-    ['refuseMajority', 'deployment/release', 'two of three nodes are not released'],
+    ['refuseFenceLoss', 'deployment/release', 'two of three nodes are not released'],
   ],
-  'relocation/relocate.ts': [
-    ['planRelocations: refusal.why', 'deployment/guests/relocation', 'does not rename a member of etcd'],
-    ['planRelocations: cannot be moved or renamed', 'deployment/guests/relocation', 'to a node that is left out'],
-    ['planRelocations: refuseOutage', 'deployment/guests/relocation', 'takes a group below its minimum'],
-    ['planRelocations: refuseObstacles', 'deployment/guests/relocation', 'to a node that cannot take it'],
-    ['refuseOutage', 'deployment/guests/relocation', 'takes a group below its minimum'],
-    ['refuseObstacles', 'deployment/guests/relocation', 'to a node that cannot take it'],
-    ['waitFor', 'deployment/guests/relocation', 'leaves the guest where it was'],
+  'proxmox-migration/migrate-and-rename.ts': [
+    ['planGuestRelocations: refusal.why', 'deployment/proxmox-guests/relocation', 'does not rename a member of etcd'],
+    ['planGuestRelocations: cannot be moved or renamed', 'deployment/proxmox-guests/relocation', 'to a node that is left out'],
+    ['planGuestRelocations: refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
+    ['planGuestRelocations: refuseObstacles', 'deployment/proxmox-guests/relocation', 'to a node that cannot take it'],
+    ['refuseOutage', 'deployment/proxmox-guests/relocation', 'takes a group below its minimum'],
+    ['refuseObstacles', 'deployment/proxmox-guests/relocation', 'to a node that cannot take it'],
+    ['waitOrFail', 'deployment/proxmox-guests/relocation', 'leaves the guest where it was'],
   ],
-  'replace.ts': [
-    ['findWay: refuseIfCheckFails', 'deployment/refusals/cluster', 'not replaced from a clone that is behind'],
-    ['findWay: refuseAway', 'deployment/refusals/cluster', 'a node is not replaced if the'],
-    ['findWay: unsaid', 'deployment/refusals/cluster', 'a node is not replaced without --off-for-good'],
-    ['forget', 'deployment/refusals/cluster', 'a replacement stops if the remaining nodes'],
-    ['look', 'deployment/refusals/cluster', 'a node is not replaced while the'],
-    ['refuseAway', 'deployment/refusals/cluster', 'a node is not replaced if the'],
+  'replace-node.ts': [
+    ['planNodeReplacement: refuseIfCheckFails', 'deployment/refusals/cluster', 'not replaced from a clone that is behind'],
+    ['planNodeReplacement: refuseUnreachable', 'deployment/refusals/cluster', 'a node is not replaced if the'],
+    ['planNodeReplacement: notConfirmedOffError', 'deployment/refusals/cluster', 'a node is not replaced without --off-for-good'],
+    ['removeOldNode', 'deployment/refusals/cluster', 'a replacement stops if the remaining nodes'],
+    ['inspectReplacement', 'deployment/refusals/cluster', 'a node is not replaced while the'],
+    ['refuseUnreachable', 'deployment/refusals/cluster', 'a node is not replaced if the'],
   ],
-  'restore/copy.ts': [
-    ['startAlone', 'deployment/guests/restore-test', 'a copy that could not be isolated'],
-    ['markedFile', 'deployment/guests/restore-test', "a guest that takes the copy's number"],
+  'proxmox-restore-test/test-guest.ts': [
+    ['isolateAndStartTestGuest', 'deployment/proxmox-guests/restore-test', 'a copy that could not be isolated'],
+    ['readTaggedConfig', 'deployment/proxmox-guests/restore-test', "a guest that takes the copy's number"],
   ],
-  'restore/find-backup.ts': [
-    ['findBackup: is offline', 'deployment/guests/restore-test', 'an offline storage is named if no backup is found'],
-    ['findBackup: has no backup', 'deployment/refusals/guests', 'a restore test fails for a guest without'],
-    ['findBackup: Number.isNaN(diskBytes)', 'deployment/refusals/guests', 'a backup whose disks have no size'],
-    ['findBackup: a copy needs', 'deployment/guests/restore-test', 'nothing is restored without --apply, without memory'],
+  'proxmox-restore-test/find-backup.ts': [
+    ['findRestorableBackup: is offline', 'deployment/proxmox-guests/restore-test', 'an offline storage is named if no backup is found'],
+    ['findRestorableBackup: has no backup', 'deployment/refusals/guests', 'a restore test fails for a guest without'],
+    ['findRestorableBackup: Number.isNaN(diskBytes)', 'deployment/refusals/guests', 'a backup whose disks have no size'],
+    ['findRestorableBackup: a copy needs', 'deployment/proxmox-guests/restore-test', 'nothing is restored without --apply, without memory'],
   ],
-  'restore/probe-copy.ts': [
-    ['probeCopy', 'deployment/guests/restore-test', 'the newest backup starts with its own disk and nothing else, and is removed'],
+  'proxmox-restore-test/probe-test-guest.ts': [
+    ['probeRestoredGuest', 'deployment/proxmox-guests/restore-test', 'the newest backup starts with its own disk and nothing else, and is removed'],
   ],
-  'restore/restore-test.ts': [
-    ['originalOf: is a copy that', 'deployment/guests/restore-test', "a guest that takes the copy's number"],
-    ['originalOf: no node of the', 'deployment/refusals/guests', 'a restore test fails for a guest that'],
+  'proxmox-restore-test/restore-test.ts': [
+    ['findOriginalGuest: is a copy that', 'deployment/proxmox-guests/restore-test', "a guest that takes the copy's number"],
+    ['findOriginalGuest: no node of the', 'deployment/refusals/guests', 'a restore test fails for a guest that'],
   ],
   'run/after-failure/finish-killed-run.ts': [
-    ['decision', 'deployment/refusals/run', 'a prepared step is neither confirmed nor'],
-    ['finish', 'deployment/host-script/host-faults', 'a command that fails each time is'],
+    ['decidePreparedGeneration', 'deployment/refusals/run', 'a prepared step is neither confirmed nor'],
+    ['recoverGeneration', 'deployment/host-script/host-faults', 'a command that fails each time is'],
   ],
-  'run/before-lease.ts': [
-    ['aheadOfLease', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],
+  'run/plan-without-lease.ts': [
+    ['tryPlanWithoutLease', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],
   ],
-  'run/in-cells.ts': [
-    ['inCells: deployed === null', 'deployment/run/cells', 'without a word on where all hosts'],
-    ['inCells: deployment-held', 'deployment/run/cells', 'without a word on where all hosts'],
-    ['inCells: no safe order exists', 'deployment/run/cells', 'no cell is deployed if the whole lab'],
-    ['inCells: is not a host', 'deployment/run/cells', 'without a word on where all hosts'],
+  'run/select-cells.ts': [
+    ['restrictToCells: deployed === null', 'deployment/run/cells', 'without a word on where all hosts'],
+    ['restrictToCells: deployment-held', 'deployment/run/cells', 'without a word on where all hosts'],
+    ['restrictToCells: no safe order exists', 'deployment/run/cells', 'no cell is deployed if the whole lab'],
+    ['restrictToCells: is not a host', 'deployment/run/cells', 'without a word on where all hosts'],
   ],
   'run/lease/keep-lease.ts': [
-    ['keepLease', 'deployment/run/keep-lease', 'where too few nodes renew it, the'],
-    ['keepLease: «throw lost»', 'deployment/run/keep-lease', 'stays lost when the nodes stop answering'],
+    ['keepLeaseAlive', 'deployment/run/keep-lease', 'where too few nodes renew it, the'],
+    ['keepLeaseAlive: «throw renewalError»', 'deployment/run/keep-lease', 'stays lost when the nodes stop answering'],
   ],
   'run/lease/lease.ts': [
     ['takeLease: denialError', 'deployment/run/ahead', 'while somebody else holds the lease nobody'],
     ['takeLease: the lease is held', 'deployment/run/start', 'two of three nodes do not answer'],
-    ['raiseFence', 'deployment/refusals/run', 'a run ends if a host refuses'],
+    ['raiseFencingNumber', 'deployment/refusals/run', 'a run ends if a host refuses'],
     ['renewLease: «error instanceof HostRefusal» → false', 'deployment/run/keep-lease', 'where another run has it, the next'],
     ['takeLease: «held.length >= needed» → held.length >= 1', 'deployment/run/start', 'two of three nodes do not answer'],
-    ['takeLease: «await dropLease» #2', 'deployment/run/start', 'two of three nodes do not answer'],
+    ['takeLease: «await releaseLease» #2', 'deployment/run/start', 'two of three nodes do not answer'],
   ],
-  'run/lease/locked.ts': [
-    ["withLock: lease.kind === 'wait'", 'deployment/refusals/run', 'maintenance does not start while a rollback'],
-    ['withLock: pending(', 'deployment/refusals/run', 'maintenance does not start on a host'],
+  'run/lease/with-lock.ts': [
+    ["withDeploymentLock: lease.kind === 'wait'", 'deployment/refusals/run', 'maintenance does not start while a rollback'],
+    ['withDeploymentLock: describeUnfinishedWork(', 'deployment/refusals/run', 'maintenance does not start on a host'],
   ],
   'run/new-guests.ts': [
-    ['makeOne: is to be made', 'deployment/refusals/guests', 'a guest is not created on a'],
-    ['makeOne: refuseUnfit', 'deployment/refusals/guests', 'a new guest gets no files if its disk is full'],
+    ['createAndInspectGuest: is to be made', 'deployment/refusals/guests', 'a guest is not created on a'],
+    ['createAndInspectGuest: refuseUnreadyHosts', 'deployment/refusals/guests', 'a new guest gets no files if its disk is full'],
   ],
   'run/plan-deployment.ts': [
     ["planDeployment: 'options'", 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
-    ["planDeployment: 'files'", 'deployment/state/edits', '--override of a file that we never'],
+    ["planDeployment: 'files'", 'deployment/state/manual-edits', '--override of a file that we never'],
   ],
   'run/plan-or-refuse.ts': [
     ['planOrRefuse', 'deployment/state/adopting', 'one that has failed already does not'],
   ],
   'run/preflight.ts': [
-    ['preflightChecks: refuseNewer', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
-    ['preflightChecks: refuseNewcomer', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],
-    ['preflightChecks: refuseUnopened', 'deployment/step/ways-in', 'a user whom a host does not'],
-    ['preflightChecks: refuseUnpinned', 'deployment/step/ways-in', 'a key that is not pinned is missed before the first step'],
-    ['preflightChecks: refuseShut', 'deployment/refusals/step', 'a new management address does not answer'],
-    ['preflightChecks: refuseOtherStorage', 'deployment/guests/relocation', 'a new default storage does not end'],
-    ['preflightChecks: refuseHalf', 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
-    ['preflightChecks: refuseOutside', 'deployment/state/edits', '--override of what nobody edited, or of'],
-    ['preflightChecks: refuseUnmanaged', 'deployment/state/edits', '--override of a file that we never'],
-    ['preflightChecks: refuseWithoutSystemd', 'deployment/run/endings', 'a host without systemd is refused alike'],
+    ['preflightChecks: refuseStaleCheckout', 'deployment/upkeep/beside-deploy', 'are neither updated nor released'],
+    ['preflightChecks: refuseReinstalledMember', 'deployment/refusals/run', 'a plan is refused if a reinstalled'],
+    ['preflightChecks: refuseUnpreparedSshd', 'deployment/step/verify-ssh-access', 'a user whom a host does not'],
+    ['preflightChecks: refuseUnpinnedEndpoints', 'deployment/step/verify-ssh-access', 'a key that is not pinned is missed before the first step'],
+    ['preflightChecks: refuseUnreachableNewEndpoints', 'deployment/refusals/step', 'a new management address does not answer'],
+    ['preflightChecks: refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
+    ['preflightChecks: refusePartialMembershipChange', 'deployment/refusals/run', '--only is refused if it leaves out nodes'],
+    ['preflightChecks: refuseOverrideOutsideOnly', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],
+    ['preflightChecks: refuseUnmanagedFiles', 'deployment/state/manual-edits', '--override of a file that we never'],
+    ['preflightChecks: refuseHostsWithoutSystemd', 'deployment/run/endings', 'a host without systemd is refused alike'],
     ['preflightChecks: refuseUnreviewed', 'deployment/deploy', 'another rollout than the reviewed one is'],
-    ['preflightChecks: refuseDisabled', 'deployment/state/equal-meaning', 'a unit that runs and that the'],
-    ['preflightChecks: refuseWithoutKey', 'deployment/step/last-key', 'it goes only when another file lets'],
-    ['preflightChecks: refuseOtherHostName', 'deployment/refusals/identity', 'another host name'],
-    ['preflightChecks: refuseOtherNodeAddress', 'deployment/refusals/identity', 'another of its addresses'],
-    ['preflightChecks: refuseRisks', 'deployment/guests/guest-copies', 'HA is not turned on in a'],
+    ['preflightChecks: refuseDisabledUnits', 'deployment/state/equal-meaning', 'a unit that runs and that the'],
+    ['preflightChecks: refuseSshKeyLockout', 'deployment/step/last-key', 'it goes only when another file lets'],
+    ['preflightChecks: refuseHostNameMismatch', 'deployment/refusals/identity', 'another host name'],
+    ['preflightChecks: refuseNodeAddressChange', 'deployment/refusals/identity', 'another of its addresses'],
+    ['preflightChecks: refuseUnacceptedRisks', 'deployment/proxmox-guests/guest-copies', 'HA is not turned on in a'],
     ['preflightChecks: refuseBlockedTraffic', 'deployment/traffic/deploy', 'a port in use stops the run'],
   ],
   'run/refusals/refuse-blocked-traffic.ts': [
     ['refuseBlockedTraffic', 'deployment/traffic/deploy', 'a port in use stops the run'],
-    ['refuseClosingStep', 'deployment/traffic/deploy', 'a connection that appears during the run'],
+    ['refuseStepClosingUsedPorts', 'deployment/traffic/deploy', 'a connection that appears during the run'],
     ['refuseFindings', 'deployment/traffic/deploy', 'a port in use stops the run'],
   ],
   'run/refusals/refuse-unreviewed.ts': [
     ['refuseUnreviewed', 'deployment/deploy', 'another rollout than the reviewed one is'],
   ],
-  'run/refusals/refuse-newer.ts': [
-    ['refuseNewer', 'deployment/refusals/run', 'a deployment is refused if a newer'],
+  'run/refusals/refuse-stale-checkout.ts': [
+    ['refuseStaleCheckout', 'deployment/refusals/run', 'a deployment is refused if a newer'],
   ],
-  'run/refusals/refuse-damage.ts': [
-    ['refuseDamage', 'deployment/cluster/existing-data', 'backups that no job created'],
+  'run/refusals/refuse-cluster-damage.ts': [
+    ['refuseClusterDamage', 'deployment/proxmox-cluster/existing-data', 'backups that no job created'],
   ],
   'run/refusals/refuse-wrong-identity.ts': [
-    ['refuseOtherHostName', 'deployment/refusals/identity', 'another host name'],
-    ['refuseOtherNodeAddress', 'deployment/refusals/identity', 'another of its addresses'],
+    ['refuseHostNameMismatch', 'deployment/refusals/identity', 'another host name'],
+    ['refuseNodeAddressChange', 'deployment/refusals/identity', 'another of its addresses'],
   ],
-  'run/refusals/refuse-other-storage.ts': [
-    ['refuseOtherStorage', 'deployment/guests/relocation', 'a new default storage does not end'],
+  'run/refusals/refuse-storage-mismatch.ts': [
+    ['refuseGuestStorageMismatch', 'deployment/proxmox-guests/relocation', 'a new default storage does not end'],
   ],
   'run/refusals/refuse-risks.ts': [
-    ['refuseRisks', 'deployment/guests/guest-copies', 'HA is not turned on in a'],
+    ['refuseUnacceptedRisks', 'deployment/proxmox-guests/guest-copies', 'HA is not turned on in a'],
   ],
   'run/refusals/refuse-unmanaged-files.ts': [
-    ['refuseUnmanaged: refuseStray', 'deployment/state/edits', '--override of a file that we never'],
-    ['refuseUnmanaged: refusalOf', 'deployment/state/edits', 'files that were there before us are'],
-    ['refuseOutside', 'deployment/state/edits', '--override of what nobody edited, or of'],
-    ['refuseStray', 'deployment/state/edits', '--override of a file that we never'],
+    ['refuseUnmanagedFiles: refuseNeedlessOverrides', 'deployment/state/manual-edits', '--override of a file that we never'],
+    ['refuseUnmanagedFiles: unmanagedFilesError', 'deployment/state/manual-edits', 'files that were there before us are'],
+    ['refuseOverrideOutsideOnly', 'deployment/state/manual-edits', '--override of what nobody edited, or of'],
+    ['refuseNeedlessOverrides', 'deployment/state/manual-edits', '--override of a file that we never'],
   ],
-  'run/refusals/refuse-without-key.ts': [
-    ['refuseWithoutKey', 'deployment/step/last-key', 'it goes only when another file lets'],
+  'run/refusals/refuse-key-lockout.ts': [
+    ['refuseSshKeyLockout', 'deployment/step/last-key', 'it goes only when another file lets'],
   ],
   'run/refusals/refuse-without-systemd.ts': [
-    ['refuseWithoutSystemd', 'deployment/run/endings', 'a host without systemd is refused alike'],
+    ['refuseHostsWithoutSystemd', 'deployment/run/endings', 'a host without systemd is refused alike'],
   ],
   'run/start.ts': [
-    ['start', 'deployment/refusals/run', 'a deployment is refused while an update'],
+    ['lockAndStartRun', 'deployment/refusals/run', 'a deployment is refused while an update'],
     ['refuseBusy', 'deployment/refusals/run', 'a deployment is refused while an update'],
-    ['look', 'deployment/refusals/run', 'a deployment is refused while a network'],
+    ['inspectAndCheckHosts', 'deployment/refusals/run', 'a deployment is refused while a network'],
   ],
   'run/waves.ts': [
-    ['oneStep: «await run.keepLease»', 'deployment/refusals/step', 'no further step begins once the lease'],
+    ['runStepWithRetry: «await run.keepLease»', 'deployment/refusals/step', 'no further step begins once the lease'],
   ],
   'secrets/identities.ts': [
-    ['fromCommand: program === undefined', 'deployment/refusals/secrets', 'a SOPS_AGE_KEY_CMD with an open quote is'],
-    ['fromCommand: there is no such', 'deployment/refusals/secrets', 'a SOPS_AGE_KEY_CMD that fails is reported'],
+    ['runKeyCommand: program === undefined', 'deployment/refusals/secrets', 'a SOPS_AGE_KEY_CMD with an open quote is'],
+    ['runKeyCommand: there is no such', 'deployment/refusals/secrets', 'a SOPS_AGE_KEY_CMD that fails is reported'],
   ],
-  'secrets/secret-values.ts': [
-    ['secretValues: noIdentity', 'deployment/refusals/secrets', 'secrets are refused if there is no'],
-    ['secretValues: identityIsNoRecipient', 'deployment/refusals/secrets', 'secrets are refused if the age identity'],
-    ['valuesBySops', 'deployment/secrets/secrets', 'without sops, where it takes sops, it'],
+  'secrets/decrypt.ts': [
+    ['decryptSecretsFile: missingAgeIdentityError', 'deployment/refusals/secrets', 'secrets are refused if there is no'],
+    ['decryptSecretsFile: notARecipientError', 'deployment/refusals/secrets', 'secrets are refused if the age identity'],
+    ['decryptWithSops', 'deployment/secrets/sources', 'without sops, where it takes sops, it'],
   ],
-  'secrets/secrets.ts': [
-    ['sopsSecrets: unset.length > 0', 'deployment/secrets/secrets', 'every declared secret without a value is'],
-    ['sopsSecrets: value === undefined', 'deployment/refusals/secrets', 'a secret that was not loaded has'],
-    ['halfOf', 'secrets/verbs', 'is no RSA private key'],
+  'secrets/sources.ts': [
+    ['loadSopsSecrets: unset.length > 0', 'deployment/secrets/sources', 'every declared secret without a value is'],
+    ['loadSopsSecrets: value === undefined', 'deployment/refusals/secrets', 'a secret that was not loaded has'],
+    ['exportRsaKey', 'secrets/verbs', 'is no RSA private key'],
   ],
   'secrets/set-secret.ts': [
-    ['requireDeclared: what: made', 'secrets/verbs', 'a key that its host makes is'],
-    ['requireDeclared: what, where', 'secrets/verbs', 'did you mean "tinc\\.cluster\\.pve1"'],
-    ['change: inClear', 'secrets/verbs', 'would leave the secret .* in clear'],
-    ['change: sopsFailed', 'secrets/verbs', 'what sops says is passed on without'],
-    ['make: nobodyToEncryptFor', 'secrets/verbs', 'the first secret makes the file, encrypted'],
-    ['make: sopsFailed', 'deployment/refusals/secrets', 'no file of secrets is created if'],
-    ['make: inClear', 'secrets/verbs', 'the first secret makes the file, encrypted'],
+    ['requireDeclaredSecret: what: problem', 'secrets/verbs', 'a key that its host makes is'],
+    ['requireDeclaredSecret: what, where', 'secrets/verbs', 'did you mean "tinc\\.cluster\\.pve1"'],
+    ['updateSecretsFile: plaintextError', 'secrets/verbs', 'would leave the secret .* in clear'],
+    ['updateSecretsFile: sopsFailure', 'secrets/verbs', 'what sops says is passed on without'],
+    ['createSecretsFile: noRecipientsError', 'secrets/verbs', 'the first secret makes the file, encrypted'],
+    ['createSecretsFile: sopsFailure', 'deployment/refusals/secrets', 'no file of secrets is created if'],
+    ['createSecretsFile: plaintextError', 'secrets/verbs', 'the first secret makes the file, encrypted'],
   ],
   'ssh/connection.ts': [
-    ['connection', 'deployment/refusals/connection', 'on a connection that has ended'],
+    ['wrapSshClient', 'deployment/refusals/connection', 'on a connection that has ended'],
   ],
   'ssh/connector.ts': [
-    ['along', 'deployment/refusals/connection', 'a guest that is migrating is not'],
-    ['knowing: home === undefined', 'deployment/refusals/connection', 'a guest on a node outside the'],
-    ['knowing: it is moving from', 'deployment/refusals/connection', 'a guest that is migrating is not'],
-    ['direct', 'deployment/ssh/greeting', 'where nobody answers, not everybody who waits'],
+    ['withDialer', 'deployment/refusals/connection', 'a guest that is migrating is not'],
+    ['withGuestHostKeys: ownerRoute === undefined', 'deployment/refusals/connection', 'a guest on a node outside the'],
+    ['withGuestHostKeys: it is moving from', 'deployment/refusals/connection', 'a guest that is migrating is not'],
+    ['connectToAnyEndpoint', 'deployment/ssh/refusal-banner', 'where nobody answers, not everybody who waits'],
     ['logIn: pinned.types.length === 0', 'deployment/refusals/connection', 'is not even dialled'],
-    ['logIn: shown !==', 'deployment/ssh/openssh', 'refuses a host whose key is not'],
-    ['logIn: refusal', 'deployment/ssh/greeting', 'a server that hangs up without a'],
-    ['logIn: turnedAway', 'deployment/ssh/greeting', 'who asked for the keys too often'],
-    ['dialled', 'deployment/ssh/greeting', 'where nobody answers, not everybody who waits'],
+    ['logIn: presentedKey !==', 'deployment/ssh/openssh', 'refuses a host whose key is not'],
+    ['logIn: loginError', 'deployment/ssh/refusal-banner', 'a server that hangs up without a'],
+    ['logIn: sshdRejectedError', 'deployment/ssh/refusal-banner', 'who asked for the keys too often'],
+    ['dialWithTimeout', 'deployment/ssh/refusal-banner', 'where nobody answers, not everybody who waits'],
   ],
-  'ssh/key-reader.ts': [
-    ['keyReader', 'deployment/ssh/greeting', 'Not allowed at this time'],
-    ['keyOf', 'deployment/ssh/greeting', 'who asked for the keys too often'],
+  'ssh/key-scan.ts': [
+    ['createKeyScanner', 'deployment/ssh/refusal-banner', 'Not allowed at this time'],
+    ['scanKey', 'deployment/ssh/refusal-banner', 'who asked for the keys too often'],
   ],
   'ssh/known-hosts.ts': [
-    ['parseLine: «throw new Error» #1', 'deployment/refusals/options', 'with an unknown marker'],
-    ['parseLine: «throw new Error» #2', 'deployment/refusals/options', 'with a malformed line'],
+    ['parseKnownHostsLine: «throw new Error» #1', 'deployment/refusals/options', 'with an unknown marker'],
+    ['parseKnownHostsLine: «throw new Error» #2', 'deployment/refusals/options', 'with a malformed line'],
   ],
-  'ssh/told-keys.ts': [
-    ['toldKeys: does not exist yet', 'deployment/refusals/connection', 'a guest that no node has'],
-    ['toldKeys: cannot tell the SSH', 'deployment/guests/new-guest', 'a guest that was being made when'],
+  'ssh/guest-host-keys.ts': [
+    ['queryGuestHostKeys: does not exist yet', 'deployment/refusals/connection', 'a guest that no node has'],
+    ['queryGuestHostKeys: cannot tell the SSH', 'deployment/proxmox-guests/new-guest', 'a guest that was being made when'],
   ],
-  'state/disabled.ts': [
-    ['refuseDisabled', 'deployment/state/equal-meaning', 'a unit that runs and that the'],
+  'state/disabled-units.ts': [
+    ['refuseDisabledUnits', 'deployment/state/equal-meaning', 'a unit that runs and that the'],
   ],
-  'state/held.ts': [
-    ['heldRendering', 'deployment/state/held', 'hosts of a lab that got another'],
-    ['refuseRenamed', 'deployment/state/held', 'hosts of a lab that got another'],
-    ['checked', 'deployment/refusals/run', 'a host that belongs to another lab'],
+  'state/deployed-rendering.ts': [
+    ['deployedRendering', 'deployment/state/deployed-rendering', 'hosts of a lab that got another'],
+    ['refuseOtherLabName', 'deployment/state/deployed-rendering', 'hosts of a lab that got another'],
+    ['validateManifest', 'deployment/refusals/run', 'a host that belongs to another lab'],
   ],
   'state/inspect.ts': [
     ['toPathFact', 'deployment/refusals/answers', 'a file without a mode'],
   ],
   'state/key-pairs.ts': [
-    ['keysIn', 'deployment/refusals/answers', 'a public key that cannot be parsed'],
+    ['parseKeyPairRecords', 'deployment/refusals/answers', 'a public key that cannot be parsed'],
   ],
   'state/state-files.ts': [
     ['parseStateFile: what, error,', 'deployment/refusals/answers', 'a record that is not JSON'],
@@ -690,74 +690,75 @@ export const table: Table = {
     ['parseManifest', 'deployment/state/inspect', 'is told of, and not planned with'],
   ],
   'state/survey.ts': [
-    ['refuseUnfit: gone.length > 0', 'deployment/state/survey', 'only a host that says nothing may'],
-    ['refuseUnfit: waiting.length > 0', 'deployment/refusals/run', 'a deployment is refused while a network'],
-    ['refuseUnfit: missing.length > 0', 'deployment/run/endings', 'hosts that nothing was deployed to are'],
-    ['refuseUnfit: full.length > 0', 'deployment/refusals/run', 'a deployment is refused if a disk'],
+    ['refuseUnreadyHosts: failed.length > 0', 'deployment/state/survey', 'only a host that says nothing may'],
+    ['refuseUnreadyHosts: waiting.length > 0', 'deployment/refusals/run', 'a deployment is refused while a network'],
+    ['refuseUnreadyHosts: missing.length > 0', 'deployment/run/endings', 'hosts that nothing was deployed to are'],
+    ['refuseUnreadyHosts: full.length > 0', 'deployment/refusals/run', 'a deployment is refused if a disk'],
   ],
-  'step/files/copies.ts': [
-    ['copiesOn', 'deployment/refusals/step', 'a file in /etc/pve is not changed'],
+  'step/files/local-copies.ts': [
+    ['stageLocalCopies', 'deployment/refusals/step', 'a file in /etc/pve is not changed'],
   ],
-  'step/files/made-keys.ts': [
-    ['withMadeKeys: refuseStray', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
-    ['withMadeKeys: refuseUnknown', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
-    ['there', 'deployment/secrets/accept-key', "a lost host's public half is the"],
-    ['refuseStray: another key cannot be', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
-    ['refuseStray: there is no other', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
-    ['refuseUnknown', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
+  'step/files/generated-keys.ts': [
+    ['resolveGeneratedKeys: refuseInvalidAcceptKey', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
+    ['resolveGeneratedKeys: refuseChangedKeys', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
+    ['existingKey', 'deployment/secrets/accept-key', "a lost host's public half is the"],
+    ['refuseInvalidAcceptKey: another key cannot be', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
+    ['refuseInvalidAcceptKey: there is no other', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
+    ['refuseChangedKeys', 'deployment/secrets/accept-key', 'is refused until a person accepts it'],
   ],
   'step/files/validate.ts': [
-    ['validate: error.detail', 'deployment/refusals/answers', 'new files are not accepted if the'],
-    ['validate: faults.length > 0', 'deployment/host-script/host', 'checkers see the staged bytes at their'],
+    ['validateStagedFiles: error.detail', 'deployment/refusals/answers', 'new files are not accepted if the'],
+    ['validateStagedFiles: faults.length > 0', 'deployment/host-script/host', 'checkers see the staged bytes at their'],
   ],
   'step/files/staged-files.ts': [
-    ['stagedAmong', 'deployment/state/shared-entries', 'between planning and staging'],
-    ['expectation', 'deployment/run/ahead-staged', 'what somebody edits after it was staged'],
+    ['buildStagedSharedFile', 'deployment/state/shared-entries', 'between planning and staging'],
+    ['expectedContent', 'deployment/run/ahead-staged', 'what somebody edits after it was staged'],
   ],
-  'step/ha/arm-ha-again.ts': [
-    ['armLeft', 'deployment/step/disarm', 'a run that only looks says that'],
+  'step/proxmox-ha/rearm.ts': [
+    ['rearmHaAfterKilledRun', 'deployment/step/disarm', 'a run that only looks says that'],
   ],
-  'step/ha/disarm-ha.ts': [
-    ['timeFor: unhurried.why', 'unreachable, because deadlineOf refuses nothing without fencing'],
-    ['timeFor: refuseUnknown', 'deployment/step/disarm', 'an HA state that cannot be read'],
-    ['refuseUnknown', 'deployment/step/disarm', 'an HA state that cannot be read'],
-    ['haWindow: until !== null && clock.now() > latest', 'deployment/step/disarm', 'a step is not begun that HA'],
-    ['haWindow: canDisarm', 'deployment/step/disarm', 'what somebody else is disarming at this'],
-    ['haWindow: and HA was not', 'deployment/step/disarm', 'where one host cannot note it HA'],
-    ['haWindow: failed !== null', 'deployment/step/disarm', 'what somebody else disarms between note and'],
-    ['haWindow: and HA was told', 'deployment/step/disarm', 'HA that is not disarmed in time'],
+  'step/proxmox-ha/disarm.ts': [
+    ['resolveStepTiming: withoutHa.why', 'unreachable, because deadlineOf refuses nothing without fencing'],
+    ['resolveStepTiming: refuseUnknownHaState', 'deployment/step/disarm', 'an HA state that cannot be read'],
+    ['refuseUnknownHaState', 'deployment/step/disarm', 'an HA state that cannot be read'],
+    ['createDisarmWindow: autoRearmAt !== null && clock.now() > latestStart', 'deployment/step/disarm', 'a step is not begun that HA'],
+    ['createDisarmWindow: canDisarm', 'deployment/step/disarm', 'what somebody else is disarming at this'],
+    ['createDisarmWindow: and HA was not', 'deployment/step/disarm', 'where one host cannot note it HA'],
+    ['createDisarmWindow: failed !== null', 'deployment/step/disarm', 'what somebody else disarms between note and'],
+    ['createDisarmWindow: and HA was told', 'deployment/step/disarm', 'HA that is not disarmed in time'],
   ],
   'step/quorum-gate.ts': [
-    ['passGate: refuseReadOnly', 'deployment/cluster/read-only', 'a node without quorum is seen before'],
-    ['passGate: below.length > 0', 'deployment/run/without', 'the gate counts again'],
-    ['healthyAnswers', 'deployment/step/quorum-gate', 'what may not pause is refused at'],
-    ['refuseReadOnly', 'deployment/cluster/read-only', 'a node without quorum is seen before'],
-    ['passGate: «below.length > 0» → below.length > 99', 'deployment/run/without', 'the gate counts again'],
+    ['checkStepGate: refuseReadOnly', 'deployment/proxmox-cluster/pmxcfs-read-only', 'a node without quorum is seen before'],
+    ['checkStepGate: below.length > 0', 'deployment/run/without', 'the gate counts again'],
+    ['requireHealthyGroups', 'deployment/step/quorum-gate', 'what may not pause is refused at'],
+    ['refuseReadOnly', 'deployment/proxmox-cluster/pmxcfs-read-only', 'a node without quorum is seen before'],
+    ['checkStepGate: «below.length > 0» → below.length > 99', 'deployment/run/without', 'the gate counts again'],
   ],
-  'step/revert-timer.ts': [
-    ['armTogether', 'deployment/refusals/step', 'hosts that change in lockstep have to'],
+  'step/rollback-timers.ts': [
+    ['armLockstepTimers', 'deployment/refusals/step', 'hosts that change in lockstep have to'],
   ],
   'step/step.ts': [
-    ['prepare', 'deployment/step/disarm', 'a step is not begun that HA'],
-    ['prepare: «await passGate» #1', 'deployment/deploy', 'a group that is unhealthy forbids the step'],
-    ['prepare: if (ha.isOpen()) «await passGate»', 'deployment/step/disarm', 'a member goes away while HA'],
-    ['throughAll: «return undo(unwell»', 'deployment/deploy', 'a change that fails its probe comes back'],
+    ['prepareStep', 'deployment/step/disarm', 'a step is not begun that HA'],
+    ['prepareStep: «await checkStepGate» #1', 'deployment/deploy', 'a group that is unhealthy forbids the step'],
+    ['prepareStep: if (ha.isOpen()) «await checkStepGate»', 'deployment/step/disarm', 'a member goes away while HA'],
+    ['runPhases: «return rollBack(problem»', 'deployment/deploy', 'a change that fails its probe comes back'],
   ],
-  'step/unopened.ts': [
-    ['refuseUnopened', 'deployment/step/ways-in', 'a user whom a host does not'],
+  'step/sshd-prerequisites.ts': [
+    ['refuseUnpreparedSshd', 'deployment/step/verify-ssh-access', 'a user whom a host does not'],
   ],
-  'step/ways-in.ts': [
-    ['doorsOf: refuseOtherKeys', 'deployment/refusals/step', 'another host key answers'],
-    ['doorsOf: keeps.length > 0 && left.length === 0', 'deployment/step/ways-in', 'an address is not given up while'],
-    ['refuseOtherKeys', 'deployment/refusals/step', 'a step does not open an address'],
-    ['refuseShut', 'deployment/refusals/step', 'a new management address does not answer'],
+  'step/verify-ssh-access.ts': [
+    ['endpointsToVerify: refuseHostKeyErrors', 'deployment/refusals/step', 'another host key answers'],
+    ['endpointsToVerify: keeps.length > 0 && remaining.length === 0', 'deployment/step/verify-ssh-access', 'an address is not given up while'],
+    ['refuseUnpinnedEndpoints', 'deployment/step/verify-ssh-access', 'a key that is not pinned is missed before the first step'],
+    ['refuseHostKeyErrors', 'deployment/refusals/step', 'a step does not open an address'],
+    ['refuseUnreachableNewEndpoints', 'deployment/refusals/step', 'a new management address does not answer'],
   ],
   'traffic/command-output.ts': [
-    ['optionalOutput', 'deployment/refusals/traffic', 'a command that failed has no output'],
-    ['requiredOutput', 'deployment/refusals/traffic', 'a required output has to be'],
+    ['optionalCommandOutput', 'deployment/refusals/traffic', 'a command that failed has no output'],
+    ['requiredCommandOutput', 'deployment/refusals/traffic', 'a required output has to be'],
   ],
   'traffic/parse-addresses.ts': [
-    ['parseAddresses', 'deployment/refusals/traffic', 'a host without any address'],
+    ['parseInterfaceAddresses', 'deployment/refusals/traffic', 'a host without any address'],
   ],
   'traffic/parse-sockets.ts': [
     ['parseSockets: local === null', 'deployment/refusals/traffic', 'of an unknown protocol'],
@@ -765,68 +766,68 @@ export const table: Table = {
     ['parseSockets: no listening TCP socket', 'deployment/refusals/traffic', 'a list of sockets without sshd'],
   ],
   'trust/access.ts': [
-    ['pinned', 'deployment/refusals/options', 'a lab without known_hosts is refused'],
-    ['pinsIn', 'deployment/refusals/options', 'a known_hosts file with an unknown marker'],
-    ['identityOf: there is no key', 'deployment/refusals/options', 'a run with neither --identity nor an'],
-    ['identityOf: the key cannot be', 'deployment/refusals/options', 'an --identity that does not exist is'],
-    ['identityOf: this is no private', 'deployment/refusals/options', 'a public key is refused as --identity'],
-    ['identityOf: the key has a', 'deployment/refusals/options', 'a private key with a passphrase'],
+    ['readKnownHosts', 'deployment/refusals/options', 'a lab without known_hosts is refused'],
+    ['parseKnownHostsFile', 'deployment/refusals/options', 'a known_hosts file with an unknown marker'],
+    ['loadIdentity: there is no key', 'deployment/refusals/options', 'a run with neither --identity nor an'],
+    ['loadIdentity: the key cannot be', 'deployment/refusals/options', 'an --identity that does not exist is'],
+    ['loadIdentity: this is no private', 'deployment/refusals/options', 'a public key is refused as --identity'],
+    ['loadIdentity: the key has a', 'deployment/refusals/options', 'a private key with a passphrase'],
   ],
   'trust/confirmed-pins.ts': [
-    ['confirmedPins: refuseOthers', 'deployment/ssh/trust', 'somebody else at one of its addresses'],
-    ['confirmedPins: changed', 'deployment/ssh/trust', 'another key than the pinned one'],
-    ['confirmedKey: shown.length === 0', 'deployment/ssh/trust', 'a host that does not answer'],
-    ['confirmedKey: has no key', 'deployment/ssh/trust', 'a fingerprint that no key has'],
-    ['confirmedKey: is revoked in known_hosts', 'deployment/ssh/trust', 'a key that is revoked'],
-    ['refuseOthers', 'deployment/ssh/trust', 'somebody else at one of its addresses'],
+    ['planHostPins: refuseMismatchedEndpoints', 'deployment/ssh/trust', 'somebody else at one of its addresses'],
+    ['planHostPins: changedKeyError', 'deployment/ssh/trust', 'another key than the pinned one'],
+    ['findConfirmedKey: shown.length === 0', 'deployment/ssh/trust', 'a host that does not answer'],
+    ['findConfirmedKey: has no key', 'deployment/ssh/trust', 'a fingerprint that no key has'],
+    ['findConfirmedKey: is revoked in known_hosts', 'deployment/ssh/trust', 'a key that is revoked'],
+    ['refuseMismatchedEndpoints', 'deployment/ssh/trust', 'somebody else at one of its addresses'],
   ],
   'trust/fingerprints.ts': [
-    ['fingerprintIn', 'deployment/ssh/trust', 'no fingerprint is guessed from'],
+    ['parseFingerprint', 'deployment/ssh/trust', 'no fingerprint is guessed from'],
   ],
-  'trust/known-elsewhere.ts': [
-    ['knownElsewhere', 'deployment/ssh/trust', 'another key in the file that keys'],
+  'trust/user-known-hosts.ts': [
+    ['findAlreadyTrustedKeys', 'deployment/ssh/trust', 'another key in the file that keys'],
   ],
-  'trust/pin-file.ts': [
-    ['openPinFile', 'deployment/ssh/pin-file', 'a folder that is not there is'],
+  'trust/known-hosts-file.ts': [
+    ['openKnownHostsFile', 'deployment/ssh/pin-file', 'a folder that is not there is'],
     ['replaceFile', 'deployment/ssh/pin-file', 'what somebody else wrote meanwhile is not'],
-    ['bytesOf', 'deployment/ssh/pin-file', 'a folder that is not there is'],
+    ['readLatin1', 'deployment/ssh/pin-file', 'a folder that is not there is'],
   ],
   'trust/pin-host-keys.ts': [
     ['pinHostKeys', 'deployment/ssh/trust', 'an old key that a pattern pins'],
   ],
   'trust/trust-request.ts': [
-    ['trustRequest: rendering, asked', 'deployment/refusals/options', 'a host that is not in the lab is not trusted'],
-    ['trustRequest: rendering, replace', 'deployment/refusals/options', '--replace is refused for a host'],
-    ['trustRequest: wrongUsage', 'deployment/refusals/options', 'a host key is not replaced without'],
-    ['singleOf', 'deployment/refusals/options', '--fingerprint is refused for several hosts'],
-    ['textOf', 'deployment/refusals/options', 'a list of fingerprints that does not'],
+    ['parseTrustRequest: rendering, requested', 'deployment/refusals/options', 'a host that is not in the lab is not trusted'],
+    ['parseTrustRequest: rendering, replace', 'deployment/refusals/options', '--replace is refused for a host'],
+    ['parseTrustRequest: usageError', 'deployment/refusals/options', 'a host key is not replaced without'],
+    ['singleHostFingerprint', 'deployment/refusals/options', '--fingerprint is refused for several hosts'],
+    ['readTextFile', 'deployment/refusals/options', 'a list of fingerprints that does not'],
   ],
-  'upkeep/condition.ts': [
-    ['refuseSources', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
-    ['pendingOn', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
-    ['doOn', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
-    ['conditionOf', 'deployment/refusals/upkeep', 'a host that does not name its'],
+  'upkeep/host-status.ts': [
+    ['refuseSourceError', 'deployment/upkeep/rolling-update', 'a source that answers 401 stops'],
+    ['queryPendingUpdates', 'deployment/upkeep/rolling-update', 'a source that answers 401 stops'],
+    ['runUpkeepAction', 'deployment/upkeep/rolling-update', 'a source that answers 401 stops'],
+    ['queryUpkeepStatus', 'deployment/refusals/upkeep', 'a host that does not name its'],
   ],
-  'upkeep/gate.ts': [
-    ['demand', 'deployment/upkeep/upkeep', 'a version that does not work stays'],
-    ['demandSpare', 'deployment/refusals/upkeep', 'a host is not rebooted if that'],
+  'upkeep/health-gates.ts': [
+    ['waitOrAbortUpkeep', 'deployment/upkeep/rolling-update', 'a version that does not work stays'],
+    ['requireHostCanGoDown', 'deployment/refusals/upkeep', 'a host is not rebooted if that'],
   ],
-  'upkeep/guests.ts': [
-    ['guestsOn', 'deployment/upkeep/upkeep', 'moves without a limit, another release, a'],
-    ['untilNone', 'deployment/refusals/upkeep', 'a guest that does not shut down'],
+  'upkeep/drain-node.ts': [
+    ['listGuestsToDrain', 'deployment/upkeep/rolling-update', 'moves without a limit, another release, a'],
+    ['waitUntilNoGuestMatches', 'deployment/refusals/upkeep', 'a guest that does not shut down'],
   ],
-  'upkeep/note.ts': [
-    ['noteIn', 'deployment/refusals/upkeep', 'a damaged record of an update is'],
+  'upkeep/upkeep-note.ts': [
+    ['parseUpkeepNote', 'deployment/refusals/upkeep', 'a damaged record of an update is'],
   ],
-  'upkeep/turn.ts': [
-    ['openTurn', 'deployment/refusals/upkeep', 'an update does not start on a'],
-    ['finishTurn', 'deployment/refusals/upkeep', 'an update does not continue on a'],
-    ['update', 'deployment/refusals/upkeep', 'an interrupted update does not continue if'],
-    ['closeTurn', 'deployment/upkeep/upkeep', 'a kernel that did not boot leaves'],
+  'upkeep/update-and-trial-boot.ts': [
+    ['beginHostUpdate', 'deployment/refusals/upkeep', 'an update does not start on a'],
+    ['completeHostUpdate', 'deployment/refusals/upkeep', 'an update does not continue on a'],
+    ['installUpdates', 'deployment/refusals/upkeep', 'an interrupted update does not continue if'],
+    ['recordUpdateResult', 'deployment/upkeep/rolling-update', 'a kernel that did not boot leaves'],
   ],
-  'upkeep/upkeep.ts': [
-    ['takeTurns', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
-    ['refuseSources', 'deployment/upkeep/upkeep', 'a source that answers 401 stops'],
-    ['refuse', 'deployment/upkeep/upkeep', 'moves without a limit, another release'],
+  'upkeep/rolling-update.ts': [
+    ['updateHosts', 'deployment/upkeep/rolling-update', 'a source that answers 401 stops'],
+    ['refuseSourceErrors', 'deployment/upkeep/rolling-update', 'a source that answers 401 stops'],
+    ['throwIfRefused', 'deployment/upkeep/rolling-update', 'moves without a limit, another release'],
   ],
 }

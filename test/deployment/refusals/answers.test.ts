@@ -1,27 +1,27 @@
 /** An answer that is a refusal, or that cannot be parsed, is never taken for a fact about the host. */
 import { test } from 'uvu'
-import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
+import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
-import { liveGuests, rowsIn } from '../../../scripts/lib/deployment/cluster/api.ts'
-import { commandsOver, printed } from '../../../scripts/lib/deployment/host/commands.ts'
-import { runOn } from '../../../scripts/lib/deployment/host/probe.ts'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import { validate } from '../../../scripts/lib/deployment/step/files/validate.ts'
-import { failureOf } from '../../tools/failure-of.ts'
-import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.ts'
+import { listClusterGuests, parseApiRows } from '../../../scripts/lib/deployment/proxmox-cluster/pvesh-api.ts'
+import { createCommandRunner, requireCommandSuccess } from '../../../scripts/lib/deployment/host/command-runner.ts'
+import { runBatchedCommands } from '../../../scripts/lib/deployment/host/probe.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { validateStagedFiles } from '../../../scripts/lib/deployment/step/files/validate.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
+import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript } from '../scripted-hosts.ts'
 import { fakeSession, completeReply } from '../raw-calls.ts'
 import { rollBackGeneration } from '../../../scripts/lib/deployment/host/client/generation.ts'
 import { releaseHost } from '../../../scripts/lib/deployment/host/client/host-state.ts'
 import { queryAptJob } from '../../../scripts/lib/deployment/host/client/packages.ts'
 import { requestHaDisarm } from '../../../scripts/lib/deployment/host/client/proxmox-ha.ts'
 
-function commandsOn(script: Script) {
-  const { session, clock, keepLease } = scriptedHosts(script)
-  return commandsOver(session, clock, keepLease)
+function commandsOn(script: ReplyScript) {
+  const { session, clock, keepLease } = createScriptedHosts(script)
+  return createCommandRunner(session, clock, keepLease)
 }
 
-const inspected = (record: readonly string[]) => inspect('n1', scriptedHosts({ inspect: [record] }).session)
+const inspected = (record: readonly string[]) => inspectHost('n1', createScriptedHosts({ inspect: [record] }).session)
 
 test('a generation in an unknown state is refused', () =>
   assertRefused(inspected(['generation', 'g1', 'paused', '0']), 'malformed-reply', [
@@ -31,10 +31,11 @@ test('a generation in an unknown state is refused', () =>
   ]))
 
 test('a command that exits with an error fails', () =>
-  assertRefused(() => printed('n1', 'the backup', { exit: 1, stdout: '', stderr: 'no room' }), 'command-failed', [
-    'exit 1',
-    'no room',
-  ]))
+  assertRefused(
+    () => requireCommandSuccess('n1', 'the backup', { exit: 1, stdout: '', stderr: 'no room' }),
+    'command-failed',
+    ['exit 1', 'no room'],
+  ))
 
 test('a fence that is not a number is refused', () =>
   assertRefused(inspected(['fence', '-1']), 'malformed-reply', ['number', '"fence"', '"-1"']))
@@ -50,66 +51,72 @@ test('a public key that cannot be parsed is refused', () =>
   assertRefused(inspected(['key', 'vpn', 'a'.repeat(64), 'AAAA']), 'malformed-reply', ['"vpn"', 'RSA']))
 
 test('a record that is not JSON is refused with the error of the parser', async () => {
-  const { failure, cause } = await failureOf(inspected(['deployed', '{"commit":']))
+  const { failure, cause } = await expectFailure(inspected(['deployed', '{"commit":']))
   assertFailure(failure, 'malformed-reply', ['/var/lib/quorate/deployed'])
   assert.instance(cause, SyntaxError)
 })
 
 test('a length of output that is not a number is refused', () =>
   assertRefused(
-    runOn('n1', scriptedHosts({ probe: [['ran', '0', '0', 'many', '0']] }).session, [['true']]),
+    runBatchedCommands('n1', createScriptedHosts({ probe: [['ran', '0', '0', 'many', '0']] }).session, [['true']]),
     'malformed-reply',
     ['stdoutBytes', '"ran"', '"many"'],
   ))
 
 test('new files are not accepted if the host refuses to check them', () => {
-  const { session } = scriptedHosts({ validate: refusing('no room') })
+  const { session } = createScriptedHosts({ validate: refusalReply('no room') })
   const check = { title: 'valid', run: ['true'], exit: [0], withinSeconds: 0 }
-  return assertRefused(validate(session, 'n1', 'g1', [check]), 'validation-failed', ['n1', 'no room'], 3)
+  return assertRefused(validateStagedFiles(session, 'n1', 'g1', [check]), 'validation-failed', ['n1', 'no room'], 3)
 })
 
 test('a probe that the host refuses fails with the reason of the host', () => {
-  const { session } = scriptedHosts({ probe: refusing('no room') })
-  return assertRefused(runOn('n1', session, [['true']]), 'host-refused', ['n1', 'no room'])
+  const { session } = createScriptedHosts({ probe: refusalReply('no room') })
+  return assertRefused(runBatchedCommands('n1', session, [['true']]), 'host-refused', ['n1', 'no room'])
 })
 
 test('a command that the host refuses fails with the reason of the host', () =>
-  assertRefused(commandsOn({ ask: refusing('no room') }).ask('n1', ['true']), 'host-refused', ['n1', 'no room']))
+  assertRefused(commandsOn({ ask: refusalReply('no room') }).query('n1', ['true']), 'host-refused', ['n1', 'no room']))
 
 test('a command without an exit code has not succeeded', () =>
-  assertRefused(commandsOn({ ask: [['ended', '']] }).ask('n1', ['true']), 'malformed-reply', ['exit', '"ended"', '""']))
+  assertRefused(commandsOn({ ask: [['ended', '']] }).query('n1', ['true']), 'malformed-reply', [
+    'exit',
+    '"ended"',
+    '""',
+  ]))
 
 test('a long command that vanishes without a result has not succeeded', () =>
   assertRefused(commandsOn({ tasked: [] }).run('n1', ['true']), 'command-unfinished'))
 
 test('a long command is given up after 12 hours', async () => {
-  const { session, clock, keepLease } = scriptedHosts({ tasked: [['running']] })
-  await assertRefused(commandsOver(session, clock, keepLease).run('n1', ['true']), 'command-timeout', ['12'])
+  const { session, clock, keepLease } = createScriptedHosts({ tasked: [['running']] })
+  await assertRefused(createCommandRunner(session, clock, keepLease).run('n1', ['true']), 'command-timeout', ['12'])
   assert.is(clock.now(), 12 * 3_600_000)
 })
 
 test('output of pvesh that is not JSON is refused', () =>
-  assertRefused(() => rowsIn('n1', 'ipcc_send_rec'), 'malformed-reply', ['JSON']))
+  assertRefused(() => parseApiRows('n1', 'ipcc_send_rec'), 'malformed-reply', ['JSON']))
 
 test('a guest without a node is refused', () => {
-  const commands = commandsOn({ ask: [['ended', '0', base64('[{"vmid":100,"type":"lxc"}]'), '']] })
-  return assertRefused(liveGuests(commands, 'n1'), 'malformed-reply', ['n1'])
+  const commands = commandsOn({ ask: [['ended', '0', encodeBase64Text('[{"vmid":100,"type":"lxc"}]'), '']] })
+  return assertRefused(listClusterGuests(commands, 'n1'), 'malformed-reply', ['n1'])
 })
 
 /** A host that replies with exactly these records. */
-const replying = (...records: readonly Fields[]) => fakeSession(() => Promise.resolve({ records, refused: null }))
+const replying = (...records: readonly LineFields[]) => fakeSession(() => Promise.resolve({ records, refused: null }))
 
 test('a reply without a required record is refused', async () => {
   const complete = completeReply('inspect')
-  assert.is((await inspect('n1', replying(...complete))).fence, 0)
+  assert.is((await inspectHost('n1', replying(...complete))).fence, 0)
   for (const record of complete) {
     const session = replying(...complete.filter((other) => other !== record))
-    await assertRefused(inspect('n1', session), 'malformed-reply', [`"${record[0]}"`])
+    await assertRefused(inspectHost('n1', session), 'malformed-reply', [`"${record[0]}"`])
   }
 })
 
 test('a record that appears twice is refused', () =>
-  assertRefused(inspect('n1', replying(...completeReply('inspect'), ['fence', '7'])), 'malformed-reply', ['2 "fence"']))
+  assertRefused(inspectHost('n1', replying(...completeReply('inspect'), ['fence', '7'])), 'malformed-reply', [
+    '2 "fence"',
+  ]))
 
 test('a record with too many fields is refused', () =>
   assertRefused(inspected(['fence', '7', '8']), 'malformed-reply', ['"fence"', '2', '1']))
@@ -118,12 +125,15 @@ test('a file without a mode is refused', () =>
   assertRefused(inspected(['path', '/etc/motd', 'a'.repeat(64)]), 'malformed-reply', ['/etc/motd']))
 
 test('a long malformed field is not quoted, because it may contain a secret', async () => {
-  const { message } = await failureOf(inspected(['text', '/etc/pve/user.cfg', `s3cret! ${'x'.repeat(40)}`]))
+  const { message } = await expectFailure(inspected(['text', '/etc/pve/user.cfg', `s3cret! ${'x'.repeat(40)}`]))
   assert.not.match(message, 's3cret')
 })
 
 test('a greeting from the login shell is ignored', async () => {
-  assert.is((await inspect('n1', replying(['Welcome to n1'], ...completeReply('inspect', [['fence', '7']])))).fence, 7)
+  assert.is(
+    (await inspectHost('n1', replying(['Welcome to n1'], ...completeReply('inspect', [['fence', '7']])))).fence,
+    7,
+  )
 })
 
 test('a rollback without a result has not succeeded', () =>

@@ -3,20 +3,20 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 
-const test = suite<{ bench: Bench }>('connections')
+const test = suite<{ bench: TestBench }>('connections')
 test.before.each(async (context) => {
-  context.bench = await startBench(smallRendering({ body: 'one' }, {}, ['n1', 'n2']), 20, [web])
+  context.bench = await startTestBench(renderSmallLab({ body: 'one' }, {}, ['n1', 'n2']), 20, [webRenderer])
 })
 test.after.each(({ bench }) => bench.close())
 
 /** `says`: by node, the node that has the guest according to its /etc/pve. */
-function connectToGuest({ lab, connect }: Bench, says: Readonly<Record<string, string>>) {
+function connectToGuest({ lab, connect }: TestBench, says: Readonly<Record<string, string>>) {
   for (const [node, owner] of Object.entries(says)) {
     const folder = join(lab.folder(node), 'etc/pve/nodes', owner, 'lxc')
     mkdirSync(folder, { recursive: true })
@@ -44,7 +44,7 @@ test('a host without a pinned key is not even dialled', async ({ bench }) => {
     return bench.lab.dial(address, port)
   }
   const identity = { privateKey: bench.lab.privateKey }
-  const connect = connector({ ways: { n1 }, knownHosts: parseKnownHosts(''), identity, dial })
+  const connect = createSshConnector({ routes: { n1 }, knownHosts: parseKnownHosts(''), identity, dial })
   await assertRefused(connect('n1', n1), 'host-key-unpinned', ['n1', '192.0.2.11'])
   assert.equal(dialled, [])
 })

@@ -2,43 +2,51 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
-import type { NewGuest } from '../../../renderers/renderer.ts'
-import { backUp } from '../../../scripts/lib/deployment/guests/back-up.ts'
-import { makeGuest } from '../../../scripts/lib/deployment/guests/make.ts'
-import type { Commands } from '../../../scripts/lib/deployment/host/commands.ts'
-import { restoreTest } from '../../../scripts/lib/deployment/restore/restore-test.ts'
-import { newGuests } from '../../../scripts/lib/deployment/run/new-guests.ts'
-import type { Begun } from '../../../scripts/lib/deployment/run/run.ts'
-import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
-import { variant } from '../../analysis/variant.ts'
-import { smallRendering } from '../labs/small-lab.ts'
-import { hastyClock } from '../labs/stand-in-cluster.ts'
-import { base64, refusing, scriptedHosts } from '../scripted-hosts.ts'
+import type { GuestCreationPlan } from '../../../renderers/renderer.ts'
+import { backUpGuest } from '../../../scripts/lib/deployment/proxmox-guests/back-up-guest.ts'
+import { createAndStartGuest } from '../../../scripts/lib/deployment/proxmox-guests/create-guest.ts'
+import type { HostCommandRunner } from '../../../scripts/lib/deployment/host/command-runner.ts'
+import { runRestoreTest } from '../../../scripts/lib/deployment/proxmox-restore-test/restore-test.ts'
+import { createGuestsOnDemand } from '../../../scripts/lib/deployment/run/new-guests.ts'
+import type { LockedRun } from '../../../scripts/lib/deployment/run/run.ts'
+import type { RolloutState } from '../../../scripts/lib/deployment/step/rollout-state.ts'
+import { renderVariant } from '../../analysis/variant.ts'
+import { renderSmallLab } from '../labs/small-lab.ts'
+import { instantClock } from '../labs/stand-in-cluster.ts'
+import { encodeBase64Text, refusalReply, createScriptedHosts } from '../scripted-hosts.ts'
 
-const wiki: NewGuest = { node: 'n1', tool: 'pct', vmid: 110, template: null, commands: [], needs: [], title: 'a wiki' }
+const wiki: GuestCreationPlan = {
+  node: 'n1',
+  tool: 'pct',
+  vmid: 110,
+  template: null,
+  commands: [],
+  needs: [],
+  title: 'a wiki',
+}
 
 test('the creation of a guest is given up after half an hour', () => {
-  const hosts = scriptedHosts({ made: [['making', 'running', '-']] }, ['n1', 'wiki'])
-  return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'guest-create-timeout', ['n1', 'wiki'])
+  const hosts = createScriptedHosts({ made: [['making', 'running', '-']] }, ['n1', 'wiki'])
+  return assertRefused(createAndStartGuest(hosts, 'wiki', wiki, true), 'guest-create-timeout', ['n1', 'wiki'])
 })
 
 test('a new guest that does not answer stops the run', () => {
-  const hosts = scriptedHosts({ made: [['making', '0', '-']], probe: refusing('no shell') }, ['n1', 'wiki'])
-  return assertRefused(makeGuest(hosts, 'wiki', wiki, true), 'guest-unreachable', ['wiki'])
+  const hosts = createScriptedHosts({ made: [['making', '0', '-']], probe: refusalReply('no shell') }, ['n1', 'wiki'])
+  return assertRefused(createAndStartGuest(hosts, 'wiki', wiki, true), 'guest-unreachable', ['wiki'])
 })
 
 test('a guest is not created on a node that is left out of the run', async () => {
-  const hosts = scriptedHosts({}, ['n1', 'wiki'])
+  const hosts = createScriptedHosts({}, ['n1', 'wiki'])
   const facts = new Map([['wiki', { host: 'wiki', unmade: true }]])
-  const course = { facts, target: { guests: { wiki } } } as unknown as Course
-  const guests = newGuests({ ...hosts, only: [] } as unknown as Begun, course)
-  await assertRefused(guests.rest(), 'node-excluded', ['n1', 'wiki'])
+  const course = { facts, target: { guests: { wiki } } } as unknown as RolloutState
+  const guests = createGuestsOnDemand({ ...hosts, only: [] } as unknown as LockedRun, course)
+  await assertRefused(guests.createRemaining(), 'node-excluded', ['n1', 'wiki'])
   assert.equal(hosts.verbs, [])
 })
 
 test('a new guest gets no files if its disk is full', () => {
-  const hosts = scriptedHosts(
-    { ask: [['ended', '0', base64('[]'), '']], made: [['making', '0', '-']], inspect: [['free', '12']] },
+  const hosts = createScriptedHosts(
+    { ask: [['ended', '0', encodeBase64Text('[]'), '']], made: [['making', '0', '-']], inspect: [['free', '12']] },
     ['n1', 'wiki'],
   )
   const facts = new Map([
@@ -47,19 +55,19 @@ test('a new guest gets no files if its disk is full', () => {
   ])
   const course = {
     facts,
-    target: { ...smallRendering({ body: 'one' }, {}, ['n1', 'wiki']), guests: { wiki } },
-  } as unknown as Course
-  const run = { ...hosts, only: [], raiseFence: () => Promise.resolve() } as unknown as Begun
-  return assertRefused(newGuests(run, course).rest(), 'host-disk-full', ['wiki', '12 KiB'])
+    target: { ...renderSmallLab({ body: 'one' }, {}, ['n1', 'wiki']), guests: { wiki } },
+  } as unknown as RolloutState
+  const run = { ...hosts, only: [], raiseFence: () => Promise.resolve() } as unknown as LockedRun
+  return assertRefused(createGuestsOnDemand(run, course).createRemaining(), 'host-disk-full', ['wiki', '12 KiB'])
 })
 
-const { lab, rendering } = await variant()
+const { lab, rendering } = await renderVariant()
 const dns1 = { vmid: 101, type: 'lxc', node: 'pve1' }
 
 /** A node that answers by the first key that is a word of the command, and on which nothing may be changed. */
-function nodeWith(answers: Readonly<Record<string, unknown>>): Commands {
+function nodeWith(answers: Readonly<Record<string, unknown>>): HostCommandRunner {
   return {
-    ask(_host, words) {
+    query(_host, words) {
       const answer = Object.entries(answers).find(([word]) => words.includes(word))?.[1] ?? []
       return Promise.resolve({
         exit: 0,
@@ -73,13 +81,20 @@ function nodeWith(answers: Readonly<Record<string, unknown>>): Commands {
 
 test('--backup-first is refused for a guest that no backup job covers', () => {
   const commands = nodeWith({ '/cluster/resources': [dns1], '/cluster/backup': [{ vmid: '102' }] })
-  return assertRefused(backUp(commands, 'pve1', 101), 'backup-job-missing', ['101'])
+  return assertRefused(backUpGuest(commands, 'pve1', 101), 'backup-job-missing', ['101'])
 })
 
 async function whyNotRestored(answers: Readonly<Record<string, unknown>>) {
   const commands = nodeWith({ '/nodes/pve1/storage': [{ storage: 'local', content: 'backup' }], ...answers })
-  const request = { commands, clock: hastyClock(), target: rendering, apply: true, token: 'token', tell() {} }
-  return (await restoreTest(request, lab.hosts['dns1']!)).failure
+  const request = {
+    commands,
+    clock: instantClock(),
+    target: rendering,
+    apply: true,
+    token: 'token',
+    reportProgress() {},
+  }
+  return (await runRestoreTest(request, lab.hosts['dns1']!)).failure
 }
 
 test('a restore test fails for a guest that is on no node', async () => {

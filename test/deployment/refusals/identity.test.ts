@@ -4,21 +4,24 @@ import * as assert from 'uvu/assert'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { renderers } from '../../../renderers/index.ts'
-import { configNames, type Config } from '../../../scripts/lib/deployment/cluster/config/config-files.ts'
-import { checkWithParsers } from '../../../scripts/lib/deployment/cluster/config/parser-check.ts'
-import { listGuestVolumes } from '../../../scripts/lib/deployment/cluster/config/storage-loss.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { guestLab } from '../labs/guest-lab.ts'
-import { localHost } from '../local-host.ts'
+import {
+  pveConfigFileNames,
+  type PveConfigFiles,
+} from '../../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
+import { checkWithPveParsers } from '../../../scripts/lib/deployment/proxmox-cluster/config/parser-check.ts'
+import { listGuestVolumes } from '../../../scripts/lib/deployment/proxmox-cluster/config/storage-loss.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { renderGuestLab } from '../labs/guest-lab.ts'
+import { createLocalHost } from '../local-host.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const test = suite('names and addresses of nodes')
 const node = (id: number) =>
   `id: ${id}\naddresses: { public: { port: eno1, address: 192.0.2.1${id}, gateway: 192.0.2.1 }, inner: { port: eno2, address: 10.0.0.${id} } }\n`
 const labOf = (files: Readonly<Record<string, string>>) =>
-  guestLab({
+  renderGuestLab({
     'guests/wiki.yaml': null,
     'networks.yaml':
       'public: { carrier: physical, subnets: [192.0.2.0/24] }\ninner: { carrier: physical, subnets: [10.0.0.0/24] }\n',
@@ -28,13 +31,13 @@ const labOf = (files: Readonly<Record<string, string>>) =>
     ...files,
   })
 
-function editMembers({ lab }: Bench, host: string, edit: (text: string) => string) {
+function editMembers({ lab }: TestBench, host: string, edit: (text: string) => string) {
   const path = join(lab.folder(host), 'etc/pve/.members')
   writeFileSync(path, edit(readFileSync(path, 'utf8')))
 }
 
 test('a server with another host name does not enter the cluster, and neither does one with users of its own', () =>
-  closing(startBench(labOf({}), 40, renderers, { proxmox: 'as-installed' }), async (bench) => {
+  useAndClose(startTestBench(labOf({}), 40, renderers, { proxmox: 'as-installed' }), async (bench) => {
     writeFileSync(join(bench.lab.folder('pve2'), 'etc/pve/user.cfg'), 'user:carl@pve:1:0::::::\n')
     const withUser = await bench.deploy(labOf({}), { adopt: true, apply: false })
     assertFailure(withUser.failure, 'cluster-config-unsafe', ['pve2', 'carl@pve'])
@@ -45,8 +48,8 @@ test('a server with another host name does not enter the cluster, and neither do
   }))
 
 test("/etc/hosts does not give a member's name another of its addresses unless that is accepted", () =>
-  closing(startBench(labOf({}), 40, renderers, { configured: true }), async (bench) => {
-    await succeeded(bench.deploy(labOf({}), { adopt: true }))
+  useAndClose(startTestBench(labOf({}), 40, renderers, { configured: true }), async (bench) => {
+    await expectSuccess(bench.deploy(labOf({}), { adopt: true }))
     editMembers(bench, 'pve1', () => JSON.stringify({ nodelist: { pve1: { online: 1, ip: '192.0.2.11' } } }))
     const inner = labOf({ 'services/hosts.yaml': 'network: inner\n' })
     const { failure } = await bench.deploy(inner, { adopt: true, apply: false })
@@ -62,19 +65,19 @@ test("/etc/hosts does not give a member's name another of its addresses unless t
 const messageOf = (work: Promise<unknown>) => work.then(() => 'not refused', String)
 
 test("a run does not go on if the guests' volumes cannot be listed", () =>
-  closing(localHost(), async (host) => {
+  useAndClose(createLocalHost(), async (host) => {
     host.write('/etc/pve/nodes/host/lxc/100.conf', 'rootfs: tank:subvol-100-disk-0\n')
     host.replace('awk', 'exit 2')
     assert.match(await messageOf(listGuestVolumes(host.session, 'host')), "the guests' configuration cannot be read")
   }))
 
 test("a run does not go on if Proxmox VE's parsers cannot be loaded", () =>
-  closing(localHost(), async (host) => {
+  useAndClose(createLocalHost(), async (host) => {
     host.write('/usr/share/perl5/PVE/Storage.pm', '')
     host.replace('perl', 'echo broken >&2; exit 2')
-    const before = Object.fromEntries(configNames.map((name) => [name, ''])) as Config
+    const before = Object.fromEntries(pveConfigFileNames.map((name) => [name, ''])) as PveConfigFiles
     const change = { node: 'host', before, after: { ...before, 'storage.cfg': 'dir: a\n' }, ours: {} }
-    assert.match(await messageOf(checkWithParsers(host.session, change, ['host'])), 'they failed: broken')
+    assert.match(await messageOf(checkWithPveParsers(host.session, change, ['host'])), 'they failed: broken')
   }))
 
 test.run()

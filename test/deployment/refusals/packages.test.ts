@@ -2,18 +2,18 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
-import { installLacked } from '../../../scripts/lib/deployment/packages/install.ts'
+import { installMissingPackages } from '../../../scripts/lib/deployment/packages/install-packages.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { smallRendering } from '../labs/small-lab.ts'
-import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.ts'
+import { renderSmallLab } from '../labs/small-lab.ts'
+import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript } from '../scripted-hosts.ts'
 
-const target = { ...smallRendering({ body: 'one' }), packages: 'install' } as const
-const plan = ['plan', base64('Inst web (1 Debian:13/stable [all])\n')]
+const target = { ...renderSmallLab({ body: 'one' }), packages: 'install' } as const
+const plan = ['plan', encodeBase64Text('Inst web (1 Debian:13/stable [all])\n')]
 
 /** n1 lacks its package, also after apt has ended with `exit`. */
-function installing(exit: number, more: Script = {}) {
+function installing(exit: number, more: ReplyScript = {}) {
   const works: string[] = []
-  const hosts = scriptedHosts({
+  const hosts = createScriptedHosts({
     look: [['missing', '/usr/sbin/web']],
     packages({ words }) {
       works.push(...words)
@@ -23,7 +23,7 @@ function installing(exit: number, more: Script = {}) {
       works.at(-1) === 'plan' ? [['installing', 'plan', '0'], plan] : [['installing', 'install', String(exit)]],
     ...more,
   })
-  return { works, ended: installLacked(hosts, target, 'n1') }
+  return { works, ended: installMissingPackages(hosts, target, 'n1') }
 }
 
 test('an installation fails if apt succeeds and the program is still missing', () =>
@@ -36,7 +36,7 @@ test('an installation that apt fails is not tried again', async () => {
 })
 
 test('a host that refuses to list missing packages is not taken to have them all', () =>
-  assertRefused(installing(0, { look: refusing('no room') }).ended, 'host-refused', ['n1', 'no room']))
+  assertRefused(installing(0, { look: refusalReply('no room') }).ended, 'host-refused', ['n1', 'no room']))
 
 test('an installation in an unknown state is refused', () =>
   assertRefused(installing(0, { installing: [['installing', 'paused']] }).ended, 'malformed-reply', [

@@ -3,41 +3,56 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
 import { renderers } from '../../../renderers/index.ts'
-import { deploy } from '../../../scripts/lib/deployment/deploy.ts'
-import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
+import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
+import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import { releaseHosts } from '../../../scripts/lib/deployment/release.ts'
-import { noExceptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { finishKilledRun } from '../../../scripts/lib/deployment/run/after-failure/finish-killed-run.ts'
-import { raiseFence } from '../../../scripts/lib/deployment/run/lease/lease.ts'
-import { withLock } from '../../../scripts/lib/deployment/run/lease/locked.ts'
-import { heldRendering } from '../../../scripts/lib/deployment/state/held.ts'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
+import { raiseFencingNumber } from '../../../scripts/lib/deployment/run/lease/lease.ts'
+import { withDeploymentLock } from '../../../scripts/lib/deployment/run/lease/with-lock.ts'
+import { deployedRendering } from '../../../scripts/lib/deployment/state/deployed-rendering.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
 import { FailureError, nothingChanged } from '../../../scripts/lib/failure.ts'
 import type { FailureCode } from '../../../scripts/lib/failure-codes.ts'
-import { quickSecrets } from '../../quick-secrets.ts'
-import { failureOf } from '../../tools/failure-of.ts'
-import { newLab } from '../labs/new-lab.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { base64, refusing, scriptedHosts, type Script } from '../scripted-hosts.ts'
+import { cachedFakeSecrets } from '../../quick-secrets.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
+import { renderInitLab } from '../labs/new-lab.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { encodeBase64Text, refusalReply, createScriptedHosts, type ReplyScript } from '../scripted-hosts.ts'
 
-const target = smallRendering({ body: 'one' })
+const target = renderSmallLab({ body: 'one' })
 const holder = { owner: 'test', run: 'by hand', token: 'token', seconds: 60 }
-const pendingTimer = [['pending', '30'], ...refusing('a timer may fire')]
+const pendingTimer = [['pending', '30'], ...refusalReply('a timer may fire')]
 
 /** Asserts that a deployment stops for this reason without staging anything. `said`: what the hosts say when inspected. */
 async function assertStops(
-  said: (host: string, hasLease: boolean) => readonly Fields[],
+  said: (host: string, hasLease: boolean) => readonly LineFields[],
   [code, data, exit]: readonly [FailureCode, readonly string[], number],
   more: Partial<DeployRequest> = {},
 ): Promise<void> {
-  const { connect, clock, report, verbs } = scriptedHosts({
+  const { connect, clock, report, verbs } = createScriptedHosts({
     inspect: ({ host }) => said(host, verbs.includes('lease')),
-    show: refusing('no room'),
+    show: refusalReply('no room'),
     look: ({ input }) => input.map(([, path = '']) => ['path', path, 'absent']),
   })
-  const request = { target, renderers: [web], secrets: quickSecrets(), commit: null, apply: true, last: [] }
-  const outcome = await deploy({ ...noExceptions, ...holder, ...request, connect, clock, report, ...more })
+  const request = {
+    target,
+    renderers: [webRenderer],
+    secrets: cachedFakeSecrets(),
+    commit: null,
+    apply: true,
+    last: [],
+  }
+  const outcome = await runDeployment({
+    ...defaultDeployOptions,
+    ...holder,
+    ...request,
+    connect,
+    clock,
+    report,
+    ...more,
+  })
   assertFailure(outcome.failure, code, data)
   assert.is(outcome.exit, exit)
   assert.not.ok(verbs.includes('open'))
@@ -65,7 +80,7 @@ const reinstalled = (host: string) => [
     ? ['pve', 'mounted', '-', '-', '-', '-', 'none']
     : ['pve', 'mounted', 'c'.repeat(64), 'n1,n2,n3', '-', '-', 'none'],
 ]
-const cluster = { target: await newLab(['n1', 'n2', 'n3']), renderers }
+const cluster = { target: await renderInitLab(['n1', 'n2', 'n3']), renderers }
 const needsReplace = ['node-needs-replace', ['n1, n3', 'n2'], 4] as const
 
 test('a plan is refused if a reinstalled node is still listed in the cluster', () =>
@@ -95,25 +110,30 @@ test('a plan is refused if a host refuses to show a file that quorate does not m
 
 test('a host that belongs to another lab is refused', () => {
   const facts = ['n1', 'n2'].map((host) => {
-    return { host, manifest: { ...target.hosts[host], lab: host === 'n2' ? 'other' : 'small' } } as Facts
+    return { host, manifest: { ...target.hosts[host], lab: host === 'n2' ? 'other' : 'small' } } as HostFacts
   })
-  return assertRefused(() => heldRendering('small', facts), 'foreign-manifest', ['n2', '"other"'])
+  return assertRefused(() => deployedRendering('small', facts), 'foreign-manifest', ['n2', '"other"'])
 })
 
 test('a run ends if a host refuses to raise its fence', () => {
-  const { session } = scriptedHosts({ fence: [['refused', 'fenced', base64('another run has taken over')]] })
-  return assertRefused(raiseFence(session, 'n1', 1, holder), 'lease-lost', ['n1'], 5)
+  const { session } = createScriptedHosts({
+    fence: [['refused', 'fenced', encodeBase64Text('another run has taken over')]],
+  })
+  return assertRefused(raiseFencingNumber(session, 'n1', 1, holder), 'lease-lost', ['n1'], 5)
 })
 
 test('a prepared step is neither confirmed nor rolled back without the host that decides it', async () => {
-  const hosts = scriptedHosts({ inspect: [['generation', 'g1', 'prepared', '0']] })
-  const facts = await inspect('n1', hosts.session)
+  const hosts = createScriptedHosts({ inspect: [['generation', 'g1', 'prepared', '0']] })
+  const facts = await inspectHost('n1', hosts.session)
   await assertRefused(finishKilledRun(hosts, [facts]), 'step-undecidable')
   assert.equal(hosts.verbs, ['inspect'])
 })
 
-const maintenance = (script: Script) =>
-  withLock({ ...scriptedHosts(script), target, holder }, () => assert.unreachable('the work began') as never)
+const maintenance = (script: ReplyScript) =>
+  withDeploymentLock(
+    { ...createScriptedHosts(script), target, holder },
+    () => assert.unreachable('the work began') as never,
+  )
 
 test('maintenance does not start while a rollback timer is pending', () =>
   assertRefused(maintenance({ lease: pendingTimer }), 'step-pending', ['n1']))
@@ -121,7 +141,10 @@ test('maintenance does not start while a rollback timer is pending', () =>
 test('maintenance does not start on a host with an unfinished step', () =>
   assertRefused(maintenance({ inspect: [['generation', 'g1', 'armed', '0']] }), 'step-pending', ['n1']))
 
-function released(script: Script, connect = scriptedHosts({ inspect: [['fence', '1']], ...script }).connect) {
+function released(
+  script: ReplyScript,
+  connect = createScriptedHosts({ inspect: [['fence', '1']], ...script }).connect,
+) {
   return releaseHosts({ ...holder, rendering: target, hosts: ['n1'], apply: true, connect })
 }
 
@@ -129,11 +152,11 @@ test('a host is not released while a rollback timer is pending', () =>
   assertRefused(released({ release: [['state']], lease: pendingTimer }), 'step-pending', ['n1'], 5))
 
 test('a host that refuses to list its state is not reported as empty', () =>
-  assertRefused(released({ release: refusing('no room') }), 'host-refused', ['n1', 'no room']))
+  assertRefused(released({ release: refusalReply('no room') }), 'host-refused', ['n1', 'no room']))
 
 test('a host that does not answer is not released', async () => {
   const down = new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n1', now: '-', next: '-' }, 4)
-  const { failure } = await failureOf(released({}, () => Promise.reject(down)))
+  const { failure } = await expectFailure(released({}, () => Promise.reject(down)))
   assert.equal([failure.code, failure.what, failure.now], ['host-unreachable', 'timed out', nothingChanged])
 })
 

@@ -7,16 +7,16 @@ import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { secretValues } from '../../../scripts/lib/deployment/secrets/secret-values.ts'
-import { sopsSecrets } from '../../../scripts/lib/deployment/secrets/secrets.ts'
+import { decryptSecretsFile } from '../../../scripts/lib/deployment/secrets/decrypt.ts'
+import { loadSopsSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
 import { setSecret } from '../../../scripts/lib/deployment/secrets/set-secret.ts'
-import { ageLines, sopsText } from '../../secrets/sops-writer.ts'
-import { standInSops } from '../../secrets/stand-in-sops.ts'
+import { ageLines, writeSopsText } from '../../secrets/sops-writer.ts'
+import { installFakeSops } from '../../secrets/stand-in-sops.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
 
 const key = randomBytes(32)
 const recipient = await identityToRecipient(await generateIdentity())
-const encrypted = sopsText([['password', 'hunter2secret']], { key, age: await ageLines([recipient], key) })
+const encrypted = writeSopsText([['password', 'hunter2secret']], { key, age: await ageLines([recipient], key) })
 
 const test = suite<{ folder: string; file: string; env: NodeJS.ProcessEnv }>('secrets that cannot be used')
 
@@ -40,31 +40,31 @@ test.after.each(async ({ folder, env }) => {
 })
 
 test('secrets are refused if there is no age identity', ({ file }) =>
-  assertRefused(secretValues(file), 'age-identity-missing'))
+  assertRefused(decryptSecretsFile(file), 'age-identity-missing'))
 
 test('secrets are refused if the age identity is not a recipient', async ({ file }) => {
   process.env['SOPS_AGE_KEY'] = await generateIdentity()
-  await assertRefused(secretValues(file), 'age-identity-rejected', [recipient])
+  await assertRefused(decryptSecretsFile(file), 'age-identity-rejected', [recipient])
 })
 
 test('a SOPS_AGE_KEY_CMD with an open quote is refused', ({ file }) => {
   process.env['SOPS_AGE_KEY_CMD'] = '"pass show'
-  return assertRefused(secretValues(file), 'age-command-failed', ['quote'])
+  return assertRefused(decryptSecretsFile(file), 'age-command-failed', ['quote'])
 })
 
 test('a SOPS_AGE_KEY_CMD that fails is reported', ({ file }) => {
   process.env['SOPS_AGE_KEY_CMD'] = '/bin/sh -c "exit 3"'
-  return assertRefused(secretValues(file), 'age-command-failed', ['3'])
+  return assertRefused(decryptSecretsFile(file), 'age-command-failed', ['3'])
 })
 
 test('a secret that was not loaded has no value', async ({ folder }) => {
-  const secrets = await sopsSecrets(folder, {})
+  const secrets = await loadSopsSecrets(folder, {})
   await assertRefused(() => secrets.value('password', 'text', 'whole'), 'secret-missing', ['"password"'], 1)
 })
 
 test('no file of secrets is created if sops fails to encrypt', async ({ folder, file }) => {
   await rm(file)
-  await standInSops(folder, { code: 1 })
+  await installFakeSops(folder, { code: 1 })
   const lab = { file, text: null, rule: {}, declared: {} } as unknown as Parameters<typeof setSecret>[0]
   await assertRefused(setSecret(lab, 'password', 'hunter2secret'), 'sops-failed')
   assert.not.ok(existsSync(file))

@@ -3,46 +3,46 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused, assertFailure } from '../../tools/assert-refused.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
-import type { Course } from '../../../scripts/lib/deployment/step/course.ts'
-import { withCopies } from '../../../scripts/lib/deployment/step/files/copies.ts'
-import { stage, type Stage } from '../../../scripts/lib/deployment/host/client/stage.ts'
-import { armTogether } from '../../../scripts/lib/deployment/step/revert-timer.ts'
-import { doorsOf } from '../../../scripts/lib/deployment/step/ways-in.ts'
-import { HostKeyError } from '../../../scripts/lib/deployment/ssh/unreached.ts'
+import type { RolloutState } from '../../../scripts/lib/deployment/step/rollout-state.ts'
+import { addLocalCopyStages } from '../../../scripts/lib/deployment/step/files/local-copies.ts'
+import { stageGeneration, type StageRequest } from '../../../scripts/lib/deployment/host/client/stage.ts'
+import { armLockstepTimers } from '../../../scripts/lib/deployment/step/rollback-timers.ts'
+import { endpointsToVerify } from '../../../scripts/lib/deployment/step/verify-ssh-access.ts'
+import { HostKeyError } from '../../../scripts/lib/deployment/ssh/connect-errors.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { Lockstep } from '../../../scripts/lib/rollout/rollout.ts'
-import { closing } from '../../tools/closing.ts'
-import { read, startDeployed } from '../bench.ts'
-import { between } from '../between.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { scriptedHosts } from '../scripted-hosts.ts'
+import type { LockstepPlan } from '../../../scripts/lib/rollout/rollout.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { readHostFile, startDeployedBench } from '../bench.ts'
+import { interceptMessages } from '../between.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { createScriptedHosts } from '../scripted-hosts.ts'
 
 test('hosts that change in lockstep have to be armed within the time that the service allows', async () => {
-  const hosts = scriptedHosts({})
+  const hosts = createScriptedHosts({})
   const armedIn = (seconds: number) =>
-    armTogether(hosts, { apartSeconds: 30 } as Lockstep, () => hosts.clock.sleep(seconds * 1000))
+    armLockstepTimers(hosts, { apartSeconds: 30 } as LockstepPlan, () => hosts.clock.sleep(seconds * 1000))
   await armedIn(30)
   await assertRefused(armedIn(31), 'timer-skew', ['31.0 s'], 3)
 })
 
 test('a file in /etc/pve is not changed while the local copy on a node differs from it', () => {
   const [path, local] = ['/etc/pve/corosync.conf', '/etc/corosync/corosync.conf']
-  const { session } = scriptedHosts({ look: [['path', local, '0'.repeat(64), '0644', 'root:root']] })
+  const { session } = createScriptedHosts({ look: [['path', local, '0'.repeat(64), '0644', 'root:root']] })
   const n1 = { parts: [{ files: [{ path, copy: { path: local, acts: [] } }] }] }
   const course = { facts: new Map([['n1', { host: 'n1' }]]), lost: new Set(), target: { hosts: { n1 } }, before: {} }
   const file = { path, op: 'put', store: 'pmxcfs', expect: 'old bytes', serial: { prefix: 'version', onRevert: 3 } }
-  const staged = { host: 'n1', generation: 'g1', files: [file] } as unknown as Stage
-  return assertRefused(withCopies(session, course as unknown as Course, [staged]), 'shared-file-differs', [
-    local,
-    'n1',
-    path,
-  ])
+  const staged = { host: 'n1', generation: 'g1', files: [file] } as unknown as StageRequest
+  return assertRefused(
+    addLocalCopyStages(session, course as unknown as RolloutState, [staged]),
+    'shared-file-differs',
+    [local, 'n1', path],
+  )
 })
 
 test('a plan is refused if a new management address does not answer and no step opens it', () => {
-  const one = smallRendering({ body: 'one' })
+  const one = renderSmallLab({ body: 'one' })
   const n1 = { ...one.hosts['n1']!, way: { ...one.hosts['n1']!.way, addresses: ['192.0.2.11', '192.0.2.99'] } }
-  return closing(startDeployed(one, 20, [web]), async (bench) => {
+  return useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
     const { exit, failure } = await bench.deploy({ ...one, hosts: { ...one.hosts, n1 } }, { apply: false })
     assert.is(exit, 4)
     assertFailure(failure, 'ssh-lockout', ['n1', '192.0.2.99'])
@@ -54,33 +54,33 @@ test('a step does not open an address at which another host key answers', () => 
     { code: 'host-key-unpinned', what: 'its key is not pinned', where: 'n1', now: '-', next: '-' },
     4,
   )
-  const session: Session = { ...scriptedHosts({}).session, comeIn: () => Promise.resolve(otherKey) }
+  const session: Session = { ...createScriptedHosts({}).session, testLogin: () => Promise.resolve(otherKey) }
   const opens = [{ address: '192.0.2.99', port: 22, user: 'root' }]
   const ways = [{ host: 'n1', keeps: [], opens, closes: [], carriers: [] }]
-  return assertRefused(doorsOf(session, { ways }), 'host-key-unpinned')
+  return assertRefused(endpointsToVerify(session, { ways }), 'host-key-unpinned')
 })
 
 test('nothing is uploaded to a folder that is not the one of the generation', async () => {
-  const { session, verbs } = scriptedHosts({ open: [['folder', '/etc']] })
+  const { session, verbs } = createScriptedHosts({ open: [['folder', '/etc']] })
   const wanted = { host: 'n1', generation: 'g1', files: [], acts: [], copied: [], record: null }
-  const ended = await stage(session, wanted).then(() => 'staged', String)
+  const ended = await stageGeneration(session, wanted).then(() => 'staged', String)
   assert.match(ended, 'n1 names "/etc" as the folder of generation g1')
   assert.equal(verbs, ['open'])
 })
 
 test('no further step begins once the lease cannot be renewed on a majority', () =>
-  closing(startDeployed(smallRendering({ body: 'one' }), 20, [web]), async (bench) => {
+  useAndClose(startDeployedBench(renderSmallLab({ body: 'one' }), 20, [webRenderer]), async (bench) => {
     const lost = new FailureError({ code: 'host-unreachable', what: 'timed out', where: 'n2', now: '-', next: '-' }, 4)
-    const connect = between(bench.connect, async ({ host, verb }, send) => {
+    const connect = interceptMessages(bench.connect, async ({ host, verb }, send) => {
       if (verb === 'lease renew' && host !== 'n1') throw lost
       const answer = await send()
       // A renewal is due after a third of the lease.
       if (verb === 'confirm') await bench.lab.clock.sleep(21_000)
       return answer
     })
-    const { exit, failure } = await bench.deploy(smallRendering({ body: 'two' }), { connect, leaseSeconds: 60 })
+    const { exit, failure } = await bench.deploy(renderSmallLab({ body: 'two' }), { connect, leaseSeconds: 60 })
     assertFailure(failure, 'lease-lost', ['1 of 3'])
-    assert.equal([exit, read(bench, 'n3')], [4, 'one\n'])
+    assert.equal([exit, readHostFile(bench, 'n3')], [4, 'one\n'])
   }))
 
 test.run()

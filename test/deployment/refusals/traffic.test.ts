@@ -1,23 +1,26 @@
 /** Output of ss or ip that cannot be trusted is never taken for a host without connections. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { optionalOutput, requiredOutput } from '../../../scripts/lib/deployment/traffic/command-output.ts'
-import { parseAddresses } from '../../../scripts/lib/deployment/traffic/parse-addresses.ts'
+import { optionalCommandOutput, requiredCommandOutput } from '../../../scripts/lib/deployment/traffic/command-output.ts'
+import { parseInterfaceAddresses } from '../../../scripts/lib/deployment/traffic/parse-addresses.ts'
 import { parseSockets } from '../../../scripts/lib/deployment/traffic/parse-sockets.ts'
 
 const sshd = 'tcp LISTEN 0 128 0.0.0.0:22 0.0.0.0:*\n'
 
 test('a command that failed has no output', () => {
   const outputs = [{ name: 'sockets', exit: 1, stdout: '', stderr: 'no netlink' }]
-  assert.throws(() => optionalOutput(outputs, 'sockets', 'ss'), /ss failed \(exit 1\): no netlink/)
+  assert.throws(() => optionalCommandOutput(outputs, 'sockets', 'ss'), /ss failed \(exit 1\): no netlink/)
 })
 
 test('a required output has to be in the answer', () => {
-  assert.throws(() => requiredOutput([], 'sockets', 'ss'), /the output of ss is missing/)
+  assert.throws(() => requiredCommandOutput([], 'sockets', 'ss'), /the output of ss is missing/)
 })
 
 test('a host without any address is not believed', () => {
-  assert.throws(() => parseAddresses([{ name: 'addresses', exit: 0, stdout: '', stderr: '' }]), /lists no address/)
+  assert.throws(
+    () => parseInterfaceAddresses([{ name: 'addresses', exit: 0, stdout: '', stderr: '' }]),
+    /lists no address/,
+  )
 })
 
 test('a socket of an unknown protocol is not skipped', () => {

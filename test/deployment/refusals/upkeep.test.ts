@@ -2,29 +2,29 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertRefused } from '../../tools/assert-refused.ts'
-import { conditionOf } from '../../../scripts/lib/deployment/upkeep/condition.ts'
-import { demandSpare } from '../../../scripts/lib/deployment/upkeep/gate.ts'
-import { clearNode, guestsOn } from '../../../scripts/lib/deployment/upkeep/guests.ts'
+import { queryUpkeepStatus } from '../../../scripts/lib/deployment/upkeep/host-status.ts'
+import { requireHostCanGoDown } from '../../../scripts/lib/deployment/upkeep/health-gates.ts'
+import { drainNode, listGuestsToDrain } from '../../../scripts/lib/deployment/upkeep/drain-node.ts'
 import type { UpkeepRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
-import { finishTurn, openTurn } from '../../../scripts/lib/deployment/upkeep/turn.ts'
-import { hastyClock } from '../labs/stand-in-cluster.ts'
-import { smallLab, smallRendering } from '../labs/small-lab.ts'
+import { completeHostUpdate, beginHostUpdate } from '../../../scripts/lib/deployment/upkeep/update-and-trial-boot.ts'
+import { instantClock } from '../labs/stand-in-cluster.ts'
+import { buildSmallLab, renderSmallLab } from '../labs/small-lab.ts'
 
 const running = 'boot 1\nkernel 1 1 kexec\ntime 0\n'
 
 /** Three healthy hosts on which nothing may be changed. They print `look` about themselves, and `pending` about their packages. */
 function hostsSaying(look: string, pending = '', without: readonly string[] = []): UpkeepRequest {
   return {
-    lab: smallLab(['n1', 'n2', 'n3']),
-    target: smallRendering({ body: 'one' }),
-    clock: hastyClock(),
+    lab: buildSmallLab(['n1', 'n2', 'n3']),
+    target: renderSmallLab({ body: 'one' }),
+    clock: instantClock(),
     programs: [],
     without,
     acceptOutage: [],
-    tell() {},
-    unhealthy: () => Promise.resolve(null),
+    reportProgress() {},
+    checkGroupHealth: () => Promise.resolve(null),
     commands: {
-      ask: (_host: string, words: readonly string[]) =>
+      query: (_host: string, words: readonly string[]) =>
         Promise.resolve({ exit: 0, stdout: words.at(-1) === 'look' ? look : pending, stderr: '' }),
       run: () => assert.unreachable('a host was changed'),
     },
@@ -32,34 +32,41 @@ function hostsSaying(look: string, pending = '', without: readonly string[] = []
 }
 
 test('a host that does not name its boot and kernel is refused', () =>
-  assertRefused(conditionOf(hostsSaying('time 0\n'), 'n1'), 'malformed-reply', ['n1']))
+  assertRefused(queryUpkeepStatus(hostsSaying('time 0\n'), 'n1'), 'malformed-reply', ['n1']))
 
 test('a damaged record of an update is not taken for an empty one', () =>
-  assertRefused(conditionOf(hostsSaying(`${running}note {"turn":`), 'n1'), 'malformed-reply', [
+  assertRefused(queryUpkeepStatus(hostsSaying(`${running}note {"turn":`), 'n1'), 'malformed-reply', [
     '/var/lib/quorate/upkeep/note',
   ]))
 
 test('an update does not start on a busy host', () =>
-  assertRefused(openTurn(hostsSaying(`${running}busy a pool is resilvering`), 'n1'), 'upkeep-blocked', [
+  assertRefused(beginHostUpdate(hostsSaying(`${running}busy a pool is resilvering`), 'n1'), 'upkeep-blocked', [
     'n1',
     'resilvering',
   ]))
 
 test('an update does not continue on a host that has lost its record', () =>
-  assertRefused(finishTurn(hostsSaying(running), 'n1'), 'upkeep-state-lost', ['n1', '/var/lib/quorate/upkeep/note']))
+  assertRefused(completeHostUpdate(hostsSaying(running), 'n1'), 'upkeep-state-lost', [
+    'n1',
+    '/var/lib/quorate/upkeep/note',
+  ]))
 
 test('an interrupted update does not continue if apt would now remove a needed package', () => {
   const note = JSON.stringify({ kept: 1, turn: { boot: '1', failed: [], managed: [], guests: [] } })
   return assertRefused(
-    finishTurn(hostsSaying(`${running}note ${note}`, 'Remv web [1]'), 'n1'),
+    completeHostUpdate(hostsSaying(`${running}note ${note}`, 'Remv web [1]'), 'n1'),
     'package-plan-refused',
     ['web'],
   )
 })
 
 test('a host is not rebooted if that takes a group below its minimum', async () => {
-  await demandSpare(hostsSaying(running), 'n1')
-  await assertRefused(demandSpare(hostsSaying(running, '', ['n3']), 'n1'), 'group-below-minimum', ['web', '1', '2'])
+  await requireHostCanGoDown(hostsSaying(running), 'n1')
+  await assertRefused(requireHostCanGoDown(hostsSaying(running, '', ['n3']), 'n1'), 'group-below-minimum', [
+    'web',
+    '1',
+    '2',
+  ])
 })
 
 /** A node whose guest 110 keeps this status. Every command exits 0. */
@@ -70,13 +77,13 @@ function nodeWithGuest(status: string): UpkeepRequest {
   }
   const ask = (_host: string, [, , path = '']: readonly string[]) =>
     Promise.resolve({ exit: 0, stdout: JSON.stringify(api[path] ?? []), stderr: '' })
-  return { ...hostsSaying(running), commands: { ask, run: ask } }
+  return { ...hostsSaying(running), commands: { query: ask, run: ask } }
 }
 
 const turn = { boot: '1', failed: [], managed: [], guests: [110] }
 
 test('a guest that does not shut down stops the reboot, with the error of its task', () =>
-  assertRefused(clearNode(nodeWithGuest('running'), 'n1', turn), 'guests-still-running', [
+  assertRefused(drainNode(nodeWithGuest('running'), 'n1', turn), 'guests-still-running', [
     'n1',
     '110',
     'qmshutdown',
@@ -84,8 +91,8 @@ test('a guest that does not shut down stops the reboot, with the error of its ta
   ]))
 
 test('a guest whose status is unknown is not taken for a stopped one', async () => {
-  await assertRefused(guestsOn(nodeWithGuest('unknown'), 'n1'), 'guest-status-unknown', ['n1'])
-  await assertRefused(clearNode(nodeWithGuest('unknown'), 'n1', turn), 'guest-status-unknown', ['n1'])
+  await assertRefused(listGuestsToDrain(nodeWithGuest('unknown'), 'n1'), 'guest-status-unknown', ['n1'])
+  await assertRefused(drainNode(nodeWithGuest('unknown'), 'n1', turn), 'guest-status-unknown', ['n1'])
 })
 
 test.run()

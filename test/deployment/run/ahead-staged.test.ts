@@ -3,21 +3,21 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { stableSeconds } from '../../../scripts/lib/rollout/duration.ts'
-import { fileOf, startDeployed, type Bench } from '../bench.ts'
-import { between, type Message } from '../between.ts'
-import { remainsOn } from '../remains.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { unitStabilitySeconds } from '../../../scripts/lib/rollout/duration.ts'
+import { hostFilePath, startDeployedBench, type TestBench } from '../bench.ts'
+import { interceptMessages, type HostMessage } from '../between.ts'
+import { findLeftovers } from '../remains.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
-const test = suite<{ bench: Bench }>('files that are sent ahead')
+const test = suite<{ bench: TestBench }>('files that are sent ahead')
 
-const one = smallRendering({ body: 'one' })
-const two = smallRendering({ body: 'two' })
+const one = renderSmallLab({ body: 'one' })
+const two = renderSmallLab({ body: 'two' })
 
 test.before.each(async (context) => {
-  context.bench = await startDeployed(one, 30, [web])
+  context.bench = await startDeployedBench(one, 30, [webRenderer])
 })
 test.after.each(async ({ bench }) => {
   await bench.close()
@@ -26,9 +26,9 @@ test.after.each(async ({ bench }) => {
 const steps = ['open', 'put', 'stage', 'validate', 'arm', 'activate', 'confirm', 'discard']
 
 /** Deploys two; gives what was asked of the hosts, "n1 open", and when. `at`: told of each such message once it was answered. */
-async function watched(bench: Bench, at: (message: Message) => void = () => {}) {
+async function watched(bench: TestBench, at: (message: HostMessage) => void = () => {}) {
   const asked: { readonly what: string; readonly seconds: number }[] = []
-  const connect = between(bench.connect, async (message, send) => {
+  const connect = interceptMessages(bench.connect, async (message, send) => {
     const answer = await send()
     if (!steps.includes(message.verb)) return answer
     asked.push({ what: `${message.host} ${message.verb}`, seconds: bench.lab.clock.now() / 1000 })
@@ -39,11 +39,12 @@ async function watched(bench: Bench, at: (message: Message) => void = () => {}) 
   return { outcome, asked }
 }
 
-const texts = (bench: Bench) => ['n1', 'n2', 'n3'].map((host) => readFileSync(fileOf(bench, host), 'utf8').trim())
-const remains = (bench: Bench) => ['n1', 'n2', 'n3'].flatMap((host) => remainsOn(bench.lab.folder(host)))
-const generations = (bench: Bench, host: string) =>
+const texts = (bench: TestBench) =>
+  ['n1', 'n2', 'n3'].map((host) => readFileSync(hostFilePath(bench, host), 'utf8').trim())
+const remains = (bench: TestBench) => ['n1', 'n2', 'n3'].flatMap((host) => findLeftovers(bench.lab.folder(host)))
+const generations = (bench: TestBench, host: string) =>
   readdirSync(join(bench.lab.folder(host), 'var/lib/quorate/generations')).toSorted()
-const isLast = (host: string, verb: string) => (message: Message) => message.host === host && message.verb === verb
+const isLast = (host: string, verb: string) => (message: HostMessage) => message.host === host && message.verb === verb
 
 test('the next step is staged and checked while one is watched, and begins only after that one is over', async ({
   bench,
@@ -68,7 +69,7 @@ test('the next step is staged and checked while one is watched, and begins only 
   const when = (what: string) => asked.find((each) => each.what === what)?.seconds ?? 0
   for (const host of ['n1', 'n2', 'n3']) {
     const watchedFor = when(`${host} confirm`) - when(`${host} activate`)
-    assert.ok(watchedFor >= stableSeconds, `${host} was watched for ${watchedFor} s`)
+    assert.ok(watchedFor >= unitStabilitySeconds, `${host} was watched for ${watchedFor} s`)
   }
   assert.equal(texts(bench), ['two', 'two', 'two'])
   assert.equal(remains(bench), [])
@@ -77,7 +78,7 @@ test('the next step is staged and checked while one is watched, and begins only 
 test('what somebody edits after it was staged ahead is noticed, and stays', async ({ bench }) => {
   const isStaged = isLast('n2', 'validate')
   const { outcome, asked } = await watched(bench, (message) => {
-    if (isStaged(message)) writeFileSync(fileOf(bench, 'n2'), 'by hand\n')
+    if (isStaged(message)) writeFileSync(hostFilePath(bench, 'n2'), 'by hand\n')
   })
   assert.is(outcome.exit, 4, JSON.stringify(outcome.failure))
   assertFailure(outcome.failure, 'concurrent-change', ['/etc/web/web.conf', 'n2'])
@@ -119,7 +120,7 @@ test('what could not be removed at once is removed before the steps there are ta
   assert.equal(remains(bench), [])
 })
 
-function outcomes({ hosts }: Outcome): readonly string[] {
+function outcomes({ hosts }: DeployOutcome): readonly string[] {
   return Object.values(hosts).map(({ outcome }) => outcome)
 }
 

@@ -3,19 +3,19 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { between } from '../between.ts'
-import { startDeployed, type Bench } from '../bench.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { interceptMessages } from '../between.ts'
+import { startDeployedBench, type TestBench } from '../bench.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const one = smallRendering({ body: 'one' })
+const one = renderSmallLab({ body: 'one' })
 
 /** Deploys what is there already; the verbs that were sent, and what became of it. */
-async function again(bench: Bench, token = 'again') {
+async function again(bench: TestBench, token = 'again') {
   const verbs: string[] = []
   let begun = 0
-  const connect = between(bench.connect, async ({ verb }, send) => {
+  const connect = interceptMessages(bench.connect, async ({ verb }, send) => {
     verbs.push(verb)
     return send()
   })
@@ -29,7 +29,7 @@ async function again(bench: Bench, token = 'again') {
 }
 
 test('where every host is up to date each is asked once, and nobody takes the lease', () =>
-  closing(startDeployed(one, 20, [web]), async (bench) => {
+  useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
     const nothing = { exit: 0, outcomes: ['unchanged'], steps: [], isPlanned: true }
     assert.equal(await again(bench), { ...nothing, verbs: ['inspect'], begun: 0 })
 
@@ -48,14 +48,14 @@ test('where every host is up to date each is asked once, and nobody takes the le
   }))
 
 test('while somebody else holds the lease nobody says that all is up to date', () =>
-  closing(startDeployed(one, 20, [web]), async (bench) => {
-    const two = smallRendering({ body: 'two' })
+  useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
+    const two = renderSmallLab({ body: 'two' })
     let company: Awaited<ReturnType<typeof again>> | undefined
-    const connect = between(bench.connect, async ({ verb, host, nth }, send) => {
+    const connect = interceptMessages(bench.connect, async ({ verb, host, nth }, send) => {
       if (verb === 'open' && host === 'n1' && nth === 1) company = await again(bench, 'company')
       return send()
     })
-    await succeeded(bench.deploy(two, { connect, token: 'first' }))
+    await expectSuccess(bench.deploy(two, { connect, token: 'first' }))
     assert.is(company?.exit, 5)
   }))
 

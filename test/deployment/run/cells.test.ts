@@ -3,8 +3,8 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertRefused } from '../../tools/assert-refused.ts'
-import { between } from '../between.ts'
-import { labOf, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { interceptMessages } from '../between.ts'
+import { buildGitLabFiles, startGitLab, type GitLab } from '../labs/git-lab.ts'
 
 const test = suite<{ lab: GitLab }>('cells')
 
@@ -14,7 +14,7 @@ const items = ['monitoring', 'vpn']
   )
   .join('')
 const holding = (text: string) =>
-  labOf(['n1', 'n2', 'n3'], items, { 'nodes/etc/monitoring.conf': text, 'nodes/etc/vpn.conf': text })
+  buildGitLabFiles(['n1', 'n2', 'n3'], items, { 'nodes/etc/monitoring.conf': text, 'nodes/etc/vpn.conf': text })
 
 test.before.each(async (context) => {
   context.lab = await startGitLab(holding('one\n'))
@@ -30,7 +30,7 @@ test('a host that is slow keeps its own cell waiting, and no other', async ({ la
   let go = () => {}
   const othersAreThrough = new Promise<void>((resolve) => (go = resolve))
   const { exit, note } = await lab.deploy({}, (connect) =>
-    between(connect, async ({ host, verb }, send) => {
+    interceptMessages(connect, async ({ host, verb }, send) => {
       // n1 does not begin its first step before the other two have confirmed their second.
       if (host === 'n1' && verb === 'open') await othersAreThrough
       const answer = await send()
@@ -87,7 +87,7 @@ test('without a word on where all hosts are, and for a name that is no host, nob
 test('no cell is deployed if the whole lab has no safe order', async ({ lab }) => {
   const sshd = 'sshd:\n  title: SSH\n  hosts: [nodes]\n  layer: access\n  files: [/etc/sshd.conf]\n'
   const listeningOn = (port: number) => {
-    const files = labOf(['n1', 'n2', 'n3'], sshd, { 'nodes/etc/sshd.conf': `Port ${port}\n` })
+    const files = buildGitLabFiles(['n1', 'n2', 'n3'], sshd, { 'nodes/etc/sshd.conf': `Port ${port}\n` })
     return { ...files, 'lab.yaml': files['lab.yaml']!.replace('port: 22', `port: ${port}`) }
   }
   lab.repository.git('update-ref', 'refs/quorate/deployed', await lab.commit(listeningOn(22)))

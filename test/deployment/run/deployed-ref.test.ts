@@ -3,8 +3,8 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { labOf, startGitLab, type GitLab } from '../labs/git-lab.ts'
-import { failureOf } from '../../tools/failure-of.ts'
+import { buildGitLabFiles, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
 
 const test = suite<{ lab: GitLab }>('the deployed commit')
 
@@ -28,11 +28,11 @@ const extra = `extra:
   layer: monitoring
   files: [/etc/extra.conf]
 `
-const older = labOf(['n1', 'n2'], `${banner}${web}`, {
+const older = buildGitLabFiles(['n1', 'n2'], `${banner}${web}`, {
   'nodes/etc/motd.d/banner': 'one\n',
   'nodes/etc/web.conf': 'web\n',
 })
-const newer = labOf(['n1', 'n2', 'n3'], `${banner}${extra}`, {
+const newer = buildGitLabFiles(['n1', 'n2', 'n3'], `${banner}${extra}`, {
   'nodes/etc/motd.d/banner': 'two\n',
   'n2/etc/extra.conf': 'extra\n',
 })
@@ -101,7 +101,7 @@ test('a mistake in the newest commit, which cannot even be rendered, does not st
   const first = await lab.commit(older)
   assert.is((await lab.deploy()).exit, 0)
   await lab.commit({ ...newer, 'nodes/n3.yaml': 'title: [\n' })
-  assert.is((await failureOf(lab.deploy())).exit, 1)
+  assert.is((await expectFailure(lab.deploy())).exit, 1)
   const back = await lab.deploy({ at: first })
   assert.is(back.exit, 0, back.note)
   assert.is(lab.deployed(), first)
@@ -162,9 +162,9 @@ test('what is not committed is shown and never deployed, also where git shows no
   const file = join(lab.lab, 'files/nodes/etc/motd.d/banner')
   writeFileSync(file, 'edited\n')
   assert.match((await lab.deploy({ apply: false })).note, `deploys ${first.slice(0, 7)} and what is not committed`)
-  assert.match((await failureOf(lab.deploy())).message, 'not everything is committed')
+  assert.match((await expectFailure(lab.deploy())).message, 'not everything is committed')
   lab.repository.git('update-index', '--skip-worktree', 'lab/files/nodes/etc/motd.d/banner')
-  const { message, exit } = await failureOf(lab.deploy())
+  const { message, exit } = await expectFailure(lab.deploy())
   assert.is(exit, 2)
   assert.match(
     message,
@@ -178,7 +178,7 @@ test('a lab that git ignores is refused, and one in no repository moves nothing'
   await lab.commit(older)
   lab.repository.git('rm', '-q', '-r', '--cached', 'lab')
   await lab.repository.commit({ '.gitignore': 'node_modules/\nlab/\n' })
-  assert.match((await failureOf(lab.deploy())).message, 'gives other files than the working tree does')
+  assert.match((await expectFailure(lab.deploy())).message, 'gives other files than the working tree does')
   rmSync(join(lab.repository.folder, '.git'), { recursive: true })
   const done = await lab.deploy()
   assert.is(done.exit, 0, done.note)

@@ -6,22 +6,22 @@ import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { Event } from '../../../scripts/lib/deployment/event.ts'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
-import { fileOf, startBench, startDeployed } from '../bench.ts'
-import { smallLab, smallRendering, web, type Web } from '../labs/small-lab.ts'
-import { closing } from '../../tools/closing.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { hostFilePath, startTestBench, startDeployedBench } from '../bench.ts'
+import { buildSmallLab, renderSmallLab, webRenderer, type WebServiceSettings } from '../labs/small-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
-const one = smallRendering({ body: 'one' })
-const two = smallRendering({ body: 'two' })
+const one = renderSmallLab({ body: 'one' })
+const two = renderSmallLab({ body: 'two' })
 
-const details = ({ hosts }: Outcome) => Object.values(hosts).map(({ detail }) => detail)
-const behind = ({ hosts }: Outcome) => Object.keys(hosts).filter((host) => hosts[host]?.behind === true)
+const details = ({ hosts }: DeployOutcome) => Object.values(hosts).map(({ detail }) => detail)
+const behind = ({ hosts }: DeployOutcome) => Object.keys(hosts).filter((host) => hosts[host]?.behind === true)
 
 test('hosts that nothing was deployed to are not said to be up to date, and the named package is all that is missing', () =>
-  closing(startBench(one, 20, [web]), async (bench) => {
+  useAndClose(startTestBench(one, 20, [webRenderer]), async (bench) => {
     const program = join(bench.lab.folder('n2'), 'usr/sbin/web')
     rmSync(program)
     const refused = await bench.deploy(one)
@@ -31,7 +31,7 @@ test('hosts that nothing was deployed to are not said to be up to date, and the 
     assert.is(refused.failure?.where, 'n2')
     assert.is(refused.failure?.next, 'on n2: apt-get install web; then deploy again')
     writeFileSync(program, '')
-    writeFileSync(fileOf(bench, 'n2'), 'by hand\n')
+    writeFileSync(hostFilePath(bench, 'n2'), 'by hand\n')
     const foreign = await bench.deploy(one)
     assert.is(foreign.exit, 4)
     assert.is(
@@ -39,12 +39,12 @@ test('hosts that nothing was deployed to are not said to be up to date, and the 
       'nothing was changed on any host',
       'the others need n2, and cannot go on without it',
     )
-    rmSync(fileOf(bench, 'n2'))
+    rmSync(hostFilePath(bench, 'n2'))
     assert.is((await bench.deploy(one)).exit, 0)
   }))
 
 test('a host without systemd is refused alike by a run that only looks and by one that applies', () =>
-  closing(startBench(one, 20, [web]), async (bench) => {
+  useAndClose(startTestBench(one, 20, [webRenderer]), async (bench) => {
     const booted = join(bench.lab.folder('n2'), 'run/systemd/system')
     rmSync(booted, { recursive: true })
     for (const apply of [false, true]) {
@@ -58,8 +58,8 @@ test('a host without systemd is refused alike by a run that only looks and by on
   }))
 
 test('before a rollout is planned, each host is told apart by what it holds: up to date, edited, or another one', () =>
-  closing(startDeployed(one, 20, [web]), async (bench) => {
-    writeFileSync(fileOf(bench, 'n2'), 'by hand\n')
+  useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
+    writeFileSync(hostFilePath(bench, 'n2'), 'by hand\n')
     const same = await bench.deploy(one)
     assert.equal(details(same), ['up to date', 'not up to date: /etc/web/web.conf', 'up to date'])
     assert.equal(behind(same), ['n2'])
@@ -76,21 +76,21 @@ test('before a rollout is planned, each host is told apart by what it holds: up 
   }))
 
 test('where a host that was set up by hand is blocked, the others go on without it, as the message says', () =>
-  closing(startBench(one, 20, [web], { configured: true }), async (bench) => {
-    writeFileSync(fileOf(bench, 'n2'), 'mine\n')
+  useAndClose(startTestBench(one, 20, [webRenderer], { configured: true }), async (bench) => {
+    writeFileSync(hostFilePath(bench, 'n2'), 'mine\n')
     const refused = await bench.deploy(one)
     assert.match(refused.failure?.now ?? '', 'only n2 is blocked, and --only n1 n3 goes on without')
     assert.is((await bench.deploy(one, { only: ['n1', 'n3'] })).exit, 0)
   }))
 
 /** The same service on hosts that do not need each other, so that their steps are carried out side by side. */
-const apart: Renderer = { ...web, groups: () => [] }
-const apartWith = (settings: Web) =>
-  renderLab({ ...smallLab(['n1', 'n2'], 'root'), services: { web: { ...settings } } }, [apart], {}).rendering
+const apart: Renderer = { ...webRenderer, groups: () => [] }
+const apartWith = (settings: WebServiceSettings) =>
+  renderLab({ ...buildSmallLab(['n1', 'n2'], 'root'), services: { web: { ...settings } } }, [apart], {}).rendering
 
 test('of two steps that fail side by side, one that is not known to be undone has a person look at its host', () =>
-  closing(startDeployed(apartWith({ body: 'one' }), 20, [apart]), async (bench) => {
-    const report = (event: Event) => {
+  useAndClose(startDeployedBench(apartWith({ body: 'one' }), 20, [apart]), async (bench) => {
+    const report = (event: DeployEvent) => {
       if (event.kind === 'phase' && event.phase === 'activated' && event.hosts.includes('n2'))
         void bench.lab.node('n2').kill()
     }
@@ -105,10 +105,10 @@ test('of two steps that fail side by side, one that is not known to be undone ha
   }))
 
 test('while somebody deploys, a run that only looks says so, and one that applies changes nothing and says who was first', () =>
-  closing(startDeployed(one, 20, [web]), async (bench) => {
+  useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
     const looked: string[] = []
-    const others: Promise<Outcome>[] = []
-    const waiting = (event: Event) => void (event.kind === 'waiting' && looked.push(event.detail))
+    const others: Promise<DeployOutcome>[] = []
+    const waiting = (event: DeployEvent) => void (event.kind === 'waiting' && looked.push(event.detail))
     const going = await bench.deploy(two, {
       report: (event) => {
         if (event.kind !== 'lease') return
@@ -127,12 +127,12 @@ test('while somebody deploys, a run that only looks says so, and one that applie
   }))
 
 test('a host that was left out is not said to be up to date where there was nothing to do', () =>
-  closing(startDeployed(one, 20, [web]), async (bench) => {
+  useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
     const look = await bench.deploy(one, { apply: false })
-    assert.match(outcomeText(look, false), /^nothing to do: every host is up to date\n/)
+    assert.match(formatDeploymentOutcome(look, false), /^nothing to do: every host is up to date\n/)
     await bench.lab.node('n3').kill()
     const without = await bench.deploy(one, { apply: false, without: ['n3'] })
-    assert.match(outcomeText(without, false), /^nothing to do here, but not every host is up to date\n/)
+    assert.match(formatDeploymentOutcome(without, false), /^nothing to do here, but not every host is up to date\n/)
   }))
 
 /** n3, as a guest that is reached through n1. */
@@ -142,7 +142,7 @@ function withGuest(rendering: Rendering): Rendering {
 }
 
 test('of a guest that does not answer it is said that it may have to be created, and that works', () =>
-  closing(startBench(withGuest(one), 20, [web]), async (bench) => {
+  useAndClose(startTestBench(withGuest(one), 20, [webRenderer]), async (bench) => {
     await bench.lab.node('n3').kill()
     const refused = await bench.deploy(withGuest(one))
     assert.is(refused.exit, 4)

@@ -3,9 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { labOf, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { buildGitLabFiles, startGitLab, type GitLab } from '../labs/git-lab.ts'
 
 const test = suite<{ lab: GitLab }>('the hold')
 
@@ -17,7 +17,7 @@ const items = (probe: string) => `banner:
 ${probe}`
 const probe = '  probe: [{ title: it is well, run: [systemctl, is-active, missing.service], withinSeconds: 1 }]\n'
 const holding = (text: string, isBad = false) =>
-  labOf(['n1', 'n2'], items(isBad ? probe : ''), { 'nodes/etc/motd.d/banner': `${text}\n` })
+  buildGitLabFiles(['n1', 'n2'], items(isBad ? probe : ''), { 'nodes/etc/motd.d/banner': `${text}\n` })
 
 test.before.each(async (context) => {
   context.lab = await startGitLab(holding('one'))
@@ -51,7 +51,7 @@ test('after a failure a commit that does not change what failed says what it wou
   assert.match(look.note, 'with --apply it would not start')
   const held = await lab.deploy({ json: true })
   assert.is(held.exit, 4)
-  const outcome = JSON.parse(held.out) as Outcome
+  const outcome = JSON.parse(held.out) as DeployOutcome
   assertContract('outcome', outcome)
   assert.equal(
     [outcome.held?.unfinished, outcome.held?.deployed, outcome.held?.carries.map(({ commit }) => commit)],
@@ -80,7 +80,7 @@ test('a run that was taken back says which files a fix has to change, and the co
   assert.is((await lab.deploy()).exit, 0)
   await lab.commit(holding('two', true))
   const run = await lab.deploy({ json: true })
-  const outcome = JSON.parse(run.out) as Outcome
+  const outcome = JSON.parse(run.out) as DeployOutcome
   assertContract('outcome', outcome)
   assert.equal([outcome.exit, outcome.failedFiles], [3, ['n1:/etc/motd.d/banner', 'n2:/etc/motd.d/banner']])
   assert.match(outcome.failure?.now ?? '', 'n1: reverted by the deployer')
@@ -146,7 +146,7 @@ test('a fix is held like any other commit while a host does not answer, where no
 
 test('where not all was taken back nobody promises that a fix goes out', async ({ lab }) => {
   const two = (text: string, bad: string) =>
-    labOf(
+    buildGitLabFiles(
       ['n1', 'n2'],
       `${items('')}other:\n  title: Another file\n  hosts: [n2]\n  layer: monitoring\n  files: [/etc/other]\n${bad}`,
       {

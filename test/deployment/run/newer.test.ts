@@ -1,7 +1,7 @@
 /** Deploying from a clone that is behind: the hosts know more than it does. */
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { labOf, startGitLab, type GitLab } from '../labs/git-lab.ts'
+import { buildGitLabFiles, startGitLab, type GitLab } from '../labs/git-lab.ts'
 
 const test = suite<{ lab: GitLab }>('a clone that is behind')
 
@@ -11,7 +11,7 @@ const banner = `banner:
   layer: monitoring
   files: [/etc/motd.d/banner]
 `
-const saying = (text: string) => labOf(['n1', 'n2'], banner, { 'nodes/etc/motd.d/banner': `${text}\n` })
+const saying = (text: string) => buildGitLabFiles(['n1', 'n2'], banner, { 'nodes/etc/motd.d/banner': `${text}\n` })
 
 test.before.each(async (context) => {
   context.lab = await startGitLab(saying('one'))

@@ -1,26 +1,26 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { outcomeOf } from '../../../scripts/lib/deployment/run/outcome.ts'
-import type { Progress, Run } from '../../../scripts/lib/deployment/run/run.ts'
+import { buildDeploymentOutcome } from '../../../scripts/lib/deployment/run/outcome.ts'
+import type { RunProgress, DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
-import { smallRendering } from '../labs/small-lab.ts'
-import type { StepEnd } from '../../../scripts/lib/deployment/step/step-end.ts'
+import { renderSmallLab } from '../labs/small-lab.ts'
+import type { StepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
 
 /** What a run says of n1, on which two steps write, after these ends. */
 function hostAfter(ends: Readonly<Record<number, 'confirmed' | 'reverted'>>) {
   const step = (id: number) => ({ id, writes: [{ host: 'n1', changes: [{}] }] })
   const all = Object.entries(ends).map(([id, end]) => ({ id: Number(id), end }))
   const back = all.filter(({ end }) => end === 'reverted').map(({ id }) => [id, 'reverted'] as const)
-  const progress: Progress = {
-    facts: new Map([['n1', {}]]) as unknown as Progress['facts'],
+  const progress: RunProgress = {
+    facts: new Map([['n1', {}]]) as unknown as RunProgress['facts'],
     rollout: { digest: '0', waves: [[step(1)], [step(2)]] } as unknown as Rollout,
-    ends: new Map(all.map(({ id }) => [id, { kind: 'confirmed' } as unknown as StepEnd])),
-    back: new Map(back),
+    stepResults: new Map(all.map(({ id }) => [id, { kind: 'confirmed' } as unknown as StepResult])),
+    rollbackResults: new Map(back),
     recorded: new Set(),
     installed: [],
   }
-  const run = { target: smallRendering({ body: 'one' }), commit: null, apply: true, only: [], without: [], progress }
-  return outcomeOf(run as unknown as Run, null).hosts['n1']
+  const run = { target: renderSmallLab({ body: 'one' }), commit: null, apply: true, only: [], without: [], progress }
+  return buildDeploymentOutcome(run as unknown as DeploymentRun, null).hosts['n1']
 }
 
 test('of a host it is known which steps were not begun, so that nobody takes a part for the whole', () => {

@@ -2,11 +2,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import type { Event } from '../../../scripts/lib/deployment/event.ts'
-import { startDeployed } from '../bench.ts'
-import { smallLab, web } from '../labs/small-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { startDeployedBench } from '../bench.ts'
+import { buildSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 const clusters = [
   ['a1', 'a2', 'a3'],
@@ -16,9 +16,9 @@ const hosts = clusters.flat()
 
 /** Each cluster has a quorum of its own. */
 const voting: Renderer = {
-  ...web,
+  ...webRenderer,
   groups: (all) =>
-    web.groups(all).flatMap((group) =>
+    webRenderer.groups(all).flatMap((group) =>
       clusters.map((names, index) => {
         const members = group.members.filter(({ host }) => names.includes(host))
         return { ...group, id: `web.${index}`, kind: 'quorum' as const, minimum: 2, members }
@@ -27,13 +27,13 @@ const voting: Renderer = {
 }
 
 const rendering = (body: string) =>
-  renderLab({ ...smallLab(hosts), services: { web: { body, tells: 'restart' } } }, [voting], {}).rendering
+  renderLab({ ...buildSmallLab(hosts), services: { web: { body, tells: 'restart' } } }, [voting], {}).rendering
 
 test('two quorums that have nothing to do with each other are watched at the same time, where no HA is to be disarmed', () =>
-  closing(startDeployed(rendering('one'), 30, [voting]), async (bench) => {
+  useAndClose(startDeployedBench(rendering('one'), 30, [voting]), async (bench) => {
     const watched = new Set<string>()
     const most = new Map<string, number>()
-    const report = (event: Event) => {
+    const report = (event: DeployEvent) => {
       if (event.kind !== 'phase') return
       const cluster = event.hosts[0]?.slice(0, 1) ?? ''
       if (event.phase === 'activated') watched.add(event.hosts[0] ?? '')
@@ -42,7 +42,7 @@ test('two quorums that have nothing to do with each other are watched at the sam
       const own = [...watched].filter((host) => host.startsWith(cluster)).length
       most.set(cluster, Math.max(most.get(cluster) ?? 0, own))
     }
-    await succeeded(bench.deploy(rendering('two'), { report }))
+    await expectSuccess(bench.deploy(rendering('two'), { report }))
     assert.equal(Object.fromEntries(most), { a: 1, b: 1, all: 2 })
   }))
 

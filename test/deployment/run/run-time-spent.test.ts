@@ -1,13 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Event, Phase } from '../../../scripts/lib/deployment/event.ts'
-import { timeSpent } from '../../../scripts/lib/deployment/run/time-spent.ts'
+import type { DeployEvent, StepPhase } from '../../../scripts/lib/deployment/event.ts'
+import { trackRunTime } from '../../../scripts/lib/deployment/run/time-spent.ts'
 
 /** What a run says that told these, each at its second. */
-function said(...told: readonly (readonly [at: number, event: Event])[]): string {
+function said(...told: readonly (readonly [at: number, event: DeployEvent])[]): string {
   let now = 0
   const clock = { now: () => now * 1000, sleep: () => Promise.resolve(), after: () => () => {} }
-  const spent = timeSpent(clock, () => {})
+  const spent = trackRunTime(clock, () => {})
   for (const [at, event] of told) {
     now = at
     spent.report(event)
@@ -15,8 +15,8 @@ function said(...told: readonly (readonly [at: number, event: Event])[]): string
   return spent.text()
 }
 
-const planned: Event = { kind: 'planned', rollout: { format: 1, digest: '', lab: 'x', waves: [] }, steps: 2 }
-const phase = (name: Phase, step = 1): Event => {
+const planned: DeployEvent = { kind: 'planned', rollout: { format: 1, digest: '', lab: 'x', waves: [] }, steps: 2 }
+const phase = (name: StepPhase, step = 1): DeployEvent => {
   return { kind: 'phase', step, steps: 2, hosts: ['n1'], phase: name, detail: '', takingBack: false }
 }
 
@@ -38,7 +38,7 @@ test('packages, new guests and files that are sent have a time of their own', ()
 })
 
 test('what is done while a step is watched takes no time of its own, and after a failure all of it is for the way back', () => {
-  const failed: Event = { kind: 'failed', step: 1, steps: 2, hosts: ['n1'], why: 'web is not active' }
+  const failed: DeployEvent = { kind: 'failed', step: 1, steps: 2, hosts: ['n1'], why: 'web is not active' }
   assert.is(
     said([1, planned], [2, phase('activated')], [5, phase('staged', 2)], [12, failed], [20, phase('probed')]),
     '20 s: 1 s to look and plan, 10 s to watch what changed, 8 s to take back, 1 s for the rest',

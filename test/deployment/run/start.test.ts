@@ -3,18 +3,18 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { startDeployed } from '../bench.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { closing } from '../../tools/closing.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { startDeployedBench } from '../bench.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
-const one = smallRendering({ body: 'one' })
-const two = smallRendering({ body: 'two' })
+const one = renderSmallLab({ body: 'one' })
+const two = renderSmallLab({ body: 'two' })
 const hosts = ['n1', 'n2', 'n3']
 
 /** `before`: is told of every call before it is sent, and holds it up. */
-function spied(connect: Connect, before: (call: string) => Promise<void>): Connect {
+function spied(connect: HostConnector, before: (call: string) => Promise<void>): HostConnector {
   return async (host, way) => {
     const remote = await connect(host, way)
     return {
@@ -30,7 +30,7 @@ function spied(connect: Connect, before: (call: string) => Promise<void>): Conne
 }
 
 test('what another run did between the first look and the lease is seen', () =>
-  closing(startDeployed(one, 20, [web]), async (bench) => {
+  useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
     const at = { opened: () => {}, looked: () => {}, finished: () => {} }
     const opened = new Promise<void>((resolve) => (at.opened = resolve))
     const looked = new Promise<void>((resolve) => (at.looked = resolve))
@@ -65,7 +65,7 @@ test('what another run did between the first look and the lease is seen', () =>
   }))
 
 test('a host that answers and refuses is not to be counted as lost', () =>
-  closing(startDeployed(one, 20, [web]), async (bench) => {
+  useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
     const file = join(bench.lab.folder('n2'), 'var/lib/quorate/format')
     writeFileSync(file, '2\n')
     const { exit, failure } = await bench.deploy(two)
@@ -77,7 +77,7 @@ test('a host that answers and refuses is not to be counted as lost', () =>
   }))
 
 test('a run is refused if two of three nodes do not answer, and leaves no lease on the third', () =>
-  closing(startDeployed(one, 20, [web]), async (bench) => {
+  useAndClose(startDeployedBench(one, 20, [webRenderer]), async (bench) => {
     await bench.lab.node('n2').kill()
     await bench.lab.node('n3').kill()
     // The outage is accepted, so that only the lease can stop the run.

@@ -4,13 +4,13 @@ import { runInNewContext } from 'node:vm'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { agentSources } from '../../../scripts/lib/bench/lab-sources.ts'
+import { generateSingleServiceLab } from '../../../scripts/lib/bench/synthetic-labs.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { define } from '../../../scripts/lib/definition/definition.ts'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { startBench } from '../bench.ts'
-import { between } from '../between.ts'
-import { closing } from '../../tools/closing.ts'
+import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { startTestBench } from '../bench.ts'
+import { interceptMessages } from '../between.ts'
+import { useAndClose } from '../../tools/closing.ts'
 
 const hosts = Array.from({ length: 300 }, (_, index) => `h${String(index + 1).padStart(4, '0')}`)
 const addresses = Object.fromEntries(
@@ -19,7 +19,7 @@ const addresses = Object.fromEntries(
 const slow = 'h0007'
 
 function rendered(edition: 0 | 1) {
-  const { lab, problems } = define(agentSources(addresses, 'root', edition), 'lab', renderers)
+  const { lab, problems } = buildLabDefinition(generateSingleServiceLab(addresses, 'root', edition), 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems[0]))
   return renderLab(lab, renderers, {}).rendering
 }
@@ -34,7 +34,7 @@ function inUse(): number {
 }
 
 /** Notes how many connections there are, and how many were there at most. */
-function counted(connect: Connect) {
+function counted(connect: HostConnector) {
   const open = new Map<string, number>()
   let [opening, atOnce, perHost] = [0, 0, 0]
   const change = (host: string, by: number) => {
@@ -42,7 +42,7 @@ function counted(connect: Connect) {
     open.set(host, now)
     perHost = Math.max(perHost, now)
   }
-  const counting: Connect = async (host, way) => {
+  const counting: HostConnector = async (host, way) => {
     atOnce = Math.max(atOnce, (opening += 1))
     try {
       const remote = await connect(host, way)
@@ -62,7 +62,7 @@ function counted(connect: Connect) {
 }
 
 test('three hundred hosts are deployed by one run', () =>
-  closing(startBench(rendered(0), 5, renderers, { configured: true }), async (bench) => {
+  useAndClose(startTestBench(rendered(0), 5, renderers, { configured: true }), async (bench) => {
     const { connect, most } = counted(bench.connect)
     let [confirmed, early] = [0, 0]
     let go = () => {}
@@ -71,7 +71,7 @@ test('three hundred hosts are deployed by one run', () =>
       adopt: true,
       // Nobody waits for those who will not come.
       report: ({ kind }) => kind === 'failed' && go(),
-      connect: between(connect, async ({ host, verb }, send) => {
+      connect: interceptMessages(connect, async ({ host, verb }, send) => {
         if (host === slow && verb === 'open') await othersAreThrough
         const answer = await send()
         if (verb !== 'confirm') return answer

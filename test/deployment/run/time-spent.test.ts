@@ -1,15 +1,15 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Event, Phase } from '../../../scripts/lib/deployment/event.ts'
-import { timeSpent } from '../../../scripts/lib/deployment/run/time-spent.ts'
+import type { DeployEvent, StepPhase } from '../../../scripts/lib/deployment/event.ts'
+import { trackRunTime } from '../../../scripts/lib/deployment/run/time-spent.ts'
 
 test('steps that are watched at the same time are counted once', () => {
   let now = 0
-  const heard: Event[] = []
-  const spent = timeSpent({ now: () => now, sleep: () => Promise.resolve(), after: () => () => {} }, (event) => {
+  const heard: DeployEvent[] = []
+  const spent = trackRunTime({ now: () => now, sleep: () => Promise.resolve(), after: () => () => {} }, (event) => {
     heard.push(event)
   })
-  const tell = (at: number, step: number, phase: Phase) => {
+  const tell = (at: number, step: number, phase: StepPhase) => {
     now = at * 1000
     spent.report({ kind: 'phase', step, steps: 2, hosts: [`n${step}`], phase, detail: '', takingBack: false })
   }

@@ -3,29 +3,29 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import { startBench, startDeployed, type Bench } from '../bench.ts'
-import { between } from '../between.ts'
-import { smallRendering, web, type Web } from '../labs/small-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
-import { demoCopy } from '../labs/demo-copy.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import { startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
+import { interceptMessages } from '../between.ts'
+import { renderSmallLab, webRenderer, type WebServiceSettings } from '../labs/small-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { copyDemoLab } from '../labs/demo-copy.ts'
 import { renderers } from '../../../renderers/index.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const hosts = (count: number) => Array.from({ length: count }, (_, index) => `n${index + 1}`)
-const rendered = (count: number, body: string, by: Readonly<Record<string, Partial<Web>>> = {}) =>
-  smallRendering({ body }, by, hosts(count))
-const bodies = (bench: Bench, count: number) =>
+const rendered = (count: number, body: string, by: Readonly<Record<string, Partial<WebServiceSettings>>> = {}) =>
+  renderSmallLab({ body }, by, hosts(count))
+const bodies = (bench: TestBench, count: number) =>
   hosts(count).map((host) => readFileSync(join(bench.lab.folder(host), 'etc/web/web.conf'), 'utf8').trim())
-const fail = (bench: Bench, host: string) =>
+const fail = (bench: TestBench, host: string) =>
   writeFileSync(join(bench.lab.folder(host), 'run/sim/units/web.service'), 'ActiveState=failed\n')
-const gates = (bench: Bench) =>
+const gates = (bench: TestBench) =>
   bench.events.flatMap((event) => (event.kind === 'phase' && event.phase === 'gated' ? [event.detail] : []))
-const ends = ({ hosts: all }: Outcome) => Object.values(all).map(({ outcome }) => outcome)
+const ends = ({ hosts: all }: DeployOutcome) => Object.values(all).map(({ outcome }) => outcome)
 
-async function withLab(count: number, does: (bench: Bench) => Promise<void>): Promise<void> {
-  await closing(startDeployed(rendered(count, 'one'), 20, [web]), does)
+async function withLab(count: number, does: (bench: TestBench) => Promise<void>): Promise<void> {
+  await useAndClose(startDeployedBench(rendered(count, 'one'), 20, [webRenderer]), does)
 }
 
 test('a lost host does not stand: what would be left without it is refused, with the numbers', async () => {
@@ -41,7 +41,7 @@ test('a lost host does not stand: what would be left without it is refused, with
 test('where enough is left it goes on, gated by everybody else', async () => {
   await withLab(4, async (bench) => {
     await bench.lab.node('n4').kill()
-    const outcome = await succeeded(bench.deploy(rendered(4, 'two'), { without: ['n4'] }))
+    const outcome = await expectSuccess(bench.deploy(rendered(4, 'two'), { without: ['n4'] }))
     assert.equal(ends(outcome), ['applied', 'applied', 'applied', 'unknown'])
     assert.equal(bodies(bench, 4), ['two', 'two', 'two', 'one'])
     assert.equal(
@@ -71,7 +71,7 @@ test('the gate counts again without the lost host, and refuses a step that would
       return [bundle.host, { ...bundle, groups: bundle.groups.map((group) => ({ ...group, minimum: 3 })) }] as const
     })
     const verbs = new Set<string>()
-    const connect = between(bench.connect, ({ verb }, send) => {
+    const connect = interceptMessages(bench.connect, ({ verb }, send) => {
       verbs.add(verb)
       return send()
     })
@@ -95,7 +95,7 @@ test('when a later step fails without a lost host, the earlier ones are taken ba
 
 test('a run after a half-finished one is gated by all that the first one finished', async () => {
   const all = rendered(5, 'one', { n5: { asks: 'missing.service' } })
-  await closing(startBench(all, 20, [web]), async (bench) => {
+  await useAndClose(startTestBench(all, 20, [webRenderer]), async (bench) => {
     assert.is((await bench.deploy(all, { keep: true })).exit, 4)
     for (const host of ['n2', 'n3', 'n4']) fail(bench, host)
     bench.events.length = 0
@@ -108,23 +108,23 @@ test('a run after a half-finished one is gated by all that the first one finishe
 
 test('and it goes through where those are well, the unfinished host first', async () => {
   const all = rendered(5, 'one', { n5: { asks: 'missing.service' } })
-  await closing(startBench(all, 20, [web]), async (bench) => {
+  await useAndClose(startTestBench(all, 20, [webRenderer]), async (bench) => {
     assert.is((await bench.deploy(all, { keep: true })).exit, 4)
     bench.events.length = 0
-    await succeeded(bench.deploy(rendered(5, 'two')))
+    await expectSuccess(bench.deploy(rendered(5, 'two')))
     assert.is(gates(bench)[0], 'web healthy but for web@n5')
     assert.ok(gates(bench).every((gate) => gate.startsWith('web healthy')))
   })
 })
 
 test('of the example lab with a dead node the router can change, and the VPN under the quorum cannot', async () => {
-  const { edit, rendered: rendering } = demoCopy()
-  await closing(startBench(await rendering(), 20, renderers, { configured: true }), async (bench) => {
+  const { edit, rendered: rendering } = copyDemoLab()
+  await useAndClose(startTestBench(await rendering(), 20, renderers, { configured: true }), async (bench) => {
     for (const host of ['pve1', 'pve2', 'pve3', 'dns1', 'dns2']) {
       await bench.lab.node(host).kill()
       await bench.lab.node(host).boot()
     }
-    await succeeded(bench.deploy(await rendering(), { adopt: true }))
+    await expectSuccess(bench.deploy(await rendering(), { adopt: true }))
     await bench.lab.node('pve3').kill()
     await bench.lab.clock.sleep(20_000)
     edit('services/tinc.yaml', 'port: 655', 'port: 655\n    options: { PingInterval: 20 }')
@@ -134,7 +134,7 @@ test('of the example lab with a dead node the router can change, and the VPN und
     edit('services/tinc.yaml', '\n    options: { PingInterval: 20 }', '')
     edit('services/keepalived.yaml', 'pve2: 230', 'pve2: 220')
     bench.events.length = 0
-    await succeeded(bench.deploy(await rendering(), { without: ['pve3'] }))
+    await expectSuccess(bench.deploy(await rendering(), { without: ['pve3'] }))
     assert.match(gates(bench).join('; '), 'keepalived.services healthy but for keepalived.services@pve3')
   })
 })

@@ -2,18 +2,18 @@
 import { createHash, generateKeyPairSync } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { deployedAs } from '../../../scripts/lib/bundle/made-key.ts'
+import { publicKeyToFingerprint } from '../../../scripts/lib/bundle/host-generated-keys.ts'
 import type { Bundle } from '../../../scripts/lib/bundle/rendering.ts'
-import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { withMadeKeys } from '../../../scripts/lib/deployment/step/files/made-keys.ts'
-import { noExceptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { meshRendering } from '../labs/mesh-lab.ts'
-import { failureOf } from '../../tools/failure-of.ts'
+import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+import { resolveGeneratedKeys } from '../../../scripts/lib/deployment/step/files/generated-keys.ts'
+import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import { renderMeshLab } from '../labs/mesh-lab.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
 import { fakeSession } from '../raw-calls.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
-const target = meshRendering(hosts, {}, { keys: 'on-host' })
+const target = renderMeshLab(hosts, {}, { keys: 'on-host' })
 const idOf = (host: string) => `tinc.mesh.${host}`
 
 function newHalf(): string {
@@ -26,7 +26,9 @@ const other = newHalf()
 /** What a host was deployed with. */
 function deployed(host: string, known: Readonly<Record<string, string>> = halves): Bundle {
   const { parts, ...bundle } = target.hosts[host] as Bundle
-  const pins = Object.fromEntries(Object.entries(known).map(([peer, half]) => [idOf(peer), deployedAs(half)]))
+  const pins = Object.fromEntries(
+    Object.entries(known).map(([peer, half]) => [idOf(peer), publicKeyToFingerprint(half)]),
+  )
   const pin = (ids: object) => Object.fromEntries(Object.keys(ids).map((id) => [id, pins[id] ?? 'on-host']))
   return {
     ...bundle,
@@ -39,18 +41,18 @@ function deployed(host: string, known: Readonly<Record<string, string>> = halves
 
 function says(host: keyof typeof halves, half: string | null = halves[host], manifest: Bundle | null = deployed(host)) {
   const keys = half === null ? {} : { [idOf(host)]: { hash: createHash('sha256').digest('hex'), publicHalf: half } }
-  return [host, { host, manifest, keys } as unknown as Facts] as const
+  return [host, { host, manifest, keys } as unknown as HostFacts] as const
 }
 
 const silent = fakeSession(() => Promise.reject(new Error('a host was written to')))
 
-async function asked(facts: readonly (readonly [string, Facts])[], more: Partial<DeployRequest> = {}) {
-  const request = { ...noExceptions, target, secrets: null, apply: false, ...more } as DeployRequest
-  return withMadeKeys({ ...request, session: silent }, new Map(facts))
+async function asked(facts: readonly (readonly [string, HostFacts])[], more: Partial<DeployRequest> = {}) {
+  const request = { ...defaultDeployOptions, target, secrets: null, apply: false, ...more } as DeployRequest
+  return resolveGeneratedKeys({ ...request, session: silent }, new Map(facts))
 }
 
-function refusal(facts: readonly (readonly [string, Facts])[], more: Partial<DeployRequest> = {}) {
-  return failureOf(() => asked(facts, more))
+function refusal(facts: readonly (readonly [string, HostFacts])[], more: Partial<DeployRequest> = {}) {
+  return expectFailure(() => asked(facts, more))
 }
 
 test('the keys that were deployed are those that peers get', async () => {

@@ -4,16 +4,16 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
-import type { Secrets } from '../../../scripts/lib/bundle/fill.ts'
+import type { SecretSource } from '../../../scripts/lib/bundle/fill-placeholders.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { standInSecrets } from '../../../scripts/lib/deployment/secrets/secrets.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { disturbed, type Disturbance } from '../faults/disturbance.ts'
-import { meshRendering } from '../labs/mesh-lab.ts'
-import { remainsOn, untilQuiet } from '../remains.ts'
-import { unwell } from '../labs/small-lab.ts'
-import { isEveryCase } from '../../tools/cases.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { deployWithDisturbance, type Disturbance } from '../faults/disturbance.ts'
+import { renderMeshLab } from '../labs/mesh-lab.ts'
+import { findLeftovers, waitForLeasesAndTimers } from '../remains.ts'
+import { withUnhealthyProbes } from '../labs/small-lab.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 const hosts = ['n1', 'n2', 'n3'] as const
 const key = 'tinc.mesh.n2'
@@ -21,25 +21,25 @@ const key = 'tinc.mesh.n2'
 /** Before and after: the same lab, of which one key has another value. */
 interface Side {
   readonly rendering: Rendering
-  readonly secrets: Secrets
+  readonly secrets: SecretSource
 }
 
-const test = suite<{ bench: Bench; sides: { old: Side; young: Side } }>('a new key')
+const test = suite<{ bench: TestBench; sides: { old: Side; young: Side } }>('a new key')
 
 test.before(async (context) => {
   const made = new Map<string, string>()
-  const old = { rendering: rendered('old'), secrets: standInSecrets(made) }
+  const old = { rendering: rendered('old'), secrets: createFakeSecrets(made) }
   for (const host of hosts) old.secrets.value(`tinc.mesh.${host}`, 'rsa-key-pair', 'private')
   const others = [...made].filter(([id]) => !id.endsWith(key))
-  context.sides = { old, young: { rendering: rendered('young'), secrets: standInSecrets(new Map(others)) } }
-  context.bench = await startBench(old.rendering, 40, [tinc], { keepaliveMs: 150 })
+  context.sides = { old, young: { rendering: rendered('young'), secrets: createFakeSecrets(new Map(others)) } }
+  context.bench = await startTestBench(old.rendering, 40, [tinc], { keepaliveMs: 150 })
   const { exit, failure } = await context.bench.deploy(old.rendering, { secrets: old.secrets })
   assert.is(exit, 0, JSON.stringify(failure))
 })
 test.after(({ bench }) => bench.close())
 
 /** Which side's key the files of a host have, of its own or of its peer; "mixed" where the halves are of two sides. */
-function keysOf(bench: Bench, sides: { old: Side; young: Side }): readonly string[] {
+function keysOf(bench: TestBench, sides: { old: Side; young: Side }): readonly string[] {
   return hosts.map((host) => {
     const read = (path: string) => readFileSync(join(bench.lab.folder(host), path), 'utf8')
     const half = host === 'n2' ? 'private' : 'public'
@@ -56,7 +56,7 @@ test('the peers get the public half, the host the private one, and all of them h
   sides,
 }) => {
   const begin = bench.events.length
-  await succeeded(bench.deploy(sides.young.rendering, { secrets: sides.young.secrets }))
+  await expectSuccess(bench.deploy(sides.young.rendering, { secrets: sides.young.secrets }))
   assert.equal(keysOf(bench, sides), ['young', 'young', 'young'])
   assert.ok(bench.events.slice(begin).some((event) => event.kind === 'phase' && event.phase === 'confirmed'))
   const again = await bench.deploy(sides.young.rendering, { secrets: sides.young.secrets })
@@ -71,7 +71,7 @@ test('secrets that were only encrypted again change nothing, though several keys
   sides,
 }) => {
   const again = rendered('again', 'again')
-  const outcome = await succeeded(bench.deploy(again, { secrets: sides.young.secrets }))
+  const outcome = await expectSuccess(bench.deploy(again, { secrets: sides.young.secrets }))
   assert.equal(outcome.steps, [])
 })
 
@@ -79,11 +79,11 @@ test('what does not get well is taken back on all of them, and they hear each ot
   bench,
   sides,
 }) => {
-  const outcome = await bench.deploy(unwell(sides.old.rendering), { secrets: sides.old.secrets })
+  const outcome = await bench.deploy(withUnhealthyProbes(sides.old.rendering), { secrets: sides.old.secrets })
   assert.is(outcome.exit, 3, JSON.stringify(outcome))
   assert.equal(keysOf(bench, sides), ['young', 'young', 'young'])
   for (const host of hosts) assert.is(outcome.hosts[host]?.outcome, 'reverted')
-  await succeeded(bench.deploy(sides.young.rendering, { secrets: sides.young.secrets }))
+  await expectSuccess(bench.deploy(sides.young.rendering, { secrets: sides.young.secrets }))
 })
 
 /**
@@ -95,7 +95,7 @@ const cases = (['n1', 'n2'] as const).flatMap((host) =>
     .filter((verb) => host !== 'n2' || verb !== 'prepare')
     .flatMap((verb, index): readonly Disturbance[] =>
       (['killed', 'restarted'] as const)
-        .filter((_fault, turn) => isEveryCase || turn === index % 2)
+        .filter((_fault, turn) => isExhaustiveRun || turn === index % 2)
         .map((fault) => ({ kind: 'fault', fault, when: 'after', at: { host, verb, nth: 1 } })),
     ),
 )
@@ -105,20 +105,20 @@ test('killed or restarted at every message that counts, one more run makes all a
     const side = keysOf(bench, sides)[0] === 'old' ? 'young' : 'old'
     const how = { secrets: sides[side].secrets, leaseSeconds: 45 }
     const lab = { bench, clock: bench.lab.clock, note: () => {} }
-    const { isMet } = await disturbed(lab, each, sides[side].rendering, how)
+    const { isMet } = await deployWithDisturbance(lab, each, sides[side].rendering, how)
     const what = JSON.stringify(each)
     assert.ok(isMet, what)
-    await untilQuiet(bench.lab, hosts)
+    await waitForLeasesAndTimers(bench.lab, hosts)
     const last = await bench.deploy(sides[side].rendering, how)
     assert.is(last.exit, 0, `${what}: ${JSON.stringify(last.failure)}`)
     assert.equal(keysOf(bench, sides), [side, side, side], what)
-    for (const host of hosts) assert.equal(remainsOn(bench.lab.folder(host)), [], what)
+    for (const host of hosts) assert.equal(findLeftovers(bench.lab.folder(host)), [], what)
   }
 })
 
 function rendered(fingerprint: string, others = 'x'): Rendering {
   const ids = hosts.map((host) => [`tinc.mesh.${host}`, host === 'n2' ? fingerprint : others])
-  return meshRendering(hosts, Object.fromEntries(ids))
+  return renderMeshLab(hosts, Object.fromEntries(ids))
 }
 
 test.run()

@@ -5,39 +5,40 @@ import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { formsOf } from '../../../scripts/lib/deployment/secrets/secret-forms.ts'
-import { read, startBench, type Bench } from '../bench.ts'
-import { disturbed } from '../faults/disturbance.ts'
-import { meshRendering } from '../labs/mesh-lab.ts'
-import { leaseSeconds } from '../labs/watched-lab.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { secretEncodings } from '../../../scripts/lib/deployment/secrets/secret-encodings.ts'
+import { readHostFile, startTestBench, type TestBench } from '../bench.ts'
+import { deployWithDisturbance } from '../faults/disturbance.ts'
+import { renderMeshLab } from '../labs/mesh-lab.ts'
+import { testLeaseSeconds } from '../labs/watched-lab.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 const hosts = ['n1', 'n2'] as const
-const own = meshRendering(hosts, {}, { keys: 'on-host' })
+const own = renderMeshLab(hosts, {}, { keys: 'on-host' })
 
-const test = suite<{ bench: Bench }>('keys made on their hosts')
+const test = suite<{ bench: TestBench }>('keys made on their hosts')
 
 test.before(async (context) => {
-  context.bench = await startBench(own, 40, [tinc], { keepaliveMs: 150 })
+  context.bench = await startTestBench(own, 40, [tinc], { keepaliveMs: 150 })
 })
 test.after(({ bench }) => bench.close())
 
-const keyOf = (bench: Bench, host: string) => read(bench, host, `var/lib/quorate/keys/tinc.mesh.${host}.pem`)
+const keyOf = (bench: TestBench, host: string) =>
+  readHostFile(bench, host, `var/lib/quorate/keys/tinc.mesh.${host}.pem`)
 
 /** Every host uses the private half that it made, and all have the public one. */
-function assertMatching(bench: Bench): void {
+function assertMatching(bench: TestBench): void {
   for (const host of hosts) {
     const key = keyOf(bench, host)
-    assert.is(read(bench, host, 'etc/tinc/mesh/rsa_key.priv'), key, host)
+    assert.is(readHostFile(bench, host, 'etc/tinc/mesh/rsa_key.priv'), key, host)
     const half = createPublicKey(createPrivateKey(key)).export({ type: 'pkcs1', format: 'pem' }).toString()
     for (const each of hosts)
-      assert.ok(read(bench, each, `etc/tinc/mesh/hosts/${host}`).includes(half), `${host} on ${each}`)
+      assert.ok(readHostFile(bench, each, `etc/tinc/mesh/hosts/${host}`).includes(half), `${host} on ${each}`)
   }
 }
 
 /** Keeps all that passes between the deployer and the hosts. */
-function overheard(connect: Connect, heard: string[]): Connect {
+function overheard(connect: HostConnector, heard: string[]): HostConnector {
   return async (host, way) => {
     const remote = await connect(host, way)
     return {
@@ -58,15 +59,15 @@ function overheard(connect: Connect, heard: string[]): Connect {
 test('a plan makes no key; after a run that was killed between making and using them, the next one uses the same', async ({
   bench,
 }) => {
-  const plan = await succeeded(bench.deploy(own, { apply: false }))
+  const plan = await expectSuccess(bench.deploy(own, { apply: false }))
   assert.throws(() => keyOf(bench, 'n1'), /ENOENT/)
   const killed = { kind: 'fault', fault: 'killed', when: 'after', at: { host: 'n1', verb: 'keys', nth: 1 } } as const
-  const { isMet } = await disturbed({ bench, clock: bench.lab.clock, note: () => {} }, killed, own)
+  const { isMet } = await deployWithDisturbance({ bench, clock: bench.lab.clock, note: () => {} }, killed, own)
   assert.ok(isMet)
-  await bench.lab.clock.sleep(leaseSeconds * 1000)
+  await bench.lab.clock.sleep(testLeaseSeconds * 1000)
   const made = keyOf(bench, 'n1')
   const heard: string[] = []
-  const outcome = await succeeded(bench.deploy(own, { connect: overheard(bench.connect, heard) }))
+  const outcome = await expectSuccess(bench.deploy(own, { connect: overheard(bench.connect, heard) }))
   assert.is(outcome.rollout, plan.rollout, 'what is reviewed is what is carried out')
   assert.is(keyOf(bench, 'n1'), made)
   assertMatching(bench)
@@ -76,7 +77,8 @@ test('a plan makes no key; after a run that was killed between making and using 
     const lines = keyOf(bench, host).split('\n')
     const telling = lines.slice(8, -2).join('\n')
     assert.ok(all.includes(lines[3]?.slice(10, 40) ?? ''), 'what both halves have was heard')
-    for (const { text } of formsOf(telling)) assert.not.ok(all.includes(text), `the private half of ${host} went out`)
+    for (const { text } of secretEncodings(telling))
+      assert.not.ok(all.includes(text), `the private half of ${host} went out`)
   }
 })
 
@@ -104,7 +106,7 @@ test('a host that was set up anew is refused, and gets in with another key once 
   assert.is(refused.exit, 4)
   assert.match(refused.failure?.what ?? '', /^n2 has lost its key "tinc\.mesh\.n2", which was deployed as SHA256:/)
   assert.throws(() => keyOf(bench, 'n2'), /ENOENT/)
-  await succeeded(bench.deploy(own, { acceptKey: ['tinc.mesh.n2'] }))
+  await expectSuccess(bench.deploy(own, { acceptKey: ['tinc.mesh.n2'] }))
   assert.is.not(keyOf(bench, 'n2'), before)
   assertMatching(bench)
 })

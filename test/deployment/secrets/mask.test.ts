@@ -1,34 +1,34 @@
 import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { masked, matcherOf } from '../../../scripts/lib/deployment/secrets/mask.ts'
-import { formsOf } from '../../../scripts/lib/deployment/secrets/secret-forms.ts'
+import { maskSecrets, createSecretMatcher } from '../../../scripts/lib/deployment/secrets/mask.ts'
+import { secretEncodings } from '../../../scripts/lib/deployment/secrets/secret-encodings.ts'
 
 test('a value is taken out wherever it stands', () => {
-  assert.is(masked('auth_pass s3cret12; again s3cret12', ['s3cret12']), 'auth_pass ***; again ***')
+  assert.is(maskSecrets('auth_pass s3cret12; again s3cret12', ['s3cret12']), 'auth_pass ***; again ***')
 })
 
 test('of a key every line is taken out, also where the line ends were escaped', () => {
   const key = '-----BEGIN RSA PRIVATE KEY-----\nMIIEowIB\nAAKCAQEA\n-----END RSA PRIVATE KEY-----\n'
-  assert.not.match(masked(JSON.stringify({ said: `error near ${key}` }), [key]), /MIIEowIB|AAKCAQEA/)
+  assert.not.match(maskSecrets(JSON.stringify({ said: `error near ${key}` }), [key]), /MIIEowIB|AAKCAQEA/)
 })
 
 test('a value that holds another one leaves nothing of either', () => {
-  assert.is(masked('abcdefgh abcd', ['abcd', 'abcdefgh']), '*** ***')
+  assert.is(maskSecrets('abcdefgh abcd', ['abcd', 'abcdefgh']), '*** ***')
 })
 
 test('what is too short to tell anything is left', () => {
-  assert.is(masked('a1 stays', ['a1']), 'a1 stays')
+  assert.is(maskSecrets('a1 stays', ['a1']), 'a1 stays')
 })
 
 test('a value is taken out of JSON too, where its quotes and backslashes are escaped', () => {
   const value = 'ab"cd\\ef\tgh'
-  assert.is(masked(JSON.stringify({ said: `key ${value} refused` }), [value]), '{"said":"key *** refused"}')
+  assert.is(maskSecrets(JSON.stringify({ said: `key ${value} refused` }), [value]), '{"said":"key *** refused"}')
 })
 
 test('of a value that was cut off, what is left is taken out', () => {
-  assert.is(masked('error near s3cretS3cre…', ['s3cretS3cretS3cret']), 'error near ***…')
-  assert.is(masked('error near s3cretS3cretS3cr and s3cretS3', ['s3cretS3cretS3cret']), 'error near *** and ***')
+  assert.is(maskSecrets('error near s3cretS3cre…', ['s3cretS3cretS3cret']), 'error near ***…')
+  assert.is(maskSecrets('error near s3cretS3cretS3cr and s3cretS3', ['s3cretS3cretS3cret']), 'error near *** and ***')
 })
 
 const key = '-----BEGIN RSA PRIVATE KEY-----\nMIIEowIBAAKCAQEA1x+y/z\nAAKCAQEAabcdef==\n-----END RSA PRIVATE KEY-----\n'
@@ -56,14 +56,15 @@ for (const [what, spell] of spelled) {
     fc.assert(
       fc.property(value, fc.constantFrom(...urls), (secret, around) => {
         const text = around.replace('%s', () => spell(secret))
-        const matcher = matcherOf([{ id: 'a.b', value: secret }])
+        const matcher = createSecretMatcher([{ id: 'a.b', value: secret }])
         assert.ok(
-          matcher.found(text).some(({ id }) => id === 'a.b'),
+          matcher.find(text).some(({ id }) => id === 'a.b'),
           text,
         )
-        const left = matcher.masked(text)
+        const left = matcher.mask(text)
         assert.match(left, '***')
-        for (const form of formsOf(secret)) assert.not.ok(left.replaceAll('***', '\0').includes(form.text), left)
+        for (const form of secretEncodings(secret))
+          assert.not.ok(left.replaceAll('***', '\0').includes(form.text), left)
       }),
     )
   })
@@ -71,23 +72,23 @@ for (const [what, spell] of spelled) {
 
 test('of a key in base64 no line is left, wherever it stands and however its lines are cut', () => {
   const text = Buffer.from(`# of pve1\nkey:\n${key}`).toString('base64')
-  const matcher = matcherOf([{ id: 'key', value: key }])
+  const matcher = createSecretMatcher([{ id: 'key', value: key }])
   for (const width of [text.length, 76, 64]) {
     const cut = text.replaceAll(new RegExp(`.{${width}}`, 'g'), '$&\n')
-    assert.ok(matcher.found(cut).length > 0, `${width}`)
+    assert.ok(matcher.find(cut).length > 0, `${width}`)
   }
-  assert.not.match(Buffer.from(matcher.masked(text).replaceAll('***', ''), 'base64').toString(), /MIIE|AQEA|abcd/)
+  assert.not.match(Buffer.from(matcher.mask(text).replaceAll('***', ''), 'base64').toString(), /MIIE|AQEA|abcd/)
 })
 
 test('all RSA keys begin alike: another key is masked as far as it does, and is no leak', () => {
-  const matcher = matcherOf([{ id: 'key', value: key }])
-  assert.equal(matcher.found('MIIEowIBAAKCAQEAzzzzzz'), [])
-  assert.is(matcher.masked('MIIEowIBAAKCAQEAzzzzzz'), '***zzzzzz')
+  const matcher = createSecretMatcher([{ id: 'key', value: key }])
+  assert.equal(matcher.find('MIIEowIBAAKCAQEAzzzzzz'), [])
+  assert.is(matcher.mask('MIIEowIBAAKCAQEAzzzzzz'), '***zzzzzz')
 })
 
 test('the bits beside a value in base64 go with it, and what is around stays', () => {
   const encoded = Buffer.from('user=s3cret12;rest of the line').toString('base64')
-  const left = masked(`got ${encoded} back`, ['s3cret12'])
+  const left = maskSecrets(`got ${encoded} back`, ['s3cret12'])
   assert.match(left, /^got dXNlcj\*\*\*\w+ back$/)
   assert.is(Buffer.from(left.slice(4, left.indexOf('*')), 'base64').toString(), 'user')
 })
@@ -97,10 +98,10 @@ test('a long text is gone through once, however many secrets there are', () => {
     id: `${index}`,
     value: Array.from({ length: 26 }, (__, line) => `line ${line} of the secret ${index * 7919}`).join('\n'),
   }))
-  const matcher = matcherOf(many)
+  const matcher = createSecretMatcher(many)
   const text = 'what a deployment says of itself, over and over; '.repeat(20_000)
   const begin = performance.now()
-  assert.is(matcher.masked(text), text)
+  assert.is(matcher.mask(text), text)
   assert.ok(performance.now() - begin < 2000)
 })
 

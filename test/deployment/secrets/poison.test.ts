@@ -15,12 +15,12 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { deploy, type DeployOptions } from '../../../scripts/deploy.ts'
-import type { Reach } from '../../../scripts/cli/reach.ts'
+import type { HostTransport } from '../../../scripts/cli/host-transport.ts'
 import type { RedactingTerminal } from '../../../scripts/cli/redacting-terminal.ts'
-import { attempted } from '../../../scripts/quorate.ts'
+import { runWithErrorHandling } from '../../../scripts/quorate.ts'
 import type { Terminal } from '../../../scripts/cli/terminal.ts'
-import { ageLines, sopsText } from '../../secrets/sops-writer.ts'
-import { nothingSpecial, startGitLab, type GitLab, type LabFiles } from '../labs/git-lab.ts'
+import { ageLines, writeSopsText } from '../../secrets/sops-writer.ts'
+import { plainDeployOptions, startGitLab, type GitLab, type GitLabFiles } from '../labs/git-lab.ts'
 
 /** Eight characters, as VRRP has them; in base64, in JSON and in a URL they look otherwise. */
 const password = 'P0i%>~9z'
@@ -46,7 +46,7 @@ function node(id: number): string {
   return `title: n${id}\nid: ${id}\naddresses:\n  public: { port: eno1, address: 192.0.2.1${id}/24, gateway: 192.0.2.1 }\n  mesh: 10.9.0.1${id}\n`
 }
 
-async function labWith(interval: number): Promise<LabFiles> {
+async function labWith(interval: number): Promise<GitLabFiles> {
   const key = randomBytes(32)
   const age = await ageLines([await identityToRecipient(identity)], key)
   return {
@@ -60,7 +60,7 @@ async function labWith(interval: number): Promise<LabFiles> {
     'services/interfaces.yaml': 'hosts: [nodes]\n',
     'services/tinc.yaml': 'over: public\nnetworks:\n  mesh:\n    port: 655\n',
     'services/keepalived.yaml': `routers:\n  mesh:\n    network: mesh\n    id: 10\n    interval: ${interval}\n    password: true\n    priorities: { n1: 250, n2: 230, n3: 210 }\n`,
-    'secrets.yaml': sopsText(
+    'secrets.yaml': writeSopsText(
       [
         ['keepalived', [['mesh', [['password', password]]]]],
         ['tinc', [['mesh', Object.entries(keys)]]],
@@ -96,7 +96,7 @@ interface Ran {
 async function ran(
   { lab, artifacts }: { lab: GitLab; artifacts: string },
   options: Partial<DeployOptions> = {},
-  reach: Reach = lab.reach,
+  reach: HostTransport = lab.reach,
   then: (quiet: RedactingTerminal, raw: Terminal) => void = () => {},
 ): Promise<Ran> {
   const printed = { out: '', note: '', leaks: 0 }
@@ -108,7 +108,7 @@ async function ran(
     live: false,
   }
   const verb = async (quiet: RedactingTerminal) => {
-    const asked = { ...nothingSpecial, lab: lab.lab, apply: true, artifacts: [artifacts], ...options }
+    const asked = { ...plainDeployOptions, lab: lab.lab, apply: true, artifacts: [artifacts], ...options }
     const exit = await deploy(asked, quiet, reach)
     writeFileSync(join(artifacts, 'outcome.json'), printed.out)
     then(quiet, raw)
@@ -119,7 +119,7 @@ async function ran(
       { name: 'standard output', text: printed.out },
       { name: 'standard error', text: printed.note },
     ])
-  const exit = await attempted(verb, raw, { written, onLeak: () => void (printed.leaks += 1) }, true)
+  const exit = await runWithErrorHandling(verb, raw, { written, onLeak: () => void (printed.leaks += 1) }, true)
   return { exit, ...printed }
 }
 

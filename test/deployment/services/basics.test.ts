@@ -5,22 +5,22 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { labIn } from '../../renderers/lab-folder.ts'
-import { startBench } from '../bench.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { loadTestLab } from '../../renderers/lab-folder.ts'
+import { startTestBench } from '../bench.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const basics = await labIn('basics')
+const basics = await loadTestLab('basics')
 
 for (const [name, what] of [
   ['basics', 'bare hosts gets its basics'],
   ['visited', 'people and visitors gets what serves and guards them'],
 ] as const) {
   test(`a lab of ${what}, and nothing is left to do`, async () => {
-    const { rendering } = renderLab(await labIn(name), renderers, {})
-    await closing(startBench(rendering, 20, renderers), async (bench) => {
-      await succeeded(bench.deploy(rendering))
-      const again = await succeeded(bench.deploy(rendering))
+    const { rendering } = renderLab(await loadTestLab(name), renderers, {})
+    await useAndClose(startTestBench(rendering, 20, renderers), async (bench) => {
+      await expectSuccess(bench.deploy(rendering))
+      const again = await expectSuccess(bench.deploy(rendering))
       assert.is(again.steps.length, 0)
     })
   })
@@ -34,14 +34,14 @@ test('/etc/hosts and /etc/resolv.conf stay as they are when they leave the lab, 
       {},
     ).rendering
   const [before, after] = [only(['hosts', 'resolver', 'sysctl']), only(['sysctl'])]
-  await closing(startBench(before, 20, renderers), async (bench) => {
+  await useAndClose(startTestBench(before, 20, renderers), async (bench) => {
     const files = () =>
       Object.keys(basics.hosts).flatMap((host) =>
         ['etc/hosts', 'etc/resolv.conf'].map((path) => readFileSync(join(bench.lab.folder(host), path), 'utf8')),
       )
     await bench.deploy(before)
     const held = files()
-    const left = await succeeded(bench.deploy(after))
+    const left = await expectSuccess(bench.deploy(after))
     assert.ok(left.steps.length > 0)
     assert.equal(files(), held)
     const known = readFileSync(join(bench.lab.folder('host1'), 'var/lib/quorate/files'), 'utf8')

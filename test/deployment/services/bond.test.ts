@@ -2,11 +2,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { besideCluster } from '../labs/demo-copy.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { unneededForClusterTests } from '../labs/demo-copy.ts'
 
 test('a port becomes a bond and a port again; where nobody says of what it is made, one host alone is cut off and comes back', () =>
-  closing(startEditedLab(besideCluster), async (lab) => {
+  useAndClose(startEditedLab(unneededForClusterTests), async (lab) => {
     const onAll = (from: string | RegExp, to: string) => {
       for (const node of ['pve1', 'pve2', 'pve3']) lab.edit(`nodes/${node}.yaml`, from, to)
     }

@@ -4,23 +4,23 @@ import * as assert from 'uvu/assert'
 import { etcd } from '../../../renderers/etcd/index.ts'
 import type { Json } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { changed } from '../../renderers/changed.ts'
-import { labIn } from '../../renderers/lab-folder.ts'
-import { rolled } from '../../rollout/lab.ts'
-import { startBench, startDeployed, type Bench } from '../bench.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { withLabValue } from '../../renderers/changed.ts'
+import { loadTestLab } from '../../renderers/lab-folder.ts'
+import { expectRollout } from '../../rollout/lab.ts'
+import { startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const trinity = await labIn('trinity')
+const trinity = await loadTestLab('trinity')
 const { k1: _1, k2: _2, k3: _3, w1: _4, ...nodes } = trinity.hosts
 /** The nodes alone, with etcd in the network that they were delivered with. */
 const rendering = (more: Readonly<Record<string, Json>> = {}) => {
   const lab = { ...trinity, hosts: nodes, services: { etcd: trinity.services['etcd'] as Json } }
   const settings = { ...(lab.services.etcd as object), network: 'lan', ...more }
-  return renderLab(changed(lab, ['services', 'etcd'], settings), [etcd], {}).rendering
+  return renderLab(withLabValue(lab, ['services', 'etcd'], settings), [etcd], {}).rendering
 }
 
-async function told({ connect, lab }: Bench, host: string, command: string): Promise<string> {
+async function told({ connect, lab }: TestBench, host: string, command: string): Promise<string> {
   const remote = await connect(host, known.hosts[host]!.way)
   const { stdout } = await remote.exec(command, '', 10_000)
   remote.close()
@@ -32,9 +32,9 @@ const known = rendering()
 const names = Object.keys(nodes)
 
 test('members that ran alone since their package was installed become one cluster', () =>
-  closing(startBench(known, 20, [etcd]), async (bench) => {
+  useAndClose(startTestBench(known, 20, [etcd]), async (bench) => {
     for (const host of names) await told(bench, host, 'systemctl start etcd')
-    await succeeded(bench.deploy(known))
+    await expectSuccess(bench.deploy(known))
     for (const [index, host] of names.entries()) {
       const list = await told(bench, host, `etcdctl --endpoints=http://192.0.2.1${index + 1}:2379 member list`)
       assert.equal(
@@ -45,17 +45,17 @@ test('members that ran alone since their package was installed become one cluste
   }))
 
 test('a cluster leaves the lab member by member, though what is left of it has no majority', () =>
-  closing(startDeployed(known, 20, [etcd]), async (bench) => {
+  useAndClose(startDeployedBench(known, 20, [etcd]), async (bench) => {
     const hosts = Object.entries(known.hosts).map(([host, bundle]) => {
       return [host, { ...bundle, parts: [], groups: [], services: {} }] as const
     })
     const without = { ...known, hosts: Object.fromEntries(hosts) }
-    await succeeded(bench.deploy(without, { acceptOutage: ['etcd'] }))
+    await expectSuccess(bench.deploy(without, { acceptOutage: ['etcd'] }))
     for (const host of names) assert.match(await told(bench, host, 'systemctl is-active etcd'), 'inactive')
   }))
 
 test('members restart one after the other, each while the other two stay', () => {
-  const { waves } = rolled(known, rendering({ heartbeat: 200 }), {}, [etcd])
+  const { waves } = expectRollout(known, rendering({ heartbeat: 200 }), {}, [etcd])
   assert.equal(
     waves.map((wave) => wave.map(({ interrupts, groups }) => [...interrupts, groups[0]?.during, groups[0]?.needs])),
     names.map((host) => [[`etcd@${host}`, `port:2379@${host}`, 2, 2]]),

@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { compare } from '../../../scripts/lib/bundle/compare.ts'
+import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../../scripts/lib/definition/definition.ts'
-import { plan } from '../../../scripts/lib/rollout/plan.ts'
-import { startBench } from '../bench.ts'
-import { closing } from '../../tools/closing.ts'
+import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
+import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
+import { startTestBench } from '../bench.ts'
+import { useAndClose } from '../../tools/closing.ts'
 
 const firewall = (port: number) => ({
   'services/firewall.yaml': `hosts: [all]\nflows: { web: { from: [anywhere], to: [all], tcp: [${port}] } }\n`,
@@ -33,7 +33,7 @@ function rendered(hosts: number, services: Readonly<Record<string, string>>): Re
     ...services,
   }
   const files = Object.entries(sources).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = define(files, 'lab', renderers)
+  const { lab, problems } = buildLabDefinition(files, 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems))
   return renderLab(lab, renderers, {}).rendering
 }
@@ -41,7 +41,7 @@ function rendered(hosts: number, services: Readonly<Record<string, string>>): Re
 test('a flow is let in before anything else changes, and another one shut out after it, on one host first', () => {
   const [before, after] = [80, 81].map((port) => rendered(3, { ...firewall(port), ...page(port) }))
   assert.ok(before && after)
-  const planned = plan(before, after, compare(before, after), renderers, { last: [] })
+  const planned = planRollout(before, after, compareRenderings(before, after), renderers, { last: [] })
   const waves = planned.kind === 'rollout' ? planned.rollout.waves : []
   assert.equal(
     waves.map((wave) => wave.map(({ part, writes, ways }) => `${part}@${writes[0]?.host}: ${ways.length} ways in`)),
@@ -56,7 +56,7 @@ test('a flow is let in before anything else changes, and another one shut out af
 })
 
 test('a host gets a firewall, lets in something else, and has none any more', () =>
-  closing(startBench(rendered(1, firewall(80)), 20, renderers), async (bench) => {
+  useAndClose(startTestBench(rendered(1, firewall(80)), 20, renderers), async (bench) => {
     const rules = () => readFileSync(join(bench.lab.folder('n1'), 'run/sim/nft'), 'utf8').match(/^.*"web"$/gm)
     for (const port of [80, 81]) {
       const { exit, failure } = await bench.deploy(rendered(1, firewall(port)))

@@ -6,28 +6,28 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
-import { unless } from '../../tools/unless.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 import { rollbackCases } from '../../twin/machines/rollback-cases.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { everyService, services, type Files } from '../labs/every-service.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { renderAllServicesLab, removableServiceFiles, type LabFileOverrides } from '../labs/every-service.ts'
 import { withFailingProbe } from '../labs/failing-parts.ts'
-import { guestLab } from '../labs/guest-lab.ts'
+import { renderGuestLab } from '../labs/guest-lab.ts'
 
 /** The hosts generate their tinc keys. */
-const withOpenssl = unless(existsSync('/usr/bin/openssl') ? null : 'openssl not installed', test)
+const withOpenssl = testUnlessSkipped(existsSync('/usr/bin/openssl') ? null : 'openssl not installed', test)
 
-const binOf = ({ lab }: Bench, host: string) => join(lab.folder(host), '../.lab/bin')
+const binOf = ({ lab }: TestBench, host: string) => join(lab.folder(host), '../.lab/bin')
 
-function shell(bench: Bench, host: string, lines: string): string {
+function shell(bench: TestBench, host: string, lines: string): string {
   const root = bench.lab.folder(host)
   const env = { QUORATE_ROOT: root, PATH: `${binOf(bench, host)}:/usr/bin:/bin` }
   return execFileSync('/bin/sh', ['-c', `exec 2>&1; ${lines}; true`], { env, cwd: root, encoding: 'utf8' })
 }
 
 /** Puts shell lines in front of a test double. */
-function intercept(bench: Bench, host: string, program: string, lines: string): void {
+function intercept(bench: TestBench, host: string, program: string, lines: string): void {
   const path = join(binOf(bench, host), program)
   writeFileSync(
     `${path}.new`,
@@ -38,20 +38,22 @@ function intercept(bench: Bench, host: string, program: string, lines: string): 
 }
 
 /** The small lab on one node, with these of its services. */
-function labWith(names: readonly string[], files: Files = {}): Rendering {
-  const others = Object.keys(services).filter((name) => !['interfaces', 'sshd', 'tinc', ...names].includes(name))
+function labWith(names: readonly string[], files: LabFileOverrides = {}): Rendering {
+  const others = Object.keys(removableServiceFiles).filter(
+    (name) => !['interfaces', 'sshd', 'tinc', ...names].includes(name),
+  )
   const custom = { 'files/nodes/etc/sudoers.d/anna': null, 'files/nodes/etc/page': null }
-  return everyService([1], {
+  return renderAllServicesLab([1], {
     ...Object.fromEntries(others.map((name) => [`services/${name}.yaml`, null])),
     ...custom,
     ...files,
   })
 }
 
-async function assertRolledBack(bench: Bench, target: Rendering, observe: () => string): Promise<string> {
+async function assertRolledBack(bench: TestBench, target: Rendering, observe: () => string): Promise<string> {
   const before = observe()
   const states = new Set<string>()
-  const report: Bench['events']['push'] = (event) => {
+  const report: TestBench['events']['push'] = (event) => {
     if (event.kind === 'phase' && event.phase === 'activated') states.add(observe())
     return 0
   }
@@ -75,8 +77,8 @@ test('the twin compares every service that is not compared here', () => {
 
 withOpenssl('ZeroTier leaves the network that a failed step joined, and keeps running', async () => {
   const joined = labWith(['zerotier'])
-  await closing(startBench(joined, 20, renderers), async (bench) => {
-    await succeeded(bench.deploy(labWith([])))
+  await useAndClose(startTestBench(joined, 20, renderers), async (bench) => {
+    await expectSuccess(bench.deploy(labWith([])))
     // Its installer starts it, without any table.
     shell(
       bench,
@@ -91,8 +93,10 @@ withOpenssl('ZeroTier leaves the network that a failed step joined, and keeps ru
       await assertRolledBack(bench, withFailingProbe(laterFails, 'firewall.shut'), observe),
       'all hosts are as before',
     )
-    await succeeded(bench.deploy(joined))
-    const moved = labWith(['zerotier'], { 'services/zerotier.yaml': services['zerotier']!.replace('a027', 'a028') })
+    await expectSuccess(bench.deploy(joined))
+    const moved = labWith(['zerotier'], {
+      'services/zerotier.yaml': removableServiceFiles['zerotier']!.replace('a027', 'a028'),
+    })
     await assertRolledBack(bench, withFailingProbe(moved, 'zerotier'), observe)
   })
 })
@@ -100,8 +104,8 @@ withOpenssl('ZeroTier leaves the network that a failed step joined, and keeps ru
 withOpenssl('k3s is stopped and disabled again, and the run names what stays', async () => {
   const base = ['keepalived', 'etcd']
   const withK3s = labWith([...base, 'k3s'])
-  await closing(startBench(withK3s, 20, renderers), async (bench) => {
-    await succeeded(bench.deploy(labWith(base)))
+  await useAndClose(startTestBench(withK3s, 20, renderers), async (bench) => {
+    await expectSuccess(bench.deploy(labWith(base)))
     const observe = () => shell(bench, 'n1', 'systemctl is-active k3s; systemctl is-enabled k3s; ip -o address')
     const now = await assertRolledBack(bench, withFailingProbe(withK3s, 'k3s'), observe)
     assert.match(now, 'the rollback does not undo the containers')
@@ -109,15 +113,15 @@ withOpenssl('k3s is stopped and disabled again, and the run names what stays', a
 })
 
 const wiki = (create: string) =>
-  guestLab({
+  renderGuestLab({
     'guests/wiki.yaml': `type: lxc\nvmid: 110\nnode: pve1\nwork: wiki\naddresses: { public: 192.0.2.110 }\ncreate: { ${create} }\n`,
   })
 
 test("a guest's current and pending settings are as before, or the run says which are not", async () => {
   const old = wiki('cores: 1, restart: false')
   const next = withFailingProbe(wiki('cores: 2, features: [keyctl, nesting], restart: false'), 'proxmox')
-  await closing(startBench(old, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
-    await succeeded(bench.deploy(old))
+  await useAndClose(startTestBench(old, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
+    await expectSuccess(bench.deploy(old))
     await assertRolledBack(bench, next, () => shell(bench, 'pve1', 'sort etc/pve/nodes/pve1/lxc/110.conf'))
     // Proxmox VE's commands may exit 0 without having done anything.
     intercept(bench, 'pve1', 'pct', 'case "$*" in *"--cores 1"*) exit 0 ;; esac')
@@ -134,7 +138,7 @@ const withVariable = labWith(['sysctl'], {
 })
 
 /** As on a real host, the value 8 cuts the connection. The host stays cut off until `restored` is true of a new value. */
-function cutOffByVariable(bench: Bench, onRestore: string): void {
+function cutOffByVariable(bench: TestBench, onRestore: string): void {
   const cut = '"$QUORATE_ROOT/run/sim/cut"'
   const file = '"$QUORATE_ROOT/etc/sysctl.d/zz-quorate.conf"'
   intercept(
@@ -146,8 +150,8 @@ function cutOffByVariable(bench: Bench, onRestore: string): void {
 }
 
 withOpenssl('the timer restores a variable that the step was the first to set', async () => {
-  await closing(startBench(withVariable, 20, renderers), async (bench) => {
-    await succeeded(bench.deploy(labWith(['sysctl'])))
+  await useAndClose(startTestBench(withVariable, 20, renderers), async (bench) => {
+    await expectSuccess(bench.deploy(labWith(['sysctl'])))
     cutOffByVariable(bench, ':')
     const { exit, failure, hosts } = await bench.deploy(withVariable)
     assert.is(exit, 3, JSON.stringify(failure))
@@ -160,8 +164,8 @@ withOpenssl(
   'a host whose timer could not restore the state is not reported as reverted, and the next run goes on once it is fixed',
   async () => {
     const old = labWith(['sysctl'])
-    await closing(startBench(withVariable, 20, renderers), async (bench) => {
-      await succeeded(bench.deploy(old))
+    await useAndClose(startTestBench(withVariable, 20, renderers), async (bench) => {
+      await expectSuccess(bench.deploy(old))
       const flag = join(bench.lab.folder('n1'), 'run/writable')
       cutOffByVariable(bench, `[ -e ${flag} ] || exit 1`)
       const { exit, failure, hosts } = await bench.deploy(withVariable)
@@ -169,7 +173,7 @@ withOpenssl(
       assert.match(failure?.now ?? '', `${variable} is 8 instead of 0 (run: sysctl -w ${variable}=0)`)
       mkdirSync(flag)
       shell(bench, 'n1', `sysctl -w ${variable}=0`)
-      await succeeded(bench.deploy(old))
+      await expectSuccess(bench.deploy(old))
     })
   },
 )

@@ -3,15 +3,15 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { keepalived } from '../../../renderers/keepalived/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { startBench } from '../bench.ts'
-import { smallLab } from '../labs/small-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { startTestBench } from '../bench.ts'
+import { buildSmallLab } from '../labs/small-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 const hosts = ['n1', 'n2', 'n3']
 
 function withRouter(...router: readonly string[]) {
-  const plain = smallLab(hosts)
+  const plain = buildSmallLab(hosts)
   const main = { network: 'public', id: 10, priorities: { n1: 250, n2: 230, n3: 210 } }
   const network = { ...plain.networks['public']!, interface: 'eth0', subnets: ['192.0.2.0/24'], router }
   const lab = { ...plain, networks: { public: network }, services: { keepalived: { routers: { main } } } }
@@ -20,9 +20,9 @@ function withRouter(...router: readonly string[]) {
 
 test('a router moves to another address and gets one more: until then its hosts are asked for the one that they have', async () => {
   const first = withRouter('192.0.2.1')
-  await closing(startBench(first, 50, [keepalived]), async (bench) => {
+  await useAndClose(startTestBench(first, 50, [keepalived]), async (bench) => {
     for (const rendering of [first, withRouter('192.0.2.254'), withRouter('192.0.2.254', '192.0.2.253')]) {
-      await succeeded(bench.deploy(rendering))
+      await expectSuccess(bench.deploy(rendering))
       assert.is((await bench.deploy(rendering)).steps.length, 0)
     }
   })

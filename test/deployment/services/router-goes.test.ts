@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'
-import { closing } from '../../tools/closing.ts'
+import { useAndClose } from '../../tools/closing.ts'
 
 const conf = 'services/keepalived.yaml'
 const besideGuests = ['files', 'services/custom.yaml', 'services/corosync.yaml', 'VPN cluster']
@@ -10,7 +10,7 @@ const besideRouters = [...besideGuests, 'guests', 'services/dnsmasq.yaml']
 const forwarding = { 'services/sysctl.yaml': 'forwarding: [nodes]\n' }
 
 test('a router leaves: not unseen while DHCP names its address, and by either way that the refusal names', () =>
-  closing(startEditedLab(besideGuests), async (lab) => {
+  useAndClose(startEditedLab(besideGuests), async (lab) => {
     await lab.commit({ adopt: true })
     const { hosts } = await lab.rendered()
     assert.ok(hosts['pve1']?.parts.some(({ id }) => id === 'keepalived'))
@@ -37,7 +37,7 @@ test('a router leaves: not unseen while DHCP names its address, and by either wa
   }))
 
 test('a second router comes to the same hosts, its addresses change places, it is called another name, and it goes', () =>
-  closing(startEditedLab(besideRouters, forwarding), async (lab) => {
+  useAndClose(startEditedLab(besideRouters, forwarding), async (lab) => {
     const owner = (address: string) => lab.told('pve1', `ip -o addr show to ${address}`)
     await lab.commit({ adopt: true })
     lab.edit('networks.yaml', '  router: 10.0.1.1\n', '  router: 10.0.1.1\n  virtual: { wiki: [10.0.1.3, 10.0.1.4] }\n')
@@ -63,7 +63,7 @@ test('a second router comes to the same hosts, its addresses change places, it i
   }))
 
 test('a router’s own address becomes another one in the three commits that the refusal names', () =>
-  closing(startEditedLab(besideRouters), async (lab) => {
+  useAndClose(startEditedLab(besideRouters), async (lab) => {
     const stand = (from: string, to: string) => lab.edit('nodes/pve2.yaml', `services: ${from}\n`, `services: ${to}\n`)
     await lab.commit({ adopt: true })
     stand('10.0.1.12', '10.0.1.22')
@@ -80,7 +80,7 @@ test('a router’s own address becomes another one in the three commits that the
   }))
 
 test('a backup leaves, and comes back in the place of the one that has the address, in the two commits that the refusal names', () =>
-  closing(startEditedLab(besideRouters), async (lab) => {
+  useAndClose(startEditedLab(besideRouters), async (lab) => {
     const owner = (node: string) => lab.told(node, 'ip -o addr show to 10.0.1.1/32')
     await lab.commit({ adopt: true })
     lab.edit(conf, /\n {6}pve3: 210/, '')

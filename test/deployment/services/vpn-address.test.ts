@@ -2,11 +2,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { startEditedLab } from '../labs/edited-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { besideNodes } from '../labs/demo-copy.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { unneededForNodeTests } from '../labs/demo-copy.ts'
 
 test('the others ask for a node at the address that it has: one changes, then two at once', () =>
-  closing(startEditedLab(besideNodes), async (lab) => {
+  useAndClose(startEditedLab(unneededForNodeTests), async (lab) => {
     const move = (node: string, from: string, to: string) =>
       lab.edit(`nodes/${node}.yaml`, `services: ${from}\n`, `services: ${to}\n`)
     await lab.commit({ adopt: true })

@@ -3,8 +3,8 @@ import * as fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { callHost, callText } from '../../../scripts/lib/deployment/host/host-side.ts'
-import type { Remote } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { callHostScript, formatScriptCall } from '../../../scripts/lib/deployment/host/script-call.ts'
+import type { RemoteHost } from '../../../scripts/lib/deployment/ssh/remote.ts'
 
 /** A main that prints the fields of every line, as sh sees them. */
 const echo = `main() { set -f; while IFS= read -r line; do IFS='\t'; set -- $line; unset IFS; printf '[%s]' "$@"; echo; done <<CALL
@@ -18,7 +18,7 @@ test('whatever a field holds arrives as it is, and nothing of it is run', () => 
     fc.property(fc.array(field, { minLength: 1, maxLength: 4 }), (fields) => {
       const script =
         echo +
-        callText(
+        formatScriptCall(
           'probe',
           [],
           [
@@ -36,18 +36,18 @@ test('whatever a field holds arrives as it is, and nothing of it is run', () => 
 
 for (const value of ['', 'a\nb', 'a\u001fb', 'a\u0000b', '\u007f', 'a\tb', 'a\rb']) {
   test(`the field ${JSON.stringify(value)} is refused, not escaped`, () => {
-    assert.throws(() => callText('probe', [], [['run', value]]), /cannot be sent/)
+    assert.throws(() => formatScriptCall('probe', [], [['run', value]]), /cannot be sent/)
   })
 }
 
 for (const word of ['', 'A', 'a b', '$(id)', '../x', 'a;b', "a'", 'ä']) {
   test(`the word ${JSON.stringify(word)} is refused`, () => {
-    assert.throws(() => callText('revert', [word], []), /no word/)
-    assert.throws(() => callText(word, [], []), /no word/)
+    assert.throws(() => formatScriptCall('revert', [word], []), /no word/)
+    assert.throws(() => formatScriptCall(word, [], []), /no word/)
   })
 }
 
-const answering = (stdout: string, exit: number | null = 0): Remote => ({
+const answering = (stdout: string, exit: number | null = 0): RemoteHost => ({
   entry: { address: 'x', port: 22, user: 'root' },
   exec: () => Promise.resolve({ exit, stdout, stderr: 'sh: 3: syntax\nerror' }),
   put: () => Promise.resolve(),
@@ -58,7 +58,7 @@ const answering = (stdout: string, exit: number | null = 0): Remote => ({
 test('an answer that breaks off is never taken for a whole one', async () => {
   for (const stdout of ['', 'staged\n', 'staged\nen', 'end\nmore\n']) {
     try {
-      await callHost('pve1', answering(stdout, null), 'stage', [], [], 1000)
+      await callHostScript('pve1', answering(stdout, null), 'stage', [], [], 1000)
       assert.unreachable()
     } catch (error) {
       assert.instance(error, FailureError)
@@ -69,7 +69,7 @@ test('an answer that breaks off is never taken for a whole one', async () => {
 
 test('a refusal is read with its code and its words', async () => {
   const words = Buffer.from('the fence here is 7').toString('base64')
-  const answer = await callHost('pve1', answering(`refused\tfenced\t${words}\nend\n`, 3), 'stage', [], [], 1000)
+  const answer = await callHostScript('pve1', answering(`refused\tfenced\t${words}\nend\n`, 3), 'stage', [], [], 1000)
   assert.equal(answer, { records: [], refused: { code: 'fenced', text: 'the fence here is 7' } })
 })
 

@@ -4,12 +4,12 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { fingerprintOf, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { publicKey } from '../public-key.ts'
-import { inFolder } from '../../tools/folders.ts'
+import { sshKeyFingerprint, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { fakePublicKeyBlob } from '../public-key.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 
-const key = publicKey('one')
-const other = publicKey('two')
+const key = fakePublicKeyBlob('one')
+const other = fakePublicKeyBlob('two')
 const line = (hosts: string, pinned = key, type = 'ssh-ed25519') => `${hosts} ${type} ${pinned.toString('base64')}\n`
 const judge = (text: string, address: string, port = 22, shown = key) =>
   parseKnownHosts(text).keysFor(address, port).judge(shown)
@@ -50,13 +50,13 @@ test('a hashed name is found by its HMAC', () => {
 })
 
 test('all types that are pinned are asked for, and no other', () => {
-  const text = `${line('192.0.2.1')}${line('192.0.2.1', publicKey('r', 'ssh-rsa'), 'ssh-rsa')}${line('192.0.2.2', publicKey('d', 'ssh-dss'), 'ssh-dss')}`
+  const text = `${line('192.0.2.1')}${line('192.0.2.1', fakePublicKeyBlob('r', 'ssh-rsa'), 'ssh-rsa')}${line('192.0.2.2', fakePublicKeyBlob('d', 'ssh-dss'), 'ssh-dss')}`
   assert.equal(parseKnownHosts(text).keysFor('192.0.2.1', 22).types, ['ssh-ed25519', 'ssh-rsa'])
 })
 
 for (const [name, text] of [
   ['a line without a key', '192.0.2.1 ssh-ed25519\n'],
-  ['a key of another type than the line says', line('192.0.2.1', publicKey('x', 'ssh-rsa'))],
+  ['a key of another type than the line says', line('192.0.2.1', fakePublicKeyBlob('x', 'ssh-rsa'))],
   ['an unknown marker', `@pinned ${line('192.0.2.1')}`],
   ['a key that is cut off', '192.0.2.1 ssh-ed25519 AAAA\n'],
 ] as const) {
@@ -68,12 +68,12 @@ for (const [name, text] of [
 const withKeygen = existsSync('/usr/bin/ssh-keygen') ? test : test.skip
 
 withKeygen('fingerprints and hashed names are those of ssh-keygen', () =>
-  inFolder((folder) => {
+  withTempFolder((folder) => {
     const file = join(folder, 'key')
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file])
     const [, base64] = readFileSync(`${file}.pub`, 'utf8').split(' ')
     const real = Buffer.from(base64 ?? '', 'base64')
-    assert.match(execFileSync('ssh-keygen', ['-lf', `${file}.pub`]).toString(), fingerprintOf(real))
+    assert.match(execFileSync('ssh-keygen', ['-lf', `${file}.pub`]).toString(), sshKeyFingerprint(real))
     const known = join(folder, 'known_hosts')
     writeFileSync(known, line('192.0.2.1', real))
     execFileSync('ssh-keygen', ['-q', '-H', '-f', known], { stdio: 'ignore' })

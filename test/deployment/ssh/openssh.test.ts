@@ -5,45 +5,49 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { deploy } from '../../../scripts/lib/deployment/deploy.ts'
+import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import type { ConnectOptions } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { noExceptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import { quickSecrets } from '../../quick-secrets.ts'
-import { openSshSkip } from '../openssh-skip.ts'
-import { demandRoot, startOpenSsh, type OpenSshLab } from '../../../scripts/lib/bench/openssh.ts'
-import { newKeyPair } from '../../../scripts/lib/twin/embedded/server.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
-import { failureOf } from '../../tools/failure-of.ts'
-import { unless } from '../../tools/unless.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { defaultDeployOptions, type DeployRequest } from '../../../scripts/lib/deployment/request.ts'
+import { cachedFakeSecrets } from '../../quick-secrets.ts'
+import { openSshSkipReason } from '../openssh-skip.ts'
+import {
+  assertSandboxRoot,
+  startOpenSshServers,
+  type OpenSshServers,
+} from '../../../scripts/lib/bench/openssh-servers.ts'
+import { generateSshKeyPair } from '../../../scripts/lib/twin/simulated/ssh-server.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const test = suite<{ lab: OpenSshLab }>('deploy over OpenSSH')
-const real = unless(openSshSkip, test)
+const test = suite<{ lab: OpenSshServers }>('deploy over OpenSSH')
+const real = testUnlessSkipped(openSshSkipReason, test)
 
 const addresses = { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' }
 const { username } = userInfo()
 const rendering = (body: string, asks = 'web.service') =>
-  smallRendering({ body, asks, more: true }, {}, Object.keys(addresses), username)
+  renderSmallLab({ body, asks, more: true }, {}, Object.keys(addresses), username)
 
-if (openSshSkip === null) {
+if (openSshSkipReason === null) {
   test.before(async (context) => {
-    context.lab = await startOpenSsh(addresses, ['etc/web', 'usr/sbin'])
+    context.lab = await startOpenSshServers(addresses, ['etc/web', 'usr/sbin'])
     for (const host of Object.keys(addresses)) writeFileSync(join(context.lab.root(host), 'usr/sbin/web'), '')
   })
   // No lab, where the start failed: the error that tells why would be lost behind another.
-  test.after(async ({ lab }: { lab?: OpenSshLab }) => {
+  test.after(async ({ lab }: { lab?: OpenSshServers }) => {
     await lab?.close()
   })
 }
 
 const ways = Object.fromEntries(Object.values(rendering('x').hosts).map(({ host, way }) => [host, way]))
-const secrets = quickSecrets()
+const secrets = cachedFakeSecrets()
 
-function options(lab: OpenSshLab, more: Partial<ConnectOptions> = {}): ConnectOptions {
+function options(lab: OpenSshServers, more: Partial<ConnectOptions> = {}): ConnectOptions {
   return {
-    ways,
+    routes: ways,
     knownHosts: parseKnownHosts(lab.knownHosts),
     identity: { privateKey: lab.privateKey },
     dial: lab.dial,
@@ -52,16 +56,16 @@ function options(lab: OpenSshLab, more: Partial<ConnectOptions> = {}): ConnectOp
 }
 
 let now = 0
-function request(lab: OpenSshLab, target: DeployRequest['target']): DeployRequest {
+function request(lab: OpenSshServers, target: DeployRequest['target']): DeployRequest {
   return {
     target,
-    renderers: [web],
+    renderers: [webRenderer],
     secrets,
     commit: null,
     apply: true,
-    ...noExceptions,
+    ...defaultDeployOptions,
     last: [],
-    connect: connector(options(lab)),
+    connect: createSshConnector(options(lab)),
     // Nothing here takes time by itself: waiting is all that the clock is asked for.
     clock: { now: () => now, sleep: (ms) => Promise.resolve(void (now += ms)), after: () => () => {} },
     report: () => {},
@@ -74,20 +78,20 @@ function request(lab: OpenSshLab, target: DeployRequest['target']): DeployReques
 const ends = (outcome: { hosts: Readonly<Record<string, { outcome: string }>> }) =>
   Object.values(outcome.hosts).map(({ outcome: end }) => end)
 
-real('puts files in place, then finds nothing to do', async ({ lab }: { lab: OpenSshLab }) => {
-  const first = await succeeded(deploy(request(lab, rendering('one'))))
+real('puts files in place, then finds nothing to do', async ({ lab }: { lab: OpenSshServers }) => {
+  const first = await expectSuccess(runDeployment(request(lab, rendering('one'))))
   assert.equal(ends(first), ['applied', 'applied', 'applied'])
   const file = join(lab.root('n2'), 'etc/web/key.priv')
   assert.is(statSync(file).mode & 0o777, 0o600)
   assert.is(readFileSync(join(lab.root('n2'), 'etc/web/web.conf'), 'utf8'), 'one\n')
-  const told = lab.told('n2').length
-  const second = await deploy(request(lab, rendering('one')))
+  const told = lab.systemctlCalls('n2').length
+  const second = await runDeployment(request(lab, rendering('one')))
   assert.equal(ends(second), ['unchanged', 'unchanged', 'unchanged'])
-  assert.is(lab.told('n2').length, told)
+  assert.is(lab.systemctlCalls('n2').length, told)
 })
 
-real('takes a change back that fails its probe', async ({ lab }: { lab: OpenSshLab }) => {
-  const outcome = await deploy(request(lab, rendering('two', 'missing.service')))
+real('takes a change back that fails its probe', async ({ lab }: { lab: OpenSshServers }) => {
+  const outcome = await runDeployment(request(lab, rendering('two', 'missing.service')))
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
   for (const host of Object.keys(addresses))
     assert.is(readFileSync(join(lab.root(host), 'etc/web/web.conf'), 'utf8'), 'one\n')
@@ -95,56 +99,57 @@ real('takes a change back that fails its probe', async ({ lab }: { lab: OpenSshL
 
 real(
   'refuses a host whose key is not pinned, and one whose key changed, before anything is sent',
-  async ({ lab }: { lab: OpenSshLab }) => {
+  async ({ lab }: { lab: OpenSshServers }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
-    const unknown = await failureOf(connector(options(lab, { knownHosts: parseKnownHosts('') }))('n1', way))
+    const unknown = await expectFailure(
+      createSshConnector(options(lab, { knownHosts: parseKnownHosts('') }))('n1', way),
+    )
     assert.match(unknown.message, 'not pinned')
     assert.is(unknown.exit, 4)
     const [, other] = lab.knownHosts.split('\n')
-    const swapped = await failureOf(
-      connector(options(lab, { knownHosts: parseKnownHosts((other ?? '').replace('192.0.2.12', '192.0.2.11')) }))(
-        'n1',
-        way,
-      ),
+    const swapped = await expectFailure(
+      createSshConnector(
+        options(lab, { knownHosts: parseKnownHosts((other ?? '').replace('192.0.2.12', '192.0.2.11')) }),
+      )('n1', way),
     )
     assert.match(swapped.message, 'is not the pinned one')
     assert.match(swapped.message, /SHA256:/)
   },
 )
 
-real('says in plain words that the key is refused', async ({ lab }: { lab: OpenSshLab }) => {
+real('says in plain words that the key is refused', async ({ lab }: { lab: OpenSshServers }) => {
   const way = ways['n1']
   if (way === undefined) throw new Error('n1 has no way')
-  const { privateKey: stranger } = newKeyPair()
-  const error = await failureOf(connector(options(lab, { identity: { privateKey: stranger } }))('n1', way))
+  const { privateKey: stranger } = generateSshKeyPair()
+  const error = await expectFailure(createSshConnector(options(lab, { identity: { privateKey: stranger } }))('n1', way))
   assert.match(error.message, 'refuses the key')
 })
 
 real(
   'a second address is tried when the first does not answer, and a deadline ends every call',
-  async ({ lab }: { lab: OpenSshLab }) => {
+  async ({ lab }: { lab: OpenSshServers }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
     const known = `${lab.knownHosts}${lab.knownHosts.split('\n')[0]?.replace('192.0.2.11', '192.0.2.99')}\n`
-    const remote = await connector(options(lab, { knownHosts: parseKnownHosts(known) }))('n1', {
+    const remote = await createSshConnector(options(lab, { knownHosts: parseKnownHosts(known) }))('n1', {
       ...way,
       addresses: ['192.0.2.99', ...way.addresses],
     })
     assert.is(remote.entry.address, '192.0.2.11')
-    const late = await failureOf(remote.exec('sleep 5', '', 200))
+    const late = await expectFailure(remote.exec('sleep 5', '', 200))
     assert.match(late.message, 'no answer within')
     remote.close()
   },
 )
 
-real('no server is used whose commands have another root', ({ lab }: { lab: OpenSshLab }) => {
+real('no server is used whose commands have another root', ({ lab }: { lab: OpenSshServers }) => {
   const port = lab.port(addresses.n1)
-  demandRoot(port, lab.identity, lab.root('n1'))
-  assert.throws(() => demandRoot(port, lab.identity, lab.root('n2')), /n1 as their root, not .*n2$/)
+  assertSandboxRoot(port, lab.identity, lab.root('n1'))
+  assert.throws(() => assertSandboxRoot(port, lab.identity, lab.root('n2')), /n1 as their root, not .*n2$/)
 })
 
-real('a guest is reached through a node', async ({ lab }: { lab: OpenSshLab }) => {
+real('a guest is reached through a node', async ({ lab }: { lab: OpenSshServers }) => {
   const way = ways['n2']
   if (way === undefined) throw new Error('n2 has no way')
   // sshd itself opens the way on, so the jump leads to a real port: the one that n2's address stands for.
@@ -154,7 +159,7 @@ real('a guest is reached through a node', async ({ lab }: { lab: OpenSshLab }) =
   const key = lab.knownHosts.split('\n')[1]?.split(' ').slice(1).join(' ')
   const knownHosts = parseKnownHosts(`${lab.knownHosts}[127.0.0.1]:${port} ${key}\n`)
   const guest = { ...way, addresses: ['127.0.0.1'], port, via: ['n3', 'n1'] }
-  const remote = await connector(options(lab, { knownHosts }))('guest', guest)
+  const remote = await createSshConnector(options(lab, { knownHosts }))('guest', guest)
   const { stdout } = await remote.exec('printf %s "$QUORATE_ROOT"', '', 5000)
   assert.is(stdout, lab.root('n2'))
   remote.close()
@@ -162,7 +167,7 @@ real('a guest is reached through a node', async ({ lab }: { lab: OpenSshLab }) =
 
 real(
   'only who brings files comes in a second time, by the same way, and then for all of them',
-  async ({ lab }: { lab: OpenSshLab }) => {
+  async ({ lab }: { lab: OpenSshServers }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
     const sockets: Duplex[] = []
@@ -171,7 +176,7 @@ real(
       sockets.push(socket)
       return socket
     }
-    const remote = await connector(options(lab, { dial }))('n1', way)
+    const remote = await createSshConnector(options(lab, { dial }))('n1', way)
     await remote.exec('true', '', 5000)
     assert.is(sockets.length, 1)
     const file = (name: string) => ({ path: join(lab.root('n1'), 'run', name), content: Buffer.from(name) })
@@ -179,7 +184,7 @@ real(
     await remote.put([file('second'), file('third')], 5000)
     assert.is(sockets.length, 2)
     sockets[1]?.destroy()
-    const { message } = await failureOf(remote.put([file('fourth')], 5000))
+    const { message } = await expectFailure(remote.put([file('fourth')], 5000))
     assert.match(message, 'the upload was cut off')
     assert.is((await remote.exec('echo here', '', 5000)).stdout, 'here\n')
     remote.close()
@@ -189,13 +194,13 @@ real(
 
 real(
   'an upload does not overwrite, and leaves the state folder to root alone',
-  async ({ lab }: { lab: OpenSshLab }) => {
+  async ({ lab }: { lab: OpenSshServers }) => {
     const way = ways['n1']
     if (way === undefined) throw new Error('n1 has no way')
-    const remote = await connector(options(lab))('n1', way)
+    const remote = await createSshConnector(options(lab))('n1', way)
     const path = join(lab.root('n1'), 'run/upload')
     await remote.put([{ path, content: Buffer.from('first') }], 5000)
-    await failureOf(remote.put([{ path, content: Buffer.from('second') }], 5000))
+    await expectFailure(remote.put([{ path, content: Buffer.from('second') }], 5000))
     assert.is(readFileSync(path, 'utf8'), 'first')
     assert.is(statSync(join(lab.root('n1'), 'var/lib/quorate')).mode & 0o777, 0o700)
     assert.ok(existsSync(path))

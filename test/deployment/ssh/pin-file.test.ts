@@ -2,16 +2,16 @@ import { chmodSync, lstatSync, readdirSync, readFileSync, statSync, symlinkSync,
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { openPinFile } from '../../../scripts/lib/deployment/trust/pin-file.ts'
-import { failureOf } from '../../tools/failure-of.ts'
-import { inFolder } from '../../tools/folders.ts'
+import { openKnownHostsFile } from '../../../scripts/lib/deployment/trust/known-hosts-file.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 
 const withFile = (does: (folder: string, file: string) => Promise<void>) =>
-  inFolder((folder) => does(folder, join(folder, 'known_hosts')))
+  withTempFolder((folder) => does(folder, join(folder, 'known_hosts')))
 
 test('a file that is not there is empty, and is made', async () => {
   await withFile(async (folder, file) => {
-    const pins = await openPinFile(file)
+    const pins = await openKnownHostsFile(file)
     assert.is(pins.text, '')
     await pins.replace('new\n')
     assert.is(readFileSync(file, 'utf8'), 'new\n')
@@ -25,7 +25,7 @@ test('bytes that are no UTF-8 survive, and so do the mode and a link to the file
     writeFileSync(join(folder, 'kept'), old)
     chmodSync(join(folder, 'kept'), 0o600)
     symlinkSync('kept', file)
-    const pins = await openPinFile(file)
+    const pins = await openKnownHostsFile(file)
     await pins.replace(`${pins.text}new\n`)
     assert.ok(lstatSync(file).isSymbolicLink())
     assert.equal(readFileSync(file), Buffer.concat([old, Buffer.from('new\n')]))
@@ -35,9 +35,9 @@ test('bytes that are no UTF-8 survive, and so do the mode and a link to the file
 
 test('what somebody else wrote meanwhile is not overwritten', async () => {
   await withFile(async (folder, file) => {
-    const pins = await openPinFile(file)
+    const pins = await openKnownHostsFile(file)
     writeFileSync(file, 'theirs\n')
-    const { message, exit } = await failureOf(pins.replace('ours\n'))
+    const { message, exit } = await expectFailure(pins.replace('ours\n'))
     assert.is(message, `somebody else wrote the file at the same moment (${file}); it is as they left it; run again`)
     assert.is(exit, 4)
     assert.is(readFileSync(file, 'utf8'), 'theirs\n')
@@ -47,11 +47,14 @@ test('what somebody else wrote meanwhile is not overwritten', async () => {
 
 test('a folder that is not there is said in words', async () => {
   await withFile(async (folder) => {
-    const pins = await openPinFile(join(folder, 'no/known_hosts'))
-    const { message } = await failureOf(pins.replace('x\n'))
+    const pins = await openKnownHostsFile(join(folder, 'no/known_hosts'))
+    const { message } = await expectFailure(pins.replace('x\n'))
     assert.match(message, 'the pins cannot be written: ENOENT')
     assert.match(message, 'name a file that you may write with --known-hosts')
-    assert.match((await failureOf(openPinFile(folder))).message, "the hosts' pinned keys cannot be read: EISDIR")
+    assert.match(
+      (await expectFailure(openKnownHostsFile(folder))).message,
+      "the hosts' pinned keys cannot be read: EISDIR",
+    )
   })
 })
 

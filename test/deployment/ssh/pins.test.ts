@@ -2,10 +2,10 @@ import { createHmac } from 'node:crypto'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { withoutPins, withPins } from '../../../scripts/lib/deployment/trust/known-hosts-lines.ts'
-import { publicKey } from '../public-key.ts'
+import { removePins, addPins } from '../../../scripts/lib/deployment/trust/edit-known-hosts.ts'
+import { fakePublicKeyBlob } from '../public-key.ts'
 
-const [old, young, other] = [publicKey('old'), publicKey('young'), publicKey('other')]
+const [old, young, other] = [fakePublicKeyBlob('old'), fakePublicKeyBlob('young'), fakePublicKeyBlob('other')]
 const line = (names: string, key = old, rest = '') => `${names} ssh-ed25519 ${key.toString('base64')}${rest}\n`
 const hashed = (name: string) => {
   const salt = Buffer.from('12345678901234567890')
@@ -15,13 +15,13 @@ const pin = { host: 'pve1', place: '192.0.2.1', key: old }
 
 test('a pin is a line of its own at the end, and what was there stays byte for byte', () => {
   const before = `# caf\u00e9 of mine\n\n${hashed('192.0.2.9')}  ssh-ed25519 ${other.toString('base64')}\t me\n@revoked ${line('*', other)}`
-  assert.is(withPins(before, [pin]), before + line('192.0.2.1', old, ' pve1'))
+  assert.is(addPins(before, [pin]), before + line('192.0.2.1', old, ' pve1'))
 })
 
 test('a file whose last line has no end gets one, and Windows lines stay Windows lines', () => {
-  assert.is(withPins('# x', [pin]), `# x\n${line('192.0.2.1', old, ' pve1')}`)
-  assert.is(withPins('# x\r\n', [pin]), `# x\r\n${line('192.0.2.1', old, ' pve1').replace('\n', '\r\n')}`)
-  assert.is(withPins('# x', []), '# x')
+  assert.is(addPins('# x', [pin]), `# x\n${line('192.0.2.1', old, ' pve1')}`)
+  assert.is(addPins('# x\r\n', [pin]), `# x\r\n${line('192.0.2.1', old, ' pve1').replace('\n', '\r\n')}`)
+  assert.is(addPins('# x', []), '# x')
 })
 
 const removals: readonly (readonly [what: string, before: string, after: string])[] = [
@@ -41,13 +41,13 @@ for (const [what, before, after] of removals) {
   test(`a pin that is taken out: ${what}`, () => {
     const around = (text: string) =>
       `# first\n${line('192.0.2.7')}${text}${line('192.0.2.8')}last`.replace(/last$/, '# last')
-    assert.is(withoutPins(around(before), [pin]), around(after))
+    assert.is(removePins(around(before), [pin]), around(after))
   })
 }
 
 test('a pattern that pins the old key is shown, for nobody knows whom else it is for', () => {
   assert.throws(
-    () => withoutPins(`\n${line('192.0.2.*,pve1')}`, [pin]),
+    () => removePins(`\n${line('192.0.2.*,pve1')}`, [pin]),
     (error: Error) => error.message === 'known_hosts line 2 pins the old key for 192.0.2.1 by the pattern "192.0.2.*"',
   )
 })
@@ -55,7 +55,7 @@ test('a pattern that pins the old key is shown, for nobody knows whom else it is
 test('what is written is what a deployer reads: IPv6, and another port', () => {
   const places = ['2001:db8::1', '[2001:db8::1]:2222', '[192.0.2.1]:2222']
   const known = parseKnownHosts(
-    withPins(
+    addPins(
       '',
       places.map((place) => ({ ...pin, place })),
     ),

@@ -1,13 +1,13 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
-import { matched } from '../../../scripts/lib/deployment/host/pattern.ts'
-import { runOn } from '../../../scripts/lib/deployment/host/probe.ts'
-import { fault } from '../../../scripts/lib/deployment/host/probe-fault.ts'
+import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
+import { matchWithTimeout } from '../../../scripts/lib/deployment/host/regex-timeout.ts'
+import { runBatchedCommands } from '../../../scripts/lib/deployment/host/probe.ts'
+import { describeProbeFailure } from '../../../scripts/lib/deployment/host/probe-failure.ts'
 import type { Session } from '../../../scripts/lib/deployment/host/session.ts'
-import { localHost } from '../local-host.ts'
-import { closing } from '../../tools/closing.ts'
+import { createLocalHost } from '../local-host.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { fakeSession } from '../raw-calls.ts'
 
 for (const [title, records] of [
@@ -34,7 +34,7 @@ for (const [title, records] of [
 ] as const) {
   test(`an answer with ${title} is a failure to be told, and no success`, async () => {
     try {
-      await runOn(
+      await runBatchedCommands(
         'n1',
         fakeSession(() => Promise.resolve({ records, refused: null })),
         [['true']],
@@ -49,7 +49,7 @@ for (const [title, records] of [
 
 test('what a command said is cut between two words, so that no half of a secret is shown', () => {
   const probe = { title: 'reads', run: ['x'], exit: [0], withinSeconds: 0 }
-  const said = (stderr: string) => fault(probe, { exit: 1, stdout: '', stderr }) ?? ''
+  const said = (stderr: string) => describeProbeFailure(probe, { exit: 1, stdout: '', stderr }) ?? ''
   assert.not.match(said(`${'word '.repeat(39)}s3cret-s3cret`), 's3cr')
   assert.match(said(`${'word '.repeat(39)}s3cret-s3cret`), 'word …')
   assert.not.match(said('s3cret'.repeat(40)), 's3cret')
@@ -58,7 +58,7 @@ test('what a command said is cut between two words, so that no half of a secret 
 /** Answers every command with its own words, and keeps what it was asked. */
 function echo(): { readonly session: Session; readonly calls: (readonly [string, number])[] } {
   const calls: (readonly [string, number])[] = []
-  const ask = (host: string, _verb: string, _args: Fields, input: readonly Fields[]) => {
+  const ask = (host: string, _verb: string, _args: LineFields, input: readonly LineFields[]) => {
     calls.push([host, input.length])
     const words = input.map((line) => line.slice(1).join(' '))
     const records = words.map((said, index) => ['ran', String(index), '0', String(said.length), '0'])
@@ -72,7 +72,7 @@ test('what is asked of a host in the same moment goes in one call, each command 
   const { session, calls } = echo()
   const said = async (host: string, ...runs: readonly string[]) =>
     (
-      await runOn(
+      await runBatchedCommands(
         host,
         session,
         runs.map((run) => run.split(' ')),
@@ -93,7 +93,7 @@ test('what is asked of a host in the same moment goes in one call, each command 
 
 test('a pattern that never ends is given up, and said to be the reason', () => {
   const probe = { title: 'it is a word', run: ['x'], exit: [0], stdout: '^(a+)+$', withinSeconds: 0 }
-  const said = (stdout: string) => fault(probe, { exit: 0, stdout, stderr: '' })
+  const said = (stdout: string) => describeProbeFailure(probe, { exit: 0, stdout, stderr: '' })
   assert.is(said('aaa\n'), null)
   assert.match(said('b\n') ?? '', 'did not print')
   assert.match(said(`${'a'.repeat(40)}!`) ?? '', 'takes more than a second')
@@ -101,7 +101,7 @@ test('a pattern that never ends is given up, and said to be the reason', () => {
 
 test('a probe that knows which words tell has those quoted, whatever its exit code, and what went to standard error before them', () => {
   const probe = { title: 'all vote', run: ['x'], exit: [0], stdout: '^votes 3$', quote: '^votes.*', withinSeconds: 0 }
-  const said = (exit: number, stdout: string, stderr = '') => fault(probe, { exit, stdout, stderr })
+  const said = (exit: number, stdout: string, stderr = '') => describeProbeFailure(probe, { exit, stdout, stderr })
   assert.is(said(0, 'votes 3\nbye\n'), null)
   assert.is(said(0, 'votes\t 2\nbye\n'), 'all vote: x says that this is not so (votes 2)')
   assert.is(said(0, 'bye\n'), 'all vote: x says that this is not so')
@@ -111,9 +111,9 @@ test('a probe that knows which words tell has those quoted, whatever its exit co
 })
 
 test('every word of a command arrives as it is, also one that is empty or has several lines', () =>
-  closing(localHost(), async (host) => {
+  useAndClose(createLocalHost(), async (host) => {
     const words = ['', 'a\tb', 'two\nlines\n', 'base64:', 'base64:eA==', '$HOME "\'', '']
-    const [plain, odd] = await runOn('host', host.session, [
+    const [plain, odd] = await runBatchedCommands('host', host.session, [
       ['printf', '<%s>', 'plain'],
       ['printf', '<%s>', ...words],
     ])
@@ -126,8 +126,8 @@ test('a pattern with nothing to choose from is not ended, however long a busy ma
     return 'done'
   }
   const long = 'x'.repeat(1000)
-  assert.is(matched('comment "lets in 6e77"', 'm', long, busy), 'done')
-  assert.is(matched('comment "(lets|keeps) in"', 'm', long, busy), null)
+  assert.is(matchWithTimeout('comment "lets in 6e77"', 'm', long, busy), 'done')
+  assert.is(matchWithTimeout('comment "(lets|keeps) in"', 'm', long, busy), null)
 })
 
 test.run()

@@ -5,15 +5,15 @@ import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { answering, freePort, sshdPath } from '../../../scripts/lib/bench/openssh.ts'
-import { access } from '../../../scripts/lib/deployment/trust/access.ts'
-import { AnsweredError } from '../../../scripts/lib/deployment/ssh/answered.ts'
-import { openSshSkip } from '../openssh-skip.ts'
-import { failureOf } from '../../tools/failure-of.ts'
-import { unless } from '../../tools/unless.ts'
+import { waitForSshdPort, findFreePort, sshdPath } from '../../../scripts/lib/bench/openssh-servers.ts'
+import { loadSshConnector } from '../../../scripts/lib/deployment/trust/access.ts'
+import { ReachableHostError } from '../../../scripts/lib/deployment/ssh/reachable-host-error.ts'
+import { openSshSkipReason } from '../openssh-skip.ts'
+import { expectFailure } from '../../tools/failure-of.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
-const real = unless(openSshSkip, test)
+const real = testUnlessSkipped(openSshSkipReason, test)
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-refused-'))
 test.after(() => rmSync(folder, { recursive: true }))
@@ -29,7 +29,9 @@ for (const format of [[], ['-m', 'PEM'], ['-m', 'PKCS8']]) {
     const identity = keyPair(`locked-${format.at(-1)}`, 'hunter2', ...format)
     const knownHosts = join(folder, 'nobody')
     writeFileSync(knownHosts, '')
-    const { failure, exit } = await failureOf(() => access({}, { lab: folder, identity, knownHosts }, undefined))
+    const { failure, exit } = await expectFailure(() =>
+      loadSshConnector({}, { lab: folder, identity, knownHosts }, undefined),
+    )
     assert.equal([exit, failure.what], [2, 'the key has a passphrase, and quorate asks for none'])
     assert.match(failure.next, `ssh-add ${identity}`)
   })
@@ -37,20 +39,20 @@ for (const format of [[], ['-m', 'PEM'], ['-m', 'PKCS8']]) {
 
 real('a server that looks at no more keys has answered, and its reason is told', async () => {
   const [host, identity] = [keyPair('host', ''), keyPair('stranger', '')]
-  const port = await freePort()
+  const port = await findFreePort()
   const settings = [`Port ${port}`, 'ListenAddress 127.0.0.1', `HostKey ${host}`, 'AuthorizedKeysFile none']
   const config = [...settings, 'PasswordAuthentication no', 'UsePAM no', 'PidFile none', 'MaxAuthTries 1', '']
   writeFileSync(join(folder, 'config'), config.join('\n'))
   const child = spawn(sshdPath ?? '', ['-D', '-f', join(folder, 'config')], { stdio: 'ignore' })
   const gone = new Promise((resolve) => child.once('close', resolve))
   try {
-    await answering(port, () => 'see its configuration')
+    await waitForSshdPort(port, () => 'see its configuration')
     const knownHosts = join(folder, 'known')
     writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${host}.pub`, 'utf8')}`)
     const way = { addresses: ['127.0.0.1'], port, user: userInfo().username, via: [], carriers: [] }
-    const connect = await access({ n1: way }, { lab: folder, identity, knownHosts }, undefined)
-    const error = await failureOf(() => connect('n1', way))
-    assert.instance(error, AnsweredError)
+    const connect = await loadSshConnector({ n1: way }, { lab: folder, identity, knownHosts }, undefined)
+    const error = await expectFailure(() => connect('n1', way))
+    assert.instance(error, ReachableHostError)
     assertFailure(error.failure, 'ssh-too-many-keys', ['MaxAuthTries'])
     assert.match(error.failure.next, '--identity')
   } finally {

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
 import { openSession } from '../../../scripts/lib/deployment/host/session.ts'
 import { wallClock } from '../../../scripts/lib/deployment/wall-clock.ts'
 import { rawQuery, rawWrite } from '../raw-calls.ts'
@@ -11,7 +11,7 @@ const turn = () => new Promise((resolve) => setImmediate(resolve))
 /** Connections whose calls end when they are told to, and never once they are closed. */
 function bench() {
   const connections: { closed: boolean; readonly waiting: (() => void)[] }[] = []
-  const connect: Connect = () => {
+  const connect: HostConnector = () => {
     const own = { closed: false, waiting: [] as (() => void)[] }
     connections.push(own)
     return Promise.resolve({
@@ -31,7 +31,7 @@ test('a connection that is renewed is closed only when nobody is at work on it a
   const { connections, session } = bench()
   const probe = rawQuery(session, 'n1', 'probe', [], [], 1000)
   await turn()
-  session.renew('n1')
+  session.reconnect('n1')
   await turn()
   assert.is(connections[0]?.closed, false)
   const next = rawQuery(session, 'n1', 'probe', [], [], 1000)
@@ -49,7 +49,7 @@ test('a connection that is renewed is closed only when nobody is at work on it a
 test('however many hosts there are, few connections wait for their turn', async () => {
   const names = Array.from({ length: 300 }, (_, index) => `n${index}`)
   let [opened, now, most] = [0, 0, 0]
-  const connect: Connect = () => {
+  const connect: HostConnector = () => {
     opened += 1
     now += 1
     most = Math.max(most, now)
@@ -77,7 +77,7 @@ test('however many hosts there are, few connections wait for their turn', async 
 
 test('the way in for files is begun when a generation is opened, and not before', async () => {
   const begun: string[] = []
-  const connect: Connect = () =>
+  const connect: HostConnector = () =>
     Promise.resolve({
       entry: { address: '192.0.2.1', port: 22, user: 'root' },
       exec: (_, text) => {
@@ -85,7 +85,7 @@ test('the way in for files is begun when a generation is opened, and not before'
         return Promise.resolve({ exit: 0, stdout: 'end\n', stderr: '' })
       },
       put: () => Promise.resolve(),
-      expectFiles: () => void begun.push('files'),
+      prepareUploads: () => void begun.push('files'),
       keys: () => Promise.resolve([]),
       close: () => {},
     })
@@ -101,7 +101,7 @@ test('at the end everything is closed, also what was retired', async () => {
   const { connections, session } = bench()
   void rawQuery(session, 'n1', 'probe', [], [], 1000)
   await turn()
-  session.renew('n1')
+  session.reconnect('n1')
   void rawQuery(session, 'n1', 'probe', [], [], 1000)
   await turn()
   session.close()

@@ -4,37 +4,43 @@ import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import { answering, freePort, startOpenSsh, sshdPath, type OpenSshLab } from '../../../scripts/lib/bench/openssh.ts'
-import { deploy } from '../../../scripts/lib/deployment/deploy.ts'
-import { fingerprintOf, parseKnownHosts, typeOf } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
-import { noExceptions } from '../../../scripts/lib/deployment/request.ts'
-import { standInSecrets } from '../../../scripts/lib/deployment/secrets/secrets.ts'
+import {
+  waitForSshdPort,
+  findFreePort,
+  startOpenSshServers,
+  sshdPath,
+  type OpenSshServers,
+} from '../../../scripts/lib/bench/openssh-servers.ts'
+import { runDeployment } from '../../../scripts/lib/deployment/deploy.ts'
+import { sshKeyFingerprint, parseKnownHosts, sshKeyType } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { defaultDeployOptions } from '../../../scripts/lib/deployment/request.ts'
+import { createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { trust, type TrustOptions } from '../../../scripts/trust.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { openSshSkip } from '../openssh-skip.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { keyReader } from '../../../scripts/lib/deployment/ssh/key-reader.ts'
-import { connector } from '../../../scripts/lib/deployment/ssh/connector.ts'
-import { unless } from '../../tools/unless.ts'
-import { paper } from '../../tools/paper.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { openSshSkipReason } from '../openssh-skip.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { createKeyScanner } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
+import { createSshConnector } from '../../../scripts/lib/deployment/ssh/connector.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { recordingTerminal } from '../../tools/paper.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 interface Context {
-  readonly lab: OpenSshLab
+  readonly lab: OpenSshServers
   /** A definition of the same hosts. */
   readonly folder: string
 }
 
 const test = suite<Context>('trust over OpenSSH')
-const real = unless(openSshSkip, test)
+const real = testUnlessSkipped(openSshSkipReason, test)
 
 const addresses = { n1: '192.0.2.11', n2: '192.0.2.12', n3: '192.0.2.13' }
 const { username } = userInfo()
 
-if (openSshSkip === null) {
+if (openSshSkipReason === null) {
   test.before(async (context) => {
-    const lab = await startOpenSsh(addresses, ['etc/web', 'usr/sbin'])
+    const lab = await startOpenSshServers(addresses, ['etc/web', 'usr/sbin'])
     const folder = join(mkdtempSync(join(tmpdir(), 'quorate-trust-')), 'lab')
     Object.assign(context, { lab, folder })
     mkdirSync(join(folder, 'nodes'), { recursive: true })
@@ -55,10 +61,12 @@ if (openSshSkip === null) {
 
 /** Calls the verb, and gives what it printed. */
 async function called({ lab, folder }: Context, words: readonly string[], more: Partial<TrustOptions> = {}) {
-  const { printed, terminal } = paper()
+  const { printed, terminal } = recordingTerminal()
   const options = { lab: folder, json: false, words, replace: [], ...more }
   const exit = await trust(options, terminal, (ways, knownHosts) =>
-    Promise.resolve(keyReader({ ways, knownHosts, identity: { privateKey: lab.privateKey }, dial: lab.dial })),
+    Promise.resolve(
+      createKeyScanner({ routes: ways, knownHosts, identity: { privateKey: lab.privateKey }, dial: lab.dial }),
+    ),
   )
   return { exit, out: printed.out }
 }
@@ -79,7 +87,7 @@ real('shows the key of every host, pins none and needs a person', async (context
   for (const host of ['n1', 'n2', 'n3'] as const)
     assert.match(
       out,
-      `${host} (${addresses[host]})  not pinned\n  ssh-ed25519  ${fingerprintOf(keyIn(context, host))}\n`,
+      `${host} (${addresses[host]})  not pinned\n  ssh-ed25519  ${sshKeyFingerprint(keyIn(context, host))}\n`,
     )
   assert.match(out, 'ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')
   assert.throws(() => pinsOf(context), /ENOENT/)
@@ -88,7 +96,7 @@ real('shows the key of every host, pins none and needs a person', async (context
 })
 
 real('pins nothing where one of three fingerprints is wrong', async (context: Context) => {
-  const print = (host: 'n1' | 'n2') => fingerprintOf(keyIn(context, host))
+  const print = (host: 'n1' | 'n2') => sshKeyFingerprint(keyIn(context, host))
   const words = [`n1=${print('n1')}`, `n2=${print('n2')}`, `n3=${print('n2')}`]
   const error = await called(context, words).catch((thrown: unknown) => thrown)
   assert.instance(error, FailureError)
@@ -98,19 +106,19 @@ real('pins nothing where one of three fingerprints is wrong', async (context: Co
 
 real('what it pins is what a deployment accepts, and nothing else', async (context: Context) => {
   const { lab } = context
-  const rendering = smallRendering({ body: 'one' }, {}, Object.keys(addresses), username)
+  const rendering = renderSmallLab({ body: 'one' }, {}, Object.keys(addresses), username)
   const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
   const deployed = async () =>
-    await deploy({
+    await runDeployment({
       target: rendering,
-      renderers: [web],
-      secrets: standInSecrets(),
+      renderers: [webRenderer],
+      secrets: createFakeSecrets(),
       commit: null,
       apply: true,
-      ...noExceptions,
+      ...defaultDeployOptions,
       last: [],
-      connect: connector({
-        ways,
+      connect: createSshConnector({
+        routes: ways,
         knownHosts: parseKnownHosts(pinsOf(context)),
         identity: { privateKey: lab.privateKey },
         dial: lab.dial,
@@ -121,14 +129,14 @@ real('what it pins is what a deployment accepts, and nothing else', async (conte
       run: 'test',
       token: 'trust',
     })
-  const one = await called(context, ['n1'], { fingerprint: fingerprintOf(keyIn(context, 'n1')) })
+  const one = await called(context, ['n1'], { fingerprint: sshKeyFingerprint(keyIn(context, 'n1')) })
   assert.is(one.exit, 0, one.out)
   assert.match((await deployed()).failure?.what ?? '', 'the key of n2 (192.0.2.12) is not pinned')
-  const words = (['n2', 'n3'] as const).map((host) => `${host}=${fingerprintOf(keyIn(context, host))}`)
+  const words = (['n2', 'n3'] as const).map((host) => `${host}=${sshKeyFingerprint(keyIn(context, host))}`)
   const { exit, out } = await called(context, words, { json: true })
   assert.is(exit, 0)
   assertContract('trust', JSON.parse(out))
-  await succeeded(deployed())
+  await expectSuccess(deployed())
 })
 
 real('a host that was installed anew is refused until somebody says so', async (context: Context) => {
@@ -137,13 +145,13 @@ real('a host that was installed anew is refused until somebody says so', async (
   const before = `# mine\n${pinsOf(context).replace(/^192\.0\.2\.12 (.*)$/m, `192.0.2.12,n2 ssh-ed25519 ${keyIn(context, 'n1').toString('base64')}`)}`
   writeFileSync(file, before)
   assert.match((await called(context, ['n2'])).out, 'n2 (192.0.2.12)  CHANGED: ')
-  const fingerprint = fingerprintOf(keyIn(context, 'n2'))
+  const fingerprint = sshKeyFingerprint(keyIn(context, 'n2'))
   const error = await called(context, ['n2'], { fingerprint }).catch((thrown: unknown) => thrown)
   assert.match((error as FailureError).message, 'THE KEY OF n2 HAS CHANGED')
   assert.is(pinsOf(context), before)
   const { exit, out } = await called(context, ['n2'], { fingerprint, replace: ['n2'] })
   assert.is(exit, 0, out)
-  assert.match(out, `removed: ${fingerprintOf(keyIn(context, 'n1'))} of n2 (192.0.2.12)`)
+  assert.match(out, `removed: ${sshKeyFingerprint(keyIn(context, 'n1'))} of n2 (192.0.2.12)`)
   assert.match(pinsOf(context), /^# mine$/m)
   assert.match(pinsOf(context), /^n2 ssh-ed25519 /m)
   assert.is((await called(context, [])).exit, 0)
@@ -163,7 +171,8 @@ real('a guest is asked through a node, once that node is pinned', async ({ lab }
   const way = { addresses: ['127.0.0.1'], port: lab.port(addresses.n2), user: username, via: ['n1'], carriers: [] }
   const ways = { n1: { ...way, addresses: [addresses.n1], port: 22, via: [] } }
   const identity = { privateKey: lab.privateKey }
-  const read = (pins: string) => keyReader({ ways, knownHosts: parseKnownHosts(pins), identity, dial: lab.dial })
+  const read = (pins: string) =>
+    createKeyScanner({ routes: ways, knownHosts: parseKnownHosts(pins), identity, dial: lab.dial })
   const [shown] = await read(lab.knownHosts)('guest', way)
   const key = lab.knownHosts.split('\n')[1]?.split(' ')[2]
   assert.equal(
@@ -183,9 +192,9 @@ real('sees every key that ssh-keyscan sees, and ssh accepts what is pinned for a
       stdio: ['ignore', 'pipe', 'ignore'],
     })
     const way = { addresses: ['127.0.0.1'], port, user: username, via: [], carriers: [] }
-    const read = keyReader({ ways: {}, knownHosts: parseKnownHosts(''), identity: { agent: '' } })
+    const read = createKeyScanner({ routes: {}, knownHosts: parseKnownHosts(''), identity: { agent: '' } })
     const [shown] = await read('here', way)
-    const lines = (shown?.keys ?? []).map((key) => `[127.0.0.1]:${port} ${typeOf(key)} ${key.toString('base64')}`)
+    const lines = (shown?.keys ?? []).map((key) => `[127.0.0.1]:${port} ${sshKeyType(key)} ${key.toString('base64')}`)
     assert.is(lines.length, 3)
     assert.equal(lines.toSorted(), scanned.toString().trim().split('\n').toSorted())
     const pins = join(folder, 'pins')
@@ -203,7 +212,7 @@ function clock() {
 /** A server with a key of each kind, which lets nobody in. */
 async function withKeyServer(does: (port: number, folder: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-keys-'))
-  const port = await freePort()
+  const port = await findFreePort()
   const keys = ['ed25519', 'ecdsa', 'rsa'].map((type) => join(folder, type))
   for (const key of keys) execFileSync('ssh-keygen', ['-q', '-t', key.slice(folder.length + 1), '-N', '', '-f', key])
   const settings = [`Port ${port}`, 'ListenAddress 127.0.0.1', 'AuthorizedKeysFile none', 'PasswordAuthentication no']
@@ -212,7 +221,7 @@ async function withKeyServer(does: (port: number, folder: string) => Promise<voi
   const child = spawn(sshdPath ?? '', ['-D', '-f', join(folder, 'config')], { stdio: 'ignore' })
   const gone = new Promise((resolve) => child.once('close', resolve))
   try {
-    await answering(port, () => 'see its configuration')
+    await waitForSshdPort(port, () => 'see its configuration')
     await does(port, folder)
   } finally {
     child.kill()

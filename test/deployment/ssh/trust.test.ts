@@ -1,19 +1,19 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { fingerprintOf, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
+import { sshKeyFingerprint, parseKnownHosts } from '../../../scripts/lib/deployment/ssh/known-hosts.ts'
 import { pinHostKeys } from '../../../scripts/lib/deployment/trust/pin-host-keys.ts'
-import { confirmedIn, confirmedInFile } from '../../../scripts/lib/deployment/trust/fingerprints.ts'
+import { parseFingerprintArgs, parseFingerprintFile } from '../../../scripts/lib/deployment/trust/fingerprints.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { publicKey } from '../public-key.ts'
-import type { Shown } from '../../../scripts/lib/deployment/ssh/key-reader.ts'
+import { fakePublicKeyBlob } from '../public-key.ts'
+import type { KeyScanResult } from '../../../scripts/lib/deployment/ssh/key-scan.ts'
 
-const [young, old] = [publicKey('young'), publicKey('old')]
-const rsa = publicKey('more', 'ssh-rsa')
+const [young, old] = [fakePublicKeyBlob('young'), fakePublicKeyBlob('old')]
+const rsa = fakePublicKeyBlob('more', 'ssh-rsa')
 const line = (names: string, key = old) =>
   `${names} ${key === rsa ? 'ssh-rsa' : 'ssh-ed25519'} ${key.toString('base64')}\n`
 const entry = (address: string, port = 22) => ({ address, port, user: 'root' })
-const at = (address: string, ...keys: readonly Buffer[]): Shown => ({ entry: entry(address), keys, why: null })
-const silent = (address: string): Shown => ({ entry: entry(address), keys: [], why: 'connect ETIMEDOUT' })
+const at = (address: string, ...keys: readonly Buffer[]): KeyScanResult => ({ entry: entry(address), keys, why: null })
+const silent = (address: string): KeyScanResult => ({ entry: entry(address), keys: [], why: 'connect ETIMEDOUT' })
 
 interface Given {
   readonly keys?: readonly Buffer[]
@@ -23,9 +23,9 @@ interface Given {
 }
 
 /** What trusting pve1 comes to; null where no key is confirmed by the person. */
-function trustPve1(shown: readonly Shown[], { keys = [young], text = '', replace = [], from }: Given = {}) {
+function trustPve1(shown: readonly KeyScanResult[], { keys = [young], text = '', replace = [], from }: Given = {}) {
   const known = { known: parseKnownHosts(from ?? ''), file: 'mine' }
-  const confirmed = from === undefined ? new Map([['pve1', keys.map(fingerprintOf)]]) : new Map()
+  const confirmed = from === undefined ? new Map([['pve1', keys.map(sshKeyFingerprint)]]) : new Map()
   const request = { hosts: ['pve1'], confirmed, from: from === undefined ? null : known, replace }
   return pinHostKeys(request, new Map([['pve1', shown]]), text, parseKnownHosts(text))
 }
@@ -62,24 +62,24 @@ test('told to replace, the old key is forgotten at every place and nothing else 
     assert.is(parseKnownHosts(after).keysFor(address, 22).judge(old), 'changed')
 })
 
-const refusals: readonly (readonly [why: string, shown: readonly Shown[], given: Given, message: string])[] = [
+const refusals: readonly (readonly [why: string, shown: readonly KeyScanResult[], given: Given, message: string])[] = [
   [
     'a fingerprint that no key has',
     [at('192.0.2.1', old)],
     {},
-    `pve1 has no key ${fingerprintOf(young)}: it shows ${fingerprintOf(old)} (ssh-ed25519) (pve1); nothing was pinned for any host; run "ssh-keygen -lf" for each /etc/ssh/ssh_host_*_key.pub on the console of pve1: where it prints none of these, somebody else answers at its address`,
+    `pve1 has no key ${sshKeyFingerprint(young)}: it shows ${sshKeyFingerprint(old)} (ssh-ed25519) (pve1); nothing was pinned for any host; run "ssh-keygen -lf" for each /etc/ssh/ssh_host_*_key.pub on the console of pve1: where it prints none of these, somebody else answers at its address`,
   ],
   [
     'another key than the pinned one',
     [at('192.0.2.1', young)],
     { text: line('192.0.2.1') },
-    `THE KEY OF pve1 HAS CHANGED: pinned is ${fingerprintOf(old)} (ssh-ed25519) at 192.0.2.1, and it shows ${fingerprintOf(young)} (ssh-ed25519): it was installed anew, or somebody stands in between (pve1); nothing was pinned for any host; find out why; where pve1 has new keys for a reason that you know, say so with --replace pve1`,
+    `THE KEY OF pve1 HAS CHANGED: pinned is ${sshKeyFingerprint(old)} (ssh-ed25519) at 192.0.2.1, and it shows ${sshKeyFingerprint(young)} (ssh-ed25519): it was installed anew, or somebody stands in between (pve1); nothing was pinned for any host; find out why; where pve1 has new keys for a reason that you know, say so with --replace pve1`,
   ],
   [
     'somebody else at one of its addresses',
     [at('192.0.2.1', young), at('192.0.2.2', old)],
     {},
-    `somebody else than pve1 answers at 192.0.2.2: there is no ${fingerprintOf(young)} (ssh-ed25519), but ${fingerprintOf(old)} (ssh-ed25519) (pve1); nothing was pinned for any host; see in the lab whether 192.0.2.2 is an address of pve1, and who answers there`,
+    `somebody else than pve1 answers at 192.0.2.2: there is no ${sshKeyFingerprint(young)} (ssh-ed25519), but ${sshKeyFingerprint(old)} (ssh-ed25519) (pve1); nothing was pinned for any host; see in the lab whether 192.0.2.2 is an address of pve1, and who answers there`,
   ],
   [
     'a host that does not answer',
@@ -91,7 +91,7 @@ const refusals: readonly (readonly [why: string, shown: readonly Shown[], given:
     'a key that is revoked',
     [at('192.0.2.1', young)],
     { text: `@revoked ${line('*', young)}` },
-    `the key ${fingerprintOf(young)} of pve1 is revoked in known_hosts (pve1); nothing was pinned for any host; make new keys on pve1 (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh), and trust those`,
+    `the key ${sshKeyFingerprint(young)} of pve1 is revoked in known_hosts (pve1); nothing was pinned for any host; make new keys on pve1 (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh), and trust those`,
   ],
   [
     'an old key that a pattern pins',
@@ -103,7 +103,7 @@ const refusals: readonly (readonly [why: string, shown: readonly Shown[], given:
     'another key in the file that keys are taken over from',
     [at('192.0.2.1', young)],
     { from: line('192.0.2.1') },
-    `mine has another key for pve1 (192.0.2.1) than it shows now, which is ${fingerprintOf(young)}: it was installed anew, or somebody stands in between (pve1); nothing was pinned for any host; compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of pve1, and name what it prints: quorate trust pve1=SHA256:…`,
+    `mine has another key for pve1 (192.0.2.1) than it shows now, which is ${sshKeyFingerprint(young)}: it was installed anew, or somebody stands in between (pve1); nothing was pinned for any host; compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of pve1, and name what it prints: quorate trust pve1=SHA256:…`,
   ],
 ]
 for (const [why, shown, given, message] of refusals) {
@@ -121,15 +121,18 @@ test("keys are taken over from somebody's own file, by address or by name, as fa
   assert.is(trustPve1([at('192.0.2.1', young, rsa)], { from: line('192.0.2.9', young) }).text, '')
 })
 
-const real = fingerprintOf(young)
+const real = sshKeyFingerprint(young)
 
 test('a fingerprint is found in what ssh-keygen prints', () => {
-  assert.equal([...confirmedIn([`pve1=256 ${real} root@pve1 (ED25519)`, 'pve2']).confirmed], [['pve1', [real]]])
-  const text = `# from the consoles\n\npve1 256 ${real} root@pve1 (ED25519)\r\npve2=${real}\npve1 ${fingerprintOf(old)}\n`
   assert.equal(
-    [...confirmedInFile(text, 'f')],
+    [...parseFingerprintArgs([`pve1=256 ${real} root@pve1 (ED25519)`, 'pve2']).confirmed],
+    [['pve1', [real]]],
+  )
+  const text = `# from the consoles\n\npve1 256 ${real} root@pve1 (ED25519)\r\npve2=${real}\npve1 ${sshKeyFingerprint(old)}\n`
+  assert.equal(
+    [...parseFingerprintFile(text, 'f')],
     [
-      ['pve1', [real, fingerprintOf(old)]],
+      ['pve1', [real, sshKeyFingerprint(old)]],
       ['pve2', [real]],
     ],
   )
@@ -143,7 +146,7 @@ const wrong: readonly (readonly [text: string, message: string])[] = [
 ]
 for (const [text, message] of wrong) {
   test(`no fingerprint is guessed from ${text}`, () => {
-    const error = failureOf(() => confirmedIn([text]))
+    const error = failureOf(() => parseFingerprintArgs([text]))
     assert.match(error.message, message)
     assert.match(error.message, 'SHA256: and 43 characters')
     assert.is(error.exit, 2)

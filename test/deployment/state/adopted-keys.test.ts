@@ -4,18 +4,18 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
-import { startBench } from '../bench.ts'
-import { meshRendering } from '../labs/mesh-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { startTestBench } from '../bench.ts'
+import { renderMeshLab } from '../labs/mesh-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 test('hosts that are taken over keep their keys, and nobody restarts', async () => {
-  const target = meshRendering(['n1', 'n2'], {}, { keys: 'on-host' })
-  await closing(startBench(target, 40, [tinc], { configured: true }), async (bench) => {
+  const target = renderMeshLab(['n1', 'n2'], {}, { keys: 'on-host' })
+  await useAndClose(startTestBench(target, 40, [tinc], { configured: true }), async (bench) => {
     const keys = () =>
       ['n1', 'n2'].map((host) => readFileSync(join(bench.lab.folder(host), 'etc/tinc/mesh/rsa_key.priv'), 'utf8'))
     const before = keys()
-    const outcome = await succeeded(bench.deploy(target, { adopt: true }))
+    const outcome = await expectSuccess(bench.deploy(target, { adopt: true }))
     assert.equal(outcome.steps, [])
     assert.equal(keys(), before)
     const again = await bench.deploy(target)

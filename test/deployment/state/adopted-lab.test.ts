@@ -3,20 +3,20 @@ import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync, wr
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Syntax } from '../../../renderers/renderer.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
+import type { FileSyntax } from '../../../renderers/renderer.ts'
+import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
-import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
+import { loadRenderers } from '../../../scripts/lib/definition/load-renderers.ts'
+import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
-import { memoryFolder } from '../../memory-folder.ts'
-import { fileOf, disturbances, startBench, type Bench } from '../bench.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { createMemoryFolder } from '../../memory-folder.ts'
+import { hostFilePath, disruptiveActions, startTestBench, type TestBench } from '../bench.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 const isDropIn = (path: string) => /^\/etc\/systemd\/system\/.*\.d\//.test(path)
 
 /** As somebody else would have written it: with remarks, and in another order where that says nothing. */
-function reworded({ order, blocks, indents, inline, between }: Syntax, text: string): string {
+function reworded({ order, blocks, indents, inline, between }: FileSyntax, text: string): string {
   const lines = text.split('\n').filter((line) => !line.startsWith('# Written by'))
   const [script, rest] = lines[0]?.startsWith('#!') === true ? [lines.slice(0, 1), lines.slice(1)] : [[], lines]
   const key = rest.findIndex((line) => line.startsWith('-----BEGIN'))
@@ -31,14 +31,14 @@ function reworded({ order, blocks, indents, inline, between }: Syntax, text: str
   return [...script, "# mine, don't touch", '', ...said, ...(key === -1 ? [''] : rest.slice(key))].join('\n')
 }
 
-function filesOn(bench: Bench, rendering: Rendering) {
+function filesOn(bench: TestBench, rendering: Rendering) {
   return Object.values(rendering.hosts).flatMap(({ host, parts }) =>
-    parts.flatMap((part) => part.files.map((file) => ({ ...file, at: fileOf(bench, host, file.path) }))),
+    parts.flatMap((part) => part.files.map((file) => ({ ...file, at: hostFilePath(bench, host, file.path) }))),
   )
 }
 
 /** Rewrites what is there; the paths. */
-function byHand(bench: Bench, rendering: Rendering): readonly string[] {
+function byHand(bench: TestBench, rendering: Rendering): readonly string[] {
   const files = filesOn(bench, rendering)
   const worded = new Map(files.flatMap(({ at, syntax }) => (syntax === undefined ? [] : [[realpathSync(at), syntax]])))
   for (const [at, syntax] of worded) writeFileSync(at, reworded(syntax, readFileSync(at, 'utf8')))
@@ -46,9 +46,9 @@ function byHand(bench: Bench, rendering: Rendering): readonly string[] {
 }
 
 /** By unit: the run that it is in. */
-function runs(bench: Bench, hosts: readonly string[]): readonly string[] {
+function runs(bench: TestBench, hosts: readonly string[]): readonly string[] {
   return hosts.flatMap((host) => {
-    const folder = fileOf(bench, host, 'run/sim/units')
+    const folder = hostFilePath(bench, host, 'run/sim/units')
     return readdirSync(folder)
       .filter((unit) => !unit.startsWith('quorate-'))
       .map((unit) => `${host} ${unit} ${/^InvocationID=.*$/m.exec(readFileSync(join(folder, unit), 'utf8'))?.[0]}`)
@@ -58,12 +58,12 @@ function runs(bench: Bench, hosts: readonly string[]): readonly string[] {
 test('one deployment takes a lab over that somebody wrote by hand, no unit is told to reload or restart, and a change reaches all', async () => {
   const renderers = await loadRenderers(packageRoot)
   const quiet = { note: () => {}, colour: false, warnings: false }
-  const lab = memoryFolder('quorate-adopted-lab-')
+  const lab = createMemoryFolder('quorate-adopted-lab-')
   cpSync(join(packageRoot, 'scripts/demo/lab'), lab, { recursive: true })
   const render = () => requireRendering(lab, packageRoot, renderers, quiet)
   const rendering = await render()
   const hosts = Object.keys(rendering.hosts)
-  const bench = await startBench(rendering, 6, renderers, { configured: true })
+  const bench = await startTestBench(rendering, 6, renderers, { configured: true })
   try {
     const written = byHand(bench, rendering)
     for (const host of hosts) {
@@ -76,11 +76,11 @@ test('one deployment takes a lab over that somebody wrote by hand, no unit is to
     const [before, running] = [texts(), runs(bench, hosts)]
     const outcome = await bench.deploy(rendering)
     assert.is(outcome.exit, 0, JSON.stringify([outcome.failure, outcome.edits], null, 1))
-    assert.equal(disturbances(bench), [])
+    assert.equal(disruptiveActions(bench), [])
     assert.equal(texts(), before)
     assert.equal(runs(bench, hosts), running)
     for (const { at } of filesOn(bench, rendering)) assert.ok(existsSync(at), at)
-    const { hosts: states } = await stateOfLab(rendering, [], bench.connect)
+    const { hosts: states } = await queryLabStatus(rendering, [], bench.connect)
     assert.equal(
       Object.values(states).flatMap(({ drift }) => drift),
       [],
@@ -90,12 +90,15 @@ test('one deployment takes a lab over that somebody wrote by hand, no unit is to
 
     const service = join(lab, 'services/dnsmasq.yaml')
     writeFileSync(service, readFileSync(service, 'utf8').replace('lease: 48h', 'lease: 24h'))
-    await succeeded(bench.deploy(await render()))
+    await expectSuccess(bench.deploy(await render()))
     for (const host of ['dns1', 'dns2']) {
-      assert.match(readFileSync(fileOf(bench, host, '/etc/dnsmasq.conf'), 'utf8'), ',24h\n')
-      const kept = readFileSync(fileOf(bench, host, '/var/lib/quorate/adopted/list'), 'utf8').split('\n')
+      assert.match(readFileSync(hostFilePath(bench, host, '/etc/dnsmasq.conf'), 'utf8'), ',24h\n')
+      const kept = readFileSync(hostFilePath(bench, host, '/var/lib/quorate/adopted/list'), 'utf8').split('\n')
       const [name = ''] = kept.find((line) => line.endsWith('\t/etc/dnsmasq.conf'))?.split('\t') ?? []
-      assert.match(readFileSync(fileOf(bench, host, `/var/lib/quorate/adopted/${name}`), 'utf8'), "# mine, don't touch")
+      assert.match(
+        readFileSync(hostFilePath(bench, host, `/var/lib/quorate/adopted/${name}`), 'utf8'),
+        "# mine, don't touch",
+      )
     }
   } finally {
     await bench.close()

@@ -4,40 +4,40 @@ import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { requireRendering } from '../../../scripts/lib/bundle/lab-rendering.ts'
-import { loadRenderers } from '../../../scripts/lib/definition/registry.ts'
+import { requireRendering } from '../../../scripts/lib/bundle/load-lab.ts'
+import { loadRenderers } from '../../../scripts/lib/definition/load-renderers.ts'
 import type { Rollout } from '../../../scripts/lib/rollout/rollout.ts'
 import { packageRoot } from '../../../scripts/lib/roots.ts'
-import { fileOf, startBench, type Bench } from '../bench.ts'
-import { enableUnit } from '../enabled-unit.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { hostFilePath, startTestBench, type TestBench } from '../bench.ts'
+import { enableUnitAtBoot } from '../enabled-unit.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
-const one = smallRendering({ body: 'one' })
+const one = renderSmallLab({ body: 'one' })
 const hosts = ['n1', 'n2', 'n3']
 
-const read = (bench: Bench, host: string, path = 'etc/web/web.conf') =>
-  readFileSync(fileOf(bench, host, path), 'utf8').trim()
-const gates = (bench: Bench) =>
+const read = (bench: TestBench, host: string, path = 'etc/web/web.conf') =>
+  readFileSync(hostFilePath(bench, host, path), 'utf8').trim()
+const gates = (bench: TestBench) =>
   bench.events.flatMap((event) => (event.kind === 'phase' && event.phase === 'gated' ? [event.detail] : []))
 
-function stepsOf({ events }: Bench): readonly Rollout['waves'][number][number][] {
+function stepsOf({ events }: TestBench): readonly Rollout['waves'][number][number][] {
   return events.flatMap((event) => (event.kind === 'planned' ? event.rollout.waves.flat() : []))
 }
 
 /** A web service that somebody set up by hand. */
-function byHand(bench: Bench, host: string, state: 'active' | 'failed', text = 'mine\n'): void {
+function byHand(bench: TestBench, host: string, state: 'active' | 'failed', text = 'mine\n'): void {
   for (const path of ['etc/web/web.conf', 'run/sim/units/web.service'])
-    mkdirSync(dirname(fileOf(bench, host, path)), { recursive: true })
-  writeFileSync(fileOf(bench, host, 'etc/web/web.conf'), text, { mode: 0o644 })
-  writeFileSync(fileOf(bench, host, 'run/sim/units/web.service'), `ActiveState=${state}\n`)
-  enableUnit(bench, host, 'web.service')
+    mkdirSync(dirname(hostFilePath(bench, host, path)), { recursive: true })
+  writeFileSync(hostFilePath(bench, host, 'etc/web/web.conf'), text, { mode: 0o644 })
+  writeFileSync(hostFilePath(bench, host, 'run/sim/units/web.service'), `ActiveState=${state}\n`)
+  enableUnitAtBoot(bench, host, 'web.service')
 }
 
-async function withBench(does: (bench: Bench) => Promise<void>): Promise<void> {
-  await closing(startBench(one, 20, [web]), async (bench) => {
+async function withBench(does: (bench: TestBench) => Promise<void>): Promise<void> {
+  await useAndClose(startTestBench(one, 20, [webRenderer]), async (bench) => {
     await does(bench)
   })
 }
@@ -45,7 +45,7 @@ async function withBench(does: (bench: Bench) => Promise<void>): Promise<void> {
 test('a running service that is adopted is gated, counted and soaked like any other', async () => {
   await withBench(async (bench) => {
     for (const host of hosts) byHand(bench, host, 'active')
-    await succeeded(bench.deploy(one, { adopt: true }))
+    await expectSuccess(bench.deploy(one, { adopt: true }))
     assert.equal(gates(bench), ['web healthy', 'web healthy', 'web healthy'])
     for (const { groups, whole } of stepsOf(bench)) {
       assert.equal(groups, [{ group: 'web', kind: 'pool', before: 3, during: 2, needs: 2, margin: 0 }])
@@ -71,7 +71,7 @@ test('a host that only has to be written down counts', async () => {
     byHand(bench, 'n1', 'active')
     byHand(bench, 'n2', 'active', 'one\n')
     byHand(bench, 'n3', 'active', 'one\n')
-    await succeeded(bench.deploy(one, { adopt: true }))
+    await expectSuccess(bench.deploy(one, { adopt: true }))
     assert.equal(gates(bench), ['web healthy'])
   })
 })
@@ -89,7 +89,7 @@ test('a bare host beside adopted ones comes first, without being asked for', asy
   await withBench(async (bench) => {
     byHand(bench, 'n1', 'active')
     byHand(bench, 'n2', 'active')
-    await succeeded(bench.deploy(one, { adopt: true }))
+    await expectSuccess(bench.deploy(one, { adopt: true }))
     assert.equal(
       stepsOf(bench).map(({ writes }) => writes[0]?.host),
       ['n3', 'n1', 'n2'],
@@ -100,7 +100,7 @@ test('a bare host beside adopted ones comes first, without being asked for', asy
 
 test('bare hosts have nothing to lose, and nothing is gated', async () => {
   await withBench(async (bench) => {
-    await succeeded(bench.deploy(one, { adopt: true }))
+    await expectSuccess(bench.deploy(one, { adopt: true }))
     assert.equal(gates(bench), ['no group is touched', 'no group is touched', 'no group is touched'])
   })
 })
@@ -114,18 +114,18 @@ test('a cluster that runs with two of three votes is not touched by adopting it'
     renderers,
     quiet,
   )
-  await closing(startBench(rendering, 20, renderers, { configured: true }), async (bench) => {
+  await useAndClose(startTestBench(rendering, 20, renderers, { configured: true }), async (bench) => {
     const nodes = ['pve1', 'pve2', 'pve3']
     for (const node of Object.keys(rendering.hosts)) {
       await bench.lab.node(node).kill()
       await bench.lab.node(node).boot()
     }
     for (const node of nodes) {
-      appendFileSync(fileOf(bench, node, 'etc/tinc/cluster/tinc.conf'), 'PingTimeout = 4\n')
-      appendFileSync(fileOf(bench, node, 'etc/network/interfaces'), 'auto byhand\n')
+      appendFileSync(hostFilePath(bench, node, 'etc/tinc/cluster/tinc.conf'), 'PingTimeout = 4\n')
+      appendFileSync(hostFilePath(bench, node, 'etc/network/interfaces'), 'auto byhand\n')
     }
     for (const unit of ['corosync', 'tinc@cluster'])
-      writeFileSync(fileOf(bench, 'pve3', `run/sim/units/${unit}.service`), 'ActiveState=failed\n')
+      writeFileSync(hostFilePath(bench, 'pve3', `run/sim/units/${unit}.service`), 'ActiveState=failed\n')
     const outcome = await bench.deploy(rendering, { adopt: true })
     assert.is(outcome.exit, 4, JSON.stringify(gates(bench)))
     assertFailure(outcome.failure, 'no-safe-order', ['corosync', '2 to 1 of 3'])

@@ -5,12 +5,12 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { handMade } from '../../inventory/hand-made.ts'
-import { imported } from '../../inventory/found-lab.ts'
-import { read, fileOf, disturbances, startBench, type Bench } from '../bench.ts'
-import { closing } from '../../tools/closing.ts'
+import { handConfiguredFiles } from '../../inventory/hand-made.ts'
+import { importFromFiles } from '../../inventory/found-lab.ts'
+import { readHostFile, hostFilePath, disruptiveActions, startTestBench, type TestBench } from '../bench.ts'
+import { useAndClose } from '../../tools/closing.ts'
 
-const inventory = imported(handMade())
+const inventory = importFromFiles(handConfiguredFiles())
 const { lab } = inventory.definition
 const nodes = ['pve1', 'pve2', 'pve3']
 
@@ -27,17 +27,20 @@ function without(isOut: (name: string) => boolean): Rendering {
 }
 
 /** By unit: the run that it is in. */
-function runs(bench: Bench): readonly string[] {
+function runs(bench: TestBench): readonly string[] {
   return [...nodes, 'dns1'].flatMap((host) =>
-    readdirSync(fileOf(bench, host, 'run/sim/units'))
+    readdirSync(hostFilePath(bench, host, 'run/sim/units'))
       .filter((unit) => !unit.startsWith('quorate-'))
-      .map((unit) => `${host} ${unit} ${/^InvocationID=.*$/m.exec(read(bench, host, `run/sim/units/${unit}`))?.[0]}`),
+      .map(
+        (unit) =>
+          `${host} ${unit} ${/^InvocationID=.*$/m.exec(readHostFile(bench, host, `run/sim/units/${unit}`))?.[0]}`,
+      ),
   )
 }
 
 test('a lab that was set up by hand is taken over without --adopt: no file changes, and no unit restarts', async () => {
   const { rendering } = inventory
-  await closing(startBench(rendering, 6, renderers, { configured: true }), async (bench) => {
+  await useAndClose(startTestBench(rendering, 6, renderers, { configured: true }), async (bench) => {
     const filesOn = Object.values(rendering.hosts).flatMap(({ host, parts }) =>
       parts.flatMap((part) => part.files.map((file) => ({ host, ...file }))),
     )
@@ -45,15 +48,15 @@ test('a lab that was set up by hand is taken over without --adopt: no file chang
       await bench.lab.node(host).kill()
       await bench.lab.node(host).boot()
     }
-    const found = handMade()
-    for (const { host, path } of filesOn) if (found[host]?.[path] === undefined) rmSync(fileOf(bench, host, path))
-    for (const host of nodes) chmodSync(fileOf(bench, host, '/etc/keepalived/keepalived.conf'), 0o640)
-    const theirs = filesOn.filter(({ host, path }) => existsSync(fileOf(bench, host, path)))
-    const texts = () => theirs.map(({ host, path }) => read(bench, host, path))
+    const found = handConfiguredFiles()
+    for (const { host, path } of filesOn) if (found[host]?.[path] === undefined) rmSync(hostFilePath(bench, host, path))
+    for (const host of nodes) chmodSync(hostFilePath(bench, host, '/etc/keepalived/keepalived.conf'), 0o640)
+    const theirs = filesOn.filter(({ host, path }) => existsSync(hostFilePath(bench, host, path)))
+    const texts = () => theirs.map(({ host, path }) => readHostFile(bench, host, path))
     const [before, running] = [texts(), runs(bench)]
     const outcome = await bench.deploy(rendering)
     assert.is(outcome.exit, 0, JSON.stringify([outcome.failure, outcome.edits], null, 1))
-    assert.equal(disturbances(bench), [])
+    assert.equal(disruptiveActions(bench), [])
     assert.equal(texts(), before)
     assert.equal(runs(bench), running)
 
@@ -65,7 +68,7 @@ test('a lab that was set up by hand is taken over without --adopt: no file chang
     assert.is(changed.exit, 0, JSON.stringify(changed.failure, null, 1))
     for (const host of nodes)
       assert.match(
-        read(bench, host, '/etc/keepalived/keepalived.conf'),
+        readHostFile(bench, host, '/etc/keepalived/keepalived.conf'),
         /^# Written by quorate[^]*vrrp_instance VI_10 /,
       )
   })

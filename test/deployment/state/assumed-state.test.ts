@@ -2,7 +2,7 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Bundle, Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { assumed } from '../../../scripts/lib/deployment/state/assumed-state.ts'
+import { withAssumedParts } from '../../../scripts/lib/deployment/state/assumed-state.ts'
 
 /** A host with these parts, and one group for each router of its keepalived. */
 function labWith(parts: readonly string[], routers: readonly string[]): Rendering {
@@ -16,7 +16,7 @@ function labWith(parts: readonly string[], routers: readonly string[]): Renderin
 }
 
 const groupsOf = (held: Rendering, target: Rendering, running: readonly string[]) =>
-  assumed(held, target, new Map([['n1', new Set(running)]]), []).hosts['n1']?.groups.map(({ id }) => id)
+  withAssumedParts(held, target, new Map([['n1', new Set(running)]]), []).hosts['n1']?.groups.map(({ id }) => id)
 
 test('what runs on an adopted host is there with its group', () => {
   const target = labWith(['hosts', 'keepalived'], ['web'])

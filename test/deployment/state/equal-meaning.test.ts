@@ -5,19 +5,19 @@ import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { stateOfLab } from '../../../scripts/lib/deployment/drift.ts'
-import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { read, fileOf, startBench, type Bench } from '../bench.ts'
-import { smallLab, web, type Web } from '../labs/small-lab.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { readHostFile, hostFilePath, startTestBench, type TestBench } from '../bench.ts'
+import { buildSmallLab, webRenderer, type WebServiceSettings } from '../labs/small-lab.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 /** The web service, whose files may have comments and other blanks. */
 const worded: Renderer = {
-  ...web,
+  ...webRenderer,
   parts: (host, settings) =>
-    web.parts(host, settings).map((part) => ({
+    webRenderer.parts(host, settings).map((part) => ({
       ...part,
       files: part.files.map((file) => ({
         ...file,
@@ -26,8 +26,8 @@ const worded: Renderer = {
     })),
 }
 
-function rendered(settings: Web): Rendering {
-  const lab = { ...smallLab(['n1', 'n2', 'n3']), services: { web: { ...settings } } }
+function rendered(settings: WebServiceSettings): Rendering {
+  const lab = { ...buildSmallLab(['n1', 'n2', 'n3']), services: { web: { ...settings } } }
   return renderLab(lab, [worded], {}).rendering
 }
 
@@ -37,40 +37,40 @@ const byHand = '# mine\nPort=80\n\nbody=one\n'
 const conf = '/etc/web/web.conf'
 const hosts = ['n1', 'n2', 'n3']
 
-const test = suite<{ bench: Bench }>('equal meaning')
+const test = suite<{ bench: TestBench }>('equal meaning')
 test.before.each(async (context) => {
-  context.bench = await startBench(one, 20, [worded], { configured: true })
+  context.bench = await startTestBench(one, 20, [worded], { configured: true })
   for (const host of hosts) write(context.bench, host, byHand)
 })
 test.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-const write = (bench: Bench, host: string, text: string) => writeFileSync(fileOf(bench, host), text)
-const driftOn = async (bench: Bench) =>
-  Object.values((await stateOfLab(one, [], bench.connect)).hosts).flatMap(({ drift }) => drift)
+const write = (bench: TestBench, host: string, text: string) => writeFileSync(hostFilePath(bench, host), text)
+const driftOn = async (bench: TestBench) =>
+  Object.values((await queryLabStatus(one, [], bench.connect)).hosts).flatMap(({ drift }) => drift)
 
-async function adopt(bench: Bench): Promise<void> {
-  const outcome = await succeeded(bench.deploy(one))
+async function adopt(bench: TestBench): Promise<void> {
+  const outcome = await expectSuccess(bench.deploy(one))
   assert.equal(outcome.steps, [])
 }
 
 test('they are taken over without --adopt, without a step, and stay byte by byte', async ({ bench }) => {
-  const before = hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs)
+  const before = hosts.map((host) => statSync(hostFilePath(bench, host)).mtimeMs)
   const shown = await bench.deploy(one, { apply: false })
   assertContract('outcome', shown)
   assert.equal(
     shown.adopted,
     hosts.map((host) => ({ host, path: conf, equal: 'meaning' })),
   )
-  assert.match(outcomeText(shown, false), '  n1  equal meaning  /etc/web/web.conf\n')
+  assert.match(formatDeploymentOutcome(shown, false), '  n1  equal meaning  /etc/web/web.conf\n')
   await adopt(bench)
   assert.equal(
-    hosts.map((host) => read(bench, host)),
+    hosts.map((host) => readHostFile(bench, host)),
     hosts.map(() => byHand),
   )
   assert.equal(
-    hosts.map((host) => statSync(fileOf(bench, host)).mtimeMs),
+    hosts.map((host) => statSync(hostFilePath(bench, host)).mtimeMs),
     before,
   )
   assert.equal(await driftOn(bench), [])
@@ -82,9 +82,9 @@ test('they are taken over without --adopt, without a step, and stay byte by byte
 test('the first change of the lab replaces them, and what was written by hand is kept for good', async ({ bench }) => {
   await adopt(bench)
   for (const target of [two, one, two]) assert.is((await bench.deploy(target)).exit, 0)
-  assert.is(read(bench, 'n1'), 'body = two\nport = 80\n')
-  const [name] = read(bench, 'n1', '/var/lib/quorate/adopted/list').split('\t')
-  assert.is(read(bench, 'n1', `/var/lib/quorate/adopted/${name}`), byHand)
+  assert.is(readHostFile(bench, 'n1'), 'body = two\nport = 80\n')
+  const [name] = readHostFile(bench, 'n1', '/var/lib/quorate/adopted/list').split('\t')
+  assert.is(readHostFile(bench, 'n1', `/var/lib/quorate/adopted/${name}`), byHand)
 })
 
 test('a change that fails brings them back, and they are no drift', async ({ bench }) => {
@@ -92,10 +92,10 @@ test('a change that fails brings them back, and they are no drift', async ({ ben
   const bad = rendered({ body: 'body = two', asks: 'missing.service' })
   const outcome = await bench.deploy(bad)
   assert.is(outcome.exit, 3, JSON.stringify(outcome.failure))
-  assert.is(read(bench, 'n1'), byHand)
+  assert.is(readHostFile(bench, 'n1'), byHand)
   assert.equal(await driftOn(bench), [])
   assert.is((await bench.deploy(one)).exit, 0)
-  assert.is(read(bench, 'n1'), byHand)
+  assert.is(readHostFile(bench, 'n1'), byHand)
 })
 
 test('an edit after that is one, and shown from what was written by hand', async ({ bench }) => {
@@ -119,12 +119,12 @@ test('what says something else is shown, beside what stays as it is', async ({ b
     refused.adopted?.map(({ host }) => host),
     ['n1', 'n3'],
   )
-  assert.is(read(bench, 'n2'), byHand.replace('80', '81'))
+  assert.is(readHostFile(bench, 'n2'), byHand.replace('80', '81'))
 })
 
 test('rights that ours would not have stand in the way, with the command; fewer do not', async ({ bench }) => {
-  chmodSync(fileOf(bench, 'n1'), 0o640)
-  chmodSync(fileOf(bench, 'n2'), 0o666)
+  chmodSync(hostFilePath(bench, 'n1'), 0o640)
+  chmodSync(hostFilePath(bench, 'n2'), 0o666)
   const refused = await bench.deploy(one)
   assert.is(refused.exit, 4)
   assert.equal(
@@ -136,14 +136,14 @@ test('rights that ours would not have stand in the way, with the command; fewer 
       ],
     ],
   )
-  chmodSync(fileOf(bench, 'n2'), 0o644)
+  chmodSync(hostFilePath(bench, 'n2'), 0o644)
   await adopt(bench)
-  assert.is(statSync(fileOf(bench, 'n1')).mode & 0o777, 0o640)
+  assert.is(statSync(hostFilePath(bench, 'n1')).mode & 0o777, 0o640)
   assert.equal(await driftOn(bench), [])
 })
 
 test('a unit that runs and that the next boot would leave out is named, with the command', async ({ bench }) => {
-  rmSync(fileOf(bench, 'n2', 'etc/systemd/system/multi-user.target.wants/web.service'))
+  rmSync(hostFilePath(bench, 'n2', 'etc/systemd/system/multi-user.target.wants/web.service'))
   const refused = await bench.deploy(one, { apply: false })
   assert.is(refused.exit, 4)
   assertFailure(refused.failure, 'unit-disabled', ['web.service', 'n2'])
@@ -153,9 +153,9 @@ test('a unit that runs and that the next boot would leave out is named, with the
 test('who edits a host and brings that into the lab in other words has it up to date', async ({ bench }) => {
   await adopt(bench)
   write(bench, 'n1', '# mine\nport=80\nbody=two\n')
-  await succeeded(bench.deploy(two))
-  assert.is(read(bench, 'n1'), '# mine\nport=80\nbody=two\n')
-  assert.is(read(bench, 'n2'), 'body = two\nport = 80\n')
+  await expectSuccess(bench.deploy(two))
+  assert.is(readHostFile(bench, 'n1'), '# mine\nport=80\nbody=two\n')
+  assert.is(readHostFile(bench, 'n2'), 'body = two\nport = 80\n')
   assert.equal(await driftOn(bench), [])
 })
 

@@ -2,14 +2,14 @@ import { writeFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { sha256 } from '../../../scripts/lib/bundle/canonical.ts'
-import { inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
+import { inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { suiteWithHost, type LocalHost } from '../local-host.ts'
 
 const test = suiteWithHost('what a host says about itself')
 
 const look = (host: LocalHost, paths: readonly string[] = []) =>
-  inspect('host', host.session, { paths, needs: [], serials: [] })
+  inspectHost('host', host.session, { paths, needs: [], serials: [] })
 
 /** What `sum` of a tool prints, with one line of it left out: the file went away while the tool was at work. */
 const forgetful = (tool: string) => `/usr/bin/${tool} "$@" | grep -v two`

@@ -1,29 +1,29 @@
 /** What hosts run, held against what the lab says. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { noQuestions, inspect } from '../../../scripts/lib/deployment/state/inspect.ts'
-import type { Facts } from '../../../scripts/lib/deployment/state/facts.ts'
-import { otherReleases } from '../../../scripts/lib/deployment/run/other-release.ts'
+import { emptyInspectionQuery, inspectHost } from '../../../scripts/lib/deployment/state/inspect.ts'
+import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+import { describeReleaseMismatches } from '../../../scripts/lib/deployment/run/debian-release-mismatch.ts'
 import { renderEdited } from '../../twin/edited-lab.ts'
-import { localHost } from '../local-host.ts'
-import { closing } from '../../tools/closing.ts'
+import { createLocalHost } from '../local-host.ts'
+import { useAndClose } from '../../tools/closing.ts'
 
 const runs = (all: Readonly<Record<string, string>>) =>
-  Object.entries(all).map(([host, debian]) => ({ host, debian }) as Facts)
+  Object.entries(all).map(([host, debian]) => ({ host, debian }) as HostFacts)
 
 test('a host says what it runs, and one without the file says nothing', () =>
-  closing(localHost(), async (host) => {
-    const questions = noQuestions
-    assert.is((await inspect('host', host.session, questions)).debian, '')
+  useAndClose(createLocalHost(), async (host) => {
+    const questions = emptyInspectionQuery
+    assert.is((await inspectHost('host', host.session, questions)).debian, '')
     host.write('/etc/debian_version', '13.2\n')
-    assert.is((await inspect('host', host.session, questions)).debian, '13.2')
+    assert.is((await inspectHost('host', host.session, questions)).debian, '13.2')
   }))
 
 test('hosts that run another release than the lab says are named, with what to write', async () => {
   const { hosts } = (await renderEdited('test/labs/trio', [['nodes/n3.yaml', 'id: 3', 'id: 3\ndebian: 13']])).rendering
-  assert.is(otherReleases(runs({ n1: '12.9', n2: '', n3: '13.2' }), hosts), null)
+  assert.is(describeReleaseMismatches(runs({ n1: '12.9', n2: '', n3: '13.2' }), hosts), null)
   assert.match(
-    otherReleases(runs({ n1: '13.2', n2: 'trixie/sid', n3: '12.9' }), hosts) ?? '',
+    describeReleaseMismatches(runs({ n1: '13.2', n2: 'trixie/sid', n3: '12.9' }), hosts) ?? '',
     /^n1 runs Debian 13 \(the lab: 12\), n3 runs Debian 12 \(the lab: 13\): .*"debian:" in lab.yaml/,
   )
 })

@@ -4,16 +4,16 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Bundle, Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { startBench } from '../bench.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { succeeded } from '../../tools/succeeded.ts'
-import { closing } from '../../tools/closing.ts'
+import { startTestBench } from '../bench.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { useAndClose } from '../../tools/closing.ts'
 
 const path = '/etc/pve/web.conf'
 
 /** The small lab's file on pmxcfs, written by n1; nothing else anywhere. */
 function shared(body: string): Rendering {
-  const rendering = smallRendering({ body })
+  const rendering = renderSmallLab({ body })
   const bundles = Object.values(rendering.hosts).map((bundle): Bundle => {
     const parts = bundle.parts.map((part) => ({
       ...part,
@@ -32,7 +32,7 @@ function shared(body: string): Rendering {
 }
 
 test('it is shown, and its bytes are kept for good where it is overwritten', () =>
-  closing(startBench(shared('one'), 20, [web], { proxmox: 'clustered' }), async (bench) => {
+  useAndClose(startTestBench(shared('one'), 20, [webRenderer], { proxmox: 'clustered' }), async (bench) => {
     const read = (host: string, place: string) => readFileSync(join(bench.lab.folder(host), place), 'utf8')
     const kept = () => bench.events.flatMap((event) => (event.kind === 'kept' ? [event.at] : []))
     assert.is((await bench.deploy(shared('one'))).exit, 0)
@@ -42,7 +42,7 @@ test('it is shown, and its bytes are kept for good where it is overwritten', () 
     const refused = await bench.deploy(shared('three'))
     assert.is(refused.exit, 4, JSON.stringify(refused.failure))
     assert.is(refused.edits?.[0]?.hunks, '@@ -1,1 +1,1 @@\n-two\n+mine\n')
-    await succeeded(bench.deploy(shared('three'), { override: [`n1:${path}`] }))
+    await expectSuccess(bench.deploy(shared('three'), { override: [`n1:${path}`] }))
     assert.is(read('n2', path), 'three\n')
     assert.equal(
       kept().map((at) => read('n1', at)),

@@ -3,36 +3,45 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Event } from '../../../scripts/lib/deployment/event.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { beginAdding, put } from '../own-tools.ts'
-import { rendering, shared, type Shared } from '../labs/shared-lab.ts'
-import { succeeded } from '../../tools/succeeded.ts'
-import { closing } from '../../tools/closing.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { beginLockedAppend, replaceClusterFile } from '../own-tools.ts'
+import { renderSharedFileLab, sharedFileRenderer, type SharedFileSettings } from '../labs/shared-lab.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { useAndClose } from '../../tools/closing.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
 
 const local = 'dir: local\n\tpath /var/lib/vz\n\tcontent iso\n\n'
 const ours = (more = '') => `nfs: shared\n\tserver 10.0.0.1\n\texport /srv${more}\n\n`
 const theirs = 'dir: byhand\n\tpath /mnt\n\n'
 
-const test = suite<{ bench: Bench }>('among others')
+const test = suite<{ bench: TestBench }>('among others')
 
 // One lab for all: every test has a file of its own, and leaves the one before behind.
 test.before(async (context) => {
-  context.bench = await startBench(rendering({ name: 'storage.cfg', text: ours() }), 40, [shared], {
-    proxmox: 'clustered',
-  })
+  context.bench = await startTestBench(
+    renderSharedFileLab({ name: 'storage.cfg', text: ours() }),
+    40,
+    [sharedFileRenderer],
+    {
+      proxmox: 'clustered',
+    },
+  )
 })
 test.after(async ({ bench }) => {
   await bench.close()
 })
 
-const placeOf = ({ lab }: Bench, name: string) => join(lab.folder('n2'), 'etc/pve', name)
-const read = (bench: Bench, name: string) => readFileSync(placeOf(bench, name), 'utf8')
-const write = (bench: Bench, name: string, text: string) => writeFileSync(placeOf(bench, name), text)
+const placeOf = ({ lab }: TestBench, name: string) => join(lab.folder('n2'), 'etc/pve', name)
+const read = (bench: TestBench, name: string) => readFileSync(placeOf(bench, name), 'utf8')
+const write = (bench: TestBench, name: string, text: string) => writeFileSync(placeOf(bench, name), text)
 
-async function deployed(bench: Bench, wanted: Shared | null, more: Parameters<Bench['deploy']>[1] = {}): Promise<void> {
-  await succeeded(bench.deploy(rendering(wanted), more))
+async function deployed(
+  bench: TestBench,
+  wanted: SharedFileSettings | null,
+  more: Parameters<TestBench['deploy']>[1] = {},
+): Promise<void> {
+  await expectSuccess(bench.deploy(renderSharedFileLab(wanted), more))
 }
 
 test('what somebody adds between two rollouts survives; what we do not name any more goes, and all of ours with the service', async ({
@@ -58,7 +67,7 @@ test('an edit of our own entry blocks and is shown, without the lines of others'
   const edited = ours('/other\n\tpassword abc') + theirs
   write(bench, name, edited)
   const wanted = { name, text: ours('2') }
-  const refused = await bench.deploy(rendering(wanted), { apply: false })
+  const refused = await bench.deploy(renderSharedFileLab(wanted), { apply: false })
   assert.is(refused.exit, 4)
   assertFailure(refused.failure, 'files-drifted', ['n1:/etc/pve/edited.cfg'])
   assert.is(
@@ -75,10 +84,10 @@ test('an edit of our own entry between planning and staging stops the step, and 
   const name = 'overtaken.cfg'
   await deployed(bench, { name, text: ours() })
   const edited = ours('/other')
-  const report = ({ kind }: Event) => {
+  const report = ({ kind }: DeployEvent) => {
     if (kind === 'planned') write(bench, name, edited)
   }
-  const outcome = await bench.deploy(rendering({ name, text: ours('2') }), { report })
+  const outcome = await bench.deploy(renderSharedFileLab({ name, text: ours('2') }), { report })
   assert.is(outcome.exit, 4)
   assertFailure(outcome.failure, 'concurrent-change')
   assert.is(read(bench, name), edited)
@@ -89,12 +98,12 @@ test('a guest’s file is not set: ours wait for it, and take no key over that s
   bench,
 }) => {
   const name = '100.conf'
-  const wanted: Shared = { name, text: 'vga: qxl\n', own: { by: 'keys', waits: true } }
+  const wanted: SharedFileSettings = { name, text: 'vga: qxl\n', own: { by: 'keys', waits: true } }
   await deployed(bench, wanted)
   assert.not(existsSync(placeOf(bench, name)))
   const disks = 'scsi0: local:100/disk.raw\n\n[before]\nvga: std\n'
   write(bench, name, `vga: std\n${disks}`)
-  const refused = await bench.deploy(rendering(wanted), { apply: false })
+  const refused = await bench.deploy(renderSharedFileLab(wanted), { apply: false })
   assertFailure(refused.failure, 'unmanaged-files')
   await deployed(bench, wanted, { adopt: true })
   assert.is(read(bench, name), `vga: qxl\n${disks}`)
@@ -107,12 +116,15 @@ test('a guest that somebody has destroyed leaves the lab, and no file comes back
   rmSync(placeOf(bench, name))
   await deployed(bench, null)
   assert.not(existsSync(placeOf(bench, name)))
-  const again = await bench.deploy(rendering(null))
+  const again = await bench.deploy(renderSharedFileLab(null))
   assert.equal([again.exit, again.steps], [0, []])
 })
 
 /** Calls `does` once, when this phase of a step is over. */
-function after(phase: Extract<Event, { readonly kind: 'phase' }>['phase'], does: () => void): (event: Event) => void {
+function after(
+  phase: Extract<DeployEvent, { readonly kind: 'phase' }>['phase'],
+  does: () => void,
+): (event: DeployEvent) => void {
   let isDone = false
   return (event) => {
     if (isDone || event.kind !== 'phase' || event.phase !== phase) return
@@ -127,8 +139,8 @@ test('a storage that "pvesm add" adds while the step is under way, and what the 
   const name = 'mounted.cfg'
   write(bench, name, local)
   let add = () => {}
-  const begins = after('gated', () => (add = beginAdding(placeOf(bench, ''), name, theirs)))
-  const report = (event: Event) => {
+  const begins = after('gated', () => (add = beginLockedAppend(placeOf(bench, ''), name, theirs)))
+  const report = (event: DeployEvent) => {
     begins(event)
     // It mounts until the step is over, or waits for it.
     if (event.kind !== 'waiting' && !(event.kind === 'phase' && event.phase === 'confirmed')) return
@@ -145,7 +157,7 @@ test('what somebody writes between staging and writing is kept, and the step is 
 }) => {
   const name = 'moment.cfg'
   write(bench, name, local)
-  const report = after('staged', () => put(placeOf(bench, ''), name, local + theirs))
+  const report = after('staged', () => replaceClusterFile(placeOf(bench, ''), name, local + theirs))
   await deployed(bench, { name, text: ours() }, { report })
   assert.is(read(bench, name), ours() + local + theirs)
 })
@@ -155,13 +167,13 @@ test('who writes without a lock and undoes the step is found out before it is co
 }) => {
   const name = 'undone.cfg'
   write(bench, name, local)
-  const report = after('activated', () => put(placeOf(bench, ''), name, local + theirs))
+  const report = after('activated', () => replaceClusterFile(placeOf(bench, ''), name, local + theirs))
   await deployed(bench, { name, text: ours() }, { report })
   assert.is(read(bench, name), ours() + local + theirs)
 })
 
 /** Somebody adds a storage while the step is under way. */
-function disturbed(bench: Bench, name: string, exit: 0 | 1): Shared {
+function disturbed(bench: TestBench, name: string, exit: 0 | 1): SharedFileSettings {
   const file = placeOf(bench, name)
   const text = theirs.replaceAll('\n', String.raw`\n`).replaceAll('\t', String.raw`\t`)
   const run = ['sh', '-c', `grep -q byhand ${file} || { printf '${text}' >>${file}; exit ${exit}; }`]
@@ -173,7 +185,7 @@ test('when a later step fails, what is taken back is only ours', async ({ bench 
   // Told again when it is taken back, it does what it is told.
   const once = join(bench.lab.folder('n1'), 'once')
   const fails = ['sh', '-c', `[ -e ${once} ] || { : >${once}; exit 1; }`]
-  const failed = await bench.deploy(rendering({ ...disturbed(bench, 'failed.cfg', 0), fails }))
+  const failed = await bench.deploy(renderSharedFileLab({ ...disturbed(bench, 'failed.cfg', 0), fails }))
   assert.is(failed.exit, 3, JSON.stringify(failed.failure))
   assert.match(failed.failure?.now ?? '', 'step 1 was taken back: all hosts are as before')
   assert.is(read(bench, 'failed.cfg'), local + theirs)
@@ -183,24 +195,27 @@ test('where ours cannot be told from what was written meanwhile, nothing is lost
   bench,
 }) => {
   write(bench, 'unclear.cfg', '')
-  const failed = await bench.deploy(rendering(disturbed(bench, 'unclear.cfg', 1)))
+  const failed = await bench.deploy(renderSharedFileLab(disturbed(bench, 'unclear.cfg', 1)))
   assert.is(failed.exit, 4, JSON.stringify(failed.failure))
   assert.match(failed.failure?.now ?? '', 'but for our entries in /etc/pve/unclear.cfg')
   assert.is(read(bench, 'unclear.cfg'), ours() + theirs)
 })
 
 test('nodes in no cluster have an /etc/pve each, and each gets its files', () =>
-  closing(startBench(rendering({ name: 'storage.cfg', text: ours() }), 40, [shared]), async (bench) => {
-    const textOn = (host: string) => readFileSync(join(bench.lab.folder(host), 'etc/pve/storage.cfg'), 'utf8')
-    writeFileSync(join(bench.lab.folder('n1'), 'etc/pve/storage.cfg'), theirs)
-    const wanted = rendering({ name: 'storage.cfg', text: ours() })
-    await succeeded(bench.deploy(wanted))
-    assert.equal([textOn('n1'), textOn('n2')], [ours() + theirs, ours()])
-    const again = await bench.deploy(wanted)
-    assert.equal([again.exit, again.steps], [0, []])
-    writeFileSync(join(bench.lab.folder('n2'), 'etc/pve/storage.cfg'), theirs)
-    const missed = await bench.deploy(wanted)
-    assert.match(missed.failure?.what ?? '', 'n2:/etc/pve/storage.cfg', 'what one has says nothing of the other')
-  }))
+  useAndClose(
+    startTestBench(renderSharedFileLab({ name: 'storage.cfg', text: ours() }), 40, [sharedFileRenderer]),
+    async (bench) => {
+      const textOn = (host: string) => readFileSync(join(bench.lab.folder(host), 'etc/pve/storage.cfg'), 'utf8')
+      writeFileSync(join(bench.lab.folder('n1'), 'etc/pve/storage.cfg'), theirs)
+      const wanted = renderSharedFileLab({ name: 'storage.cfg', text: ours() })
+      await expectSuccess(bench.deploy(wanted))
+      assert.equal([textOn('n1'), textOn('n2')], [ours() + theirs, ours()])
+      const again = await bench.deploy(wanted)
+      assert.equal([again.exit, again.steps], [0, []])
+      writeFileSync(join(bench.lab.folder('n2'), 'etc/pve/storage.cfg'), theirs)
+      const missed = await bench.deploy(wanted)
+      assert.match(missed.failure?.what ?? '', 'n2:/etc/pve/storage.cfg', 'what one has says nothing of the other')
+    },
+  ))
 
 test.run()

@@ -2,11 +2,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { AnsweredError } from '../../../scripts/lib/deployment/ssh/answered.ts'
-import { garbled } from '../../../scripts/lib/deployment/host/garbled.ts'
-import { refuseUnfit } from '../../../scripts/lib/deployment/state/survey.ts'
-import { smallRendering } from '../labs/small-lab.ts'
-import { HostKeyError } from '../../../scripts/lib/deployment/ssh/unreached.ts'
+import { ReachableHostError } from '../../../scripts/lib/deployment/ssh/reachable-host-error.ts'
+import { malformedReply } from '../../../scripts/lib/deployment/host/malformed-reply.ts'
+import { refuseUnreadyHosts } from '../../../scripts/lib/deployment/state/survey.ts'
+import { renderSmallLab } from '../labs/small-lab.ts'
+import { HostKeyError } from '../../../scripts/lib/deployment/ssh/connect-errors.ts'
 import { hostRefusal } from '../../../scripts/lib/deployment/host/host-refusal.ts'
 
 const lost = new FailureError(
@@ -17,13 +17,17 @@ const strange = new HostKeyError(
   { code: 'host-key-unpinned', what: 'the key of n1 is not pinned', where: 'n1', now: '-', next: '-' },
   4,
 )
-const full = garbled('n1', 'its files are damaged', undefined, 'on n1: rm /var/lib/quorate/files')
+const full = malformedReply('n1', 'its files are damaged', undefined, 'on n1: rm /var/lib/quorate/files')
 
 function toldTo(error: FailureError): string {
-  const answered = new Map(error instanceof AnsweredError ? [['n1', error] as const] : [])
+  const answered = new Map(error instanceof ReachableHostError ? [['n1', error] as const] : [])
   const away = new Map([['n1', error.failure.what]])
   try {
-    refuseUnfit({ facts: new Map(), away, answered }, smallRendering({ body: 'one' }), [])
+    refuseUnreadyHosts(
+      { facts: new Map(), unreachable: away, reachableErrors: answered },
+      renderSmallLab({ body: 'one' }),
+      [],
+    )
   } catch (refused) {
     return (refused as FailureError).failure.next
   }

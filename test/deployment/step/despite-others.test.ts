@@ -1,10 +1,10 @@
 /** When a step that met somebody else at a shared file is carried out again, and when it is not. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { despiteOthers } from '../../../scripts/lib/deployment/step/files/shared-files.ts'
-import type { StepEnd } from '../../../scripts/lib/deployment/step/step-end.ts'
+import { retryOnConcurrentWrite } from '../../../scripts/lib/deployment/step/files/concurrent-writes.ts'
+import type { StepResult } from '../../../scripts/lib/deployment/step/step-result.ts'
 
-const undone = (more: Partial<Extract<StepEnd, { readonly kind: 'undone' }>> = {}): StepEnd => ({
+const undone = (more: Partial<Extract<StepResult, { readonly kind: 'undone' }>> = {}): StepResult => ({
   kind: 'undone',
   code: 'concurrent-change',
   why: 'somebody else is changing it',
@@ -16,10 +16,10 @@ const undone = (more: Partial<Extract<StepEnd, { readonly kind: 'undone' }>> = {
 })
 
 /** How often it was tried, for how many seconds, and how it ended. */
-async function tried(end: (before: number) => StepEnd): Promise<readonly [number, number, StepEnd['kind']]> {
+async function tried(end: (before: number) => StepResult): Promise<readonly [number, number, StepResult['kind']]> {
   let [now, count] = [0, 0]
   const clock = { now: () => now, sleep: async (ms: number) => void (now += ms), after: () => () => {} }
-  const last = await despiteOthers({ clock, report: () => {} }, async (before) => {
+  const last = await retryOnConcurrentWrite({ clock, report: () => {} }, async (before) => {
     assert.is(before, count)
     count += 1
     now += 8000
@@ -29,7 +29,7 @@ async function tried(end: (before: number) => StepEnd): Promise<readonly [number
 }
 
 test('it is tried again until it goes through', async () => {
-  const end = (before: number): StepEnd => (before < 2 ? undone() : { kind: 'confirmed', generation: 'g' })
+  const end = (before: number): StepResult => (before < 2 ? undone() : { kind: 'confirmed', generation: 'g' })
   assert.equal(await tried(end), [3, 30, 'confirmed'])
 })
 

@@ -4,47 +4,48 @@ import { dirname, join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import type { Event } from '../../../scripts/lib/deployment/event.ts'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { assertFailure } from '../../tools/assert-refused.ts'
-import { deploymentLines, outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
+import { createProgressFormatter, formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { startDeployed, type Bench } from '../bench.ts'
-import { between } from '../between.ts'
-import { simulateHa, voting, type Ha } from '../labs/ha-lab.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { startDeployedBench, type TestBench } from '../bench.ts'
+import { interceptMessages } from '../between.ts'
+import { simulateHa, withQuorumGroups, type SimulatedHa } from '../labs/ha-lab.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const test = suite<{ bench: Bench; ha: Ha }>('disarming HA')
+const test = suite<{ bench: TestBench; ha: SimulatedHa }>('disarming HA')
 
 const hosts = ['n1', 'n2', 'n3']
-const one = voting(smallRendering({ body: 'one' }), 30)
-const two = voting(smallRendering({ body: 'two' }), 30)
+const one = withQuorumGroups(renderSmallLab({ body: 'one' }), 30)
+const two = withQuorumGroups(renderSmallLab({ body: 'two' }), 30)
 /** Only one host changes, so there is one step. */
-const single = (what: Parameters<typeof smallRendering>[0]) => voting(smallRendering({ body: 'one' }, { n1: what }), 30)
+const single = (what: Parameters<typeof renderSmallLab>[0]) =>
+  withQuorumGroups(renderSmallLab({ body: 'one' }, { n1: what }), 30)
 
 test.before.each(async (context) => {
-  const bench = await startDeployed(one, 40, [web])
+  const bench = await startDeployedBench(one, 40, [webRenderer])
   const lab = join(dirname(bench.lab.folder('n1')), '.lab')
   const roots = Object.fromEntries(hosts.map((host) => [host, bench.lab.folder(host)]))
   Object.assign(context, { bench, ha: simulateHa(join(lab, 'bin'), roots, join(lab, 'ha')) })
 })
 test.after.each(({ bench }) => bench.close())
 
-const isNoted = (bench: Bench, host: string) => existsSync(join(bench.lab.folder(host), 'var/lib/quorate/ha'))
-const content = (bench: Bench, host: string) =>
+const isNoted = (bench: TestBench, host: string) => existsSync(join(bench.lab.folder(host), 'var/lib/quorate/ha'))
+const content = (bench: TestBench, host: string) =>
   readFileSync(join(bench.lab.folder(host), 'etc/web/web.conf'), 'utf8').trim()
-const windows = (events: readonly Event[]) => events.flatMap((event) => (event.kind === 'ha' ? [event.ha] : []))
-const deadlines = (events: readonly Event[]) =>
+const windows = (events: readonly DeployEvent[]) => events.flatMap((event) => (event.kind === 'ha' ? [event.ha] : []))
+const deadlines = (events: readonly DeployEvent[]) =>
   events.flatMap((event) => (event.kind === 'phase' && event.phase === 'armed' ? [event.detail] : []))
-const has = (outcome: Outcome) => outcome.steps.map(({ ha }) => ha ?? null)
+const has = (outcome: DeployOutcome) => outcome.steps.map(({ ha }) => ha ?? null)
 
 const lost = () =>
   new FailureError({ code: 'host-unreachable', what: 'n3 is gone', where: 'n3', now: 'not known', next: '-' }, 4)
 
 /** Nothing of a window is left. */
-function assertClosed(bench: Bench, ha: Ha): void {
+function assertClosed(bench: TestBench, ha: SimulatedHa): void {
   assert.is(ha.state, 'armed')
   for (const host of hosts) {
     assert.not.ok(isNoted(bench, host), host)
@@ -62,7 +63,7 @@ test('a step that is too slow for the watchdog is carried out with HA disarmed, 
   ha,
 }) => {
   const states: string[] = []
-  const outcome = await succeeded(
+  const outcome = await expectSuccess(
     bench.deploy(two, {
       report: (event) => {
         bench.events.push(event)
@@ -78,7 +79,7 @@ test('a step that is too slow for the watchdog is carried out with HA disarmed, 
   assert.ok(deadlines(bench.events).every((each) => Number.parseInt(each) > 24))
   assert.equal(has(outcome), ['armed-again', 'armed-again', 'armed-again'])
   assertClosed(bench, ha)
-  const text = deploymentLines({ now: () => 0, groups: false })
+  const text = createProgressFormatter({ now: () => 0, groups: false })
   const lines = bench.events.flatMap((event) => (event.kind === 'ha' ? [text.lines(event)] : []))
   assert.match(
     lines[0] ?? '',
@@ -88,7 +89,7 @@ test('a step that is too slow for the watchdog is carried out with HA disarmed, 
 })
 
 test('a step that is fast enough leaves HA alone', async ({ bench, ha }) => {
-  const outcome = await succeeded(bench.deploy(voting(smallRendering({ body: 'two' }), 2)))
+  const outcome = await expectSuccess(bench.deploy(withQuorumGroups(renderSmallLab({ body: 'two' }), 2)))
   assert.equal([ha.told(), windows(bench.events), has(outcome)], [[], [], [null, null, null]])
 })
 
@@ -125,7 +126,7 @@ test('an HA state that cannot be read is not called armed', async ({ bench, ha }
 
 test('what somebody else has disarmed is used, and stays disarmed', async ({ bench, ha }) => {
   ha.set('disarmed')
-  const outcome = await succeeded(bench.deploy(single({ body: 'two' })))
+  const outcome = await expectSuccess(bench.deploy(single({ body: 'two' })))
   assert.equal([ha.told(), ha.state, has(outcome)], [[], 'disarmed', [null]])
 })
 
@@ -142,7 +143,7 @@ test('what somebody else is disarming at this moment is not touched, and the ste
 })
 
 test('what somebody else disarms between note and request stays theirs, and the notes go', async ({ bench, ha }) => {
-  const connect = between(bench.connect, ({ call }, send) => {
+  const connect = interceptMessages(bench.connect, ({ call }, send) => {
     if (call.startsWith('disarm-ha')) ha.set('disarmed')
     return send()
   })
@@ -163,7 +164,7 @@ test('HA that is not disarmed in time is armed again, and the step refused', asy
 })
 
 test('where one host cannot note it HA is not disarmed, and no note stays', async ({ bench, ha }) => {
-  const connect = between(bench.connect, ({ host, call }, send) =>
+  const connect = interceptMessages(bench.connect, ({ host, call }, send) =>
     host === 'n3' && call.startsWith('note-ha') ? Promise.reject(lost()) : send(),
   )
   const outcome = await bench.deploy(single({ body: 'two' }), { connect })
@@ -186,18 +187,18 @@ test('where no host can tell the manager the step is refused, and HA armed: what
 })
 
 test('a request whose answer is lost counts as made', async ({ bench, ha }) => {
-  const connect = between(bench.connect, async ({ call }, send) => {
+  const connect = interceptMessages(bench.connect, async ({ call }, send) => {
     const answer = await send()
     if (call.startsWith('disarm-ha')) throw lost()
     return answer
   })
-  const outcome = await succeeded(bench.deploy(single({ body: 'two' }), { connect }))
+  const outcome = await expectSuccess(bench.deploy(single({ body: 'two' }), { connect }))
   assert.equal([ha.told(), has(outcome)], [['disarm-ha freeze', 'arm-ha'], ['armed-again']])
   assertClosed(bench, ha)
 })
 
 test('a step is not begun that HA could be armed in the middle of', async ({ bench, ha }) => {
-  const connect = between(bench.connect, async ({ call }, send) => {
+  const connect = interceptMessages(bench.connect, async ({ call }, send) => {
     const answer = await send()
     if (call.startsWith('disarm-ha')) await bench.lab.clock.sleep(210_000)
     return answer
@@ -213,7 +214,7 @@ test('a step is not begun if a member goes away while HA is being disarmed, and 
   bench,
   ha,
 }) => {
-  const connect = between(bench.connect, ({ verb }, send) => {
+  const connect = interceptMessages(bench.connect, ({ verb }, send) => {
     if (verb === 'disarm-ha')
       writeFileSync(join(bench.lab.folder('n3'), 'run/sim/units/web.service'), 'ActiveState=failed\n')
     return send()
@@ -250,7 +251,7 @@ test('steps that could go side by side have HA disarmed one after the other', as
   assert.is((await bench.deploy(apart(one), { acceptOutage })).exit, 0)
   ha.set('armed')
   bench.events.length = 0
-  await succeeded(bench.deploy(apart(two), { acceptOutage }))
+  await expectSuccess(bench.deploy(apart(two), { acceptOutage }))
   const planned = bench.events.flatMap((event) => (event.kind === 'planned' ? [event.rollout.waves.length] : []))
   assert.equal(planned, [1])
   assert.equal(ha.told(), Array.from({ length: 3 }, () => ['disarm-ha freeze', 'arm-ha']).flat())
@@ -271,7 +272,7 @@ test('a run that cannot arm HA again ends there and says so, and the hosts go on
   ha.defect('arm-fails', true)
   const outcome = await bench.deploy(two)
   assertContract('outcome', outcome)
-  assert.is(outcomeText(outcome, true).replace(/within \d+ s/, 'within S s'), stuckText)
+  assert.is(formatDeploymentOutcome(outcome, true).replace(/within \d+ s/, 'within S s'), stuckText)
   assert.equal(has(outcome), ['disarmed', null, null])
   assert.is(ha.state, 'disarmed')
   for (const host of hosts) assert.ok(isNoted(bench, host))
@@ -297,7 +298,7 @@ for (const at of ['disarm-ha', 'arm', 'confirm', 'arm-ha', 'drop-ha']) {
     ha,
   }) => {
     const deployer = { dead: false }
-    const connect = between(bench.connect, async ({ call }, send) => {
+    const connect = interceptMessages(bench.connect, async ({ call }, send) => {
       if (!deployer.dead && call.startsWith(`${at} `)) {
         deployer.dead = true
         if (at === 'disarm-ha') await send()
@@ -310,8 +311,8 @@ for (const at of ['disarm-ha', 'arm', 'confirm', 'arm-ha', 'drop-ha']) {
       clock: { ...bench.lab.clock, after: () => () => {} },
     })
     while (!deployer.dead) await bench.lab.clock.sleep(500)
-    const events: Event[] = []
-    const report = (event: Event) => {
+    const events: DeployEvent[] = []
+    const report = (event: DeployEvent) => {
       if (event.kind === 'recovered' && event.detail.startsWith('generation')) assert.is(ha.state, 'armed')
       events.push(event)
     }
@@ -334,7 +335,7 @@ test('a deployer that is killed in the window, and never comes back: the hosts a
   ha,
 }) => {
   const deployer = { dead: false }
-  const connect = between(bench.connect, ({ call }, send) => {
+  const connect = interceptMessages(bench.connect, ({ call }, send) => {
     if (call.startsWith('activate ')) deployer.dead = true
     return deployer.dead ? new Promise<never>(() => {}) : send()
   })

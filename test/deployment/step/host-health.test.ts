@@ -2,24 +2,24 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Act } from '../../../renderers/renderer.ts'
-import { unitActive } from '../../../renderers/shared/units/unit-active.ts'
-import type { Event } from '../../../scripts/lib/deployment/event.ts'
-import { pick } from '../../../scripts/lib/deployment/groups/groups.ts'
-import { ownView } from '../../../scripts/lib/deployment/groups/host-health.ts'
-import { fault } from '../../../scripts/lib/deployment/host/probe-fault.ts'
-import { startDeployed, type Bench } from '../bench.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import type { HostAction } from '../../../renderers/renderer.ts'
+import { unitActiveProbe } from '../../../renderers/shared/units/unit-active-probe.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { extractAgreementValue } from '../../../scripts/lib/deployment/groups/group-health.ts'
+import { buildHostHealthView } from '../../../scripts/lib/deployment/groups/host-health.ts'
+import { describeProbeFailure } from '../../../scripts/lib/deployment/host/probe-failure.ts'
+import { startDeployedBench, type TestBench } from '../bench.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const acts = (...does: readonly ('enable' | 'start' | 'reload' | 'restart' | 'stop')[]): readonly Act[] =>
+const acts = (...does: readonly ('enable' | 'start' | 'reload' | 'restart' | 'stop')[]): readonly HostAction[] =>
   does.map((act) => ({ unit: 'x.service', do: act }))
 
 const asked = suite('what a host is asked of the units that were told something')
 
 asked('of a unit that was started, restarted or reloaded it is asked once whether it is up', () => {
   for (const told of [acts('start'), acts('restart'), acts('reload'), acts('enable', 'start', 'reload')]) {
-    const { group, members } = ownView('a', [], told)
+    const { group, members } = buildHostHealthView('a', [], told)
     assert.is(members[0]?.up.length, 2)
     assert.is(group.agree.length, 1)
     assert.is(group.soakSeconds, 12)
@@ -27,18 +27,22 @@ asked('of a unit that was started, restarted or reloaded it is asked once whethe
 })
 
 asked('of one that was enabled or stopped nothing is asked, and nothing is waited for', () => {
-  const { group, members } = ownView('a', [], [...acts('enable', 'stop'), { run: ['corosync-cfgtool', '-R'] }])
+  const { group, members } = buildHostHealthView(
+    'a',
+    [],
+    [...acts('enable', 'stop'), { run: ['corosync-cfgtool', '-R'] }],
+  )
   assert.equal([members[0]?.up, group.agree, group.soakSeconds], [[], [], 0])
 })
 
 asked('where the part’s own probe wants it to be active it is not asked twice', () => {
-  const { group, members } = ownView('a', [unitActive('x.service', 10)], acts('restart'))
+  const { group, members } = buildHostHealthView('a', [unitActiveProbe('x.service', 10)], acts('restart'))
   assert.equal([members[0]?.up.length, group.agree.length, group.soakSeconds], [1, 1, 12])
-  assert.is(ownView('a', [unitActive('y.service', 10)], acts('restart')).members[0]?.up.length, 3)
+  assert.is(buildHostHealthView('a', [unitActiveProbe('y.service', 10)], acts('restart')).members[0]?.up.length, 3)
 })
 
 asked('on a bare host it only has to be up', () => {
-  const { group, members } = ownView('a', [], acts('start'), true)
+  const { group, members } = buildHostHealthView('a', [], acts('start'), true)
   assert.equal([members[0]?.up.length, group.agree, group.soakSeconds], [2, [], 0])
 })
 
@@ -63,45 +67,48 @@ for (const [what, exit, state, shown, well] of states) {
       { exit, stdout: `${state}\n`, stderr: '' },
       { exit: 0, stdout: shown, stderr: '' },
     ]
-    const up = ownView('a', [], acts('start')).members[0]?.up ?? []
-    const faults = up.flatMap((probe, index) => fault(probe, answers[index]!) ?? [])
+    const up = buildHostHealthView('a', [], acts('start')).members[0]?.up ?? []
+    const faults = up.flatMap((probe, index) => describeProbeFailure(probe, answers[index]!) ?? [])
     assert.is(faults.length === 0, well, faults.join('\n'))
   })
 }
 
 asked('another invocation is another run', () => {
-  const [run] = ownView('a', [], acts('start')).group.agree
-  assert.is(pick(run!, { exit: 0, stdout: said('notify', 'active'), stderr: '' }), 'Type=notify InvocationID=1f')
+  const [run] = buildHostHealthView('a', [], acts('start')).group.agree
+  assert.is(
+    extractAgreementValue(run!, { exit: 0, stdout: said('notify', 'active'), stderr: '' }),
+    'Type=notify InvocationID=1f',
+  )
 })
 
 asked('only where every unit does its work once, nothing is left to be watched', () => {
-  const told = ['x', 'y'].map((name): Act => ({ unit: `${name}.service`, do: 'restart' }))
-  const { group, isOver } = ownView('a', [], told)
+  const told = ['x', 'y'].map((name): HostAction => ({ unit: `${name}.service`, do: 'restart' }))
+  const { group, isFinished } = buildHostHealthView('a', [], told)
   const over = (...types: readonly string[]) =>
-    isOver?.(new Map(types.map((type, index) => [group.agree[index]!.title, `${type}InvocationID=1f`])))
+    isFinished?.(new Map(types.map((type, index) => [group.agree[index]!.title, `${type}InvocationID=1f`])))
   assert.equal(
     [over('Type=oneshot ', 'Type=oneshot '), over('Type=oneshot ', 'Type=notify '), over('Type=oneshot ', ''), over()],
     [true, false, false, false],
   )
-  assert.is(ownView('a', []).isOver?.(new Map()), false)
+  assert.is(buildHostHealthView('a', []).isFinished?.(new Map()), false)
 })
 asked.run()
 
-const one = smallRendering({ body: 'one' })
-const two = smallRendering({ body: 'two' })
+const one = renderSmallLab({ body: 'one' })
+const two = renderSmallLab({ body: 'two' })
 
-const stable = suite<{ bench: Bench }>('a unit that does not stay up')
+const stable = suite<{ bench: TestBench }>('a unit that does not stay up')
 stable.before.each(async (context) => {
-  context.bench = await startDeployed(one, 20, [web])
+  context.bench = await startDeployedBench(one, 20, [webRenderer])
 })
 stable.after.each(async ({ bench }) => {
   await bench.close()
 })
 
 /** Deploys, and once the first step is activated changes what systemd says of its unit, as often as told, a while apart. */
-async function struck(bench: Bench, change: (state: string) => string, times = 1) {
+async function struck(bench: TestBench, change: (state: string) => string, times = 1) {
   const blows: Promise<void>[] = []
-  const report = (event: Event) => {
+  const report = (event: DeployEvent) => {
     if (event.kind !== 'phase' || event.phase !== 'activated' || event.takingBack || event.step !== 1) return
     const state = join(bench.lab.folder(event.hosts[0] ?? ''), 'run/sim/units/web.service')
     blows.push(
@@ -138,6 +145,6 @@ stable('is started again and again by systemd: the step is taken back, and says 
 })
 
 stable('stays up: the step is confirmed', async ({ bench }) => {
-  await succeeded(struck(bench, (state) => state))
+  await expectSuccess(struck(bench, (state) => state))
 })
 stable.run()

@@ -6,11 +6,11 @@ import * as assert from 'uvu/assert'
 import type { Renderer } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { startBench, startDeployed, type Bench } from '../bench.ts'
-import { between } from '../between.ts'
-import { smallLab, smallRendering, web } from '../labs/small-lab.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { startTestBench, startDeployedBench, type TestBench } from '../bench.ts'
+import { interceptMessages } from '../between.ts'
+import { buildSmallLab, renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 const names = ['first', 'second'] as const
 
@@ -53,23 +53,23 @@ const notes: Renderer = {
 }
 
 function side(text: string, asks = ''): Rendering {
-  return renderLab({ ...smallLab(['n1', 'n2']), services: { notes: { text, asks } } }, [notes], {}).rendering
+  return renderLab({ ...buildSmallLab(['n1', 'n2']), services: { notes: { text, asks } } }, [notes], {}).rendering
 }
 
-const test = suite<{ bench: Bench }>('steps on one host')
+const test = suite<{ bench: TestBench }>('steps on one host')
 
 test.before.each(async (context) => {
-  context.bench = await startDeployed(side('old'), 30, [notes])
+  context.bench = await startDeployedBench(side('old'), 30, [notes])
 })
 test.after.each(async ({ bench }) => {
   await bench.close()
 })
 
-const held = ({ lab }: Bench, host: string) =>
+const held = ({ lab }: TestBench, host: string) =>
   names.map((name) => readFileSync(join(lab.folder(host), 'etc/notes', name), 'utf8').trim())
 
 test('go together where they interrupt nothing: one way back, and each is told of', async ({ bench }) => {
-  const outcome = await succeeded(bench.deploy(side('new')))
+  const outcome = await expectSuccess(bench.deploy(side('new')))
   assert.equal(
     outcome.steps.map((step) => step.outcome),
     ['confirmed', 'confirmed', 'confirmed', 'confirmed'],
@@ -104,14 +104,14 @@ test('come back together by their host alone, where it loses its power', async (
 const fresh = suite('a new group')
 
 fresh('is asked whether it is whole once all its members have begun, however slow one is', async () => {
-  const target = smallRendering({ body: 'one' })
-  await closing(startBench(target, 20, [web]), async (bench) => {
-    const connect = between(bench.connect, async ({ host, verb }, send) => {
+  const target = renderSmallLab({ body: 'one' })
+  await useAndClose(startTestBench(target, 20, [webRenderer]), async (bench) => {
+    const connect = interceptMessages(bench.connect, async ({ host, verb }, send) => {
       // Longer than the group's members may take to be up.
       if (host === 'n1' && verb === 'activate') await bench.lab.clock.sleep(8000)
       return send()
     })
-    await succeeded(bench.deploy(target, { connect }))
+    await expectSuccess(bench.deploy(target, { connect }))
     const armed = bench.events.flatMap((event) => (event.kind === 'planned' ? event.rollout.waves.length : []))
     assert.equal(armed, [1])
   })

@@ -7,10 +7,10 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { define } from '../../../scripts/lib/definition/definition.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { buildLabDefinition } from '../../../scripts/lib/definition/definition.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
 const somebody = `ssh-ed25519 ${Buffer.from(`\0\0\0\x0bssh-ed25519\0\0\0 ${'x'.repeat(32)}`).toString('base64')} anna`
 
@@ -26,21 +26,21 @@ function withKeys(keys: Readonly<Record<string, readonly string[]>>, platform = 
     'services/sshd.yaml': JSON.stringify({ hosts: ['nodes'], keys }),
   }
   const texts = Object.entries(sources).map(([path, text]) => ({ path, text }))
-  const { lab, problems } = define(texts, 'lab', renderers)
+  const { lab, problems } = buildLabDefinition(texts, 'lab', renderers)
   if (lab === null) throw new Error(JSON.stringify(problems))
   return renderLab(lab, renderers, {}).rendering
 }
 
-function keyOf({ lab }: Bench): string {
+function keyOf({ lab }: TestBench): string {
   const key = ssh2.utils.parseKey(lab.privateKey)
   if (key instanceof Error) throw key
   return `${key.type} ${key.getPublicSSH().toString('base64')}`
 }
 
 test('it goes only when another file lets it in', () =>
-  closing(startBench(withKeys({}), 20, renderers), async (bench) => {
+  useAndClose(startTestBench(withKeys({}), 20, renderers), async (bench) => {
     const own = keyOf(bench)
-    await succeeded(bench.deploy(withKeys({ root: [own, somebody] })))
+    await expectSuccess(bench.deploy(withKeys({ root: [own, somebody] })))
     for (const without of [{ root: [somebody] }, { anna: [somebody] }, {}]) {
       for (const apply of [false, true]) {
         const refused = await bench.deploy(withKeys(without), { apply })
@@ -55,12 +55,12 @@ test('it goes only when another file lets it in', () =>
       mkdirSync(join(bench.lab.folder(host), 'root/.ssh'), { recursive: true })
       writeFileSync(join(bench.lab.folder(host), 'root/.ssh/authorized_keys'), `# mine\n${own} me\n`)
     }
-    await succeeded(bench.deploy(withKeys({ root: [somebody] })))
+    await expectSuccess(bench.deploy(withKeys({ root: [somebody] })))
   }))
 
 test('on Proxmox VE the cluster has a file of keys as well, to which a link leads', async () => {
   const proxmox = (keys: readonly string[]) => withKeys({ root: keys }, 'proxmox')
-  await closing(startBench(proxmox([somebody]), 20, renderers), async (bench) => {
+  await useAndClose(startTestBench(proxmox([somebody]), 20, renderers), async (bench) => {
     const own = keyOf(bench)
     const deploy = async (keys: readonly string[]) => (await bench.deploy(proxmox(keys))).exit
     assert.is(await deploy([own, somebody]), 0)

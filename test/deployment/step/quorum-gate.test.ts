@@ -1,16 +1,19 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { healthyAnswers, UnhealthyError } from '../../../scripts/lib/deployment/step/quorum-gate.ts'
-import { ringMember } from './ring-member.ts'
+import { requireHealthyGroups, UnhealthyGroupError } from '../../../scripts/lib/deployment/step/quorum-gate.ts'
+import { fakeRingMember } from './ring-member.ts'
 
 /** Why no step begins, or null, and after how many seconds that is known. `pauses`: of each group, how long its member may be out of its ring. */
 async function gated(rings: readonly string[], ...pauses: readonly number[]) {
-  const { session, clock } = ringMember(rings)
-  const gate = pauses.map((each) => ringMember(rings, { pauses: each }).view)
-  const why = await healthyAnswers({ session, clock, report: () => {} }, { gate, lost: new Set() }).then(
+  const { session, clock } = fakeRingMember(rings)
+  const gate = pauses.map((each) => fakeRingMember(rings, { pauses: each }).view)
+  const why = await requireHealthyGroups(
+    { session, clock, report: () => {} },
+    { gateViews: gate, lost: new Set() },
+  ).then(
     () => null,
     (error: unknown) => {
-      if (!(error instanceof UnhealthyError)) throw error
+      if (!(error instanceof UnhealthyGroupError)) throw error
       return error.failure.what
     },
   )

@@ -1,18 +1,19 @@
-/** A quorum of one member that says what it is told to, and a clock that only waiting moves. */
+/** A one-member quorum with scripted responses, and a clock that advances only on waits and probes. */
 import { FailureError } from '../../../scripts/lib/failure.ts'
 import { fakeSession } from '../raw-calls.ts'
 
 /**
- * What the one member says of its ring, look by look; the last word stays; "gone" is no answer, and "garbage" none that can be read. `within`: how long it may take to be in one; `pauses`: how long it may be out of it; `each`: how long a look takes.
- * Seconds.
+ * `rings` has the ring that the member reports at each probe, and the last entry repeats. "gone" means no response and
+ * "garbage" an unreadable one. In seconds, `within` is the time allowed to join a ring, `pauses` the time allowed
+ * outside it, and `each` the duration of a probe.
  */
-export function ringMember(rings: readonly string[], { within = 5, each = 0, pauses = 0 } = {}) {
+export function fakeRingMember(rings: readonly string[], { within = 5, each = 0, pauses = 0 } = {}) {
   let now = 0
-  let looks = 0
+  let probes = 0
   const session = fakeSession(() => {
-    const ring = rings[Math.min(looks, rings.length - 1)] ?? ''
-    const said = `ring ${ring}\n`
-    looks += 1
+    const ring = rings[Math.min(probes, rings.length - 1)] ?? ''
+    const output = `ring ${ring}\n`
+    probes += 1
     now += each * 1000
     if (ring === 'gone')
       return Promise.reject(
@@ -21,8 +22,8 @@ export function ringMember(rings: readonly string[], { within = 5, each = 0, pau
     if (ring === 'garbage') return Promise.resolve({ records: [['ran', '0', 'x']], refused: null })
     return Promise.resolve({
       records: [
-        ['ran', '0', '0', String(said.length), '0'],
-        ['said', Buffer.from(said).toString('base64')],
+        ['ran', '0', '0', String(output.length), '0'],
+        ['said', Buffer.from(output).toString('base64')],
       ],
       refused: null,
     })

@@ -1,12 +1,15 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { settledOrNot } from '../../../scripts/lib/deployment/step/soak.ts'
-import { ringMember } from './ring-member.ts'
+import { waitForHealthAndSoak } from '../../../scripts/lib/deployment/step/soak.ts'
+import { fakeRingMember } from './ring-member.ts'
 
 /** What the soak came to, and how long it took. */
-async function soaked(rings: readonly string[], untilSeconds: number, how?: Parameters<typeof ringMember>[1]) {
-  const { session, clock, view } = ringMember(rings, how)
-  const unwell = await settledOrNot({ session, clock }, { groups: [view], lost: new Set(), until: untilSeconds * 1000 })
+async function soaked(rings: readonly string[], untilSeconds: number, how?: Parameters<typeof fakeRingMember>[1]) {
+  const { session, clock, view } = fakeRingMember(rings, how)
+  const unwell = await waitForHealthAndSoak(
+    { session, clock },
+    { groups: [view], lost: new Set(), until: untilSeconds * 1000 },
+  )
   return { why: unwell?.why ?? null, seconds: clock.now() / 1000 }
 }
 

@@ -8,15 +8,15 @@ import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { withDeparting } from '../../../scripts/lib/deployment/state/departing.ts'
-import { startBench, type Bench } from '../bench.ts'
-import { everyService, services, type Files } from '../labs/every-service.ts'
-import { isEveryCase } from '../../tools/cases.ts'
+import { withDepartingNodes } from '../../../scripts/lib/deployment/state/departing.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { renderAllServicesLab, removableServiceFiles, type LabFileOverrides } from '../labs/every-service.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
 
 interface Context {
-  bench: Bench
+  bench: TestBench
   /** Services that have left by now. */
-  gone: Files
+  gone: LabFileOverrides
 }
 
 const publicOnly = 'id: 1\naddresses: { public: { port: eno1, address: 192.0.2.11/24, gateway: 192.0.2.1 } }\n'
@@ -47,7 +47,7 @@ const afterwards: Readonly<Record<string, (host: Host) => void>> = {
 }
 
 /** What cannot stay in the lab without the service. */
-const besides: Readonly<Record<string, Files>> = {
+const besides: Readonly<Record<string, LabFileOverrides>> = {
   custom: { 'files/nodes/etc/sudoers.d/anna': null, 'files/nodes/etc/page': null },
   tinc: { 'networks.yaml': 'public: { carrier: physical }\n', 'nodes/n1.yaml': publicOnly },
 }
@@ -58,7 +58,7 @@ interface Host {
   read(path: string): string
 }
 
-function hostOf({ lab }: Bench, name: string): Host {
+function hostOf({ lab }: TestBench, name: string): Host {
   const at = (path: string) => join(lab.folder(name), path)
   return {
     has: (path) => existsSync(at(path)),
@@ -66,16 +66,16 @@ function hostOf({ lab }: Bench, name: string): Host {
   }
 }
 
-const groups = Object.values(everyService().hosts).flatMap((bundle) => bundle.groups.map(({ id }) => id))
+const groups = Object.values(renderAllServicesLab().hosts).flatMap((bundle) => bundle.groups.map(({ id }) => id))
 
 /** What is away meanwhile is not the question here. */
-async function deploy(bench: Bench, target: Rendering): Promise<void> {
+async function deploy(bench: TestBench, target: Rendering): Promise<void> {
   const { exit, failure } = await bench.deploy(target, { acceptOutage: [...new Set(groups)] })
   assert.is(exit, 0, JSON.stringify(failure))
 }
 
 /** It has its network and its sshd again, and nothing of what is enabled there fails. */
-async function restarts({ lab }: Bench, name: string): Promise<void> {
+async function restarts({ lab }: TestBench, name: string): Promise<void> {
   const node = lab.node(name)
   await node.kill()
   await node.boot()
@@ -88,7 +88,7 @@ async function restarts({ lab }: Bench, name: string): Promise<void> {
 }
 
 /** As the first version of quorate wrote it: without a word of what the host may need. */
-function forgetMarks({ lab }: Bench, name: string): void {
+function forgetMarks({ lab }: TestBench, name: string): void {
   const file = join(lab.folder(name), 'var/lib/quorate/manifest.json')
   const young = readFileSync(file, 'utf8')
   const old = young.replaceAll(/,"stays":(?:true|"unless-taken-out")/g, '')
@@ -99,19 +99,19 @@ function forgetMarks({ lab }: Bench, name: string): void {
 
 test.before(async (context) => {
   context.gone = {}
-  context.bench = await startBench(everyService(), 20, renderers)
+  context.bench = await startTestBench(renderAllServicesLab(), 20, renderers)
 })
 test.after(({ bench }) => bench?.close())
 
 test('a node with all of them leaves: it is reached as before, and what it did for others is stopped', async ({
   bench,
 }) => {
-  const whole = everyService()
+  const whole = renderAllServicesLab()
   await deploy(bench, whole)
   forgetMarks(bench, 'n2')
   // Somebody has been there since.
   appendFileSync(join(bench.lab.folder('n2'), 'etc/hosts'), '192.0.2.99 other\n')
-  await deploy(bench, withDeparting(everyService([1]), whole.hosts))
+  await deploy(bench, withDepartingNodes(renderAllServicesLab([1]), whole.hosts))
   await restarts(bench, 'n2')
   for (const check of Object.values(afterwards)) check(hostOf(bench, 'n2'))
   assert.match(hostOf(bench, 'n2').read('etc/hosts'), 'other')
@@ -119,8 +119,8 @@ test('a node with all of them leaves: it is reached as before, and what it did f
 })
 
 const forOthers = ['k3s', 'etcd', 'haproxy', 'prometheus', 'zerotier', 'slapd', 'dnsmasq', 'keepalived', 'time']
-const together = isEveryCase ? [] : forOthers
-const alone = Object.keys(services).filter((service) => !together.includes(service))
+const together = isExhaustiveRun ? [] : forOthers
+const alone = Object.keys(removableServiceFiles).filter((service) => !together.includes(service))
 
 for (const leaving of [together, ...alone.map((service) => [service])].filter(({ length }) => length > 0)) {
   test(`${leaving.join(', ')}: no host loses its way in`, async (context) => {
@@ -128,7 +128,7 @@ for (const leaving of [together, ...alone.map((service) => [service])].filter(({
     for (const service of leaving) {
       context.gone = { ...context.gone, [`services/${service}.yaml`]: null, ...besides[service] }
     }
-    await deploy(bench, everyService([1], context.gone))
+    await deploy(bench, renderAllServicesLab([1], context.gone))
     await restarts(bench, 'n1')
     for (const service of leaving) afterwards[service]?.(hostOf(bench, 'n1'))
   })

@@ -1,27 +1,34 @@
 /** Which connections stop a firewall step, which give a warning, and which are no finding. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
+import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
 import { checkClosedPorts } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
-import type { Findings } from '../../../scripts/lib/deployment/traffic/findings.ts'
-import { addressesOf, checkArguments, firewall, output, render, type Files } from './traffic-lab.ts'
+import type { TrafficFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
+import {
+  ipAddressRecord,
+  trafficCheckArguments,
+  firewallServiceFile,
+  commandOutputRecord,
+  renderTrafficLab,
+  type TrafficLabFiles,
+} from './traffic-lab.ts'
 
 interface Case {
-  readonly before?: Files
-  readonly after?: Files
+  readonly before?: TrafficLabFiles
+  readonly after?: TrafficLabFiles
   /** By host; lines of ss without the queues. */
   readonly sockets?: Readonly<Record<string, readonly string[]>>
   readonly addresses?: Readonly<Record<string, readonly string[]>>
   /** More records of every node. They come first, so they replace the others. */
-  readonly records?: readonly Fields[]
+  readonly records?: readonly LineFields[]
   readonly isStopped?: boolean
   readonly request?: Partial<DeployRequest>
   readonly asked?: string[]
 }
 
-async function check(given: Case): Promise<Findings> {
-  const answer = (host: string, verb: string): readonly Fields[] => {
+async function check(given: Case): Promise<TrafficFindings> {
+  const answer = (host: string, verb: string): readonly LineFields[] => {
     given.asked?.push(verb)
     if (verb === 'probe') {
       const table = given.isStopped === true ? '' : 'counter drop comment "shuts out 0123"\n'
@@ -32,18 +39,22 @@ async function check(given: Case): Promise<Findings> {
     }
     const lines = ['tcp LISTEN *:22 *:*', ...(given.sockets?.[host] ?? [])]
     const text = lines.map((line) => `${line.replace(/^\S+ \S+/, '$& 0 0')}\n`).join('')
-    return [...(given.records ?? []), output('sockets', text), addressesOf(host, given.addresses?.[host])]
+    return [
+      ...(given.records ?? []),
+      commandOutputRecord('sockets', text),
+      ipAddressRecord(host, given.addresses?.[host]),
+    ]
   }
   const scene = {
-    before: render(given.before ?? {}),
-    after: render(given.after ?? firewall()),
+    before: renderTrafficLab(given.before ?? {}),
+    after: renderTrafficLab(given.after ?? firewallServiceFile()),
     answer,
     request: given.request ?? {},
   }
-  return (await checkClosedPorts(...checkArguments(scene))).findings
+  return (await checkClosedPorts(...trafficCheckArguments(scene))).findings
 }
 
-function verdict({ blockers, warnings }: Findings): string {
+function verdict({ blockers, warnings }: TrafficFindings): string {
   return blockers.length > 0 ? 'stop' : warnings.length > 0 ? 'warning' : 'nothing'
 }
 
@@ -52,7 +63,8 @@ const database = (peer: string, local = '192.0.2.11'): readonly string[] => [
   `tcp ESTAB ${local}:5432 ${peer}:40000`,
 ]
 const fromPve2 = { pve1: database('192.0.2.12') }
-const flow = (from: string, ports = '5432'): Files => firewall(`db: { from: [${from}], to: [pve1], tcp: [${ports}] }`)
+const flow = (from: string, ports = '5432'): TrafficLabFiles =>
+  firewallServiceFile(`db: { from: [${from}], to: [pve1], tcp: [${ports}] }`)
 
 const firstFirewall: readonly (readonly [string, readonly string[], string])[] = [
   ['a node', database('192.0.2.12'), 'from: [pve2], to: [pve1], tcp: [5432]'],
@@ -119,7 +131,11 @@ const cases: readonly (readonly [string, Case, string])[] = [
   ['a flow from the network', { after: flow('lan'), sockets: fromPve2 }, 'nothing'],
   [
     'a flow from the network, on another interface than the lab says',
-    { after: flow('lan'), sockets: fromPve2, records: [output('addresses', '2: eno1 inet 192.0.2.11/24\n')] },
+    {
+      after: flow('lan'),
+      sockets: fromPve2,
+      records: [commandOutputRecord('addresses', '2: eno1 inet 192.0.2.11/24\n')],
+    },
     'stop',
   ],
   ['a flow for another client', { after: flow('pve3'), sockets: fromPve2 }, 'stop'],
@@ -153,7 +169,7 @@ const cases: readonly (readonly [string, Case, string])[] = [
   ['a port that was closed already', { before: flow('lan', '80'), sockets: fromPve2 }, 'nothing'],
   [
     'a firewall that was stopped, and is loaded again',
-    { before: firewall(), after: flow('lan', '80'), isStopped: true, sockets: fromPve2 },
+    { before: firewallServiceFile(), after: flow('lan', '80'), isStopped: true, sockets: fromPve2 },
     'stop',
   ],
   ['an accepted outage', { sockets: fromPve2, request: { acceptOutage: ['ports@pve1'] } }, 'warning'],
@@ -165,7 +181,7 @@ const cases: readonly (readonly [string, Case, string])[] = [
   [
     "the deployer's SSH connection",
     {
-      after: firewall('', 'management: [203.0.113.5]\n'),
+      after: firewallServiceFile('', 'management: [203.0.113.5]\n'),
       sockets: { pve1: ['tcp ESTAB 192.0.2.11:22 192.0.2.101:40000'] },
       records: [['client', '192.0.2.101 40000 192.0.2.11 22']],
     },
@@ -174,20 +190,23 @@ const cases: readonly (readonly [string, Case, string])[] = [
   [
     "another host's SSH connection",
     {
-      after: firewall('', 'management: [203.0.113.5]\n'),
+      after: firewallServiceFile('', 'management: [203.0.113.5]\n'),
       sockets: { pve1: ['tcp ESTAB 192.0.2.11:22 192.0.2.101:40000'] },
       records: [['client', '203.0.113.5 40000 192.0.2.11 22']],
     },
     'stop',
   ],
-  ['a missing ss', { records: [output('sockets', '', 127)] }, 'stop'],
-  ['an empty answer', { records: [output('sockets', '')] }, 'stop'],
+  ['a missing ss', { records: [commandOutputRecord('sockets', '', 127)] }, 'stop'],
+  ['an empty answer', { records: [commandOutputRecord('sockets', '')] }, 'stop'],
   ['a line that broke off', { sockets: { pve1: ['tcp ESTAB 192.0.2.11:5432 192.0.'] } }, 'stop'],
   ['an unknown state', { sockets: { pve1: ['tcp ESTB 192.0.2.11:5432 192.0.2.12:40000'] } }, 'stop'],
-  ['a missing ip', { records: [output('addresses', '', 127)] }, 'stop'],
+  ['a missing ip', { records: [commandOutputRecord('addresses', '', 127)] }, 'stop'],
   [
     'a missing ss that is accepted',
-    { records: [output('sockets', '', 127)], request: { acceptOutage: ['ports@pve1', 'ports@pve2', 'ports@pve3'] } },
+    {
+      records: [commandOutputRecord('sockets', '', 127)],
+      request: { acceptOutage: ['ports@pve1', 'ports@pve2', 'ports@pve3'] },
+    },
     'warning',
   ],
 ]
@@ -200,7 +219,7 @@ for (const [title, given, expected] of cases) {
 
 test('an address that a host has, but the lab does not list, is named in the flow; the name of an existing flow is not reused', async () => {
   const { blockers, snippets } = await check({
-    after: firewall('tcp-5432: { from: [nodes], to: [nodes], tcp: [5432] }'),
+    after: firewallServiceFile('tcp-5432: { from: [nodes], to: [nodes], tcp: [5432] }'),
     sockets: { pve1: ['tcp LISTEN [::]:5432 [::]:*', 'tcp ESTAB [fe80::11]%ens2:5432 [fe80::12]:40000'] },
     addresses: { pve1: ['ens2 fe80::11/64'], pve2: ['ens2 fe80::12/64'] },
   })
@@ -211,22 +230,24 @@ test('an address that a host has, but the lab does not list, is named in the flo
 
 test('nodes with ceph.conf need all ports of Ceph in its networks, whether or not a connection exists now', async () => {
   const addresses = { pve1: ['ens2 10.9.0.1/24'], pve2: ['ens2 10.9.0.2/24'], pve3: ['ens2 10.9.0.3/24'] }
-  const records = [output('ceph', '\tpublic_network = 192.0.2.11/24\n\tcluster_network = 10.9.0.1/24\n')]
+  const records = [commandOutputRecord('ceph', '\tpublic_network = 192.0.2.11/24\n\tcluster_network = 10.9.0.1/24\n')]
   const { snippets } = await check({ addresses, records })
   const entry =
     'ceph: { from: [10.9.0.1, 10.9.0.2, 10.9.0.3, pve1, pve2, pve3], to: [pve1, pve2, pve3], tcp: [3300, 6789, 6800-7568] }'
   assert.equal(snippets[0]?.lines, ['flows:', `  ${entry}`])
-  assert.is(verdict(await check({ addresses, records, after: firewall(entry) })), 'nothing')
+  assert.is(verdict(await check({ addresses, records, after: firewallServiceFile(entry) })), 'nothing')
 })
 
 test('a first firewall may close the port that a service gives up in the same run', async () => {
-  const proxy = (port: number): Files => ({
+  const proxy = (port: number): TrafficLabFiles => ({
     'services/haproxy.yaml': `hosts: [pve1]\nfrontends: { web: { listen: [{ network: lan, port: ${port} }], backend: app } }\nbackends: { app: { network: lan, port: 80, servers: { app: {} } } }\n`,
   })
-  const given = { before: proxy(5432), after: { ...proxy(5433), ...firewall() }, sockets: fromPve2 }
+  const given = { before: proxy(5432), after: { ...proxy(5433), ...firewallServiceFile() }, sockets: fromPve2 }
   assert.is(verdict(await check(given)), 'warning')
   assert.is(
-    verdict(await check({ ...given, request: { renderCommit: () => Promise.resolve(render(given.before)) } })),
+    verdict(
+      await check({ ...given, request: { renderCommit: () => Promise.resolve(renderTrafficLab(given.before)) } }),
+    ),
     'warning',
   )
   assert.is(verdict(await check({ ...given, before: proxy(5431) })), 'stop')
@@ -234,8 +255,8 @@ test('a first firewall may close the port that a service gives up in the same ru
 
 test('no host is asked without a firewall step, and none for its sockets if the firewall only opens', async () => {
   const asked: string[] = []
-  await check({ before: firewall(), asked })
-  await check({ after: {}, before: firewall(), asked })
+  await check({ before: firewallServiceFile(), asked })
+  await check({ after: {}, before: firewallServiceFile(), asked })
   assert.equal(asked, [])
   await check({ before: flow('pve2'), after: flow('anywhere', '5000-6000'), asked })
   assert.equal(asked, ['probe'])

@@ -3,16 +3,16 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Outcome } from '../../../scripts/lib/deployment/outcome.ts'
-import type { Connect } from '../../../scripts/lib/deployment/ssh/remote.ts'
-import { outcomeBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
+import type { DeployOutcome } from '../../../scripts/lib/deployment/outcome.ts'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { outcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { closing } from '../../tools/closing.ts'
-import { labOf, startGitLab, type GitLab, type LabFiles } from '../labs/git-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { buildGitLabFiles, startGitLab, type GitLab, type GitLabFiles } from '../labs/git-lab.ts'
 
 const banner = 'banner: { title: A banner, hosts: [nodes], layer: monitoring, files: [/etc/banner] }\n'
-const base = labOf(['n1', 'n2'], banner, { 'nodes/etc/banner': 'hello\n' })
-const withFirewall = (more = ''): LabFiles => ({ ...base, 'services/firewall.yaml': `hosts: [n1]\n${more}` })
+const base = buildGitLabFiles(['n1', 'n2'], banner, { 'nodes/etc/banner': 'hello\n' })
+const withFirewall = (more = ''): GitLabFiles => ({ ...base, 'services/firewall.yaml': `hosts: [n1]\n${more}` })
 
 const sockets = [
   'tcp LISTEN 0 64 0.0.0.0:2049 0.0.0.0:*',
@@ -33,14 +33,14 @@ function snippetIn(printed: string): string {
 }
 
 test('a port in use stops the run before anything changes, and the printed flow lets it pass', () =>
-  closing(startGitLab(withFirewall()), async (lab) => {
+  useAndClose(startGitLab(withFirewall()), async (lab) => {
     write(lab, 'n1', 'run/sim/sockets', sockets)
     await lab.commit(withFirewall())
     const preview = await lab.deploy({ apply: false, json: true })
-    const outcome = JSON.parse(preview.out) as Outcome
+    const outcome = JSON.parse(preview.out) as DeployOutcome
     assertContract('outcome', outcome)
     assert.is(outcome.exit, 4)
-    assert.match(outcomeBlocks(outcome, 'the log').join('\n'), /n1 closes TCP 80[^]*\n {2}tcp-2049: /)
+    assert.match(outcomeMarkdownBlocks(outcome, 'the log').join('\n'), /n1 closes TCP 80[^]*\n {2}tcp-2049: /)
 
     const refused = await lab.deploy()
     assert.is(refused.exit, 4)
@@ -57,10 +57,10 @@ test('a port in use stops the run before anything changes, and the printed flow 
   }))
 
 test('a connection that appears during the run stops the closing step, and the earlier steps are rolled back', () =>
-  closing(startGitLab(withFirewall()), async (lab) => {
+  useAndClose(startGitLab(withFirewall()), async (lab) => {
     await lab.commit(withFirewall())
     const connectLate =
-      (connect: Connect): Connect =>
+      (connect: HostConnector): HostConnector =>
       async (host, way) => {
         if (lab.read('n1', 'etc/quorate/firewall.nft') !== null) write(lab, 'n1', 'run/sim/sockets', sockets)
         return connect(host, way)
@@ -76,13 +76,13 @@ test('a connection that appears during the run stops the closing step, and the e
   }))
 
 test("Proxmox VE's firewall: a flow that the lab has gives a warning, and a new one stops the run until its rule is there", () => {
-  const withProxy = (port: number): LabFiles => ({
+  const withProxy = (port: number): GitLabFiles => ({
     ...base,
     'lab.yaml': 'name: small\nplatform: proxmox\nmanagement: { network: public }\n',
     'services/haproxy.yaml': `hosts: [n1]\nfrontends: { web: { listen: [{ network: public, port: ${port} }], backend: app } }\nbackends: { app: { network: public, port: 80, servers: { n2: {} } } }\n`,
   })
   const cluster = (rules: string): string => `[OPTIONS]\nenable: 1\n\n[RULES]\n${rules}IN HTTP(ACCEPT) -dest 192.0.2.12`
-  return closing(startGitLab(withProxy(443)), async (lab) => {
+  return useAndClose(startGitLab(withProxy(443)), async (lab) => {
     await lab.commit(withProxy(443))
     const first = await lab.deploy()
     assert.is(first.exit, 0, first.note)

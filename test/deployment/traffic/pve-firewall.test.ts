@@ -1,57 +1,71 @@
 /** Which of the lab's flows Proxmox VE's own firewall drops, and which of those a run introduces. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
+import type { LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import type { DeployRequest } from '../../../scripts/lib/deployment/request.ts'
-import type { Findings } from '../../../scripts/lib/deployment/traffic/findings.ts'
-import { checkPveFirewall } from '../../../scripts/lib/deployment/traffic/pve/check-pve-firewall.ts'
-import { addressesOf, checkArguments, firewall, output, render, type Files } from './traffic-lab.ts'
+import type { TrafficFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
+import { checkPveFirewall } from '../../../scripts/lib/deployment/traffic/proxmox-firewall/check-pve-firewall.ts'
+import {
+  ipAddressRecord,
+  trafficCheckArguments,
+  firewallServiceFile,
+  commandOutputRecord,
+  renderTrafficLab,
+  type TrafficLabFiles,
+} from './traffic-lab.ts'
 
 interface Case {
   /** cluster.fw after "enable: 1". */
   readonly cluster?: string
   /** pve1's host.fw. */
   readonly host?: string
-  readonly records?: readonly Fields[]
-  readonly before?: Files
-  readonly after?: Files
+  readonly records?: readonly LineFields[]
+  readonly before?: TrafficLabFiles
+  readonly after?: TrafficLabFiles
   readonly request?: Partial<DeployRequest>
 }
 
-const flow = (from: string, traffic: string): Files => firewall(`db: { from: [${from}], to: [pve1], ${traffic} }`)
+const flow = (from: string, traffic: string): TrafficLabFiles =>
+  firewallServiceFile(`db: { from: [${from}], to: [pve1], ${traffic} }`)
 const database = flow('192.0.2.12', 'tcp: [5432]')
 
 function check({
   cluster = '',
   host = '',
   records = [],
-  before = firewall(),
+  before = firewallServiceFile(),
   after = database,
   request = {},
-}: Case): Promise<Findings> {
-  const answer = (node: string): readonly Fields[] => [
+}: Case): Promise<TrafficFindings> {
+  const answer = (node: string): readonly LineFields[] => [
     ...records,
-    addressesOf(node),
-    output('services', 'ssh\t22/tcp\npostgresql\t5432/tcp\tpostgres\n'),
-    output('/etc/pve/firewall/cluster.fw', `[OPTIONS]\nenable: 1\n${cluster}\n`),
-    output('/etc/pve/nodes/pve1/host.fw', host),
+    ipAddressRecord(node),
+    commandOutputRecord('services', 'ssh\t22/tcp\npostgresql\t5432/tcp\tpostgres\n'),
+    commandOutputRecord('/etc/pve/firewall/cluster.fw', `[OPTIONS]\nenable: 1\n${cluster}\n`),
+    commandOutputRecord('/etc/pve/nodes/pve1/host.fw', host),
   ]
   return checkPveFirewall(
-    ...checkArguments({ before: render(before), after: render(after), answer, request, hasPveFirewall: true }),
+    ...trafficCheckArguments({
+      before: renderTrafficLab(before),
+      after: renderTrafficLab(after),
+      answer,
+      request,
+      hasPveFirewall: true,
+    }),
   )
 }
 
-function verdict({ blockers, warnings }: Findings): string {
+function verdict({ blockers, warnings }: TrafficFindings): string {
   return blockers.length > 0 ? 'stop' : warnings.length > 0 ? 'warning' : 'passes'
 }
 
 const rules = (...lines: readonly string[]): Case => ({ cluster: ['[RULES]', ...lines].join('\n') })
 const nftables = '[OPTIONS]\nnftables: 1\n'
 const corosync = { 'services/corosync.yaml': 'cluster: home\nlinks: [lan]\n' }
-const router = (priority: number): Files => ({
+const router = (priority: number): TrafficLabFiles => ({
   'services/keepalived.yaml': `routers: { lan: { network: lan, id: 3, priorities: { pve1: 250, pve2: ${priority} } } }\n`,
 })
-const proxy = (port: number, backendPort = 80): Files => ({
+const proxy = (port: number, backendPort = 80): TrafficLabFiles => ({
   'services/haproxy.yaml': `hosts: [pve1]\nfrontends: { web: { listen: [{ network: lan, port: ${port} }], backend: app } }\nbackends: { app: { network: lan, port: ${backendPort}, servers: { app: {} } } }\n`,
 })
 const guest = (nic: string, file: string): Case => ({
@@ -59,8 +73,8 @@ const guest = (nic: string, file: string): Case => ({
   before: {},
   after: proxy(443),
   records: [
-    output('/etc/pve/firewall/101.fw', file),
-    output('nics-101', `net0: name=eth0,bridge=vmbr0,${nic}ip=192.0.2.101/24\n`),
+    commandOutputRecord('/etc/pve/firewall/101.fw', file),
+    commandOutputRecord('nics-101', `net0: name=eth0,bridge=vmbr0,${nic}ip=192.0.2.101/24\n`),
   ],
 })
 
@@ -171,7 +185,7 @@ const cases: readonly (readonly [string, Case, string])[] = [
     'warning',
   ],
   ['an accepted flow', { request: { acceptOutage: ['pve-firewall@pve1'] } }, 'warning'],
-  ['a file that cannot be read', { records: [output('/etc/pve/firewall/cluster.fw', '', 1)] }, 'warning'],
+  ['a file that cannot be read', { records: [commandOutputRecord('/etc/pve/firewall/cluster.fw', '', 1)] }, 'warning'],
   ['a guest with its firewall', guest('firewall=1,', '[OPTIONS]\nenable: 1'), 'stop'],
   ['a guest with a rule', guest('firewall=1,', '[OPTIONS]\nenable: 1\n[RULES]\nIN HTTP(ACCEPT) -i net0'), 'passes'],
   ['a guest whose NIC is not filtered', guest('', '[OPTIONS]\nenable: 1'), 'passes'],
@@ -186,7 +200,7 @@ for (const [title, given, expected] of cases) {
 
 test('the earlier commit tells what is new, even if the settings had the port before', async () => {
   const [before, after] = [proxy(443), proxy(80)]
-  const renderCommit = (): Promise<ReturnType<typeof render>> => Promise.resolve(render(before))
+  const renderCommit = (): Promise<ReturnType<typeof renderTrafficLab>> => Promise.resolve(renderTrafficLab(before))
   assert.is(verdict(await check({ before, after, request: { renderCommit } })), 'stop')
   assert.is(verdict(await check({ before, after: proxy(443, 81), request: { renderCommit } })), 'warning')
 })

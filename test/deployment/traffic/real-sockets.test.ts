@@ -2,10 +2,10 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inNamespace, missing } from '../../renderers/daemons/namespace.ts'
-import { typescript } from '../../tools/typescript.ts'
-import { unless } from '../../tools/unless.ts'
-import type { Observed } from './real-sockets.ts'
+import { inNamespace, daemonSkipReason } from '../../renderers/daemons/namespace.ts'
+import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import type { RealSocketResults } from './real-sockets.ts'
 
 /** pve1 here, and its clients in a second namespace. */
 const stage = `set -e
@@ -27,13 +27,13 @@ $far ip addr add 2001:db8::12/64 dev far nodad
 exec "$@"
 `
 
-const it = unless(missing('nft', 'ip', 'ss', 'nsenter'), test)
+const it = testUnlessSkipped(daemonSkipReason('nft', 'ip', 'ss', 'nsenter'), test)
 
 it('the ports that it names are those that nftables refuses, and the suggested flows open them for the lab', () => {
-  const program = [process.execPath, ...typescript(join(import.meta.dirname, 'real-sockets.ts'))]
+  const program = [process.execPath, ...nodeTypeScriptArgs(join(import.meta.dirname, 'real-sockets.ts'))]
   const { stdout, stderr, status } = inNamespace(stage, ...program)
   assert.is(status, 0, stderr)
-  const { first, second, open } = JSON.parse(stdout) as Observed
+  const { first, second, open } = JSON.parse(stdout) as RealSocketResults
   assert.equal(first.snippets[0]?.lines.toSorted(), [
     '  tcp-2049: { from: [pve2], to: [pve1], tcp: [2049] }',
     '  tcp-3306: { from: [pve3], to: [pve1], tcp: [3306] }',

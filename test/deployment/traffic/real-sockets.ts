@@ -7,16 +7,22 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { shownText } from '../../../scripts/lib/bundle/text.ts'
+import { textWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { hostScript } from '../../../scripts/lib/deployment/host-script/host-script.ts'
-import { callText, type Fields } from '../../../scripts/lib/deployment/host/host-side.ts'
+import { formatScriptCall, type LineFields } from '../../../scripts/lib/deployment/host/script-call.ts'
 import { checkClosedPorts } from '../../../scripts/lib/deployment/traffic/check-closed-ports.ts'
-import type { Findings } from '../../../scripts/lib/deployment/traffic/findings.ts'
-import { addressesOf, checkArguments, firewall, output, render } from './traffic-lab.ts'
+import type { TrafficFindings } from '../../../scripts/lib/deployment/traffic/findings.ts'
+import {
+  ipAddressRecord,
+  trafficCheckArguments,
+  firewallServiceFile,
+  commandOutputRecord,
+  renderTrafficLab,
+} from './traffic-lab.ts'
 
-export interface Observed {
-  readonly first: Findings
-  readonly second: Findings
+export interface RealSocketResults {
+  readonly first: TrafficFindings
+  readonly second: TrafficFindings
   /** The ports that accept a new connection with the first rules, and with the suggested flows. */
   readonly open: readonly (readonly number[])[]
 }
@@ -42,24 +48,27 @@ Promise.all(attempts).then((ports) => {
 })`
 const farClient = ['--net=/mnt/far', process.execPath, '-e', client]
 
-function answer(host: string, verb: string): readonly Fields[] {
-  if (host !== 'pve1') return [output('sockets', 'tcp LISTEN 0 0 *:22 *:*\n'), addressesOf(host)]
+function answer(host: string, verb: string): readonly LineFields[] {
+  if (host !== 'pve1') return [commandOutputRecord('sockets', 'tcp LISTEN 0 0 *:22 *:*\n'), ipAddressRecord(host)]
   const env = { ...process.env, QUORATE_ROOT: '/mnt/root' }
   const printed = execFileSync('sh', ['-s'], {
-    input: `${hostScript}\n${callText(verb, [], [])}`,
+    input: `${hostScript}\n${formatScriptCall(verb, [], [])}`,
     env,
     encoding: 'utf8',
   })
   return printed.split('\n').map((line) => line.split('\t'))
 }
 
-async function check(after: Rendering): Promise<Findings> {
-  return (await checkClosedPorts(...checkArguments({ before: null, after, answer }))).findings
+async function check(after: Rendering): Promise<TrafficFindings> {
+  return (await checkClosedPorts(...trafficCheckArguments({ before: null, after, answer }))).findings
 }
 
 function openPorts({ hosts, contents }: Rendering): readonly number[] {
   for (const { path, content } of hosts['pve1']?.parts.flatMap(({ files }) => files) ?? []) {
-    const text = shownText(contents[content] ?? []).replace('counter drop', 'meta l4proto tcp reject with tcp reset')
+    const text = textWithPlaceholders(contents[content] ?? []).replace(
+      'counter drop',
+      'meta l4proto tcp reject with tcp reset',
+    )
     if (path.endsWith('.nft')) writeFileSync(path, text)
   }
   execFileSync('nft', ['-f', '/etc/quorate/firewall.nft'])
@@ -72,8 +81,10 @@ for (const [port, host] of connections) {
 const holder = spawn('nsenter', farClient, { stdio: ['pipe', 'pipe', 'inherit'] })
 await once(holder.stdout, 'data')
 const listed = 'web: { from: [lan], to: [pve1], tcp: [9000] }'
-const strict = render(firewall(listed))
+const strict = renderTrafficLab(firewallServiceFile(listed))
 const first = await check(strict)
-const fixed = render(firewall([listed, ...first.snippets.flatMap(({ lines }) => lines)].join('\n')))
-const observed: Observed = { first, second: await check(fixed), open: [openPorts(strict), openPorts(fixed)] }
+const fixed = renderTrafficLab(
+  firewallServiceFile([listed, ...first.snippets.flatMap(({ lines }) => lines)].join('\n')),
+)
+const observed: RealSocketResults = { first, second: await check(fixed), open: [openPorts(strict), openPorts(fixed)] }
 process.stdout.write(JSON.stringify(observed), () => process.exit())

@@ -1,35 +1,35 @@
-/** A folder that the real apt takes for a Debian host. Installations are only simulated. */
+/** A folder that the real apt treats as a Debian host. Installations are only simulated. */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import { upkeepScript } from '../../../scripts/lib/deployment/upkeep/upkeep-script.ts'
-import { memoryFolder } from '../../memory-folder.ts'
-import { missing } from '../../renderers/daemons/namespace.ts'
+import { createMemoryFolder } from '../../memory-folder.ts'
+import { daemonSkipReason } from '../../renderers/daemons/namespace.ts'
 
-export type AptHost = ReturnType<typeof aptHostIn>
+export type AptHost = ReturnType<typeof createAptHost>
 
-export function withApt(title: string, run: (host: AptHost) => void): void {
-  const why = missing('apt-get')
-  if (why !== null) return test.skip(`${title} (skipped: ${why})`, () => {})
+export function testWithAptHost(title: string, run: (host: AptHost) => void): void {
+  const skipReason = daemonSkipReason('apt-get')
+  if (skipReason !== null) return test.skip(`${title} (skipped: ${skipReason})`, () => {})
   test(title, () => {
-    const root = memoryFolder('quorate-apt-')
+    const root = createMemoryFolder('quorate-apt-')
     try {
-      run(aptHostIn(root))
+      run(createAptHost(root))
     } finally {
       rmSync(root, { recursive: true })
     }
   })
 }
 
-/** "NAME VERSION", then further fields. */
-function stanza(text: string, last: string): string {
+/** `text` is "NAME VERSION", followed by further fields separated by "; ". */
+function packageStanza(text: string, last: string): string {
   const [head = '', ...fields] = text.split('; ')
   const [name, version] = head.split(' ')
   return [`Package: ${name}`, `Version: ${version}`, 'Architecture: all', ...fields, last, '\n'].join('\n')
 }
 
-function aptHostIn(root: string) {
+function createAptHost(root: string) {
   const write = (path: string, text: string) => {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), text, { mode: 0o755 })
@@ -45,21 +45,23 @@ function aptHostIn(root: string) {
   const env = { PATH: `${root}/bin:/usr/bin:/bin`, QUORATE_ROOT: root, APT_CONFIG: `${root}/apt.conf` }
   return {
     write,
-    /** A package with the field "Status" keeps it. */
+    /** Packages are marked as installed unless they have their own "Status" field. */
     install: (...packages: readonly string[]) =>
       write(
         'var/lib/dpkg/status',
         packages
-          .map((each) => stanza(each, each.includes('Status') ? 'Section: misc' : 'Status: install ok installed'))
+          .map((spec) =>
+            packageStanza(spec, spec.includes('Status') ? 'Section: misc' : 'Status: install ok installed'),
+          )
           .join(''),
       ),
     publish(suite: string, component: string, ...packages: readonly string[]) {
-      const index = packages.map((each) => stanza(each, 'Filename: none.deb\nSize: 1')).join('')
+      const index = packages.map((spec) => packageStanza(spec, 'Filename: none.deb\nSize: 1')).join('')
       write(`archive/dists/${suite}/${component}/binary-amd64/Packages`, index)
       write(`etc/apt/sources.list.d/${suite}.list`, `deb [trusted=yes] copy:${root}/archive ${suite} ${component}\n`)
     },
     /** Calls upkeep.sh. */
-    call: (...words: readonly string[]) =>
-      spawnSync('sh', ['-c', upkeepScript, 'sh', ...words], { env, encoding: 'utf8' }),
+    call: (...args: readonly string[]) =>
+      spawnSync('sh', ['-c', upkeepScript, 'sh', ...args], { env, encoding: 'utf8' }),
   }
 }

@@ -1,12 +1,12 @@
 /** What apt would do, read from its own words, and who comes after whom. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { objectionTo } from '../../../scripts/lib/deployment/packages/objection.ts'
-import { simulationIn } from '../../../scripts/lib/deployment/packages/simulation.ts'
-import { inTurns } from '../../../scripts/lib/deployment/run/packages.ts'
-import { withFirstStart } from '../../../scripts/lib/deployment/step/first-start.ts'
-import { withNeededPackages } from '../../../scripts/lib/rollout/needed-packages.ts'
-import { smallRendering } from '../labs/small-lab.ts'
+import { findInstallRisk } from '../../../scripts/lib/deployment/packages/install-safety.ts'
+import { parseAptSimulation } from '../../../scripts/lib/deployment/packages/parse-apt-simulation.ts'
+import { buildInstallQueues } from '../../../scripts/lib/deployment/run/install-packages.ts'
+import { startHeldBackUnits } from '../../../scripts/lib/deployment/step/first-start.ts'
+import { addNeededPackages } from '../../../scripts/lib/rollout/needed-packages.ts'
+import { renderSmallLab } from '../labs/small-lab.ts'
 
 /** Nothing runs by what changes, and nobody has asked for how much room there is. */
 const quiet = { running: [], room: null }
@@ -23,59 +23,61 @@ Conf ntpsec (1.2.2 Debian:12.15/oldstable [amd64])
 `
 
 test('new, changed and removed packages are told apart', () => {
-  const seen = simulationIn(words)
+  const seen = parseAptSimulation(words)
   assert.equal(seen, { installed: ['python3-ntp', 'ntpsec'], upgraded: ['libssl3'], removed: ['chrony'] })
-  assert.is(objectionTo(seen, ['ntpsec'], quiet), 'would remove chrony')
-  assert.is(objectionTo(seen, ['ntpsec'], quiet, ['chrony']), null, 'unless that is what it takes the place of')
+  assert.is(findInstallRisk(seen, ['ntpsec'], quiet), 'would remove chrony')
+  assert.is(findInstallRisk(seen, ['ntpsec'], quiet, ['chrony']), null, 'unless that is what it takes the place of')
 })
 
 test('another version is taken of what nothing runs by, and of nothing else', () => {
   const seen = { installed: ['curl'], upgraded: ['libcurl4'], removed: [] }
-  assert.is(objectionTo(seen, ['curl'], quiet), null)
+  assert.is(findInstallRisk(seen, ['curl'], quiet), null)
   const why = 'would also bring another version of libcurl4, which runs there'
-  assert.is(objectionTo(seen, ['curl'], { ...quiet, running: ['libcurl4'] }), why)
+  assert.is(findInstallRisk(seen, ['curl'], { ...quiet, running: ['libcurl4'] }), why)
   const platform = { ...seen, upgraded: ['libpve-common-perl'] }
-  assert.match(objectionTo(platform, ['curl'], quiet) ?? '', 'another version of libpve-common-perl')
+  assert.match(findInstallRisk(platform, ['curl'], quiet) ?? '', 'another version of libpve-common-perl')
 })
 
 test('what only brings new packages is installed; what brings another one than was asked for is not', () => {
   const only = { installed: ['libnew', 'tinc'], upgraded: [], removed: [] }
-  assert.is(objectionTo(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 1_000_000 } }), null)
-  assert.is(objectionTo(only, ['tinc', 'mta'], quiet), 'would not bring mta, but libnew, tinc')
+  assert.is(findInstallRisk(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 1_000_000 } }), null)
+  assert.is(findInstallRisk(only, ['tinc', 'mta'], quiet), 'would not bring mta, but libnew, tinc')
   assert.match(
-    objectionTo(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 2000 } }) ?? '',
+    findInstallRisk(only, ['tinc'], { ...quiet, room: { neededKib: 1000, freeKib: 2000 } }) ?? '',
     'of the 2 MiB that are free',
   )
 })
 
 test('hosts that share a group come one after the other, as the rollout has them; the others go beside them', () => {
-  const { hosts } = smallRendering({ body: 'one' })
+  const { hosts } = renderSmallLab({ body: 'one' })
   const alone = { ...hosts['n1'], host: 'alone', groups: [] } as (typeof hosts)[string]
   const step = (host: string) => ({ writes: [{ host, changes: [], acts: [] }] })
-  const waves = [[step('n3')], [step('n1'), step('alone')]] as unknown as Parameters<typeof inTurns>[2]['waves']
-  const turns = inTurns(['alone', 'n1', 'n2', 'n3'], { hosts: { ...hosts, alone } }, { waves })
+  const waves = [[step('n3')], [step('n1'), step('alone')]] as unknown as Parameters<
+    typeof buildInstallQueues
+  >[2]['waves']
+  const turns = buildInstallQueues(['alone', 'n1', 'n2', 'n3'], { hosts: { ...hosts, alone } }, { waves })
   assert.equal(turns, [['n3', 'n1', 'n2'], ['alone']])
 })
 
 test('a unit that never ran is enabled and started, whatever it would be told otherwise', () => {
   const unit = 'web.service'
   const reload = [{ run: ['daemon-reload'] }, { unit, do: 'reload' }] as const
-  assert.equal(withFirstStart(reload, [unit]), [reload[0], { unit, do: 'enable' }, { unit, do: 'start' }])
-  assert.equal(withFirstStart(reload, ['other.service']), reload)
+  assert.equal(startHeldBackUnits(reload, [unit]), [reload[0], { unit, do: 'enable' }, { unit, do: 'start' }])
+  assert.equal(startHeldBackUnits(reload, ['other.service']), reload)
   const whole = [
     { unit, do: 'enable' },
     { unit, do: 'restart' },
   ] as const
-  assert.equal(withFirstStart(whole, [unit]), whole)
-  assert.equal(withFirstStart([{ unit, do: 'stop' }], [unit]), [{ unit, do: 'stop' }])
+  assert.equal(startHeldBackUnits(whole, [unit]), whole)
+  assert.equal(startHeldBackUnits([{ unit, do: 'stop' }], [unit]), [{ unit, do: 'stop' }])
 })
 
 test('a plan names the packages that hosts come to need, where the lab has them installed', () => {
-  const after = smallRendering({ body: 'one' })
+  const after = renderSmallLab({ body: 'one' })
   const { n1, ...others } = after.hosts
   const plan = { kind: 'rollout', rollout: { format: 1, digest: '', lab: 'small', waves: [] } } as const
-  assert.is(withNeededPackages(plan, {}, after), plan)
-  const { rollout } = withNeededPackages(plan, others, { ...after, packages: 'install' })
+  assert.is(addNeededPackages(plan, {}, after), plan)
+  const { rollout } = addNeededPackages(plan, others, { ...after, packages: 'install' })
   assert.equal((rollout as { readonly packages?: unknown }).packages, [{ host: 'n1', packages: ['web'] }])
   assert.ok(n1)
 })

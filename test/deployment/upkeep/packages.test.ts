@@ -3,31 +3,31 @@ import { existsSync, lstatSync, readFileSync, rmSync, writeFileSync } from 'node
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Event } from '../../../scripts/lib/deployment/event.ts'
-import { outcomeBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
-import { outcomeText } from '../../../scripts/lib/review/text/deployment-text.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { outcomeMarkdownBlocks } from '../../../scripts/lib/review/markdown/outcome-markdown.ts'
+import { formatDeploymentOutcome } from '../../../scripts/lib/review/text/deployment-text.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { fileOf, startBench, type Bench } from '../bench.ts'
-import { guestLab, labFile } from '../labs/guest-lab.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { withoutPackage } from '../without-package.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
+import { hostFilePath, startTestBench, type TestBench } from '../bench.ts'
+import { renderGuestLab, guestLabYaml } from '../labs/guest-lab.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { uninstallSimulatedPackage } from '../without-package.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
 
-const one = { ...smallRendering({ body: 'one' }), packages: 'install' } as const
+const one = { ...renderSmallLab({ body: 'one' }), packages: 'install' } as const
 
-const journal = (bench: Bench, host: string) => readFileSync(fileOf(bench, host, 'run/sim/journal'), 'utf8')
-const isActive = (bench: Bench, host: string) =>
-  readFileSync(fileOf(bench, host, 'run/sim/units/web.service'), 'utf8').startsWith('ActiveState=active')
+const journal = (bench: TestBench, host: string) => readFileSync(hostFilePath(bench, host, 'run/sim/journal'), 'utf8')
+const isActive = (bench: TestBench, host: string) =>
+  readFileSync(hostFilePath(bench, host, 'run/sim/units/web.service'), 'utf8').startsWith('ActiveState=active')
 /** It is a link to where the unit's file is on the host. */
-const isEnabled = (bench: Bench, host: string) =>
-  lstatSync(fileOf(bench, host, 'etc/systemd/system/multi-user.target.wants/web.service'), {
+const isEnabled = (bench: TestBench, host: string) =>
+  lstatSync(hostFilePath(bench, host, 'etc/systemd/system/multi-user.target.wants/web.service'), {
     throwIfNoEntry: false,
   }) !== undefined
-const starts = (bench: Bench, host: string) => journal(bench, host).match(/Started web\.service\./g)?.length ?? 0
+const starts = (bench: TestBench, host: string) => journal(bench, host).match(/Started web\.service\./g)?.length ?? 0
 
-async function onHosts(act: (bench: Bench) => Promise<void>): Promise<void> {
-  await closing(startBench(one, 20, [web]), async (bench) => {
+async function onHosts(act: (bench: TestBench) => Promise<void>): Promise<void> {
+  await useAndClose(startTestBench(one, 20, [webRenderer]), async (bench) => {
     await act(bench)
   })
 }
@@ -35,7 +35,7 @@ async function onHosts(act: (bench: Bench) => Promise<void>): Promise<void> {
 test('a run that only looks says which packages are lacking; one that applies installs them, and nothing starts before its file is there', () =>
   onHosts(async (bench) => {
     for (const host of ['n1', 'n3'])
-      withoutPackage(bench.lab.folder(host), 'web', 'conf /etc/web/web.conf', 'script web.service')
+      uninstallSimulatedPackage(bench.lab.folder(host), 'web', 'conf /etc/web/web.conf', 'script web.service')
     const looked = await bench.deploy(one, { apply: false })
     assertContract('outcome', looked)
     assert.is(looked.exit, 0, JSON.stringify(looked.failure))
@@ -43,12 +43,12 @@ test('a run that only looks says which packages are lacking; one that applies in
       { host: 'n1', state: 'lacking', packages: ['web'] },
       { host: 'n3', state: 'lacking', packages: ['web'] },
     ])
-    assert.match(outcomeText(looked, false), 'n1  lacks web: --apply installs it before the first step')
-    assert.not.ok(existsSync(fileOf(bench, 'n1', 'usr/sbin/web')))
+    assert.match(formatDeploymentOutcome(looked, false), 'n1  lacks web: --apply installs it before the first step')
+    assert.not.ok(existsSync(hostFilePath(bench, 'n1', 'usr/sbin/web')))
     const isUnknown = () =>
       bench.events.some((event) => event.kind === 'waiting' && event.detail.startsWith('n1 lacks web, which no source'))
     assert.not(isUnknown())
-    const archive = fileOf(bench, 'n1', 'run/sim/archive/web')
+    const archive = hostFilePath(bench, 'n1', 'run/sim/archive/web')
     const description = readFileSync(archive, 'utf8')
     rmSync(archive)
     await bench.deploy(one, { apply: false })
@@ -61,8 +61,8 @@ test('a run that only looks says which packages are lacking; one that applies in
       { host: 'n1', state: 'installed', packages: ['web'] },
       { host: 'n3', state: 'installed', packages: ['web'] },
     ])
-    assert.is(readFileSync(fileOf(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
-    assert.is(readFileSync(fileOf(bench, 'n1', 'etc/web/web.conf.dpkg-dist'), 'utf8'), '# the default of web\n')
+    assert.is(readFileSync(hostFilePath(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
+    assert.is(readFileSync(hostFilePath(bench, 'n1', 'etc/web/web.conf.dpkg-dist'), 'utf8'), '# the default of web\n')
     assert.is(starts(bench, 'n1'), 1)
     assert.match(journal(bench, 'n1'), 'Started web.service')
     for (const left of [
@@ -70,7 +70,7 @@ test('a run that only looks says which packages are lacking; one that applies in
       'var/lib/quorate/packages/begun',
       'var/lib/quorate/packages/held',
     ])
-      assert.not.ok(existsSync(fileOf(bench, 'n1', left)), left)
+      assert.not.ok(existsSync(hostFilePath(bench, 'n1', left)), left)
     const again = await bench.deploy(one)
     assert.equal([again.exit, again.packages, again.steps.length], [0, undefined, 0])
   }))
@@ -84,38 +84,39 @@ test('what apt would remove, or change beside what is asked for, is refused with
   ]
   await onHosts(async (bench) => {
     for (const name of ['exim4', 'network-manager'])
-      writeFileSync(fileOf(bench, 'n2', `run/sim/archive/${name}`), 'path /usr/sbin/other\n')
-    writeFileSync(fileOf(bench, 'n2', 'run/sim/archive/exim4-daemon'), 'source exim4\nunit exim4.service\n')
-    for (const name of ['exim4', 'exim4-daemon']) writeFileSync(fileOf(bench, 'n2', `run/sim/dpkg/${name}`), 'ii\n')
-    withoutPackage(bench.lab.folder('n2'), 'web')
-    const description = readFileSync(fileOf(bench, 'n2', 'run/sim/archive/web'), 'utf8')
+      writeFileSync(hostFilePath(bench, 'n2', `run/sim/archive/${name}`), 'path /usr/sbin/other\n')
+    writeFileSync(hostFilePath(bench, 'n2', 'run/sim/archive/exim4-daemon'), 'source exim4\nunit exim4.service\n')
+    for (const name of ['exim4', 'exim4-daemon'])
+      writeFileSync(hostFilePath(bench, 'n2', `run/sim/dpkg/${name}`), 'ii\n')
+    uninstallSimulatedPackage(bench.lab.folder('n2'), 'web')
+    const description = readFileSync(hostFilePath(bench, 'n2', 'run/sim/archive/web'), 'utf8')
     for (const [line, why = ''] of reasons) {
-      writeFileSync(fileOf(bench, 'n2', 'run/sim/archive/web'), `${description}${line}\n`)
+      writeFileSync(hostFilePath(bench, 'n2', 'run/sim/archive/web'), `${description}${line}\n`)
       const refused = await bench.deploy(one)
       assert.is(refused.exit, 4)
       assert.match(refused.failure?.what ?? '', why)
       assert.is(refused.failure?.next, 'look at that yourself: on n2: apt-get install web; then deploy again')
       assert.equal(refused.packages, [{ host: 'n2', state: 'lacking', packages: ['web'] }])
     }
-    assert.not.ok(existsSync(fileOf(bench, 'n2', 'usr/sbin/web')))
-    assert.not.ok(existsSync(fileOf(bench, 'n1', 'etc/web/web.conf')))
+    assert.not.ok(existsSync(hostFilePath(bench, 'n2', 'usr/sbin/web')))
+    assert.not.ok(existsSync(hostFilePath(bench, 'n1', 'etc/web/web.conf')))
   })
 })
 
 test('what a run has installed stays when it is taken back: without its files the unit is off, and the outcome says so', () =>
   onHosts(async (bench) => {
-    withoutPackage(bench.lab.folder('n1'), 'web', 'conf /etc/web/web.conf')
-    const bad = { ...smallRendering({ body: 'one', asks: 'missing.service' }), packages: 'install' } as const
+    uninstallSimulatedPackage(bench.lab.folder('n1'), 'web', 'conf /etc/web/web.conf')
+    const bad = { ...renderSmallLab({ body: 'one', asks: 'missing.service' }), packages: 'install' } as const
     const back = await bench.deploy(bad)
     assert.is(back.exit, 3, JSON.stringify(back.failure))
     assert.equal(back.packages, [{ host: 'n1', state: 'installed', packages: ['web'], off: ['web.service'] }])
-    assert.match(outcomeText(back, true), 'is as before, but for new packages')
-    assert.match(outcomeBlocks(back, '').join('\n'), '`web installed; web.service is stopped and disabled')
+    assert.match(formatDeploymentOutcome(back, true), 'is as before, but for new packages')
+    assert.match(outcomeMarkdownBlocks(back, '').join('\n'), '`web installed; web.service is stopped and disabled')
     assert.match(
-      outcomeText(back, true),
+      formatDeploymentOutcome(back, true),
       'n1  web installed; web.service is stopped and disabled, for no file of the lab is there',
     )
-    assert.not.ok(existsSync(fileOf(bench, 'n1', 'etc/web/web.conf')))
+    assert.not.ok(existsSync(hostFilePath(bench, 'n1', 'etc/web/web.conf')))
     assert.equal([isActive(bench, 'n1'), isEnabled(bench, 'n1')], [false, false])
     assert.is((await bench.deploy(one)).exit, 0)
     assert.equal([isActive(bench, 'n1'), isEnabled(bench, 'n1')], [true, true])
@@ -123,81 +124,81 @@ test('what a run has installed stays when it is taken back: without its files th
 
 test('a host that loses its power while dpkg is at work is finished by the next run, and still starts nothing too early', () =>
   onHosts(async (bench) => {
-    withoutPackage(bench.lab.folder('n1'), 'web', 'conf /etc/web/web.conf', 'waits 600')
+    uninstallSimulatedPackage(bench.lab.folder('n1'), 'web', 'conf /etc/web/web.conf', 'waits 600')
     let killed = Promise.resolve()
-    const report = (event: Event) => {
+    const report = (event: DeployEvent) => {
       if (event.kind === 'installing' && event.detail.startsWith('Setting up')) killed = bench.lab.node('n1').kill()
     }
     const lost = await bench.deploy(one, { report })
     await killed
     assert.is(lost.exit, 4, JSON.stringify(lost.failure))
     assert.match(lost.failure?.what ?? '', 'n1 does not answer any more while it is at work on packages')
-    assert.is(readFileSync(fileOf(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
-    const description = fileOf(bench, 'n1', 'run/sim/archive/web')
+    assert.is(readFileSync(hostFilePath(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
+    const description = hostFilePath(bench, 'n1', 'run/sim/archive/web')
     writeFileSync(description, readFileSync(description, 'utf8').replace('waits 600\n', ''))
     await bench.lab.node('n1').boot()
-    await succeeded(bench.deploy(one))
-    assert.is(readFileSync(fileOf(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'ii\n')
+    await expectSuccess(bench.deploy(one))
+    assert.is(readFileSync(hostFilePath(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'ii\n')
     assert.is(starts(bench, 'n1'), 1)
-    assert.is(readFileSync(fileOf(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
+    assert.is(readFileSync(hostFilePath(bench, 'n1', 'etc/web/web.conf'), 'utf8'), 'one\n')
   }))
 
 test('what a host is at when its deployer is gone goes on, and the next run waits for it', () =>
   onHosts(async (bench) => {
-    withoutPackage(bench.lab.folder('n1'), 'web', 'waits 2')
+    uninstallSimulatedPackage(bench.lab.folder('n1'), 'web', 'waits 2')
     const gone = new Error('the deployer is gone')
-    const report = (event: Event) => {
+    const report = (event: DeployEvent) => {
       if (event.kind === 'installing' && event.detail.startsWith('Setting up')) throw gone
     }
     assert.is(await bench.deploy(one, { report }).catch((error: unknown) => error), gone)
-    assert.is(readFileSync(fileOf(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
-    await succeeded(bench.deploy(one))
+    assert.is(readFileSync(hostFilePath(bench, 'n1', 'run/sim/dpkg/web'), 'utf8'), 'iF\n')
+    await expectSuccess(bench.deploy(one))
     assert.is(starts(bench, 'n1'), 1)
     assert.is(journal(bench, 'n1').match(/Started quorate-packages\.service/g)?.length, 2, 'nothing is installed twice')
   }))
 
 test('a guest that the run itself makes gets its packages, and then its service', async () => {
   const files = { 'services/dnsmasq.yaml': 'network: public\nservers: { wiki: {} }\n' }
-  const lab = guestLab({ ...files, 'lab.yaml': `${labFile}packages: install\n` })
-  await closing(startBench(lab, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
-    withoutPackage(bench.lab.folder('wiki'), 'dnsmasq', 'conf /etc/dnsmasq.conf')
-    const made = await succeeded(bench.deploy(lab))
+  const lab = renderGuestLab({ ...files, 'lab.yaml': `${guestLabYaml}packages: install\n` })
+  await useAndClose(startTestBench(lab, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
+    uninstallSimulatedPackage(bench.lab.folder('wiki'), 'dnsmasq', 'conf /etc/dnsmasq.conf')
+    const made = await expectSuccess(bench.deploy(lab))
     assert.equal(made.packages, [{ host: 'wiki', state: 'installed', packages: ['dnsmasq'] }])
     assert.is(journal(bench, 'wiki').match(/Started dnsmasq\.service/g)?.length, 1)
-    assert.not.ok(existsSync(fileOf(bench, 'wiki', 'var/lib/quorate/packages/held')))
+    assert.not.ok(existsSync(hostFilePath(bench, 'wiki', 'var/lib/quorate/packages/held')))
   })
 })
 
 test('chrony takes the place of the time daemon that plain Debian has, and runs at once: a host is never without one', async () => {
   const files = { 'guests/wiki.yaml': null, 'services/time.yaml': 'hosts: [pve1]\nservers: [ntp.example.net]\n' }
-  const lab = guestLab({ ...files, 'lab.yaml': `${labFile}packages: install\n` })
-  await closing(startBench(lab, 20, renderers, { proxmox: 'clustered' }), async (bench) => {
+  const lab = renderGuestLab({ ...files, 'lab.yaml': `${guestLabYaml}packages: install\n` })
+  await useAndClose(startTestBench(lab, 20, renderers, { proxmox: 'clustered' }), async (bench) => {
     const other = 'run/sim/dpkg/systemd-timesyncd'
-    writeFileSync(fileOf(bench, 'pve1', other), 'ii\n')
-    writeFileSync(fileOf(bench, 'pve1', 'run/sim/archive/systemd-timesyncd'), 'unit systemd-timesyncd.service\n')
-    withoutPackage(bench.lab.folder('pve1'), 'chrony', 'removes systemd-timesyncd')
+    writeFileSync(hostFilePath(bench, 'pve1', other), 'ii\n')
+    writeFileSync(hostFilePath(bench, 'pve1', 'run/sim/archive/systemd-timesyncd'), 'unit systemd-timesyncd.service\n')
+    uninstallSimulatedPackage(bench.lab.folder('pve1'), 'chrony', 'removes systemd-timesyncd')
     let isSet = false
-    const report = (event: Event) => {
-      const unit = fileOf(bench, 'pve1', 'run/sim/units/chrony.service')
+    const report = (event: DeployEvent) => {
+      const unit = hostFilePath(bench, 'pve1', 'run/sim/units/chrony.service')
       if (event.kind === 'planned')
         isSet = existsSync(unit) && readFileSync(unit, 'utf8').startsWith('ActiveState=active')
     }
-    await succeeded(bench.deploy(lab, { report }))
-    assert.equal([isSet, existsSync(fileOf(bench, 'pve1', other))], [true, false])
+    await expectSuccess(bench.deploy(lab, { report }))
+    assert.equal([isSet, existsSync(hostFilePath(bench, 'pve1', other))], [true, false])
   })
 })
 
 test('what apt complains of is named, with what to do about it', () =>
   onHosts(async (bench) => {
-    withoutPackage(bench.lab.folder('n2'), 'web')
-    writeFileSync(fileOf(bench, 'n2', 'run/sim/apt-offline'), '')
+    uninstallSimulatedPackage(bench.lab.folder('n2'), 'web')
+    writeFileSync(hostFilePath(bench, 'n2', 'run/sim/apt-offline'), '')
     const offline = await bench.deploy(one)
     assert.is(offline.exit, 4)
     assert.match(
       offline.failure?.what ?? '',
       /web cannot be installed on n2, where "apt-get update" failed: .*Failed to fetch/,
     )
-    rmSync(fileOf(bench, 'n2', 'run/sim/apt-offline'))
+    rmSync(hostFilePath(bench, 'n2', 'run/sim/apt-offline'))
     assert.is((await bench.deploy(one)).exit, 0)
   }))
 

@@ -1,37 +1,40 @@
 /** What upkeep asks the real apt, and what it makes of the answers. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { describeSourceErrors } from '../../../scripts/lib/deployment/packages/source-errors.ts'
-import { pendingIn } from '../../../scripts/lib/deployment/upkeep/pending.ts'
-import { withApt } from './apt-host.ts'
+import { describeAptSourceErrors } from '../../../scripts/lib/deployment/packages/apt-source-errors.ts'
+import { parsePendingUpdates } from '../../../scripts/lib/deployment/upkeep/pending-updates.ts'
+import { testWithAptHost } from './apt-host.ts'
 
-withApt('a daemon is updated by itself although its library changes its package name', ({ install, publish, call }) => {
-  install('votes 1; Depends: libvote', 'libvote 1', 'tool 1')
-  publish('stable', 'main', 'votes 2; Depends: libvote2', 'libvote2 2; Breaks: libvote; Replaces: libvote', 'tool 2')
-  assert.is(call('fetch').status, 0)
-  const { status, stdout, stderr } = call('install', 'votes')
-  assert.is(status, 0, stderr)
-  assert.equal(stdout.match(/^(?:Inst|Remv) \S+/gm)?.toSorted(), ['Inst libvote2', 'Inst votes', 'Remv libvote'])
-})
+testWithAptHost(
+  'a daemon is updated by itself although its library changes its package name',
+  ({ install, publish, call }) => {
+    install('votes 1; Depends: libvote', 'libvote 1', 'tool 1')
+    publish('stable', 'main', 'votes 2; Depends: libvote2', 'libvote2 2; Breaks: libvote; Replaces: libvote', 'tool 2')
+    assert.is(call('fetch').status, 0)
+    const { status, stdout, stderr } = call('install', 'votes')
+    assert.is(status, 0, stderr)
+    assert.equal(stdout.match(/^(?:Inst|Remv) \S+/gm)?.toSorted(), ['Inst libvote2', 'Inst votes', 'Remv libvote'])
+  },
+)
 
-withApt('held and kept-back updates are listed', ({ install, publish, call }) => {
+testWithAptHost('held and kept-back updates are listed', ({ install, publish, call }) => {
   install('openssl 1; Status: hold ok installed', 'app 1', 'tool 1')
   publish('stable', 'main', 'openssl 2', 'app 2; Depends: absent', 'tool 2')
-  const { packages, held = [] } = pendingIn(call('pending_now').stdout)
+  const { packages, held = [] } = parsePendingUpdates(call('pending_now').stdout)
   assert.equal(
     [packages.map(({ name }) => name), held.map(({ name, from, to, reason }) => `${name} ${from} ${to} ${reason}`)],
     [['tool'], ['app 1 2 kept-back', 'openssl 1 2 held']],
   )
 })
 
-withApt('a source that cannot be read is named by its file', ({ publish, write, call }) => {
+testWithAptHost('a source that cannot be read is named by its file', ({ publish, write, call }) => {
   publish('stable', 'main', 'tool 2')
   write('etc/apt/sources.list.d/gone.list', 'deb [trusted=yes] copy:/nowhere stable main\n')
-  const found = describeSourceErrors(call('pending_now').stdout)
+  const found = describeAptSourceErrors(call('pending_now').stdout)
   assert.match(found?.what ?? '', 'the package source in /etc/apt/sources.list.d/gone.list cannot be read')
 })
 
-withApt('Automatic-Reboot counts in every spelling, and only if it is in force', ({ write, call }) => {
+testWithAptHost('Automatic-Reboot counts in every spelling, and only if it is in force', ({ write, call }) => {
   const isRefused = (text: string) => {
     write('etc/apt/apt.conf.d/50unattended', text)
     return call('look').stdout.includes('refusal unattended-upgrades')
@@ -43,7 +46,7 @@ withApt('Automatic-Reboot counts in every spelling, and only if it is in force',
   assert.equal(texts.map(isRefused), [true, false])
 })
 
-withApt('a node without a source for Proxmox VE says so', ({ publish, write, call }) => {
+testWithAptHost('a node without a source for Proxmox VE says so', ({ publish, write, call }) => {
   write('etc/pve/.version', '')
   publish('stable', 'main')
   assert.match(call('look').stdout, 'caveat it has no package source for Proxmox VE')
@@ -51,7 +54,7 @@ withApt('a node without a source for Proxmox VE says so', ({ publish, write, cal
   assert.not.match(call('look').stdout, 'caveat')
 })
 
-withApt('a configuration file that dpkg kept in this round is named', ({ publish, write, call }) => {
+testWithAptHost('a configuration file that dpkg kept in this round is named', ({ publish, write, call }) => {
   publish('stable', 'main')
   write('etc/old.conf.dpkg-dist', '')
   call('fetch')
@@ -60,7 +63,7 @@ withApt('a configuration file that dpkg kept in this round is named', ({ publish
   assert.equal(call('look').stdout.match(/^conffile .*/gm), ['conffile /etc/app.conf.dpkg-dist'])
 })
 
-withApt('a kernel is not installed if the EFI partition is too full for it', ({ write, call }) => {
+testWithAptHost('a kernel is not installed if the EFI partition is too full for it', ({ write, call }) => {
   write('var/cache/quorate-upkeep/archives/proxmox-kernel-6.17.deb', '')
   write('boot/efi/EFI/BOOT/BOOTX64.EFI', '')
   assert.is(call('check_room').status, 0)
@@ -70,7 +73,9 @@ withApt('a kernel is not installed if the EFI partition is too full for it', ({ 
 
 test('a 401 is explained with the line to add, and a password in a URL is not shown', () => {
   const failed = (why: string) =>
-    describeSourceErrors(`E: Failed to fetch https://anna:hunter2@example.org/InRelease  ${why}\nsource-file /etc/a\n`)
+    describeAptSourceErrors(
+      `E: Failed to fetch https://anna:hunter2@example.org/InRelease  ${why}\nsource-file /etc/a\n`,
+    )
   assert.match(JSON.stringify(failed('401  Unauthorized')), /\/etc\/a answers 401.*repository: no-subscription/)
   assert.match(failed('503')?.what ?? '', 'https://example.org/InRelease')
 })

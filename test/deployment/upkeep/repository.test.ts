@@ -2,16 +2,16 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import * as assert from 'uvu/assert'
-import { chooseRepository, findRepositories } from '../../../renderers/proxmox/read/read-repository.ts'
+import { commonProxmoxRepository, findProxmoxAptSources } from '../../../renderers/proxmox/read/read-repository.ts'
 import type { RunningHost } from '../../../renderers/renderer.ts'
-import type { Event } from '../../../scripts/lib/deployment/event.ts'
-import { closing } from '../../tools/closing.ts'
-import { succeeded } from '../../tools/succeeded.ts'
-import { fileOf, startBench } from '../bench.ts'
-import { failing, file, refusalSuite } from '../host-script/refusals/refusal-cases.ts'
-import { smallRendering, web } from '../labs/small-lab.ts'
-import { call, type LocalHost } from '../local-host.ts'
-import { withoutPackage } from '../without-package.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { hostFilePath, startTestBench } from '../bench.ts'
+import { givenFailingProgram, givenFile, refusalSuite } from '../host-script/refusals/refusal-cases.ts'
+import { renderSmallLab, webRenderer } from '../labs/small-lab.ts'
+import { callFencedVerb, type LocalHost } from '../local-host.ts'
+import { uninstallSimulatedPackage } from '../without-package.ts'
 
 const { test, refuses } = refusalSuite('package repositories')
 const folder = '/etc/apt/sources.list.d'
@@ -33,14 +33,14 @@ test("the installer's paid sources are switched off, Ceph keeps its release, and
   host.write(`${folder}/pve-enterprise.sources`, `${paidPve}\n`)
   host.write(`${folder}/ceph.sources`, `${debian}\n${paid('ceph-squid', 'enterprise')}`)
   const before = listSources(host)
-  await call(host, 'repository', 'no-subscription')
+  await callFencedVerb(host, 'repository', 'no-subscription')
   assert.equal(listSources(host), [
     'http://download.proxmox.com/debian/ceph-squid trixie no-subscription',
     'http://download.proxmox.com/debian/pve trixie pve-no-subscription',
   ])
   assert.ok(host.read(`${folder}/ceph.sources`)?.startsWith(debian))
   assert.is(host.read('/var/lib/quorate/adopted/apt-sources.1/pve-enterprise.sources'), `${paidPve}\n`)
-  await call(host, 'repository', 'enterprise')
+  await callFencedVerb(host, 'repository', 'enterprise')
   assert.equal([listSources(host), before.length], [before, 2])
 })
 
@@ -48,18 +48,18 @@ test('a free source that exists is used, in the one-line format too', async ({ h
   const free = 'deb http://download.proxmox.com/debian/pve bookworm pve-no-subscription\n'
   host.write('/etc/apt/sources.list', `# ${free}`)
   host.write(`${folder}/pve-enterprise.list`, 'deb https://enterprise.proxmox.com/debian/pve bookworm pve-enterprise')
-  await call(host, 'repository', 'no-subscription')
+  await callFencedVerb(host, 'repository', 'no-subscription')
   assert.equal(listSources(host), ['http://download.proxmox.com/debian/pve bookworm pve-no-subscription'])
   assert.equal([host.read('/etc/apt/sources.list'), host.read(`${folder}/quorate-proxmox.sources`)], [free, null])
 })
 
 test('a deployment sets the repository before it installs a package, and only if the lab has one', async () => {
-  const lab = { ...smallRendering({ body: 'one' }, {}, ['n1']), packages: 'install' } as const
-  await closing(startBench(lab, 20, [web]), async (bench) => {
-    const source = fileOf(bench, 'n1', `${folder}/pve-enterprise.sources`)
-    mkdirSync(fileOf(bench, 'n1', folder), { recursive: true })
+  const lab = { ...renderSmallLab({ body: 'one' }, {}, ['n1']), packages: 'install' } as const
+  await useAndClose(startTestBench(lab, 20, [webRenderer]), async (bench) => {
+    const source = hostFilePath(bench, 'n1', `${folder}/pve-enterprise.sources`)
+    mkdirSync(hostFilePath(bench, 'n1', folder), { recursive: true })
     writeFileSync(source, paidPve)
-    withoutPackage(bench.lab.folder('n1'), 'web')
+    uninstallSimulatedPackage(bench.lab.folder('n1'), 'web')
     const chosen = { ...lab, repositories: { n1: 'no-subscription' } }
     const isAnnounced = () => JSON.stringify(bench.events).includes('switches n1 to the no-subscription')
     await bench.deploy(lab, { apply: false })
@@ -67,11 +67,11 @@ test('a deployment sets the repository before it installs a package, and only if
     await bench.deploy(chosen, { apply: false })
     assert.equal([isAnnounced(), readFileSync(source, 'utf8')], [true, paidPve])
     let wasFirst = false
-    const report = (event: Event) => {
+    const report = (event: DeployEvent) => {
       if ('detail' in event && event.detail.includes('from now on'))
-        wasFirst = !existsSync(fileOf(bench, 'n1', 'usr/sbin/web'))
+        wasFirst = !existsSync(hostFilePath(bench, 'n1', 'usr/sbin/web'))
     }
-    await succeeded(bench.deploy(chosen, { report }))
+    await expectSuccess(bench.deploy(chosen, { report }))
     assert.equal([wasFirst, readFileSync(source, 'utf8')], [true, `Enabled: no\n${paidPve}`])
   })
 })
@@ -79,16 +79,16 @@ test('a deployment sets the repository before it installs a package, and only if
 test('import takes the repository that all nodes agree on', () => {
   const free = 'deb http://download.proxmox.com/debian/pve trixie pve-no-subscription # free\n'
   const node = (list: string, sources: string) =>
-    findRepositories({
+    findProxmoxAptSources({
       name: 'pve1',
       files: { '/etc/apt/sources.list': { text: list }, [`${folder}/a.sources`]: { text: sources } },
     } as unknown as RunningHost)
   const [onlyFree, onlyPaid] = [node(free, `${paidPve}Enabled: false\n`), node(`#${free}`, paidPve)]
   const clusters = [[onlyFree, onlyFree], [onlyPaid], [onlyFree, onlyPaid], [node(free, paidPve)], [node('', debian)]]
-  assert.equal(clusters.map(chooseRepository), ['no-subscription', 'enterprise', null, null, null])
+  assert.equal(clusters.map(commonProxmoxRepository), ['no-subscription', 'enterprise', null, null, null])
 })
 
-const installed = file(`${folder}/pve-enterprise.sources`, paidPve)
+const installed = givenFile(`${folder}/pve-enterprise.sources`, paidPve)
 
 refuses('an unknown repository is refused', {
   given: [installed],
@@ -102,13 +102,13 @@ refuses('no source is written for a Debian release that is not known', {
 })
 
 refuses('no source is written while apt rejects one', {
-  given: [installed, file(`${folder}/broken.sources`, 'URIs: nothing\n')],
+  given: [installed, givenFile(`${folder}/broken.sources`, 'URIs: nothing\n')],
   call: 'repository no-subscription',
   says: 'state: apt does not accept the package sources',
 })
 
 refuses('a source is not changed if it cannot be saved', {
-  given: [installed, failing('cp')],
+  given: [installed, givenFailingProgram('cp')],
   call: 'repository no-subscription',
   says: 'state: cannot write /etc/apt/sources.list.d/pve-enterprise.sources',
 })

@@ -1,19 +1,22 @@
-/** The demo's lab as values that answer upkeep's commands: a stand-in for its order and its memory. Real hosts are in test/twin/machines/inside/upkeep.ts. */
+/**
+ * In-memory hosts of the demo lab that respond to upkeep's commands, to test its ordering and saved state. Tests with
+ * real hosts are in test/twin/machines/inside/upkeep.ts.
+ */
 import type { UpkeepRequest } from '../../../scripts/lib/deployment/upkeep/request.ts'
-import { upkeep } from '../../../scripts/lib/deployment/upkeep/upkeep.ts'
-import { variant } from '../../analysis/variant.ts'
-import { hastyClock } from '../labs/stand-in-cluster.ts'
+import { runUpkeep } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
+import { renderVariant } from '../../analysis/variant.ts'
+import { instantClock } from '../labs/stand-in-cluster.ts'
 
-export const demo = await variant()
-export const sunday = Date.parse('2026-01-04T03:00:00Z')
-export class Killed extends Error {}
+export const upkeepDemoLab = await renderVariant()
+export const sundayNightMs = Date.parse('2026-01-04T03:00:00Z')
+export class SimulatedKillError extends Error {}
 type Versions = Record<string, string>
 const none = (): Versions => ({})
 
-export function upkeepHosts(archive: Versions) {
-  const clock = hastyClock(20_000, sunday)
+export function createFakeUpkeepHosts(archive: Versions) {
+  const clock = instantClock(20_000, sundayNightMs)
   const hosts = Object.fromEntries(
-    Object.keys(demo.lab.hosts).map((name) => [
+    Object.keys(upkeepDemoLab.lab.hosts).map((name) => [
       name,
       {
         note: '{}',
@@ -22,14 +25,14 @@ export function upkeepHosts(archive: Versions) {
         way: 'kexec',
         isPinned: false,
         boots: true,
-        /** What it prints besides, by verb. */
+        /** Extra output, by verb. */
         says: none(),
         has: none(),
         kept: none(),
       },
     ]),
   )
-  /** 110 is in HA's care, 111 has a copy on pve2, and 112 is off. */
+  /** 110 is managed by HA, 111 has a replica on pve2, and 112 is stopped. */
   const guests = [101, 102, 110, 111, 112].map((vmid) => ({
     vmid,
     type: 'lxc',
@@ -46,26 +49,26 @@ export function upkeepHosts(archive: Versions) {
     jobs: [replica],
   }
 
-  const script = (name: string, [verb, word]: readonly string[]): string => {
+  const script = (name: string, [verb, arg]: readonly string[]): string => {
     const host = hosts[name]!
     const newest = host.has['linux-image-2'] === undefined ? '1' : '2'
     if (verb === 'look')
       return `pin ${host.isPinned ? 'quorate' : 'nobody'} proxmox\nboot ${host.boot}\nkernel ${host.kernel} ${newest} ${host.way}\nnote ${host.note}\ntime ${clock.now() / 1000}`
     const offered = name.startsWith('pve') ? archive : {}
-    if (verb === 'note') host.note = word!
+    if (verb === 'note') host.note = arg!
     if (verb === 'fetch' || verb === 'forget') host.kept = verb === 'fetch' ? { ...offered } : {}
     if (verb === 'keep_kernel') host.isPinned = false
-    if (verb === 'pin' && word === undefined) host.isPinned = true
-    if (verb === 'pin' && word !== undefined) state.pinnedPorts.push(`${name} ${word}`)
-    if (verb === 'install' && word === undefined && newest === '1' && 'linux-image-2' in host.kept && !host.isPinned)
+    if (verb === 'pin' && arg === undefined) host.isPinned = true
+    if (verb === 'pin' && arg !== undefined) state.pinnedPorts.push(`${name} ${arg}`)
+    if (verb === 'install' && arg === undefined && newest === '1' && 'linux-image-2' in host.kept && !host.isPinned)
       throw new Error('an untried kernel became the default')
-    if (verb === 'install') Object.assign(host.has, word === undefined ? host.kept : { [word]: host.kept[word] })
+    if (verb === 'install') Object.assign(host.has, arg === undefined ? host.kept : { [arg]: host.kept[arg] })
     if (verb === 'restart') {
       if (guests.some(({ node, status }) => node === name && status === 'running'))
         throw new Error('restarted under its guests')
-      Object.assign(host, { boot: host.boot + 1, isPinned: true, kernel: host.boots ? word : host.kernel })
+      Object.assign(host, { boot: host.boot + 1, isPinned: true, kernel: host.boots ? arg : host.kernel })
     }
-    if (verb === 'install' || verb === 'restart') state.done.push(`${name} ${verb} ${word ?? 'all'}`)
+    if (verb === 'install' || verb === 'restart') state.done.push(`${name} ${verb} ${arg ?? 'all'}`)
     const due = Object.entries(verb === 'pending_now' ? offered : host.kept).filter(([key, to]) => host.has[key] !== to)
     return due
       .map(([key, to]) =>
@@ -75,32 +78,32 @@ export function upkeepHosts(archive: Versions) {
       )
       .join('\n')
   }
-  const proxmox = (words: readonly string[]): unknown => {
-    const [, verb, path = '', to] = words
+  const proxmox = (args: readonly string[]): unknown => {
+    const [, verb, path = '', to] = args
     for (const guest of guests) {
       if (verb === 'crm-command' && guest.vmid === 110) guest.node = to === 'enable' ? 'pve3' : 'pve1'
       if (verb === 'migrate' && path === String(guest.vmid)) guest.node = to!
-      if (verb === 'create' && words.at(-1)?.includes(String(guest.vmid)) === true)
+      if (verb === 'create' && args.at(-1)?.includes(String(guest.vmid)) === true)
         guest.status = path.endsWith('stopall') ? 'stopped' : 'running'
     }
-    if (verb === 'migrate') state.done.push(words.join(' '))
+    if (verb === 'migrate') state.done.push(args.join(' '))
     if (path === '/nodes/pve1/replication') return state.jobs
     return path === '/cluster/resources' ? guests : { bwlimit: state.bwlimit, memory: { total: 2 ** 34, used: 0 } }
   }
-  const answer = (host: string, words: readonly string[]) => {
-    if (words[0] !== 'program') return words[0] === 'sh' ? script(host, words.slice(4)) : JSON.stringify(proxmox(words))
-    if (words[1] !== undefined) state.done.push(`${host} program ${(hosts[host]!.has['program'] = words[1])}`)
+  const respond = (host: string, args: readonly string[]) => {
+    if (args[0] !== 'program') return args[0] === 'sh' ? script(host, args.slice(4)) : JSON.stringify(proxmox(args))
+    if (args[1] !== undefined) state.done.push(`${host} program ${(hosts[host]!.has['program'] = args[1])}`)
     return hosts[host]!.has['program'] ?? '1'
   }
-  const ask = (host: string, words: readonly string[]) => {
-    const more = hosts[host]?.says[words[4] ?? '']
-    const stdout = `${answer(host, words)}${more === undefined ? '' : `\n${more}`}`
+  const ask = (host: string, args: readonly string[]) => {
+    const more = hosts[host]?.says[args[4] ?? '']
+    const stdout = `${respond(host, args)}${more === undefined ? '' : `\n${more}`}`
     return Promise.resolve({ exit: more?.startsWith('E: ') === true ? 100 : 0, stdout, stderr: '' })
   }
   const run = (more: Partial<UpkeepRequest> = {}) =>
-    upkeep({
-      lab: demo.lab,
-      target: demo.rendering,
+    runUpkeep({
+      lab: upkeepDemoLab.lab,
+      target: upkeepDemoLab.rendering,
       clock,
       programs: [],
       apply: true,
@@ -113,15 +116,15 @@ export function upkeepHosts(archive: Versions) {
       postponeRestarts: false,
       powerSwitchTried: false,
       backupFirst: false,
-      tell: () => {},
+      reportProgress: () => {},
       commands: {
-        ask,
-        run: (host, words) => ((state.writesLeft -= 1) < 0 ? Promise.reject(new Killed()) : ask(host, words)),
+        query: ask,
+        run: (host, args) => ((state.writesLeft -= 1) < 0 ? Promise.reject(new SimulatedKillError()) : ask(host, args)),
       },
-      unhealthy: (_groups, lost) => {
+      checkGroupHealth: (_groups, lost) => {
         const isDown = (name: string) =>
           hosts[name]?.has['tinc'] === 'bad' ||
-          guests.some(({ vmid, status }) => vmid === demo.lab.hosts[name]?.guest?.vmid && status !== 'running')
+          guests.some(({ vmid, status }) => vmid === upkeepDemoLab.lab.hosts[name]?.guest?.vmid && status !== 'running')
         return Promise.resolve(Object.keys(hosts).find((name) => isDown(name) && !lost.includes(name)) ?? null)
       },
       ...more,

@@ -2,9 +2,9 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { upkeepScript } from '../../../scripts/lib/deployment/upkeep/upkeep-script.ts'
-import { withCluster, type Cluster } from '../labs/stand-in-cluster.ts'
+import { testWithFakeCluster, type FakeProxmoxCluster } from '../labs/stand-in-cluster.ts'
 
-function hostWith({ write, on }: Cluster, ...programs: readonly string[]) {
+function hostWith({ write, on }: FakeProxmoxCluster, ...programs: readonly string[]) {
   for (const name of ['systemd-run', ...programs]) write(`bin/${name}`, `#!/bin/sh\necho ${name} "$@"\n`)
   for (const path of ['boot/vmlinuz-6.9', 'boot/vmlinuz-6.10', 'var/lib/quorate/upkeep/note']) write(path, '')
   write('bin/uname', '#!/bin/sh\necho 6.9\n')
@@ -12,7 +12,7 @@ function hostWith({ write, on }: Cluster, ...programs: readonly string[]) {
   return (...words: readonly string[]) => on('pve1', ['sh', '-c', upkeepScript, 'sh', ...words]).stdout
 }
 
-withCluster(
+testWithFakeCluster(
   'the old kernel is pinned before the new one gets its one start; where that fails nothing restarts',
   (cluster) => {
     const call = hostWith(cluster, 'proxmox-boot-tool', 'bootctl', 'kexec')
@@ -31,27 +31,30 @@ withCluster(
   },
 )
 
-withCluster('GRUB is a way back only where it can write, and a kernel that a person pinned stays', (cluster) => {
-  const call = hostWith(cluster, 'grub-reboot', 'grub-set-default')
-  const lies = (on: string) =>
-    cluster.write('bin/grub-probe', `#!/bin/sh\ncase $1 in *fs) echo ext2 ;; *) echo ${on} ;; esac\n`)
-  cluster.write(
-    'boot/grub/grub.cfg',
-    `set default="$saved_entry"\nentry 'gnulinux-6.9-advanced-u' {\nentry 'gnulinux-6.10-advanced-u' {\n`,
-  )
-  lies('lvm')
-  assert.match(call('look'), 'kernel 6.9 6.10 none')
-  lies('')
-  assert.match(
-    call('restart', '6.10'),
-    /^grub-set-default gnulinux-advanced-u>gnulinux-6\.9-advanced-u\ngrub-reboot .*6\.10/,
-  )
-  assert.is(call('keep_kernel'), 'grub-set-default 0\n')
-  cluster.write('etc/kernel/proxmox-boot-pin', '6.9\n')
-  assert.match(call('look'), 'kernel 6.9 6.9 none')
-})
+testWithFakeCluster(
+  'GRUB is a way back only where it can write, and a kernel that a person pinned stays',
+  (cluster) => {
+    const call = hostWith(cluster, 'grub-reboot', 'grub-set-default')
+    const lies = (on: string) =>
+      cluster.write('bin/grub-probe', `#!/bin/sh\ncase $1 in *fs) echo ext2 ;; *) echo ${on} ;; esac\n`)
+    cluster.write(
+      'boot/grub/grub.cfg',
+      `set default="$saved_entry"\nentry 'gnulinux-6.9-advanced-u' {\nentry 'gnulinux-6.10-advanced-u' {\n`,
+    )
+    lies('lvm')
+    assert.match(call('look'), 'kernel 6.9 6.10 none')
+    lies('')
+    assert.match(
+      call('restart', '6.10'),
+      /^grub-set-default gnulinux-advanced-u>gnulinux-6\.9-advanced-u\ngrub-reboot .*6\.10/,
+    )
+    assert.is(call('keep_kernel'), 'grub-set-default 0\n')
+    cluster.write('etc/kernel/proxmox-boot-pin', '6.9\n')
+    assert.match(call('look'), 'kernel 6.9 6.9 none')
+  },
+)
 
-withCluster('a pin is recorded as ours, and one that a person has set since is left alone', (cluster) => {
+testWithFakeCluster('a pin is recorded as ours, and one that a person has set since is left alone', (cluster) => {
   const call = hostWith(cluster)
   const tool = `echo "$*"; [ "$2" != pin ] || echo "$3" >"$QUORATE_ROOT/etc/kernel/proxmox-boot-pin"`
   cluster.write('bin/proxmox-boot-tool', `#!/bin/sh\n${tool}\n`)
@@ -63,7 +66,7 @@ withCluster('a pin is recorded as ours, and one that a person has set since is l
   assert.equal([call('pin'), call('keep_kernel')], ['', ''])
 })
 
-withCluster(
+testWithFakeCluster(
   'a disk that asks for a passphrase stands in the way of a restart; one with a key file does not',
   (cluster) => {
     const call = hostWith(cluster)

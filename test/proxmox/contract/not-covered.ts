@@ -1,4 +1,7 @@
-/** Calls and files that quorate uses, and that have no row because no node of the test bed can have them. Each with the reason. */
+/**
+ * Calls and files that quorate uses but that have no row in the contract table, each with the reason why the test nodes
+ * cannot provide it.
+ */
 const noBootLoader = 'the nodes have no kernel and no boot loader'
 
 export const callsNotCovered: Readonly<Record<string, string>> = {

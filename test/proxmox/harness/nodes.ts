@@ -1,19 +1,22 @@
-/** Fresh Proxmox VE nodes with the real programs, as the installer leaves them on ZFS. A test file boots nodes once. */
+/**
+ * Boots fresh Proxmox VE nodes with the real programs, in the state of a new installation on ZFS. A test file can boot
+ * nodes only once.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { renderFolder } from '../../../scripts/lib/bundle/lab-rendering.ts'
-import type { Ran } from '../../../scripts/lib/twin/command.ts'
-import { wiringOf } from '../../../scripts/lib/twin/machines/wiring.ts'
-import { mountPrivateFolders } from '../../../scripts/lib/twin/rehearsal-context.ts'
-import { newTwin, type Twin } from '../../../scripts/lib/twin/twin.ts'
-import { readSettings } from './settings.ts'
+import { renderLabFolder } from '../../../scripts/lib/bundle/load-lab.ts'
+import type { ProcessResult } from '../../../scripts/lib/twin/run-process.ts'
+import { buildTwinTopology } from '../../../scripts/lib/twin/machines/topology.ts'
+import { mountTwinFolders } from '../../../scripts/lib/twin/rehearsal-context.ts'
+import { createTwin, type Twin } from '../../../scripts/lib/twin/twin.ts'
+import { readTestBedSettings } from './settings.ts'
 
 export const templateVolume = 'local:vztmpl/debian-13-standard_99.0-1_amd64.tar.gz'
 
-const installersStorage = `dir: local
+const installerStorageCfg = `dir: local
 \tpath /var/lib/vz
 \tcontent iso,vztmpl,backup,import
 
@@ -23,12 +26,12 @@ zfspool: local-zfs
 \tcontent images,rootdir
 `
 
-export interface Nodes {
+export interface ProxmoxNodes {
   readonly twin: Twin
   readonly names: readonly string[]
-  /** Runs a shell script as root, not over the network. */
-  run(node: string, script: string, input?: string): Promise<Ran>
-  /** The same for a script that has to succeed; returns its trimmed output. */
+  /** Runs a shell script as root, without using the network. */
+  run(node: string, script: string, input?: string): Promise<ProcessResult>
+  /** Like `run`, but the script must succeed. Returns its trimmed output. */
   sh(node: string, script: string): Promise<string>
   /** Repeats the script until it succeeds. */
   until(node: string, script: string, seconds: number): Promise<string>
@@ -36,31 +39,31 @@ export interface Nodes {
 
 let isMounted = false
 
-/** A new directory, of which nothing is left after the test file. */
-export async function scratchFolder(name: string): Promise<string> {
-  const { folder } = readSettings()
-  if (!isMounted) await mountPrivateFolders(folder)
+/** Creates a directory that is removed when the test file ends. */
+export async function createScratchFolder(name: string): Promise<string> {
+  const { folder } = readTestBedSettings()
+  if (!isMounted) await mountTwinFolders(folder)
   isMounted = true
   mkdirSync(join(folder, `.${name}`))
   return join(folder, `.${name}`)
 }
 
-/** The nodes of the lab in this directory, with only their physical ports. Its guests do not exist. */
-export async function bootLab(labFolder: string): Promise<Nodes> {
-  const { image, template, folder, cgroup } = readSettings()
-  const { definition, rendering } = await renderFolder(labFolder, dirname(labFolder), renderers)
+/** Boots the nodes of the lab in `labFolder`, with only their physical NICs. The lab's guests are not created. */
+export async function bootLab(labFolder: string): Promise<ProxmoxNodes> {
+  const { image, template, folder, cgroup } = readTestBedSettings()
+  const { definition, rendering } = await renderLabFolder(labFolder, dirname(labFolder), renderers)
   assert.ok(definition.lab !== null && rendering !== null, JSON.stringify(definition.problems))
-  const wiring = { ...wiringOf([definition.lab]), guests: [], visitors: [] }
+  const wiring = { ...buildTwinTopology([definition.lab]), guests: [], visitors: [] }
   const names = wiring.nodes.map(({ name }) => name)
   const files = { [`/var/lib/vz/template/cache/${templateVolume.split('/')[1]}`]: template }
-  const twin = await newTwin({
+  const twin = await createTwin({
     wiring,
     bundles: rendering.hosts,
     images: Object.fromEntries(names.map((name) => [name, image])),
     folder,
     cgroup,
-    kept: null,
-    realNodes: { image, storage: installersStorage, datasets: ['rpool/data'], files },
+    cached: null,
+    realNodes: { image, storage: installerStorageCfg, datasets: ['rpool/data'], files },
   })
   await twin.startNodes(names)
   const run = (node: string, script: string, input?: string) =>
@@ -77,14 +80,17 @@ export async function bootLab(labFolder: string): Promise<Nodes> {
   return { twin, names, run, until, sh: (node, script) => until(node, script, 0) }
 }
 
-/** pve1 at 192.0.2.11/24, pve2 at 192.0.2.12 and so on, on vmbr0 of one LAN. They are not a cluster, and do not know each other's keys. */
-export async function bootNodes(count: number): Promise<Nodes> {
-  const lab = join(await scratchFolder('nodes'), 'lab')
+/**
+ * Boots pve1 at 192.0.2.11/24, pve2 at 192.0.2.12 and so on, on vmbr0 in one LAN. The nodes are not clustered and do
+ * not know each other's keys.
+ */
+export async function bootNodes(count: number): Promise<ProxmoxNodes> {
+  const lab = join(await createScratchFolder('nodes'), 'lab')
   writeLab(lab, lanLab(count))
   return await bootLab(lab)
 }
 
-/** The files of a lab with these nodes and no service. */
+/** Returns the files of a lab with `count` nodes and no services. */
 export function lanLab(count: number): Readonly<Record<string, string>> {
   const numbers = Array.from({ length: count }, (_, index) => index + 1)
   const node = (id: number) =>
@@ -96,7 +102,7 @@ export function lanLab(count: number): Readonly<Record<string, string>> {
   }
 }
 
-/** `files`: their text, by their path in the lab. */
+/** `files` maps paths in the lab to contents. */
 export function writeLab(lab: string, files: Readonly<Record<string, string>>): void {
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(lab, path)), { recursive: true })

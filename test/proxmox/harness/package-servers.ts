@@ -1,6 +1,9 @@
-/** The two paid sources that Proxmox VE's installer leaves, and a test double for Proxmox's package servers, which apt reaches as its proxy on loopback. */
+/**
+ * The two enterprise repositories that the Proxmox VE installer configures, and a test double for Proxmox's package
+ * servers, which apt uses as a proxy on loopback.
+ */
 
-/** The enterprise server answers 401. The other one has /srv/archive for Proxmox VE, and no packages for Ceph. */
+/** The enterprise server returns 401. The other server serves /srv/archive for Proxmox VE and no packages for Ceph. */
 const server = `
 import http.server, os
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -29,8 +32,8 @@ const files = {
   '/etc/apt/sources.list.d/ceph.sources': source('ceph-squid', 'enterprise'),
 }
 
-/** For a node's shell. */
-export const installersSources = [
+/** A shell script to run on a node. */
+export const installerSourcesScript = [
   'rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*',
   ...Object.entries(files).map(([path, text]) => `echo ${Buffer.from(text).toString('base64')} | base64 -d >${path}`),
   'systemctl enable --now package-servers',

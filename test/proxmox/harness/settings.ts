@@ -1,19 +1,19 @@
-/** What run.ts tells a test file inside its namespaces. */
+/** The settings that run.ts passes to a test file inside its namespaces. */
 import type { NodeImage } from '../../../scripts/lib/twin/node-image/read-node-image.ts'
 
-export interface Settings {
+export interface TestBedSettings {
   readonly image: NodeImage
   /** A Debian container template with dnsmasq and busybox. */
   readonly template: string
-  /** For files; nothing of it is left. */
+  /** A scratch folder that is removed afterwards. */
   readonly folder: string
   readonly cgroup: string
 }
 
 export const settingsVariable = 'QUORATE_PVE_SETTINGS'
 
-export function readSettings(): Settings {
+export function readTestBedSettings(): TestBedSettings {
   const text = process.env[settingsVariable]
   if (text === undefined) throw new Error('run this test with "npm run test:proxmox"')
-  return JSON.parse(text) as Settings
+  return JSON.parse(text) as TestBedSettings
 }

@@ -1,20 +1,23 @@
-/** A suite whose tests build on each other. After a failure the rest fail at once, instead of waiting minutes for what cannot happen. */
+/**
+ * A suite whose tests build on each other. After one failure the remaining tests fail immediately, instead of waiting
+ * minutes for a timeout.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { suite } from 'uvu'
 
-export interface Story {
+export interface SequentialSuite {
   (name: string, run: () => Promise<void>): void
   after(close: () => Promise<void>): void
   run(): void
 }
 
-export function story(title: string): Story {
+export function sequentialSuite(title: string): SequentialSuite {
   const tests = suite(title)
   let failed: string | null = null
   const add = (name: string, run: () => Promise<void>) =>
     tests(name, async () => {
       if (failed !== null) throw new Error(`not run, because "${failed}" failed`)
-      const began = Date.now()
+      const startedAt = Date.now()
       process.stderr.write(`\n## ${name}\n`)
       try {
         await run()
@@ -23,7 +26,7 @@ export function story(title: string): Story {
         await keepNodes(error)
         throw error
       }
-      process.stderr.write(`## passed in ${Math.round((Date.now() - began) / 1000)} s\n`)
+      process.stderr.write(`## passed in ${Math.round((Date.now() - startedAt) / 1000)} s\n`)
     })
   return Object.assign(add, {
     after: (close: () => Promise<void>) => tests.after(close),

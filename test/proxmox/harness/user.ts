@@ -1,66 +1,69 @@
-/** A user with a lab repository, who edits it and types quorate's commands. */
+/** Simulates a user who edits a lab repository and runs quorate commands. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { top } from '../../house/source-tree.ts'
-import { scratchFolder, writeLab, type Nodes } from './nodes.ts'
+import { repositoryRoot } from '../../house/source-tree.ts'
+import { createScratchFolder, writeLab, type ProxmoxNodes } from './nodes.ts'
 
-export interface Result {
+export interface QuorateResult {
   readonly exit: number | null
   /** Standard output and standard error. */
   readonly output: string
   readonly stdout: string
 }
 
-export interface User {
+export interface LabUser {
   readonly lab: string
-  /** `exit`: what the command has to end with; null accepts anything. `killAt`: it is killed when this resolves. */
-  quorate(line: string, exit?: number | null, killAt?: Promise<unknown>): Promise<Result>
-  /** Writes files of the lab, or removes those that are null, and commits. */
+  /** `exit` is the expected exit code, and null accepts any. The command is killed when `killAt` resolves. */
+  quorate(line: string, exit?: number | null, killAt?: Promise<unknown>): Promise<QuorateResult>
+  /** Writes the lab's files, removes those that are null, and commits. */
   commit(files?: Readonly<Record<string, string | null>>): void
-  /** Takes the SSH key that the nodes accept. */
-  useKeyOf(nodes: Nodes): void
-  /** Pins the keys that the nodes' consoles show, and takes the SSH key that they accept. */
-  trust(nodes: Nodes): Promise<void>
-  /** `deploy --apply`, which has to succeed; a second run then has to have nothing to do. */
-  deploy(options?: string): Promise<Result>
+  /** Uses the SSH key that the nodes accept. */
+  useKeyOf(nodes: ProxmoxNodes): void
+  /** Pins the host keys shown on the nodes' consoles, and uses the SSH key that the nodes accept. */
+  trust(nodes: ProxmoxNodes): Promise<void>
+  /** Runs `deploy --apply`, which must succeed, and checks that a second run has nothing to do. */
+  deploy(options?: string): Promise<QuorateResult>
 }
 
-const verbsThatLogIn = ['deploy', 'drift', 'import', 'replace', 'restore-test', 'status', 'upkeep']
+const commandsThatLogIn = ['deploy', 'drift', 'import', 'replace', 'restore-test', 'status', 'upkeep']
 
-/** `init`: the options of "quorate init". Null starts with an empty repository. */
-export async function newUser(init: string | null): Promise<User> {
-  const home = await scratchFolder('home')
+/** `init` has the options for "quorate init". With null, the repository starts empty. */
+export async function createLabUser(init: string | null): Promise<LabUser> {
+  const home = await createScratchFolder('home')
   const repository = join(home, 'my-lab')
   const lab = join(repository, 'lab')
   const identity = join(home, 'identity')
   const author = { GIT_AUTHOR_NAME: 'test', GIT_AUTHOR_EMAIL: 'test@example.org' }
   const committer = { GIT_COMMITTER_NAME: 'test', GIT_COMMITTER_EMAIL: 'test@example.org' }
   const env = { PATH: process.env['PATH'], HOME: home, ...author, ...committer }
-  const git = (...words: readonly string[]) => execFileSync('git', words, { cwd: repository, env, stdio: 'ignore' })
+  const git = (...args: readonly string[]) => execFileSync('git', args, { cwd: repository, env, stdio: 'ignore' })
 
-  const quorate: User['quorate'] = async (line, expected = 0, killAt) => {
-    const words = line.split(' ').filter((word) => word !== '')
-    const login = verbsThatLogIn.includes(words[0] ?? '') ? ['--identity', identity] : []
-    const cwd = words[0] === 'init' ? home : repository
+  const quorate: LabUser['quorate'] = async (line, expected = 0, killAt) => {
+    const args = line.split(' ').filter((word) => word !== '')
+    const login = commandsThatLogIn.includes(args[0] ?? '') ? ['--identity', identity] : []
+    const cwd = args[0] === 'init' ? home : repository
     process.stderr.write(`$ quorate ${line}\n`)
-    const child = spawn(process.execPath, [join(top, 'scripts/launcher.js'), ...words, ...login], { cwd, env })
+    const child = spawn(process.execPath, [join(repositoryRoot, 'scripts/launcher.js'), ...args, ...login], {
+      cwd,
+      env,
+    })
     let [output, stdout] = ['', '']
-    const hear = (chunk: Buffer) => {
+    const collect = (chunk: Buffer) => {
       output += chunk.toString()
-      if (!words.includes('--json')) process.stderr.write(chunk)
+      if (!args.includes('--json')) process.stderr.write(chunk)
     }
     void killAt?.then(() => child.kill('SIGKILL'))
-    child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString())).on('data', hear)
-    child.stderr.on('data', hear)
+    child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString())).on('data', collect)
+    child.stderr.on('data', collect)
     const [exit] = (await once(child, 'close')) as [number | null]
     if (expected !== null) assert.is(exit, expected, `quorate ${line}: ${output.slice(-1500)}`)
     return { exit, output, stdout }
   }
 
-  const useKeyOf = (nodes: Nodes) => writeFileSync(identity, nodes.twin.privateKey, { mode: 0o600 })
+  const useKeyOf = (nodes: ProxmoxNodes) => writeFileSync(identity, nodes.twin.privateKey, { mode: 0o600 })
   if (init === null) execFileSync('git', ['init', '--quiet', repository], { env })
   else await quorate(`init my-lab ${init}`)
   return {
@@ -89,9 +92,9 @@ export async function newUser(init: string | null): Promise<User> {
   }
 }
 
-/** The first YAML block of a page of the manual that begins with this line. */
-export function exampleIn(page: string, firstLine: string): string {
-  const blocks = readFileSync(join(top, 'docs', page), 'utf8').split(/^```(?:yaml)?\n/m)
+/** Returns the first YAML block on a page of the manual that begins with `firstLine`. */
+export function manualExample(page: string, firstLine: string): string {
+  const blocks = readFileSync(join(repositoryRoot, 'docs', page), 'utf8').split(/^```(?:yaml)?\n/m)
   const block = blocks.find((text) => text.startsWith(`${firstLine}\n`))
   assert.ok(block, `docs/${page} has no example "${firstLine}"`)
   return block

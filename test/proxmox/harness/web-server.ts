@@ -1,5 +1,8 @@
-/** Files of a lab that run a small web server in a guest, bound to its address. It answers "hello from GUEST" on port 3000. */
-export function webServer(
+/**
+ * Returns lab files that run a small web server in a guest, bound to the guest's address. It responds with "hello from
+ * GUEST" on port 3000.
+ */
+export function webServerService(
   guest: string,
   address: string,
   command = `/usr/bin/busybox httpd -f -p ${address}:3000 -h /srv`,

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespaceOfRoot, missing } from './namespace.ts'
-import { unless } from '../../tools/unless.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespaceAsRealRoot, daemonSkipReason } from './namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
 /**
  * $1, $2: the files of both hosts, of which the first ranks higher; each has a network namespace, and a cable between them. systemctl says that a host's
@@ -46,15 +46,15 @@ exit 0
 `
 
 // keepalived changes its groups before it runs a script.
-const it = unless(
-  process.getuid?.() === 0 ? missing('keepalived', 'ip', 'nsenter') : 'only root may change groups',
+const it = testUnlessSkipped(
+  process.getuid?.() === 0 ? daemonSkipReason('keepalived', 'ip', 'nsenter') : 'only root may change groups',
   test,
 )
 
 it('the address of a proxy goes to the other host when the proxy dies, and comes back with it; that of a router stays', async () => {
-  await withFilledFiles(await labIn('front'), (folder) => {
+  await withFilledFiles(await loadTestLab('front'), (folder) => {
     const files = ['edge1', 'edge2'].map((host) => join(folder, host, 'etc/keepalived/keepalived.conf'))
-    const { stdout, stderr, status } = inNamespaceOfRoot(script, ...files)
+    const { stdout, stderr, status } = inNamespaceAsRealRoot(script, ...files)
     assert.is(status, 0, stderr)
     const wanted = [
       'the first has both',

@@ -3,16 +3,16 @@ import { existsSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import type { Text } from '../../../renderers/renderer.ts'
+import type { FileContent } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import type { PartManifest, Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { runCheckers } from '../../../scripts/lib/deployment/checkers.ts'
+import { runDaemonChecks } from '../../../scripts/lib/deployment/daemon-checks.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { variant } from '../../analysis/variant.ts'
-import { quickSecrets } from '../../quick-secrets.ts'
-import { labFolders, labIn } from '../lab-folder.ts'
-import { missing } from './namespace.ts'
-import { someOf } from '../../tools/cases.ts'
+import { renderVariant } from '../../analysis/variant.ts'
+import { cachedFakeSecrets } from '../../quick-secrets.ts'
+import { labFolders, loadTestLab } from '../lab-folder.ts'
+import { daemonSkipReason } from './namespace.ts'
+import { sampleCases } from '../../tools/cases.ts'
 
 /** A mistake: what it is, the text that stands in the file, and what stands there instead. Without a text, the file is empty. */
 type Fault = readonly [what: string, from?: RegExp, to?: string]
@@ -23,7 +23,7 @@ interface Case {
   readonly files: Readonly<Record<string, readonly Fault[]>>
 }
 
-const secrets = quickSecrets()
+const secrets = cachedFakeSecrets()
 
 const empty = ['a file that is empty'] as const
 const corosyncFaults = [
@@ -150,7 +150,7 @@ const cases: readonly Case[] = [
 function real(parts: readonly PartManifest[], name: string, run: () => Promise<void>): void {
   const packages = parts.filter(({ check }) => check.length > 0).flatMap(({ needs }) => Object.entries(needs.packages))
   const absent = packages.filter(([, path]) => !existsSync(path)).map(([each]) => each)
-  const why = absent.length > 0 ? `${[...new Set(absent)].join(', ')} not installed` : missing('ip')
+  const why = absent.length > 0 ? `${[...new Set(absent)].join(', ')} not installed` : daemonSkipReason('ip')
   if (why === null) test(name, run)
   else test.skip(`${name} (skipped: ${why})`, run)
 }
@@ -158,22 +158,22 @@ function real(parts: readonly PartManifest[], name: string, run: () => Promise<v
 const partsIn = ({ hosts }: Rendering) => Object.values(hosts).flatMap(({ parts }) => parts)
 
 for (const name of [...Object.values(labFolders), 'lab']) {
-  const { lab, rendering } = await variant({}, name)
+  const { lab, rendering } = await renderVariant({}, name)
   real(partsIn(rendering), `every checker accepts the files of ${name}`, async () => {
-    assert.equal(await runCheckers(lab, rendering, true, secrets), [])
+    assert.equal(await runDaemonChecks(lab, rendering, true, secrets), [])
   })
 }
 
 for (const [turn, { lab: name, host, files }] of cases.entries()) {
-  const lab = await labIn(name)
+  const lab = await loadTestLab(name)
   const { rendering } = renderLab(lab, renderers, {})
   for (const [path, faults] of Object.entries(files)) {
-    for (const [what, ...edit] of someOf(faults, Math.min(2, faults.length), turn)) {
+    for (const [what, ...edit] of sampleCases(faults, Math.min(2, faults.length), turn)) {
       const wrong = spoiled(rendering, host, path, edit)
       real(partsIn(wrong), `its checker finds ${what} in ${host}:${path} of the lab "${name}"`, async () => {
         // One checker that finds it is enough, and the tests of alerts take long.
-        const named = await runCheckers(lab, withCheckersOf(path, wrong), true, secrets)
-        const found = named.length > 0 ? named : await runCheckers(lab, wrong, true, secrets)
+        const named = await runDaemonChecks(lab, withCheckersOf(path, wrong), true, secrets)
+        const found = named.length > 0 ? named : await runDaemonChecks(lab, wrong, true, secrets)
         assert.ok(found.length > 0)
         assert.equal(
           found.map(({ rule }) => rule),
@@ -184,7 +184,7 @@ for (const [turn, { lab: name, host, files }] of cases.entries()) {
   }
 }
 
-const demo = await variant()
+const demo = await renderVariant()
 real(
   partsIn(demo.rendering),
   'where the hosts’ files cannot be laid out, that is said, and nothing is called wrong with them',
@@ -193,7 +193,7 @@ real(
     const before = process.env['TMPDIR']
     process.env['TMPDIR'] = import.meta.filename
     try {
-      const failure = await runCheckers(lab, rendering, true, secrets).then(
+      const failure = await runDaemonChecks(lab, rendering, true, secrets).then(
         () => null,
         (error: unknown) => error,
       )
@@ -227,7 +227,7 @@ function spoiled(
   const file = part?.files.find((each) => each.path === path)
   if (bundle === undefined || part === undefined || file === undefined) throw new Error(`${host} has no ${path}`)
   const before = rendering.contents[file.content] ?? []
-  const after: Text =
+  const after: FileContent =
     from === undefined
       ? []
       : before.map((segment) => (typeof segment === 'string' ? segment.replace(from, to) : segment))

@@ -4,10 +4,10 @@ import * as assert from 'uvu/assert'
 import { etcd } from '../../../renderers/etcd/index.ts'
 import type { Probe } from '../../../renderers/renderer.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
 
-const trinity = await labIn('trinity')
+const trinity = await loadTestLab('trinity')
 const settings = etcd.settings(trinity)
 const members = etcd.groups(settings)[0]?.members ?? []
 const listens = etcd.parts('s1', settings['s1']!)[0]!.probe.at(-1)!
@@ -53,7 +53,7 @@ put afterwards
 say 'kept' etcdctl --endpoints=http://10.8.0.11:2379 get --prefix --keys-only ''
 `
 
-const why = missing('etcd', 'etcdctl', 'ip', 'ss')
+const why = daemonSkipReason('etcd', 'etcdctl', 'ip', 'ss')
 const title = 'three members form one cluster, which goes on and keeps what it confirmed while one of them restarts'
 if (why !== null) test.skip(`${title} (skipped: ${why})`, () => {})
 else

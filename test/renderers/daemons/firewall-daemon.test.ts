@@ -3,13 +3,13 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import type { Outcome } from './firewall-traffic.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
-import { unless } from '../../tools/unless.ts'
-import { typescript } from '../../tools/typescript.ts'
+import type { FirewallTrafficResult } from './firewall-traffic.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 
 /** The host's two attachments, and on their other ends everybody else in a namespace of their own. */
 const stage = `set -e
@@ -44,24 +44,24 @@ ip -6 route add default via 2001:db8:1::1
 exec "$@" /mnt/far
 `
 
-const it = unless(missing('nft', 'ip', 'nsenter'), test)
+const it = testUnlessSkipped(daemonSkipReason('nft', 'ip', 'nsenter'), test)
 
-const walled = await labIn('walled')
-const more = changed(walled, ['services', 'firewall', 'flows', 'web', 'tcp'], [9000])
+const walled = await loadTestLab('walled')
+const more = withLabValue(walled, ['services', 'firewall', 'flows', 'web', 'tcp'], [9000])
 
-async function outcome(before: Lab, after: Lab): Promise<Outcome> {
+async function outcome(before: Lab, after: Lab): Promise<FirewallTrafficResult> {
   let said = ''
   await withFilledFiles(before, (old) =>
     withFilledFiles(after, (young) => {
       const folders = [old, young].map((folder) => join(folder, 'gate1/etc/quorate'))
-      const program = [process.execPath, ...typescript(join(import.meta.dirname, 'firewall-traffic.ts'))]
+      const program = [process.execPath, ...nodeTypeScriptArgs(join(import.meta.dirname, 'firewall-traffic.ts'))]
       const { stdout, stderr, status } = inNamespace(stage, ...program, ...folders)
       assert.is(status, 0, stderr)
       said = stdout
       return Promise.resolve()
     }),
   )
-  return JSON.parse(said) as Outcome
+  return JSON.parse(said) as FirewallTrafficResult
 }
 
 it('at no time is somebody turned away whom the old definition or the new one lets in, and in the end nobody else comes in', async () => {

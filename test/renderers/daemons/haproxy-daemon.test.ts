@@ -5,14 +5,14 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { haproxy } from '../../../renderers/haproxy/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import type { Outcome } from './haproxy-traffic.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
-import { unless } from '../../tools/unless.ts'
-import { typescript } from '../../tools/typescript.ts'
-import { inFolder } from '../../tools/folders.ts'
+import type { HaproxyTrafficResult } from './haproxy-traffic.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 
 /** $1: the folder of /etc/haproxy; the rest is the program. All addresses of the lab but those that move to edge1 are the loopback's. */
 const stage = `
@@ -25,15 +25,19 @@ shift
 exec "$@"
 `
 
-const it = unless(missing('haproxy', 'ip', 'ss'), test)
+const it = testUnlessSkipped(daemonSkipReason('haproxy', 'ip', 'ss'), test)
 
-const front = await labIn('front')
-const balanced = changed(front, ['services', 'haproxy', 'backends', 'wiki', 'balance'], 'roundrobin')
+const front = await loadTestLab('front')
+const balanced = withLabValue(front, ['services', 'haproxy', 'backends', 'wiki', 'balance'], 'roundrobin')
 const host = 'edge1'
 
 /** What became of requests to edge1, which has the files of the lab and then, where it is reloaded, those of another one. */
-async function outcome(event: string, after: Lab = balanced, spoil = (text: string) => text): Promise<Outcome> {
-  return await inFolder(async (folder) => {
+async function outcome(
+  event: string,
+  after: Lab = balanced,
+  spoil = (text: string) => text,
+): Promise<HaproxyTrafficResult> {
+  return await withTempFolder(async (folder) => {
     for (const [name, lab] of [
       ['first', front],
       ['other', after],
@@ -45,7 +49,7 @@ async function outcome(event: string, after: Lab = balanced, spoil = (text: stri
       })
     }
     const program = join(import.meta.dirname, 'haproxy-traffic.ts')
-    const node = [process.execPath, ...typescript(program)]
+    const node = [process.execPath, ...nodeTypeScriptArgs(program)]
     const { stdout, stderr, status } = inNamespace(
       stage,
       folder,
@@ -55,7 +59,7 @@ async function outcome(event: string, after: Lab = balanced, spoil = (text: stri
       event,
     )
     assert.is(status, 0, stderr)
-    return JSON.parse(stdout) as Outcome
+    return JSON.parse(stdout) as HaproxyTrafficResult
   })
 }
 
@@ -99,7 +103,7 @@ it('requests go by the host name that they ask for, in any spelling, by TLS too'
 })
 
 it('where a port is somebody else’s, a reload fails, clients are turned away, and what it runs is not what its file says', async () => {
-  const after = changed(front, ['services', 'haproxy', 'frontends', 'moved', 'listen', 0, 'port'], 82)
+  const after = withLabValue(front, ['services', 'haproxy', 'frontends', 'moved', 'listen', 0, 'port'], 82)
   const { runs, failures } = await outcome('cannot reload', after)
   assert.is(runs, 'first')
   assert.ok(failures.length > 0)

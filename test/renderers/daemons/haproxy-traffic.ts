@@ -1,6 +1,7 @@
 /**
- * Run in namespaces of its own by haproxy-daemon.test.ts: HAProxy on rendered files, its servers and its clients, all on loopback.
- * Arguments: the configuration, another one to reload, and what happens meanwhile. Says in JSON what became of the requests.
+ * Run by haproxy-daemon.test.ts in its own namespaces. Starts HAProxy with rendered files, its servers and its clients,
+ * all on loopback. The arguments are the configuration, a second configuration to reload, and the event to simulate.
+ * Prints the results of the requests as JSON.
  */
 import { execFileSync, spawn } from 'node:child_process'
 import { copyFileSync, readFileSync } from 'node:fs'
@@ -9,16 +10,16 @@ import { request as secureRequest } from 'node:https'
 import { connect, createServer as createTcpServer, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-export interface Outcome {
+export interface HaproxyTrafficResult {
   readonly asked: number
   readonly failures: readonly string[]
-  /** Requests answered by each server. */
+  /** The number of requests that each server handled. */
   readonly answered: Readonly<Record<string, number>>
-  /** By the Host header: who answered. */
+  /** The server that responded, keyed by Host header. */
   readonly routed: Readonly<Record<string, string>>
-  /** What the daemon says it runs: as in the first file, as in the other one. */
+  /** The configuration that the daemon reports to be running. */
   readonly runs: 'first' | 'other' | 'neither'
-  /** A TCP connection that was open all the time. */
+  /** The state of a TCP connection that was open throughout the test. */
   readonly connection: 'goes on' | 'is cut off'
   readonly log: string
 }
@@ -26,21 +27,21 @@ export interface Outcome {
 const virtual = '10.7.0.2'
 const router = '10.7.0.1'
 const file = '/run/haproxy.cfg'
-const patienceMs = 12_000
+const timeoutMs = 12_000
 const [first = '', other = '', event = ''] = process.argv.slice(2)
 
 const answered: Record<string, number> = {}
 const failures: string[] = []
 let asked = 0
-let isWell = true
-const over = new AbortController()
+let isHealthy = true
+const finished = new AbortController()
 let log = ''
 
-/** Says who it is; of the first one the health is up to us. */
+/** Starts a server that responds with its name. The test controls the health of the first server. */
 async function serve(name: string, ip: string, port: number): Promise<Server> {
   const server = createServer(({ url }, response) => {
-    const well = name !== 'wiki1' || isWell
-    if (url === '/health') return void response.writeHead(well ? 200 : 503).end()
+    const healthy = name !== 'wiki1' || isHealthy
+    if (url === '/health') return void response.writeHead(healthy ? 200 : 503).end()
     answered[name] = (answered[name] ?? 0) + 1
     setTimeout(() => response.end(name), 5)
   })
@@ -48,74 +49,76 @@ async function serve(name: string, ip: string, port: number): Promise<Server> {
   return server
 }
 
-/** Rejects where the answer is no success. */
-function ask(options: RequestOptions, by: typeof request | typeof secureRequest = request): Promise<string> {
+/** Rejects unless the status is 200. */
+function sendRequest(options: RequestOptions, send: typeof request | typeof secureRequest = request): Promise<string> {
   return new Promise((done, fail) => {
-    const asking = by({ path: '/', timeout: 5000, ...options }, (response) => {
+    const pending = send({ path: '/', timeout: 5000, ...options }, (response) => {
       let text = ''
-      response.setEncoding('utf8').on('data', (more: string) => (text += more))
+      response.setEncoding('utf8').on('data', (chunk: string) => (text += chunk))
       response.on('error', fail).on('end', () => {
         if (response.statusCode === 200) done(text)
         else fail(new Error(`status ${response.statusCode}`))
       })
     })
-    asking.on('error', fail).on('timeout', () => asking.destroy(new Error('no answer')))
-    asking.end()
+    pending.on('error', fail).on('timeout', () => pending.destroy(new Error('no answer')))
+    pending.end()
   })
 }
 
-/** One client that asks again and again. */
-async function stream(agent: Agent): Promise<void> {
-  while (!over.signal.aborted) {
+/** Sends requests in a loop until the test ends. */
+async function runClient(agent: Agent): Promise<void> {
+  while (!finished.signal.aborted) {
     asked += 1
-    await ask({ host: virtual, port: 80, agent }).catch((error: Error) => failures.push(error.message))
+    await sendRequest({ host: virtual, port: 80, agent }).catch((error: Error) => failures.push(error.message))
     await sleep(2)
   }
 }
 
-function told(path: string): Promise<string> {
-  return ask({ socketPath: '/run/haproxy/quorate.sock', path, agent: false })
+function queryDaemon(path: string): Promise<string> {
+  return sendRequest({ socketPath: '/run/haproxy/quorate.sock', path, agent: false })
 }
 
-async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  for (const end = Date.now() + patienceMs; Date.now() < end; await sleep(50)) {
-    if (await isSo().catch(() => false)) return
+async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
+  for (const end = Date.now() + timeoutMs; Date.now() < end; await sleep(50)) {
+    if (await condition().catch(() => false)) return
   }
-  throw new Error(`not in ${patienceMs / 1000} s: ${what}\n${log}`)
+  throw new Error(`not in ${timeoutMs / 1000} s: ${what}\n${log}`)
 }
 
-/** Lets so much time pass, and on a busy machine as much more as a hundred requests take. */
-async function traffic(ms: number): Promise<void> {
+/** Waits for `ms` and for at least a hundred requests, which can take longer on a busy machine. */
+async function waitForTraffic(ms: number): Promise<void> {
   const before = asked
   await sleep(ms)
   await until('a hundred more requests', () => Promise.resolve(asked > before + 100))
 }
 
-function whole(): Promise<boolean> {
-  return told('/metrics?scope=backend').then((text) => /^haproxy_backend_active_servers\{proxy="wiki"\} 2$/m.test(text))
+function areBothServersUp(): Promise<boolean> {
+  return queryDaemon('/metrics?scope=backend').then((text) =>
+    /^haproxy_backend_active_servers\{proxy="wiki"\} 2$/m.test(text),
+  )
 }
 
-async function running(): Promise<Outcome['runs']> {
-  const fingerprint = await told('/')
+async function runningConfig(): Promise<HaproxyTrafficResult['runs']> {
+  const fingerprint = await queryDaemon('/')
   if (readFileSync(first, 'utf8').includes(fingerprint)) return 'first'
   return readFileSync(other, 'utf8').includes(fingerprint) ? 'other' : 'neither'
 }
 
-/** What systemd does at a reload. */
+/** Reloads HAProxy as systemd does. */
 const reload = () => daemon.kill('SIGUSR2')
 
 const events: Readonly<Record<string, (wiki1: Server) => Promise<void>>> = {
-  /** It says that it is not well, is asked no more, and ends. */
+  /** The server fails its health check, gets no more requests, and then stops. */
   leaves: async (server) => {
-    isWell = false
-    await until('wiki1 is seen to be away', async () => !(await whole()))
+    isHealthy = false
+    await until('wiki1 is seen to be away', async () => !(await areBothServersUp()))
     server.close()
     server.closeAllConnections()
-    await traffic(1000)
+    await waitForTraffic(1000)
   },
   /**
-   * It ends with no word, and with a request in its hands. At any other moment HAProxy may find it gone before a client does: one failed check is enough
-   * where none has passed yet.
+   * The server stops without warning while it handles a request. At any other moment HAProxy might notice before a
+   * client does, because one failed check is enough if no check has passed yet.
    */
   dies: async (server) => {
     server.on('request', ({ url }) => {
@@ -124,24 +127,24 @@ const events: Readonly<Record<string, (wiki1: Server) => Promise<void>>> = {
       server.closeAllConnections()
     })
     await until('wiki1 has ended', () => Promise.resolve(!server.listening))
-    await traffic(1000)
+    await waitForTraffic(1000)
   },
   reloads: async () => {
     copyFileSync(other, file)
     reload()
-    await until('the other file runs', async () => (await running()) === 'other')
+    await until('the other file runs', async () => (await runningConfig()) === 'other')
     await sleep(1000)
     copyFileSync(first, file)
     reload()
-    await until('the first file runs', async () => (await running()) === 'first')
-    // For a moment after it has loaded a file the master takes no notice of the signal.
+    await until('the first file runs', async () => (await runningConfig()) === 'first')
+    // The master process ignores the signal for a moment after it has loaded a file.
     await sleep(1000)
     copyFileSync(other, file)
     reload()
-    await until('the other file runs again', async () => (await running()) === 'other')
-    await traffic(500)
+    await until('the other file runs again', async () => (await runningConfig()) === 'other')
+    await waitForTraffic(500)
   },
-  /** Where the other file wants to listen, somebody else does. */
+  /** Another process already listens on a port that the second configuration needs. */
   'cannot reload': async () => {
     await new Promise<void>((done) => void createServer().listen(82, router, done))
     copyFileSync(other, file)
@@ -158,16 +161,16 @@ await new Promise<void>((done) => void createTcpServer((socket) => socket.pipe(s
 
 copyFileSync(first, file)
 const daemon = spawn('haproxy', ['-Ws', '-f', file, '-p', '/run/haproxy.pid', '-S', '/run/haproxy-master.sock'])
-daemon.stderr.setEncoding('utf8').on('data', (more: string) => (log += more))
-// The virtual addresses are not there yet: they are another host's.
-await until('both servers answer', whole)
+daemon.stderr.setEncoding('utf8').on('data', (chunk: string) => (log += chunk))
+// The virtual IPs are not assigned yet, as if another host had them.
+await until('both servers answer', areBothServersUp)
 for (const ip of [virtual, router]) execFileSync('ip', ['addr', 'add', `${ip}/32`, 'dev', 'lo'])
 
 const routed: Record<string, string> = {}
 for (const host of ['files.front.example', 'FILES.front.example:80', 'other.example']) {
-  routed[host] = await ask({ host: virtual, port: 80, headers: { host }, agent: false })
+  routed[host] = await sendRequest({ host: virtual, port: 80, headers: { host }, agent: false })
 }
-// The certificate is one that signed itself.
+// The certificate is self-signed.
 const secure = {
   host: virtual,
   port: 443,
@@ -175,32 +178,32 @@ const secure = {
   agent: false,
   rejectUnauthorized: false,
 }
-routed['by TLS'] = await ask(secure, secureRequest)
+routed['by TLS'] = await sendRequest(secure, secureRequest)
 const open = connect(143, router)
 const echoes = (socket: Socket) =>
   new Promise<boolean>((done) => {
     if (socket.destroyed) return done(false)
     socket.once('data', () => done(true)).once('close', () => done(false))
     socket.write('x')
-    setTimeout(() => done(false), patienceMs)
+    setTimeout(() => done(false), timeoutMs)
   })
 if (!(await echoes(open))) throw new Error('the TCP server does not answer')
 
 const agents = [new Agent({ keepAlive: true }), new Agent({ keepAlive: false })]
-const streams = [...agents, ...agents, ...agents].map(stream)
-await traffic(500)
+const streams = [...agents, ...agents, ...agents].map(runClient)
+await waitForTraffic(500)
 await until('both servers have had their share', () =>
   Promise.resolve(['wiki1', 'wiki2'].every((name) => (answered[name] ?? 0) > 20)),
 )
 await events[event]?.(wiki1)
-const outcome: Omit<Outcome, 'asked'> = {
-  runs: await running(),
+const outcome: Omit<HaproxyTrafficResult, 'asked'> = {
+  runs: await runningConfig(),
   connection: (await echoes(open)) ? 'goes on' : 'is cut off',
   failures,
   answered,
   routed,
   log,
 }
-over.abort()
+finished.abort()
 await Promise.all(streams)
 process.stdout.write(`${JSON.stringify({ ...outcome, asked })}\n`, () => process.exit())

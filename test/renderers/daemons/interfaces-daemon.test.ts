@@ -2,11 +2,11 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
-import { unless } from '../../tools/unless.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
 /** $1: the file; $2: a sed expression that changes it before. */
 const script = `
@@ -22,11 +22,11 @@ ip -o addr show dev vmbr1 | grep -o 'inet [^ ]*'
 for port in eno1 services veth101i0; do bridge link show dev $port | grep -o 'master [^ ]*' || echo "$port is alone"; done
 ip -o link show dev vmbr1 | grep -o 'mtu [0-9]*'
 `
-const it = unless(missing('ifup', 'ifreload', 'ip', 'bridge'), test)
+const it = testUnlessSkipped(daemonSkipReason('ifup', 'ifreload', 'ip', 'bridge'), test)
 
 async function reload(change: string): Promise<{ stdout: string; stderr: string }> {
   let answer = { stdout: '', stderr: '' }
-  await withFilledFiles(await labIn('example'), async (folder) => {
+  await withFilledFiles(await loadTestLab('example'), async (folder) => {
     answer = inNamespace(script, join(folder, 'pve1/etc/network/interfaces'), change)
   })
   return answer
@@ -62,7 +62,7 @@ it('lines of ones own go to interfaces that the lab writes, and make others', as
     vmbr0: ['post-up ip route add 192.0.2.0/24 dev $IFACE'],
     vmbr9: ['address 10.9.0.1/24', 'bridge-ports none'],
   }
-  const lab = changed(await labIn('example'), ['services', 'interfaces', 'options'], { pve1: own })
+  const lab = withLabValue(await loadTestLab('example'), ['services', 'interfaces', 'options'], { pve1: own })
   await withFilledFiles(lab, async (folder) => {
     const asked = `${script}
 ip route show 192.0.2.0/24 | grep -o 'dev vmbr0'

@@ -3,11 +3,11 @@ import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
-import { unless } from '../../tools/unless.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
 /**
  * $1, $2: files of the master and of a backup; $3, $4: those that they get; $5, $6: their addresses; $7: the virtual one; $8: "stopped" where
@@ -47,12 +47,12 @@ grep -h . /run/*.log >&2
 exit 0
 `
 
-const why = missing('keepalived', 'ip', 'nsenter')
-const it = unless(why, test)
+const why = daemonSkipReason('keepalived', 'ip', 'nsenter')
+const it = testUnlessSkipped(why, test)
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 const router = (key: string, value: number | boolean) =>
-  changed(example, ['services', 'keepalived', 'routers', 'services', key], value)
+  withLabValue(example, ['services', 'keepalived', 'routers', 'services', key], value)
 
 function said(after: Lab, backup: 'stopped' | 'running'): Promise<readonly string[]> {
   return withFilledFilesOf([example, after], ([old = '', young = '']) => {

@@ -1,45 +1,48 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 
-export interface Answer {
+export interface NamespaceResult {
   readonly status: number | null
   readonly stdout: string
   readonly stderr: string
 }
 
 /**
- * Runs a shell script in network and mount namespaces of its own, as their root: it may add interfaces and mount over /etc; nothing of it is
- * left, and no packet gets out.
+ * Runs a shell script as root of new network and mount namespaces. The script may add interfaces and mount over /etc.
+ * Nothing persists, and no packet leaves the namespace.
  */
-export function inNamespace(script: string, ...args: readonly string[]): Answer {
-  return unshared('-rnmp', script, args)
+export function inNamespace(script: string, ...args: readonly string[]): NamespaceResult {
+  return runUnshared('-rnmp', script, args)
 }
 
-/** The same as the machine's own root, who may change groups. Beyond networks and mounts it can change the machine. */
-export function inNamespaceOfRoot(script: string, ...args: readonly string[]): Answer {
-  return unshared('-nmp', script, args)
+/**
+ * Like `inNamespace`, but as the machine's real root, which may change groups. The script can modify the machine,
+ * except for its networks and mounts.
+ */
+export function inNamespaceAsRealRoot(script: string, ...args: readonly string[]): NamespaceResult {
+  return runUnshared('-nmp', script, args)
 }
 
-function unshared(what: string, script: string, args: readonly string[]): Answer {
+function runUnshared(flags: string, script: string, args: readonly string[]): NamespaceResult {
   const { status, stdout, stderr } = spawnSync(
     'unshare',
-    [what, '--fork', '--mount-proc', '--kill-child', 'sh', '-c', script, 'sh', ...args],
+    [flags, '--fork', '--mount-proc', '--kill-child', 'sh', '-c', script, 'sh', ...args],
     {
       encoding: 'utf8',
       timeout: 120_000,
-      // unshare takes no notice of any other signal; with it goes all that the script started.
+      // unshare ignores all other signals. Killing it also ends everything that the script started.
       killSignal: 'SIGKILL',
-      env: { PATH: searched.join(':'), LC_ALL: 'C' },
+      env: { PATH: searchPath.join(':'), LC_ALL: 'C' },
     },
   )
   return { status, stdout, stderr }
 }
 
-/** Why a test that needs these programs cannot run here; null where it can. */
-export function missing(...programs: readonly [string, ...string[]]): string | null {
-  const absent = programs.filter((program) => !searched.some((folder) => existsSync(`${folder}/${program}`)))
+/** Returns why a test that needs these programs cannot run here, or null if it can. */
+export function daemonSkipReason(...programs: readonly [string, ...string[]]): string | null {
+  const absent = programs.filter((program) => !searchPath.some((folder) => existsSync(`${folder}/${program}`)))
   if (absent.length > 0) return `${absent.join(', ')} not installed`
   return inNamespace('true').status === 0 ? null : 'no namespaces here'
 }
 
-const searched = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
+const searchPath = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']

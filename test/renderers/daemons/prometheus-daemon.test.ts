@@ -5,16 +5,17 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sha256 } from '../../../scripts/lib/bundle/canonical.ts'
 import type { Json } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
-import { unless } from '../../tools/unless.ts'
-import { inFolder } from '../../tools/folders.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 
-const watched = await labIn('watched')
+const watched = await loadTestLab('watched')
 
-const skippedWith = (...programs: readonly [string, ...string[]]) => unless(missing(...programs), test)
+const skippedWith = (...programs: readonly [string, ...string[]]) =>
+  testUnlessSkipped(daemonSkipReason(...programs), test)
 
 /** $1 the host's folder, $2 the state of deployments, $3 what corosync-quorumtool exits with. */
 const factScript = `
@@ -32,7 +33,7 @@ facts(
   'a host finds out whether it is in a quorum, owns an address, reaches its peers and holds what was deployed',
   () =>
     withFilledFiles(watched, (hosts) =>
-      inFolder(async (state) => {
+      withTempFolder(async (state) => {
         const found = (quorum: number) => {
           const { status, stdout, stderr } = inNamespace(factScript, join(hosts, 'w1'), state, String(quorum))
           assert.is(status, 0, stderr)
@@ -71,7 +72,7 @@ facts(
 
 /** The lab with one server, scraped every 5 s; its own node exporter is all that stands besides. */
 const set = (value: Json | undefined, lab: typeof watched, ...path: readonly string[]) =>
-  changed(lab, ['services', 'prometheus', ...path], value)
+  withLabValue(lab, ['services', 'prometheus', ...path], value)
 const alone = [
   [['eye'], 'servers'],
   [['eye', 'w1'], 'exporters'],
@@ -113,7 +114,7 @@ const real = skippedWith('prometheus', 'prometheus-alertmanager', 'prometheus-no
 
 real('Prometheus scrapes node exporter, reads what the host found out, and Alertmanager gets the alerts', () =>
   withFilledFiles(small, (hosts) =>
-    inFolder(async (kept) => {
+    withTempFolder(async (kept) => {
       const { stdout, stderr } = inNamespace(daemons, join(hosts, 'eye'), kept)
       const of = (job: string, value: number, host = 'eye') =>
         new RegExp(String.raw`^up\{.*host="${host}".*job="${job}"\} => ${value} @`, 'm')

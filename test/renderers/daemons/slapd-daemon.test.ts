@@ -5,10 +5,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { slapd } from '../../../renderers/slapd/index.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
 
-const visited = await labIn('visited')
+const visited = await loadTestLab('visited')
 
 /**
  * $1: the server's files; $2: what to ask. Whoever is root of a namespace only has no other users to become. After its start the server is
@@ -75,7 +75,7 @@ function realmIn(folder: string) {
   return { value, password, url: `${value('mode')}://${value('server1')}` }
 }
 
-const why = missing('slapd', 'ldapsearch', 'ip')
+const why = daemonSkipReason('slapd', 'ldapsearch', 'ip')
 const it = (title: string, run: (folder: string) => void) =>
   why === null
     ? test(title, () => withFilledFiles(visited, (folder) => Promise.resolve(run(folder))))

@@ -4,10 +4,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { sysctl } from '../../../renderers/sysctl/index.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
 
-const why = missing('sysctl')
+const why = daemonSkipReason('sysctl')
 const title = 'sysctl sets what our file says, and nothing that others say'
 
 /** $1 is the host's folder, and what follows the command that is told. */
@@ -23,7 +23,7 @@ sysctl -n net.ipv4.tcp_mtu_probing net.ipv4.tcp_rmem net.ipv4.ip_nonlocal_bind
 
 if (why === null) {
   test(title, async () => {
-    const lab = await labIn('basics')
+    const lab = await loadTestLab('basics')
     const [part] = sysctl.parts('box', sysctl.settings(lab)['box']!)
     const [act] = part!.files[0]!.onChange.acts
     assert.ok(act !== undefined && 'run' in act)

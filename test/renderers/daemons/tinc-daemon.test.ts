@@ -4,12 +4,12 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
 import brokenLine from './tinc-broken-line.sh'
-import { unless } from '../../tools/unless.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
 /**
  * $1, $2: the configurations of two hosts; $3, $4: their addresses outside; $5, $6: those in the VPN; $7: node; $8: what to do to the first
@@ -63,7 +63,7 @@ kill $server $two $other 2>/dev/null
 exit 0
 `
 
-const it = unless(missing('tincd', 'ip', 'nsenter', 'nft', 'ping'), test)
+const it = testUnlessSkipped(daemonSkipReason('tincd', 'ip', 'nsenter', 'nft', 'ping'), test)
 
 function connect(one: string, two: string, spoil: string, patienceMs: number, another = '', name = '') {
   return inNamespace(
@@ -83,7 +83,7 @@ function connect(one: string, two: string, spoil: string, patienceMs: number, an
 }
 
 it('two tinc daemons with the rendered files find each other, and packets go through their taps', async () => {
-  await withFilledFiles(await labIn('example'), async (folder) => {
+  await withFilledFiles(await loadTestLab('example'), async (folder) => {
     const { stdout, stderr } = connect(join(folder, 'pve1'), join(folder, 'pve2'), ':', 20_000)
     assert.is(stdout, 'heard: heard\nsurvives a reload\na broken file ends it: 1\n', stderr)
   })
@@ -92,7 +92,7 @@ it('two tinc daemons with the rendered files find each other, and packets go thr
 it('in router mode, with names of its own and nothing from quorate, they do so too', async () => {
   const vpn = ['services', 'tinc', 'networks', 'cluster']
   const own = { port: 655, mode: 'router', additions: false, nodes: { pve1: { name: 'one', connect: ['pve2'] } } }
-  await withFilledFiles(changed(await labIn('example'), vpn, own), async (folder) => {
+  await withFilledFiles(withLabValue(await loadTestLab('example'), vpn, own), async (folder) => {
     const conf = readFileSync(join(folder, 'pve1/etc/tinc/cluster/tinc.conf'), 'utf8')
     assert.match(conf, /^# .*\nName = one\nMode = router\nConnectTo = pve2\n$/)
     assert.match(readFileSync(join(folder, 'pve2/etc/tinc/cluster/hosts/one'), 'utf8'), 'Subnet = 10.0.0.11/32')
@@ -102,7 +102,7 @@ it('in router mode, with names of its own and nothing from quorate, they do so t
 })
 
 it('with a new key: who has its public half first keeps the session, and lets it in with the private one', async () => {
-  await withFilledFiles(await labIn('example'), async (folder) => {
+  await withFilledFiles(await loadTestLab('example'), async (folder) => {
     const { publicKey, privateKey } = generateKeyPairSync('rsa', {
       modulusLength: 2048,
       publicKeyEncoding: { type: 'pkcs1', format: 'pem' },
@@ -119,7 +119,7 @@ it('with a new key: who has its public half first keeps the session, and lets it
 })
 
 it('a daemon with another key than its peer knows is not let in', async () => {
-  await withFilledFiles(await labIn('example'), async (folder) => {
+  await withFilledFiles(await loadTestLab('example'), async (folder) => {
     // The private key of another VPN: whole, and not the one that the peers know.
     const spoil = 'cat ../services/rsa_key.priv > rsa_key.priv'
     const { stdout, stderr } = connect(join(folder, 'pve1'), join(folder, 'pve2'), spoil, 3000)
@@ -128,14 +128,14 @@ it('a daemon with another key than its peer knows is not let in', async () => {
 })
 
 it('a host with another name is let in once its peers have a file of that name', async () => {
-  await withFilledFiles(await labIn('example'), async (folder) => {
+  await withFilledFiles(await loadTestLab('example'), async (folder) => {
     const { stdout, stderr } = connect(join(folder, 'pve1'), join(folder, 'pve2'), ':', 20_000, '', 'first')
     assert.is(stdout, 'heard: heard\nby its new name: heard\n', stderr)
   })
 })
 
 it('with detours packets go round a broken line as soon as its session is given up, also right after a start', async () => {
-  const lab = changed(await labIn('example'), ['services', 'tinc', 'networks', 'cluster', 'detours'], true)
+  const lab = withLabValue(await loadTestLab('example'), ['services', 'tinc', 'networks', 'cluster', 'detours'], true)
   await withFilledFiles(lab, async (folder) => {
     const { stdout, stderr } = inNamespace(brokenLine.text, folder)
     assert.is(stdout, 'the line is broken\npackets go round it\n', stderr)

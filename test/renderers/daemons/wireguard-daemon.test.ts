@@ -2,15 +2,15 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { wireguard } from '../../../renderers/wireguard/index.ts'
-import { unless } from '../../tools/unless.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
-import { missing } from './namespace.ts'
-import { withUnits } from './with-units.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { daemonSkipReason } from './namespace.ts'
+import { runWithUnitFunctions } from './with-units.ts'
 
-const it = unless(missing('wg-quick', 'wireguard-go', 'ip', 'ping'), test)
-const withDetours = await labIn('tunnel')
-const plain = changed(withDetours, ['services', 'wireguard', 'networks', 'fast', 'detours'], false)
+const it = testUnlessSkipped(daemonSkipReason('wg-quick', 'wireguard-go', 'ip', 'ping'), test)
+const withDetours = await loadTestLab('tunnel')
+const plain = withLabValue(withDetours, ['services', 'wireguard', 'networks', 'fast', 'detours'], false)
 
 /** `create NAME KEY ALLOWED` is a tunnel that the rendered files know nothing of. */
 const prepare = `
@@ -39,7 +39,7 @@ it("an administrator's tunnels survive start, reload and stop, even with the sam
   const script = `${prepare}
 create fast-2 $key 10.7.0.0/24; create fast-3 /run/other $babel
 start; show started; reload; show reloaded; stop; show stopped`
-  assert.equal(await withUnits(plain, 'n1', script), [
+  assert.equal(await runWithUnitFunctions(plain, 'n1', script), [
     'started: fast fast-2 fast-3',
     'reloaded: fast fast-2 fast-3',
     'stopped: fast-2 fast-3',
@@ -52,7 +52,7 @@ start; show started
 mv /etc/wireguard/fast.d/fast-2.conf /run; reload; show 'without its file'
 mv /run/fast-2.conf /etc/wireguard/fast.d; reload; show 'with its file'
 wg set fast-2 private-key /run/other; stop; show stopped`
-  assert.equal(await withUnits(withDetours, 'n1', script), [
+  assert.equal(await runWithUnitFunctions(withDetours, 'n1', script), [
     'started: fast fast-2',
     'without its file: fast',
     'with its file: fast fast-2',
@@ -66,7 +66,7 @@ it('unmarked detours of an older release are removed by a reload, and when the s
 start; create fast-2 $key $babel; reload; show reloaded
 create fast-2 $key $babel; create fast-4 /run/other 10.7.0.0/24
 rm -r /etc/wireguard/*; shift; "$@"; show removed`
-  assert.equal(await withUnits(plain, 'n1', script, removal), ['reloaded: fast', 'removed: fast-4'])
+  assert.equal(await runWithUnitFunctions(plain, 'n1', script, removal), ['reloaded: fast', 'removed: fast-4'])
 })
 
 it('a foreign interface with the name of a detour fails the check, and keeps its key; an unmarked detour passes', async () => {
@@ -78,7 +78,7 @@ create fast-2 /run/other 10.7.0.0/24; "$@" 2>&1
 start; show started; [ "$(wg show fast-2 private-key)" = "$(cat /run/other)" ] && echo 'its key is untouched'
 ip link del fast-2; eventually test ! -e /run/wireguard/fast-2.sock
 create fast-2 $key $babel; "$@" && echo passes; reload; wg show fast-2 listen-port`
-  assert.equal(await withUnits(withDetours, 'n1', script, check.run), [
+  assert.equal(await runWithUnitFunctions(withDetours, 'n1', script, check.run), [
     'quorate did not create fast-2: rename that interface, or remove "detours"',
     'started: fast fast-2',
     'its key is untouched',
@@ -90,7 +90,7 @@ create fast-2 $key $babel; "$@" && echo passes; reload; wg show fast-2 listen-po
 it("a start that fails because the tunnel's name is taken leaves that interface alone", async () => {
   const script = `${prepare}
 create fast /run/other 10.7.0.0/24; export SERVICE_RESULT=exit-code; start || stop; show 'not started'`
-  assert.equal(await withUnits(plain, 'n1', script), ['not started: fast'])
+  assert.equal(await runWithUnitFunctions(plain, 'n1', script), ['not started: fast'])
 })
 
 test.run()

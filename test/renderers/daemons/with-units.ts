@@ -5,17 +5,20 @@ import { withFilledFiles } from '../filled-files.ts'
 import { inNamespace } from './namespace.ts'
 import unitLines from './unit-lines.sh'
 
-/** Runs a script in a namespace, with the functions of unit-lines.sh. Its $1 is the folder of the host's rendered files. Returns the lines that it prints. */
-export async function withUnits(
+/**
+ * Runs a script in a namespace, with the functions of unit-lines.sh, and returns the lines that it prints. The script's
+ * $1 is the folder with the host's rendered files.
+ */
+export async function runWithUnitFunctions(
   lab: Lab,
   host: string,
   script: string,
-  words: readonly string[] = [],
+  args: readonly string[] = [],
   run = inNamespace,
 ): Promise<readonly string[]> {
   let lines: readonly string[] = []
   await withFilledFiles(lab, (folder) => {
-    const { status, stdout, stderr } = run(`${unitLines.text}\n${script}`, join(folder, host), ...words)
+    const { status, stdout, stderr } = run(`${unitLines.text}\n${script}`, join(folder, host), ...args)
     assert.is(status, 0, `${stdout}${stderr}`)
     lines = stdout.split('\n').slice(0, -1)
     return Promise.resolve()

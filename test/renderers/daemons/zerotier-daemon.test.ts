@@ -2,10 +2,10 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { hardwareAddress, interfaceOf } from '../../../renderers/zerotier/naming.ts'
+import { zerotierMacAddress, zerotierInterfaceName } from '../../../renderers/zerotier/naming.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from './namespace.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from './namespace.ts'
 
 const id = '8056c2e21c84a027'
 
@@ -25,16 +25,16 @@ link() {
   nsenter --net="/mnt/$1" ip link set eth0 up
 }
 ip link set lo up
-link outside ${interfaceOf(id)}
+link outside ${zerotierInterfaceName(id)}
 link people1 vmbr1
-ip addr add 10.147.17.1/24 dev ${interfaceOf(id)}
+ip addr add 10.147.17.1/24 dev ${zerotierInterfaceName(id)}
 ip addr add 10.4.0.11/24 dev vmbr1; ip addr add 10.4.0.80/24 dev vmbr1
 echo 1 >/proc/sys/net/ipv4/ip_forward
 nsenter --net=/mnt/people1 ip addr add 10.4.0.54/24 dev eth0
 nsenter --net=/mnt/people1 ip route add default via 10.4.0.11
 [ "$1" = none ] || nft -f "$1"
 printf '%s\\n' "$2" | while read -r name hardware address; do
-  ip neigh flush dev ${interfaceOf(id)}
+  ip neigh flush dev ${zerotierInterfaceName(id)}
   nsenter --net=/mnt/outside sh -c "$3" sh "$name" "$hardware" "$address"
 done
 `
@@ -49,9 +49,9 @@ wait
 `
 
 const visitors = [
-  ['anna', hardwareAddress(id, '87c29dbef6'), '10.147.17.5'],
-  ['ben', hardwareAddress(id, '1d71939404'), '10.147.17.6'],
-  ['stranger-as-anna', hardwareAddress(id, '1234567890'), '10.147.17.5'],
+  ['anna', zerotierMacAddress(id, '87c29dbef6'), '10.147.17.5'],
+  ['ben', zerotierMacAddress(id, '1d71939404'), '10.147.17.6'],
+  ['stranger-as-anna', zerotierMacAddress(id, '1234567890'), '10.147.17.5'],
 ]
 
 /** Who reached what. */
@@ -62,12 +62,12 @@ function reached(rules: string): readonly string[] {
   return stdout.trim().split('\n').toSorted()
 }
 
-const why = missing('nft', 'ip', 'nsenter', 'bash')
+const why = daemonSkipReason('nft', 'ip', 'nsenter', 'bash')
 const title = 'visitors who are named reach the services that are named for them, and nobody reaches anything else'
 if (why !== null) test.skip(`${title} (skipped: ${why})`, () => {})
 else
   test(title, async () => {
-    await withFilledFiles(await labIn('visited'), (folder) => {
+    await withFilledFiles(await loadTestLab('visited'), (folder) => {
       const rules = join(folder, 'home1/etc/quorate/visitors.nft')
       assert.equal(reached(rules), ['anna 10.4.0.54/636', 'anna 10.4.0.80/443', 'ben 10.4.0.80/443'])
       assert.is(reached('none').length, 18, 'without the rules everybody reaches everything')

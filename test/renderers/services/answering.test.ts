@@ -5,12 +5,12 @@ import { renderers } from '../../../renderers/index.ts'
 import { keepalived } from '../../../renderers/keepalived/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { withFlows } from '../../../scripts/lib/definition/flows.ts'
-import { rolled } from '../../rollout/lab.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { addServiceFlows } from '../../../scripts/lib/definition/flows.ts'
+import { expectRollout } from '../../rollout/lab.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const front = await labIn('front')
+const front = await loadTestLab('front')
 const watchedBy = (lab: Lab, router: string) =>
   Object.values(keepalived.settings(lab)).flatMap(({ instances }) =>
     instances.filter((one) => one.router === router).map(({ answering }) => answering),
@@ -23,19 +23,19 @@ test('the address of a proxy is given up by a host whose proxy is dead, and that
 })
 
 test('nothing is watched for an address at which nobody of the lab answers', () => {
-  for (const units of watchedBy(changed(front, ['flows'], []), 'ingress')) assert.is(units, undefined)
+  for (const units of watchedBy(withLabValue(front, ['flows'], []), 'ingress')) assert.is(units, undefined)
 })
 
 test('what the lab says of a daemon of its own is asked for, too', () => {
-  const own = changed(front, ['services', 'keepalived', 'routers', 'mail', 'unit'], 'postfix.service')
+  const own = withLabValue(front, ['services', 'keepalived', 'routers', 'mail', 'unit'], 'postfix.service')
   for (const units of watchedBy(own, 'mail')) assert.equal(units, ['postfix.service'])
 })
 
 test('a proxy comes before its address is asked for, and stops only once nobody asks any more', () => {
   const { haproxy: _, ...services } = front.services
-  const without = withFlows({ ...front, services }, renderers)
+  const without = addServiceFlows({ ...front, services }, renderers)
   const order = (before: Lab, after: Lab) =>
-    rolled(rendered(before), rendered(after), {}, renderers)
+    expectRollout(rendered(before), rendered(after), {}, renderers)
       .waves.flat()
       .flatMap(({ service }) => (['haproxy', 'keepalived'].includes(service) ? [service] : []))
   assert.equal(order(front, without), ['keepalived', 'keepalived', 'haproxy', 'haproxy'])

@@ -1,11 +1,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { guestLab } from '../../deployment/labs/guest-lab.ts'
+import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
 
 const guest = (vmid: number, backup: string) =>
   `type: lxc\nvmid: ${vmid}\nnode: pve1\naddresses: { public: 192.0.2.${vmid} }\nbackup: ${backup}\n`
 const lab = (storage: string, more = '') =>
-  guestLab({
+  renderGuestLab({
     'guests/wiki.yaml': guest(110, 'daily'),
     'guests/shop.yaml': guest(104, 'daily'),
     'guests/old.yaml': guest(111, 'weekly'),

@@ -3,21 +3,21 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
-import { shownText } from '../../../scripts/lib/bundle/text.ts'
+import { textWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import base from '../../../scripts/lib/definition/schema/base.schema.json' with { type: 'json' }
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from '../daemons/namespace.ts'
-import { unless } from '../../tools/unless.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from '../daemons/namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 
 /** The example lab with pve1 on that port, and the file that pve1 gets. */
 function fileWith(port: string, bond: Json): string {
   const attachment = ['hosts', 'pve1', 'addresses', 'public']
-  const lab: Lab = changed(changed(example, [...attachment, 'port'], port), [...attachment, 'bond'], bond)
+  const lab: Lab = withLabValue(withLabValue(example, [...attachment, 'port'], port), [...attachment, 'bond'], bond)
   const [part] = interfaces.parts('pve1', interfaces.settings(lab)['pve1']!)
-  return shownText(part!.files[0]!.text)
+  return textWithPlaceholders(part!.files[0]!.text)
 }
 
 const stanza = (text: string, start: string) => text.split('\n\n').find((each) => each.startsWith(start)) ?? ''
@@ -40,7 +40,7 @@ test('with LACP packets go by address, and a VLAN stands on the bond itself', ()
   assert.match(stanza(text, 'auto vmbr0'), 'bridge-ports bond0.20')
 })
 
-const it = unless(missing('ifup'), test)
+const it = testUnlessSkipped(daemonSkipReason('ifup'), test)
 
 /** What ifupdown2 has against the bond of such a file; it changes nothing. */
 function complaints(mode: string): readonly string[] {

@@ -2,15 +2,15 @@
 import { execFileSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { keys } from '../../../renderers/corosync/key-change.ts'
+import { changeChecksByKey } from '../../../renderers/corosync/setting-changes.ts'
 import schema from '../../../renderers/corosync/schema.json' with { type: 'json' }
 import { corosync } from '../../../renderers/corosync/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const example = await labIn('example')
-const pair = await labIn('pair')
+const example = await loadTestLab('example')
+const pair = await loadTestLab('pair')
 const mesh = ['hosts', 'node-a', 'addresses', 'mesh', 'addresses']
 const lan = ['hosts', 'node-a', 'addresses', 'lan', 'addresses']
 const links = ['services', 'corosync', 'links']
@@ -29,17 +29,17 @@ const ip = (address: string, prefix = 24) => ({ ip: address, prefix, family: 4 a
 
 /** The lab with link "lan" as number 2 and node-a at another address there, the old one kept or not. */
 function moved(lab: Lab, keepsOld: boolean): Lab {
-  const numbered = changed(lab, [...links, 1], { network: 'lan', number: 2, priority: 5 })
-  return changed(numbered, lan, [ip('192.0.2.77'), ...(keepsOld ? [ip('192.0.2.7')] : [])])
+  const numbered = withLabValue(lab, [...links, 1], { network: 'lan', number: 2, priority: 5 })
+  return withLabValue(numbered, lan, [ip('192.0.2.77'), ...(keepsOld ? [ip('192.0.2.7')] : [])])
 }
 
 test('every key of the schema is judged: a new one has to be taken by a reload, or refused', () => {
-  assert.equal(Object.keys(keys).toSorted(), Object.keys(schema.properties).toSorted())
+  assert.equal(Object.keys(changeChecksByKey).toSorted(), Object.keys(schema.properties).toSorted())
 })
 
 test('a link goes to other addresses under another number, the old address kept until corosync has let go of it', () => {
   assert.is(move(pair, moved(pair, true)).kind, 'rolling')
-  const back = changed(pair, lan, [ip('192.0.2.7'), ip('192.0.2.77')])
+  const back = withLabValue(pair, lan, [ip('192.0.2.7'), ip('192.0.2.77')])
   assert.is(move(moved(pair, true), back).kind, 'rolling', 'and back')
   const cut = refused(pair, moved(pair, false))
   assert.match(cut, 'link 1 is taken away while node-a (192.0.2.7) gives up its address in "lan" in the same change')
@@ -48,10 +48,10 @@ test('a link goes to other addresses under another number, the old address kept 
 })
 
 test('another address of a link that keeps its number is refused: corosync keeps the old one', () => {
-  const one = refused(pair, changed(pair, [...lan, 0], ip('192.0.2.77')))
+  const one = refused(pair, withLabValue(pair, [...lan, 0], ip('192.0.2.77')))
   assert.match(one, 'link 1 gets another address on node-a: 192.0.2.7 → 192.0.2.77 (nodes/node-a.yaml, addresses.lan)')
   assert.match(one, '{ network: lan, number: 2 }')
-  const zero = refused(pair, changed(pair, [...mesh, 0], ip('10.9.0.77')))
+  const zero = refused(pair, withLabValue(pair, [...mesh, 0], ip('10.9.0.77')))
   assert.match(zero, 'link 0 gets another address on node-a: 10.9.0.7 → 10.9.0.77')
   assert.match(
     zero,
@@ -61,7 +61,7 @@ test('another address of a link that keeps its number is refused: corosync keeps
 })
 
 test('link 0 moves by restarts while another link carries the cluster, and all else is rolled out before', () => {
-  const way = move(pair, changed(pair, mesh, [ip('10.9.0.77'), ip('10.9.0.7')]))
+  const way = move(pair, withLabValue(pair, mesh, [ip('10.9.0.77'), ip('10.9.0.7')]))
   if (way.kind !== 'by-hand') throw new Error(way.kind)
   assert.is(way.rest, 'goes-on')
   assert.match(way.manual, 'one node after the other: systemctl restart corosync')
@@ -75,14 +75,14 @@ test('link 0 moves by restarts while another link carries the cluster, and all e
 test('a new server in the place of a dead node brings its own addresses: it has joined before the file is written', () => {
   const { pve2: _, ...before } = corosync.settings(example)
   const path = ['hosts', 'pve2', 'addresses', 'cluster', 'addresses', 0, 'ip']
-  const after = corosync.settings(changed(example, path, '10.0.0.77'))
+  const after = corosync.settings(withLabValue(example, path, '10.0.0.77'))
   assert.is(corosync.transition(before, after).kind, 'rolling')
   assert.is(corosync.transition(corosync.settings(example), after).kind, 'refuse', 'the old one may not move')
 })
 
 test('two links at once, and the only one, are refused with what to do first', () => {
-  const three = changed(pair, links, ['mesh', 'lan', 'rack'])
-  const both = changed(changed(three, [...lan, 0], ip('192.0.2.77')), links, [
+  const three = withLabValue(pair, links, ['mesh', 'lan', 'rack'])
+  const both = withLabValue(withLabValue(three, [...lan, 0], ip('192.0.2.77')), links, [
     'mesh',
     { network: 'lan', number: 3 },
     { network: 'rack', number: 4 },
@@ -90,22 +90,25 @@ test('two links at once, and the only one, are refused with what to do first', (
   const two = refused(three, both)
   assert.match(two, 'links 1 and 2 change in one version of services/corosync.yaml')
   assert.match(two, 'One link per version: change link 1 first, run quorate deploy, then link 2.')
-  const added = refused(changed(pair, links, ['mesh']), three)
+  const added = refused(withLabValue(pair, links, ['mesh']), three)
   assert.match(added, 'links 1 and 2 are added in one version')
-  const all = refused(pair, changed(changed(pair, [...lan, 0], ip('192.0.2.77')), [...mesh, 0], ip('10.9.0.77')))
+  const all = refused(
+    pair,
+    withLabValue(withLabValue(pair, [...lan, 0], ip('192.0.2.77')), [...mesh, 0], ip('10.9.0.77')),
+  )
   assert.match(all, 'no link stays as it is')
   assert.match(all, 'One link per version')
-  const swapped = refused(pair, changed(pair, links, ['lan', 'mesh']))
+  const swapped = refused(pair, withLabValue(pair, links, ['lan', 'mesh']))
   assert.match(swapped, 'link 0 ("mesh") and link 1 ("lan") change places')
   const numbered = [
     { network: 'lan', number: 1 },
     { network: 'mesh', number: 0 },
   ]
   assert.match(swapped, 'links: [{ network: lan, number: 1 }, { network: mesh, number: 0 }]')
-  assert.is(move(pair, changed(pair, links, numbered)).kind, 'rolling', 'as it was told')
+  assert.is(move(pair, withLabValue(pair, links, numbered)).kind, 'rolling', 'as it was told')
   const sole = refused(
     example,
-    changed(example, ['hosts', 'pve1', 'addresses', 'cluster', 'addresses', 0], ip('10.0.0.77')),
+    withLabValue(example, ['hosts', 'pve1', 'addresses', 'cluster', 'addresses', 0], ip('10.0.0.77')),
   )
   assert.match(sole, 'link 0 ("cluster") is the only link, and it changes')
   assert.match(sole, 'Add a second link first')
@@ -117,7 +120,7 @@ test('two links at once, and the only one, are refused with what to do first', (
 })
 
 test('the only link goes to another network by way of a third one', () => {
-  const [one, three] = [changed(pair, links, ['mesh']), changed(pair, links, ['lan'])]
+  const [one, three] = [withLabValue(pair, links, ['mesh']), withLabValue(pair, links, ['lan'])]
   const told = refused(one, three)
   assert.match(told, 'links: [mesh, { network: THIRD, number: 1 }], then links: [lan, { network: THIRD, number: 1 }]')
   const third = { network: 'rack', number: 1 }
@@ -126,7 +129,7 @@ test('the only link goes to another network by way of a third one', () => {
     ...[
       ['mesh', third],
       ['lan', third],
-    ].map((each) => changed(pair, links, each)),
+    ].map((each) => withLabValue(pair, links, each)),
     three,
   ]
   const kinds = steps.slice(1).map((each, index) => move(steps[index]!, each).kind)
@@ -135,14 +138,14 @@ test('the only link goes to another network by way of a third one', () => {
 })
 
 test('a link comes and goes while another one carries the cluster', () => {
-  const one = changed(pair, links, ['mesh'])
+  const one = withLabValue(pair, links, ['mesh'])
   assert.is(move(one, pair).kind, 'rolling')
   assert.is(move(pair, one).kind, 'rolling')
 })
 
 test('nodes and links do not change together', () => {
   const { 'node-b': _, ...rest } = pair.hosts
-  const alone = changed({ ...pair, hosts: rest }, links, ['mesh'])
+  const alone = withLabValue({ ...pair, hosts: rest }, links, ['mesh'])
   assert.match(refused(pair, alone), 'node-b leaves the cluster while links come or go')
 })
 
@@ -174,7 +177,7 @@ test('two nodes are whole only where the running corosync counts as its file say
   const shown = (flags: string) => `Quorate:          Yes\n\nQuorum:           1  \nFlags:            ${flags} \n`
   for (const [lab, own, other] of [
     [pair, '2Node Quorate WaitForAll', 'Quorate WaitForAll'],
-    [changed(pair, ['services', 'corosync', 'twoNode'], false), 'Quorate WaitForAll', '2Node Quorate WaitForAll'],
+    [withLabValue(pair, ['services', 'corosync', 'twoNode'], false), 'Quorate WaitForAll', '2Node Quorate WaitForAll'],
   ] as const) {
     const { stdout } = corosync.groups(corosync.settings(lab))[0]?.members[0]?.up[0] ?? {}
     const isWell = (flags: string) => new RegExp(stdout ?? '', 'm').test(shown(flags))

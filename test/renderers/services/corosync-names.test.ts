@@ -4,22 +4,22 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { corosync } from '../../../renderers/corosync/index.ts'
 import type { Json } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from '../daemons/namespace.ts'
-import { unless } from '../../tools/unless.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from '../daemons/namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 const names = { pve1: 'pve1', pve2: 'pve2', pve3: 'pve3' }
-const linked = (link: Json) => changed(example, ['services', 'corosync', 'links', 0], link)
+const linked = (link: Json) => withLabValue(example, ['services', 'corosync', 'links', 0], link)
 const named = linked({ network: 'cluster', names })
 
-const it = unless(missing('corosync', 'ip'), test)
+const it = testUnlessSkipped(daemonSkipReason('corosync', 'ip'), test)
 
 it('corosync takes a name that /etc/hosts knows, and refuses one that nobody does', async () => {
   // Its key is on the nodes alone.
-  const open = changed(named, ['services', 'corosync', 'crypto'], false)
+  const open = withLabValue(named, ['services', 'corosync', 'crypto'], false)
   await withFilledFiles(open, async (folder) => {
     const path = join(folder, 'pve1/etc/pve/corosync.conf')
     // It names files in /dev/shm after its process id, which one in another namespace may have too.

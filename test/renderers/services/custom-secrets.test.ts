@@ -3,9 +3,9 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { custom } from '../../../renderers/custom/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
-import { labIn } from '../lab-folder.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 
 function withFile(source: string, text: string, asked: Json = '/root/.my.cnf'): Lab {
   const item = { title: 'A login', hosts: ['dns1'], layer: 'monitoring', files: [asked] }

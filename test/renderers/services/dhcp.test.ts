@@ -2,14 +2,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 const attachment = ['hosts', 'pve1', 'addresses', 'public']
 const both = example.hosts['pve1']!.addresses['public']!
-const fixed = changed(example, [...attachment, 'addresses'], [{ ...both.addresses[0]! }])
-const leased = changed(fixed, [...attachment, 'byDhcp'], true)
+const fixed = withLabValue(example, [...attachment, 'addresses'], [{ ...both.addresses[0]! }])
+const leased = withLabValue(fixed, [...attachment, 'byDhcp'], true)
 const way = (before: typeof example, after: typeof example) =>
   interfaces.transition(interfaces.settings(before), interfaces.settings(after)).kind
 

@@ -3,10 +3,10 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { dnsmasq } from '../../../renderers/dnsmasq/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 
 function linesOn(lab: Lab, host: string): readonly string[] {
   const settings = dnsmasq.settings(lab)[host]
@@ -19,14 +19,14 @@ function linesOn(lab: Lab, host: string): readonly string[] {
 }
 
 test('a DHCP server speaks for the whole network only where there is no other one, whose clients it would refuse', () => {
-  const alone = changed(example, ['services', 'dnsmasq', 'servers', 'dns2'], {})
+  const alone = withLabValue(example, ['services', 'dnsmasq', 'servers', 'dns2'], {})
   assert.ok(linesOn(alone, 'dns1').includes('dhcp-authoritative'))
   for (const host of ['dns1', 'dns2']) assert.not.ok(linesOn(example, host).includes('dhcp-authoritative'), host)
 })
 
 test('clients hear of an MTU that is smaller than theirs: a bridge drops what is larger without a word', () => {
   assert.ok(linesOn(example, 'dns1').includes('dhcp-option=option:mtu,1400'))
-  const usual = changed(example, ['networks', 'services', 'mtu'], undefined)
+  const usual = withLabValue(example, ['networks', 'services', 'mtu'], undefined)
   assert.not.match(linesOn(usual, 'dns1').join('\n'), 'option:mtu')
 })
 

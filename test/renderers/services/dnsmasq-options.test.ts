@@ -4,17 +4,17 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { missing } from '../daemons/namespace.ts'
-import { unless } from '../../tools/unless.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { daemonSkipReason } from '../daemons/namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
-const it = unless(missing('dnsmasq'), test)
+const it = testUnlessSkipped(daemonSkipReason('dnsmasq'), test)
 
 async function checked(options: readonly string[], additions = true): Promise<{ text: string; said: string }> {
-  const known = changed(await labIn('example'), ['services', 'dnsmasq', 'options'], options)
-  const lab = additions ? known : changed(known, ['services', 'dnsmasq', 'additions'], false)
+  const known = withLabValue(await loadTestLab('example'), ['services', 'dnsmasq', 'options'], options)
+  const lab = additions ? known : withLabValue(known, ['services', 'dnsmasq', 'additions'], false)
   let answer = { text: '', said: '' }
   await withFilledFiles(lab, async (folder) => {
     const path = join(folder, 'dns1/etc/dnsmasq.conf')

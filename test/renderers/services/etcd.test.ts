@@ -2,18 +2,18 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { etcd } from '../../../renderers/etcd/index.ts'
-import type { Json, Lab, Transition } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import type { Json, Lab, RolloutTransition } from '../../../renderers/renderer.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const trinity = await labIn('trinity')
+const trinity = await loadTestLab('trinity')
 const own = (...path: readonly string[]) => ['services', 'etcd', ...path]
 
 test('members that have IPv6 only are spoken to in brackets, and all others too', () => {
   const both = ['s1', 's2', 's3'].reduce((lab: Lab, name, index) => {
     const six = { ip: `fd00:8::1${index + 1}`, prefix: 64, family: 6 }
     const four = trinity.hosts[name]!.addresses['apps']!.addresses as unknown as Json[]
-    return changed(lab, ['hosts', name, 'addresses', 'apps', 'addresses'], name === 's1' ? [six] : [...four, six])
+    return withLabValue(lab, ['hosts', name, 'addresses', 'apps', 'addresses'], name === 's1' ? [six] : [...four, six])
   }, trinity)
   assert.equal(
     etcd.settings(both)['s2']?.cluster.members.map(({ address }) => address),
@@ -46,8 +46,8 @@ test('a member is there only where it has all others and nobody else, each start
   assert.not.ok(isWell(one + two + three + started('s4')), 'a stranger')
 })
 
-const way = (before: Lab, after: Lab): Transition => etcd.transition(etcd.settings(before), etcd.settings(after))
-const two = changed(trinity, own('hosts'), ['s1', 's2'])
+const way = (before: Lab, after: Lab): RolloutTransition => etcd.transition(etcd.settings(before), etcd.settings(after))
+const two = withLabValue(trinity, own('hosts'), ['s1', 's2'])
 
 test('who joins comes as a learner first, and who leaves is taken out before anything else goes', () => {
   const joins = way(two, trinity)
@@ -84,24 +84,29 @@ const refused: readonly (readonly [what: string, before: Lab, after: Lab, RegExp
   [
     'a member changes its address',
     trinity,
-    changed(trinity, ['hosts', 's2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77'),
+    withLabValue(trinity, ['hosts', 's2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77'),
     /address of the member s2 changes to 10\.8\.0\.77/,
   ],
-  ['the cluster gets another name', trinity, changed(trinity, own('cluster'), 'other'), /new, empty cluster/],
+  ['the cluster gets another name', trinity, withLabValue(trinity, own('cluster'), 'other'), /new, empty cluster/],
   [
     'all members go to another network',
     trinity,
-    changed(trinity, own('network'), 'lan'),
+    withLabValue(trinity, own('network'), 'lan'),
     /addresses of s1, s2, s3 change/,
   ],
   [
     'the only member goes to another network',
-    changed(trinity, own('hosts'), ['s1']),
-    changed(changed(trinity, own('hosts'), ['s1']), own('network'), 'lan'),
+    withLabValue(trinity, own('hosts'), ['s1']),
+    withLabValue(withLabValue(trinity, own('hosts'), ['s1']), own('network'), 'lan'),
     /addresses of s1 change/,
   ],
-  ['two join at once', changed(trinity, own('hosts'), ['s1']), trinity, /s2, s3 would join the cluster at once/],
-  ['one takes the place of another', two, changed(two, own('hosts'), ['s1', 's3']), /s3 would join.* s2 would leave/],
+  ['two join at once', withLabValue(trinity, own('hosts'), ['s1']), trinity, /s2, s3 would join the cluster at once/],
+  [
+    'one takes the place of another',
+    two,
+    withLabValue(two, own('hosts'), ['s1', 's3']),
+    /s3 would join.* s2 would leave/,
+  ],
 ]
 
 for (const [what, before, after, why] of refused) {
@@ -114,7 +119,7 @@ for (const [what, before, after, why] of refused) {
 }
 
 test('timers change member by member', () => {
-  assert.equal(way(trinity, changed(trinity, own('heartbeat'), 200)), { kind: 'rolling' })
+  assert.equal(way(trinity, withLabValue(trinity, own('heartbeat'), 200)), { kind: 'rolling' })
 })
 
 test.run()

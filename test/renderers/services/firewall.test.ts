@@ -3,12 +3,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Flow, Lab } from '../../../renderers/renderer.ts'
-import { shownText } from '../../../scripts/lib/bundle/text.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { textWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const example = await labIn('example')
-const walled = await labIn('walled')
+const example = await loadTestLab('example')
+const walled = await loadTestLab('walled')
 
 /** "corosync: cluster to pve1, pve2: udp 5405-5412" */
 function shown({ title, from, network, to, traffic }: Flow): string {
@@ -25,7 +25,7 @@ function accepts(lab: Lab, firewall: object, host: string): readonly string[] {
 }
 
 test('every service says who has to reach whom for it', async () => {
-  const labs = [example, await labIn('watched'), await labIn('front'), await labIn('trinity')]
+  const labs = [example, await loadTestLab('watched'), await loadTestLab('front'), await loadTestLab('trinity')]
   const said = labs.map(({ flows = [] }) => flows.map(shown))
   assert.equal(said, [
     [
@@ -66,8 +66,8 @@ test('every service says who has to reach whom for it', async () => {
 })
 
 test('a flow to a quorum device that is a host of the lab', async () => {
-  const duo = await labIn('duo')
-  const lab = changed(duo, ['services', 'corosync', 'device'], { host: 'left', network: 'public' })
+  const duo = await loadTestLab('duo')
+  const lab = withLabValue(duo, ['services', 'corosync', 'device'], { host: 'left', network: 'public' })
   const flows = renderers.find(({ service }) => service === 'corosync')?.flows?.(lab) ?? []
   assert.match(flows.map(shown).join('\n'), /^quorum device: .* to left: tcp 5403$/m)
 })
@@ -95,7 +95,7 @@ test('nodes of Proxmox VE reach each other, and nobody else their web interface'
 })
 
 test('a flow from nobody lets nobody in', () => {
-  const lab = changed(walled, ['flows', 0, 'from'], [])
+  const lab = withLabValue(walled, ['flows', 0, 'from'], [])
   const title = walled.flows?.[0]?.title ?? ''
   const rules = (one: Lab) => accepts(one, { hosts: ['all'] }, walled.flows?.[0]?.to[0] ?? '')
   assert.ok(rules(walled).some((line) => line.includes(title)))
@@ -106,7 +106,7 @@ test('the rules are loaded before networking.service, which does not wait for ne
   const service = renderers.find((one) => one.service === 'firewall')
   const files = service?.parts('gate1', service.settings(walled)['gate1'] ?? null).flatMap((part) => part.files)
   const unit = files?.find(({ path }) => path.endsWith('/quorate-firewall.service'))
-  assert.match(shownText(unit?.text ?? []), /^Before=network-pre\.target networking\.service$/m)
+  assert.match(textWithPlaceholders(unit?.text ?? []), /^Before=network-pre\.target networking\.service$/m)
 })
 
 test.run()

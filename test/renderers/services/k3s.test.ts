@@ -3,21 +3,21 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
 import { k3s } from '../../../renderers/k3s/index.ts'
-import type { Json, Lab, Transition } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
-import { shownText } from '../../../scripts/lib/bundle/text.ts'
+import type { Json, Lab, RolloutTransition } from '../../../renderers/renderer.ts'
+import { withLabValue } from '../changed.ts'
+import { textWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { rolled } from '../../rollout/lab.ts'
-import { labIn } from '../lab-folder.ts'
+import { expectRollout } from '../../rollout/lab.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const trinity = await labIn('trinity')
+const trinity = await loadTestLab('trinity')
 const own = (...path: readonly string[]) => ['services', 'k3s', ...path]
 
 /** config.yaml as k3s reads it, by host. */
 function configs(lab: Lab): Readonly<Record<string, Record<string, Json>>> {
   const files = Object.entries(k3s.settings(lab)).map(([host, mine]) => {
     const [config] = k3s.parts(host, mine)[0]!.files
-    return [host, parse(shownText(config!.text)) as Record<string, Json>] as const
+    return [host, parse(textWithPlaceholders(config!.text)) as Record<string, Json>] as const
   })
   return Object.fromEntries(files)
 }
@@ -41,7 +41,7 @@ test('one server begins the cluster, the others join it, and all of them say the
 })
 
 test('with another etcd nobody begins one, and one server is enough', () => {
-  const outside = changed(trinity, own('datastore'), ['http://10.8.0.11:2379', 'http://10.8.0.12:2379'])
+  const outside = withLabValue(trinity, own('datastore'), ['http://10.8.0.11:2379', 'http://10.8.0.12:2379'])
   const { k1, k2 } = configs(outside)
   assert.is(k1?.['datastore-endpoint'], 'http://10.8.0.11:2379,http://10.8.0.12:2379')
   assert.equal([k1?.['cluster-init'], k2?.['server']], [undefined, undefined])
@@ -67,29 +67,29 @@ test('a server sees all others ready, and none that left and still counts', () =
   assert.not.ok(isWell(all + node('k4', 'NotReady')))
 })
 
-const way = (before: Lab, after: Lab): Transition => k3s.transition(k3s.settings(before), k3s.settings(after))
-const two = changed(trinity, own('servers'), ['k2', 'k3'])
+const way = (before: Lab, after: Lab): RolloutTransition => k3s.transition(k3s.settings(before), k3s.settings(after))
+const two = withLabValue(trinity, own('servers'), ['k2', 'k3'])
 
 const refused: readonly (readonly [what: string, before: Lab, after: Lab, RegExp])[] = [
   [
     'pods get other addresses',
     trinity,
-    changed(trinity, own('pods'), '10.50.0.0/16'),
+    withLabValue(trinity, own('pods'), '10.50.0.0/16'),
     /cannot move what the cluster has/,
   ],
   ['a new server comes first', two, trinity, /k1 joins as the first server/],
-  ['one server takes the place of another', two, changed(two, own('servers'), ['k2', 'k1']), /k3 still counts/],
+  ['one server takes the place of another', two, withLabValue(two, own('servers'), ['k2', 'k1']), /k3 still counts/],
   [
     'a server changes its address',
     trinity,
-    changed(trinity, ['hosts', 'k2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77'),
+    withLabValue(trinity, ['hosts', 'k2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77'),
     /address of the server k2 changes/,
   ],
   [
     'the only server changes its address',
-    changed(trinity, own('servers'), ['k1']),
-    changed(
-      changed(trinity, own('servers'), ['k1']),
+    withLabValue(trinity, own('servers'), ['k1']),
+    withLabValue(
+      withLabValue(trinity, own('servers'), ['k1']),
       ['hosts', 'k1', 'addresses', 'apps', 'addresses', 0, 'ip'],
       '10.8.0.77',
     ),
@@ -107,12 +107,12 @@ for (const [what, before, after, why] of refused) {
 }
 
 test('a server joins as the last one', () => {
-  assert.is(way(two, changed(two, own('servers'), ['k2', 'k3', 'k1'])).kind, 'rolling')
+  assert.is(way(two, withLabValue(two, own('servers'), ['k2', 'k3', 'k1'])).kind, 'rolling')
 })
 
 test('servers whose data is elsewhere do not know each other: they come, go and move as they like', () => {
-  const elsewhere = (lab: Lab) => changed(lab, own('datastore'), ['http://10.8.0.11:2379'])
-  const moved = changed(trinity, ['hosts', 'k2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77')
+  const elsewhere = (lab: Lab) => withLabValue(lab, own('datastore'), ['http://10.8.0.11:2379'])
+  const moved = withLabValue(trinity, ['hosts', 'k2', 'addresses', 'apps', 'addresses', 0, 'ip'], '10.8.0.77')
   assert.is(way(elsewhere(trinity), elsewhere(moved)).kind, 'rolling')
   assert.is(way(elsewhere(two), elsewhere(trinity)).kind, 'rolling')
 })
@@ -125,8 +125,8 @@ test('another token is refused, but not the first one', () => {
 
 test('from nothing the first server comes first, then the others beside each other, then agents', () => {
   const rendered = (lab: Lab) => renderLab(lab, [k3s], {}).rendering
-  const lab = changed(trinity, own('servers'), ['k3', 'k1', 'k2'])
-  const { waves } = rolled(rendered({ ...lab, services: {} }), rendered(lab), {}, [k3s])
+  const lab = withLabValue(trinity, own('servers'), ['k3', 'k1', 'k2'])
+  const { waves } = expectRollout(rendered({ ...lab, services: {} }), rendered(lab), {}, [k3s])
   assert.equal(
     waves.map((wave) => wave.flatMap(({ writes }) => writes.map(({ host }) => host))),
     // k3s has a server wait while another one joins its etcd (pkg/etcd/etcd.go, ErrTooManyLearners).
@@ -140,7 +140,7 @@ test('the hosts reach each other and pods reach them, and only servers with thei
   const members = ['k3s', 'k1,k2,k3,w1', '6443,10250,8472']
   const pods = ['k3s pods', 'k1,k2,k3,w1', '6443,10250']
   assert.equal(flowsOf(trinity), [members, pods, ['k3s etcd', 'k1,k2,k3', '2379,2380']])
-  assert.equal(flowsOf(changed(trinity, own('datastore'), ['http://10.0.1.41:2379'])), [members, pods])
+  assert.equal(flowsOf(withLabValue(trinity, own('datastore'), ['http://10.0.1.41:2379'])), [members, pods])
 })
 
 test.run()

@@ -5,16 +5,16 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { keepalived } from '../../../renderers/keepalived/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from '../daemons/namespace.ts'
-import { unless } from '../../tools/unless.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from '../daemons/namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
-const example = await labIn('example')
-const set = (lab: Lab, key: string, value: Json) => changed(lab, ['services', 'keepalived', key], value)
+const example = await loadTestLab('example')
+const set = (lab: Lab, key: string, value: Json) => withLabValue(lab, ['services', 'keepalived', key], value)
 const inRouter = (lab: Lab, key: string, value: Json) =>
-  changed(lab, ['services', 'keepalived', 'routers', 'services', key], value)
+  withLabValue(lab, ['services', 'keepalived', 'routers', 'services', key], value)
 const scripts = [
   'global_defs {',
   'script_user root',
@@ -32,7 +32,7 @@ const own = inRouter(
   'VI_1',
 )
 
-const it = unless(missing('keepalived', 'ip'), test)
+const it = testUnlessSkipped(daemonSkipReason('keepalived', 'ip'), test)
 
 async function checked(lab: Lab): Promise<{ text: string; said: string; status: number | null }> {
   let answer = { text: '', said: '', status: null as number | null }

@@ -3,11 +3,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { interfaces } from '../../../renderers/interfaces/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const example = await labIn('example')
-const withPort = (port: string): Lab => changed(example, ['hosts', 'pve1', 'addresses', 'public', 'port'], port)
+const example = await loadTestLab('example')
+const withPort = (port: string): Lab => withLabValue(example, ['hosts', 'pve1', 'addresses', 'public', 'port'], port)
 const found = (lab: Lab) => interfaces.problems(lab).map(({ rule, severity }) => `${severity} ${rule}`)
 
 test('a port that somebody has to make is named, with the file that makes it', () => {
@@ -21,7 +21,7 @@ test('a port that somebody has to make is named, with the file that makes it', (
 test('a bond whose ports are named needs nobody else, nor does a VLAN on it', () => {
   const bond = { ports: ['eno1', 'eno2'], mode: 'active-backup' }
   for (const port of ['bond0', 'bond0.20'])
-    assert.equal(found(changed(withPort(port), ['hosts', 'pve1', 'addresses', 'public', 'bond'], bond)), [])
+    assert.equal(found(withLabValue(withPort(port), ['hosts', 'pve1', 'addresses', 'public', 'bond'], bond)), [])
 })
 
 test('nothing is said where a file of the lab makes it, for the host or a group that it is in', () => {

@@ -5,18 +5,18 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse } from 'yaml'
-import { expressionFault } from '../../../renderers/prometheus/expression.ts'
+import { findPromqlError } from '../../../renderers/prometheus/promql-check.ts'
 import { prometheus } from '../../../renderers/prometheus/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
+import { withLabValue } from '../changed.ts'
 import { withFilledFiles } from '../filled-files.ts'
-import { labIn } from '../lab-folder.ts'
-import { inNamespace, missing } from '../daemons/namespace.ts'
-import { unless } from '../../tools/unless.ts'
+import { loadTestLab } from '../lab-folder.ts'
+import { inNamespace, daemonSkipReason } from '../daemons/namespace.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
 
-const watched = await labIn('watched')
+const watched = await loadTestLab('watched')
 const set = (value: Json | undefined, ...path: readonly (string | number)[]) =>
-  changed(watched, ['services', 'prometheus', ...path], value)
+  withLabValue(watched, ['services', 'prometheus', ...path], value)
 
 /** A file of a host; holes as what stands for them. */
 function textOf(lab: Lab, host: string, path: string): string {
@@ -46,7 +46,7 @@ test('all speak the family that each of them has', () => {
   const four = prometheus.settings(set(['w3'], 'servers'))
   assert.is(four['w1']?.address, 'fd00:61::11', 'the guest is still watched')
   const without = prometheus.settings(
-    changed(set(['w3'], 'servers'), ['services', 'prometheus', 'exporters'], ['nodes']),
+    withLabValue(set(['w3'], 'servers'), ['services', 'prometheus', 'exporters'], ['nodes']),
   )
   assert.is(without['w1']?.address, '10.6.1.11')
   assert.is(without['eye'], undefined)
@@ -56,12 +56,14 @@ test('there is an alert for what the lab has, and none for what it has not', () 
   const names = (lab: Lab) => alertsIn(lab).map(({ alert }) => alert)
   assert.ok(names(watched).includes('QuorumLost'))
   assert.not.ok(names(set(undefined, 'quorum')).some((name) => name.startsWith('Quorum')))
-  const plain = changed(watched, ['networks', 'guests', 'router'], [])
+  const plain = withLabValue(watched, ['networks', 'guests', 'router'], [])
   assert.not.ok(names(plain).some((name) => name.startsWith('VirtualAddress')))
-  const physical = changed(watched, ['networks', 'guests', 'carrier'], 'physical')
+  const physical = withLabValue(watched, ['networks', 'guests', 'carrier'], 'physical')
   assert.not.ok(names(physical).includes('VpnPairDown'))
   // Whoever is not watched may have it.
-  const partly = names(changed(set(['eye', 'w1', 'w2'], 'exporters'), ['services', 'prometheus', 'quorum'], ['w1']))
+  const partly = names(
+    withLabValue(set(['eye', 'w1', 'w2'], 'exporters'), ['services', 'prometheus', 'quorum'], ['w1']),
+  )
   assert.ok(partly.includes('VirtualAddressTwice'))
   assert.not.ok(partly.includes('VirtualAddressGone'))
 })
@@ -99,7 +101,7 @@ test('a single server may be away while it is changed; of two, one has to answer
   assert.equal(minimum(watched), [['prometheus.alertmanager', 1], ['prometheus.server', 1], exporters])
   const one = minimum(set(['eye'], 'servers'))
   assert.equal(one, [['prometheus.alertmanager', 0], ['prometheus.server', 0], exporters])
-  assert.equal(minimum(changed(watched, ['services', 'prometheus'], undefined)), [])
+  assert.equal(minimum(withLabValue(watched, ['services', 'prometheus'], undefined)), [])
 })
 
 test('whatever listens in a network comes after what carries it', () => {
@@ -126,7 +128,7 @@ test('an expression is understood as far as quotes, brackets and comparisons go'
     `rate(x{a='it"s \\' ]'}[5m]) > bool 2`,
     'sum by (a) (x) / on (a) group_left () y',
   ]) {
-    assert.is(expressionFault(fine), null, fine)
+    assert.is(findPromqlError(fine), null, fine)
   }
   for (const [wrong, what] of [
     ['up = 0', /"=" compares nothing/],
@@ -137,7 +139,7 @@ test('an expression is understood as far as quotes, brackets and comparisons go'
     ['rate(x[5m)]', /a "\)" where a "]"/],
     ['x{a="b}', /a quote that starts at "b} is not closed/],
   ] as const) {
-    assert.match(expressionFault(wrong)?.what ?? '', what, wrong)
+    assert.match(findPromqlError(wrong)?.message ?? '', what, wrong)
   }
 })
 
@@ -149,7 +151,7 @@ const email = {
     user: 'lab',
   },
 }
-const it = unless(missing('amtool'), test)
+const it = testUnlessSkipped(daemonSkipReason('amtool'), test)
 
 it('amtool accepts alerts by mail, with and without a login', async () => {
   const { user: _, ...anonymous } = email.email

@@ -2,17 +2,19 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { watchParts } from '../../../renderers/proxmox/watch.ts'
-import { watchdog } from '../../../renderers/proxmox/ha/watchdog.ts'
-import { withCluster, type Cluster } from '../../deployment/labs/stand-in-cluster.ts'
-import { unless } from '../../tools/unless.ts'
-import { inNamespace, inNamespaceOfRoot, missing } from '../daemons/namespace.ts'
+import { healthAndRescueParts } from '../../../renderers/proxmox/health-and-rescue.ts'
+import { haWatchdogRisk } from '../../../renderers/proxmox/ha/watchdog-risk.ts'
+import { testWithFakeCluster, type FakeProxmoxCluster } from '../../deployment/labs/stand-in-cluster.ts'
+import { testUnlessSkipped } from '../../tools/unless.ts'
+import { inNamespace, inNamespaceAsRealRoot, daemonSkipReason } from '../daemons/namespace.ts'
 
 const conf = 'etc/pve/nodes/pve1/lxc/110.conf'
 
-function healthy(cluster: Cluster): void {
+function healthy(cluster: FakeProxmoxCluster): void {
   const wiki = { name: 'wiki', vmid: 110, copies: ['pve1', 'pve2'], lossMinutes: 15, backupHours: 36 }
-  for (const { path, text } of watchParts('pve1', { backups: 'safe', guests: [wiki] }).flatMap(({ files }) => files))
+  for (const { path, text } of healthAndRescueParts('pve1', { backups: 'safe', guests: [wiki] }).flatMap(
+    ({ files }) => files,
+  ))
     cluster.write(path, text[0] as string)
   cluster.write('var/lib/prometheus/node-exporter/other.prom', '')
   cluster.write(conf, 'rootfs: tank:subvol-110-disk-0\nmp0: /mnt/nfs,shared=1,replicate=0\n')
@@ -23,25 +25,28 @@ function healthy(cluster: Cluster): void {
   assert.equal(troubles(cluster), [])
 }
 
-function troubles({ on, read }: Cluster): readonly string[] {
+function troubles({ on, read }: FakeProxmoxCluster): readonly string[] {
   assert.is(on('pve1', ['python3', '/etc/quorate/health.py']).stderr, '')
   const found = read('var/lib/prometheus/node-exporter/quorate-health.prom').matchAll(/kind="(.*)",subject="(.*)"/g)
   return [...found].map(([, kind, subject]) => `${kind} ${subject}`)
 }
 
-withCluster('old copies, missing backups, a guest in error and what ties it to its node are found', (cluster) => {
-  healthy(cluster)
-  cluster.set({ synced: { 'pve2 110': Date.now() / 1000 - 16 * 60 }, backups: {}, status: { 110: 'error' } })
-  cluster.write(
-    conf,
-    'rootfs: local-lvm:vm-110-disk-0\nmp0: /srv\nmp1: tank:x,replicate=0\nide2: local:iso/a.iso,media=cdrom\nusb0: spice\n',
-  )
-  const tied = ['ide2', 'mp0', 'mp1', 'rootfs'].map((key) => `tied-to-node wiki ${key}`)
-  assert.equal(troubles(cluster), ['backup-missing wiki', 'copy-old wiki on pve2', 'ha-error wiki', ...tied])
-  assert.match(cluster.read('run/quorate-health'), 'is not on ZFS: pct move-volume 110 rootfs STORAGE')
-})
+testWithFakeCluster(
+  'old copies, missing backups, a guest in error and what ties it to its node are found',
+  (cluster) => {
+    healthy(cluster)
+    cluster.set({ synced: { 'pve2 110': Date.now() / 1000 - 16 * 60 }, backups: {}, status: { 110: 'error' } })
+    cluster.write(
+      conf,
+      'rootfs: local-lvm:vm-110-disk-0\nmp0: /srv\nmp1: tank:x,replicate=0\nide2: local:iso/a.iso,media=cdrom\nusb0: spice\n',
+    )
+    const tied = ['ide2', 'mp0', 'mp1', 'rootfs'].map((key) => `tied-to-node wiki ${key}`)
+    assert.equal(troubles(cluster), ['backup-missing wiki', 'copy-old wiki on pve2', 'ha-error wiki', ...tied])
+    assert.match(cluster.read('run/quorate-health'), 'is not on ZFS: pct move-volume 110 rootfs STORAGE')
+  },
+)
 
-withCluster('failing and full disks are found, also while the API answers garbage', (cluster) => {
+testWithFakeCluster('failing and full disks are found, also while the API answers garbage', (cluster) => {
   healthy(cluster)
   const says = (name: string, text: string) => cluster.write(`bin/${name}`, `#!/bin/sh\necho '${text}'\n`)
   says('smartctl', '{"devices":[{"name":"/dev/sda","type":"sat"}],"smart_status":{"passed":false}}')
@@ -63,10 +68,10 @@ withCluster('failing and full disks are found, also while the API answers garbag
   ])
 })
 
-withCluster('a ring is stable where its log is 14 days old, and no node failed in them', ({ on, write }) => {
+testWithFakeCluster('a ring is stable where its log is 14 days old, and no node failed in them', ({ on, write }) => {
   const exitWith = (before: string, since: string) => {
     write('bin/journalctl', `#!/bin/sh\ncase $* in *--until*) echo '${before}' ;; *) echo '${since}' ;; esac\n`)
-    return on('pve1', watchdog.unless.run).exit
+    return on('pve1', haWatchdogRisk.unless.run).exit
   }
   assert.equal(
     [exitWith('up', 'Members left: 2'), exitWith('', 'up'), exitWith('up', 'A processor failed, forming')],
@@ -98,12 +103,12 @@ sh "$1" settle 0 && replicate
 zfs mount -a; cat dead/*/data
 zfs list -H -o name -t snapshot | grep -vc __replicate_
 `
-const why = missing('zfs-fuse') ?? (process.getuid?.() === 0 ? null : 'not root')
+const why = daemonSkipReason('zfs-fuse') ?? (process.getuid?.() === 0 ? null : 'not root')
 
 ;(why === null ? test : test.skip)(
   `what only a dead node had outlasts the replication to it${why === null ? '' : ` (skipped: ${why})`}`,
   () => {
-    const { stdout, stderr } = inNamespaceOfRoot(
+    const { stdout, stderr } = inNamespaceAsRealRoot(
       returns,
       join(import.meta.dirname, '../../../renderers/proxmox/rescue.sh'),
     )
@@ -111,8 +116,10 @@ const why = missing('zfs-fuse') ?? (process.getuid?.() === 0 ? null : 'not root'
   },
 )
 
-unless(missing('sh'), test)('a rescued disk in a pool with a longer name does not count for another pool', () => {
-  const script = `
+testUnlessSkipped(daemonSkipReason('sh'), test)(
+  'a rescued disk in a pool with a longer name does not count for another pool',
+  () => {
+    const script = `
 mount -t tmpfs tmpfs /mnt && mkdir -p /mnt/bin /mnt/etc/pve/local || exit 199
 cat >/mnt/bin/zfs <<'END'
 #!/bin/sh
@@ -124,8 +131,9 @@ recv*) echo "$*" ;;
 esac
 END
 chmod +x /mnt/bin/zfs; QUORATE_ROOT=/mnt PATH=/mnt/bin:$PATH sh "$1" settle 0`
-  const { stdout, stderr } = inNamespace(script, join(import.meta.dirname, '../../../renderers/proxmox/rescue.sh'))
-  assert.is(stdout, 'recv -u tank/quorate-rescued-1-vm-110-disk-0\n', stderr)
-})
+    const { stdout, stderr } = inNamespace(script, join(import.meta.dirname, '../../../renderers/proxmox/rescue.sh'))
+    assert.is(stdout, 'recv -u tank/quorate-rescued-1-vm-110-disk-0\n', stderr)
+  },
+)
 
 test.run()

@@ -3,15 +3,15 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { compare } from '../../../scripts/lib/bundle/compare.ts'
-import { entriesIn, formatOf } from '../../../scripts/lib/bundle/entries/format.ts'
+import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
+import { parseConfigEntries, sharedFileFormat } from '../../../scripts/lib/bundle/entries/format.ts'
 import { emptyRendering, renderLab } from '../../../scripts/lib/bundle/render.ts'
-import { shownText } from '../../../scripts/lib/bundle/text.ts'
-import { plan } from '../../../scripts/lib/rollout/plan.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { textWithPlaceholders } from '../../../scripts/lib/bundle/text.ts'
+import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const office = await labIn('office')
+const office = await loadTestLab('office')
 
 function rendered(lab: Lab) {
   const { rendering, findings } = renderLab(lab, renderers, {})
@@ -24,7 +24,7 @@ function read(lab: Lab, path: string): readonly string[] {
   const { hosts, contents } = rendered(lab)
   const file = hosts['rack1']?.parts.flatMap(({ files }) => files).find((each) => each.path === `/etc/pve/${path}`)
   if (file?.own === undefined) return []
-  return [...entriesIn(formatOf(file.own), shownText(contents[file.content] ?? [])).keys()]
+  return [...parseConfigEntries(sharedFileFormat(file.own), textWithPlaceholders(contents[file.content] ?? [])).keys()]
 }
 
 test('what is rendered is read back, entry by entry', () => {
@@ -38,16 +38,16 @@ test('what is rendered is read back, entry by entry', () => {
 
 test('HA places guests by groups up to version 8, and by rules from 9 on', () => {
   assert.equal([read(office, 'ha/groups.cfg'), read(office, 'ha/rules.cfg')], [['disks'], []])
-  const nine = changed(office, ['services', 'proxmox', 'version'], 9)
+  const nine = withLabValue(office, ['services', 'proxmox', 'version'], 9)
   assert.equal([read(nine, 'ha/groups.cfg'), read(nine, 'ha/rules.cfg')], [[], ['disks']])
 })
 
 test('nothing is written below /etc/pve before there is the quorum that it needs', () => {
   const corosync = { cluster: 'office', links: ['storage'], twoNode: true }
-  const lab = changed(office, ['services', 'corosync'], corosync)
+  const lab = withLabValue(office, ['services', 'corosync'], corosync)
   const target = rendered(lab)
   const bare = emptyRendering(lab.name)
-  const result = plan(bare, target, compare(bare, target), renderers, { last: [] })
+  const result = planRollout(bare, target, compareRenderings(bare, target), renderers, { last: [] })
   assert.is(result.kind, 'rollout')
   if (result.kind !== 'rollout') return
   const parts = result.rollout.waves.flat().map(({ part }) => part)

@@ -4,16 +4,16 @@ import * as assert from 'uvu/assert'
 import { corosync } from '../../../renderers/corosync/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
 import { renderers } from '../../../renderers/index.ts'
-import type { BothSides } from '../../../scripts/lib/bundle/revisions/both-sides.ts'
+import type { BaseComparison } from '../../../scripts/lib/bundle/revisions/compare-with-base.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { requestFor } from '../../../scripts/lib/twin/request-for.ts'
+import { buildRehearsalRequest } from '../../../scripts/lib/twin/build-request.ts'
 import { assertContract } from '../../contracts/contract.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const duo = await labIn('duo')
-const example = await labIn('example')
+const duo = await loadTestLab('duo')
+const example = await loadTestLab('example')
 const device = ['services', 'corosync', 'device']
 const onProxmox = (lab: Lab): Lab => {
   const hosts = Object.entries(lab.hosts).map(([name, host]) => [name, { ...host, platform: 'proxmox' as const }])
@@ -36,7 +36,7 @@ test('the device is a voter on no host of the lab, which needs a way from every 
     provides: [],
     up: [],
   })
-  const three = group(changed(example, device, { host: '192.0.2.53', network: 'public', algorithm: 'lms' }))
+  const three = group(withLabValue(example, device, { host: '192.0.2.53', network: 'public', algorithm: 'lms' }))
   assert.equal([three?.minimum, three?.members.at(-1)?.votes], [3, 2], 'as DOMAIN §2.4 counts it')
 })
 
@@ -44,7 +44,7 @@ test('a new server takes the place of a node while the device stays, and a devic
   const lab = onProxmox(duo)
   const { right: _, ...held } = corosync.settings(lab)
   assert.is(corosync.transition(held, corosync.settings(lab)).kind, 'rolling')
-  const way = corosync.transition(held, corosync.settings(changed(lab, device, undefined)))
+  const way = corosync.transition(held, corosync.settings(withLabValue(lab, device, undefined)))
   assert.ok(way.kind === 'by-hand' && way.manual.includes('pvecm delnode right; pvecm qdevice remove'))
   assert.not.match(way.kind === 'by-hand' ? (way.done.stdout ?? '') : '= right', '= right')
 })
@@ -53,8 +53,12 @@ test('a device on a host of the lab is lost with that host', () => {
   const { right, ...rest } = duo.hosts
   const witness = { ...rest['left']!, name: 'witness', id: 3, addresses: { lan: rest['left']!.addresses['lan']! } }
   const links: Json = ['cable']
-  const lab = changed({ ...duo, hosts: { ...rest, right: right!, witness } }, ['services', 'corosync', 'links'], links)
-  const named = changed(lab, [...device, 'host'], 'witness')
+  const lab = withLabValue(
+    { ...duo, hosts: { ...rest, right: right!, witness } },
+    ['services', 'corosync', 'links'],
+    links,
+  )
+  const named = withLabValue(lab, [...device, 'host'], 'witness')
   assert.equal(corosync.problems(named), [])
   assert.equal(group(named)?.members.at(-1)?.needs, [['net:lan@witness']])
   assert.is(group(named)?.members.at(-1)?.id, 'qdevice@witness')
@@ -64,7 +68,7 @@ test('a device on a host of the lab is lost with that host', () => {
 test('on Debian a person hands out the key that all nodes share, where there is one; on Proxmox VE pvecm does', () => {
   const needs = (lab: Lab) => corosync.parts('left', corosync.settings(lab)['left']!)[0]?.needs.byHand
   assert.match(needs(duo)?.['/etc/corosync/authkey'] ?? '', 'corosync-keygen')
-  assert.is(needs(changed(duo, ['services', 'corosync', 'crypto'], false)), undefined)
+  assert.is(needs(withLabValue(duo, ['services', 'corosync', 'crypto'], false)), undefined)
   assert.is(needs(onProxmox(duo)), undefined)
 })
 
@@ -72,10 +76,10 @@ test('what is kept about it on the hosts is what the contract says, and a lab wi
   const { rendering } = renderLab(duo, renderers, {})
   for (const bundle of Object.values(rendering.hosts)) assertContract('manifest', bundle)
   const sides = { before: rendering, after: rendering, labs: [duo], base: { commit: null } }
-  const tool = { quorate: [], imageFolder: '/nonexistent', making: () => {} }
-  const asked = requestFor(
+  const tool = { quorate: [], imageFolder: '/nonexistent', onImageBuild: () => {} }
+  const asked = buildRehearsalRequest(
     { lab: 'test/labs/duo', fault: [], eachNode: false, acceptOutage: [], keep: false },
-    sides as unknown as BothSides,
+    sides as unknown as BaseComparison,
     tool,
   )
   const failure = await asked.then(
@@ -109,19 +113,19 @@ test('the unit of the device comes after corosync’s own, and its certificates 
   assert.equal(Object.values(parts(onProxmox(duo), 'left')[2]?.needs.byHand ?? {}), [
     'on one node, once the nodes are one cluster: pvecm qdevice setup 192.0.2.53 (where they are none yet, deploy first without "device:" in services/corosync.yaml)',
   ])
-  assert.is(parts(changed(duo, [...device, 'tls'], 'off'), 'left')[2]?.needs.byHand, undefined)
-  assert.is(parts(changed(duo, device, undefined), 'left').length, 2)
+  assert.is(parts(withLabValue(duo, [...device, 'tls'], 'off'), 'left')[2]?.needs.byHand, undefined)
+  assert.is(parts(withLabValue(duo, device, undefined), 'left').length, 2)
 })
 
 test('a device comes, goes and changes by hand, and nodes do not come and go beside it', () => {
-  const without = changed(duo, device, undefined)
-  assert.is(change(duo, changed(duo, ['services', 'corosync', 'token'], 5000)), 'rolling')
+  const without = withLabValue(duo, device, undefined)
+  assert.is(change(duo, withLabValue(duo, ['services', 'corosync', 'token'], 5000)), 'rolling')
   assert.match(change(without, duo), /a quorum device comes.*certutil -Q -n duo.*enable --now corosync-qdevice/)
   assert.match(change(onProxmox(without), onProxmox(duo)), /pvecm qdevice setup 192\.0\.2\.53.*run quorate deploy/)
   assert.match(change(duo, without), /192\.0\.2\.53 goes.*disable --now corosync-qdevice/)
   assert.match(change(onProxmox(duo), onProxmox(without)), 'pvecm qdevice remove')
   assert.match(
-    change(duo, changed(duo, [...device, 'tls'], 'required')),
+    change(duo, withLabValue(duo, [...device, 'tls'], 'required')),
     /changes: .*tls on\) → .*tls required\).*; then /,
   )
   const { right: _, ...left } = duo.hosts
@@ -129,7 +133,7 @@ test('a device comes, goes and changes by hand, and nodes do not come and go bes
 })
 
 test('what a running corosync has loaded is held against the definition, node by node', () => {
-  const way = corosync.transition(corosync.settings(changed(duo, device, undefined)), corosync.settings(duo))
+  const way = corosync.transition(corosync.settings(withLabValue(duo, device, undefined)), corosync.settings(duo))
   if (way.kind !== 'by-hand') throw new Error(way.kind)
   const isDone = (text: string) => new RegExp(way.done.stdout ?? '', 'm').test(text)
   assert.ok(isDone(cmap))
@@ -146,7 +150,7 @@ test('what a running corosync has loaded is held against the definition, node by
     assert.ok(cmap.includes(from))
     assert.not.ok(isDone(cmap.replace(from, to)), to)
   }
-  const back = corosync.transition(corosync.settings(duo), corosync.settings(changed(duo, device, undefined)))
+  const back = corosync.transition(corosync.settings(duo), corosync.settings(withLabValue(duo, device, undefined)))
   const isGone = (text: string) => new RegExp((back.kind === 'by-hand' && back.done.stdout) || '!', 'm').test(text)
   assert.not.ok(isGone(cmap))
   assert.ok(isGone(cmap.replaceAll(/^quorum\.device.*\n/gm, '')))

@@ -3,11 +3,11 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { slapd } from '../../../renderers/slapd/index.ts'
 import type { Json, Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const visited = await labIn('visited')
-const set = (key: string, value: Json | undefined) => changed(visited, ['services', 'slapd', key], value)
+const visited = await loadTestLab('visited')
+const set = (key: string, value: Json | undefined) => withLabValue(visited, ['services', 'slapd', key], value)
 const way = (before: Lab, after: Lab) => slapd.transition(slapd.settings(before), slapd.settings(after))
 
 for (const [what, after, why] of [

@@ -2,14 +2,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { compare } from '../../../scripts/lib/bundle/compare.ts'
-import { acceptedTogether } from '../../../scripts/lib/rollout/refusal.ts'
-import { plan } from '../../../scripts/lib/rollout/plan.ts'
-import { variant, type Edits } from '../../analysis/variant.ts'
+import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
+import { acceptAllOutagesHint } from '../../../scripts/lib/rollout/refusals.ts'
+import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
+import { renderVariant, type VariantEdits } from '../../analysis/variant.ts'
 
 const tinc = 'services/tinc.yaml'
 const detours = [/port: 655/, 'port: 655\n    detours: true'] as const
-const second: Edits = {
+const second: VariantEdits = {
   'networks.yaml': [[/$/, 'votes: { carrier: tinc, subnets: [10.0.2.0/24], mtu: 1400 }\n']],
   [tinc]: [[/$/, '  votes: { port: 657, keys: on-host, detours: true }\n']],
   'services/corosync.yaml': [['[cluster]', '[cluster, votes]']],
@@ -18,9 +18,9 @@ const second: Edits = {
   ),
 }
 
-async function planned(before: Edits, after: Edits, acceptOutage: readonly string[] = []) {
-  const [old, young] = [(await variant(before)).rendering, (await variant(after)).rendering]
-  return plan(old, young, compare(old, young), renderers, { last: [], acceptOutage })
+async function planned(before: VariantEdits, after: VariantEdits, acceptOutage: readonly string[] = []) {
+  const [old, young] = [(await renderVariant(before)).rendering, (await renderVariant(after)).rendering]
+  return planRollout(old, young, compareRenderings(old, young), renderers, { last: [], acceptOutage })
 }
 
 test('where it is the only way between the votes, somebody has to accept that they are apart', async () => {
@@ -32,12 +32,12 @@ test('where it is the only way between the votes, somebody has to accept that th
 })
 
 test('whoever does what the refusal says gets there: a second link first, or all outages accepted', async () => {
-  const all: Edits = { [tinc]: [detours, [/port: 656/, 'port: 656\n    detours: true']] }
+  const all: VariantEdits = { [tinc]: [detours, [/port: 656/, 'port: 656\n    detours: true']] }
   const link = { 'services/corosync.yaml': [['[cluster]', '[cluster, public]']], 'requirements.yaml': null } as const
   assert.is((await planned({}, link)).kind, 'rollout')
   for (const before of [{}, link]) {
     const refused = await planned(before, { ...before, ...all })
-    const together = refused.kind === 'refused' ? (acceptedTogether(refused.refusals) ?? '') : ''
+    const together = refused.kind === 'refused' ? (acceptAllOutagesHint(refused.refusals) ?? '') : ''
     const groups = together.split('--accept-outage ')[1]?.split(' ') ?? []
     assert.is(groups.includes('corosync'), before !== link)
     assert.is((await planned(before, { ...before, ...all }, groups)).kind, 'rollout', together)

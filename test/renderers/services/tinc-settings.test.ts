@@ -2,32 +2,34 @@ import fc from 'fast-check'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { tinc } from '../../../renderers/tinc/index.ts'
-import { lookedFor } from '../../../renderers/tinc/settings.ts'
+import { tincConnectTargets } from '../../../renderers/tinc/settings.ts'
 import type { Lab } from '../../../renderers/renderer.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
 test('of three hosts and more every pair is connected by one of the two, and everybody looks for somebody', () => {
   fc.assert(
     fc.property(fc.integer({ min: 3, max: 40 }), (count) => {
       const hosts = Array.from({ length: count }, (_, index) => `node-${index}`)
-      const ways = hosts.flatMap((host) => lookedFor(hosts, host).map((other) => [host, other].toSorted().join(' ')))
+      const ways = hosts.flatMap((host) =>
+        tincConnectTargets(hosts, host).map((other) => [host, other].toSorted().join(' ')),
+      )
       assert.is(new Set(ways).size, (count * (count - 1)) / 2)
       assert.is(ways.length, new Set(ways).size, 'no pair by both')
-      for (const host of hosts) assert.ok(lookedFor(hosts, host).length > 0, host)
+      for (const host of hosts) assert.ok(tincConnectTargets(hosts, host).length > 0, host)
     }),
   )
 })
 
 test('two hosts look for each other, and one alone for nobody', () => {
-  assert.equal(lookedFor(['a', 'b'], 'a'), ['b'])
-  assert.equal(lookedFor(['a', 'b'], 'b'), ['a'])
-  assert.equal(lookedFor(['a'], 'a'), [])
+  assert.equal(tincConnectTargets(['a', 'b'], 'a'), ['b'])
+  assert.equal(tincConnectTargets(['a', 'b'], 'b'), ['a'])
+  assert.equal(tincConnectTargets(['a'], 'a'), [])
 })
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 const atHome = (lab: Lab, host: string, ip: string) =>
-  changed(lab, ['hosts', host, 'addresses', 'public', 'addresses'], [{ ip, prefix: 24, family: 4 }])
+  withLabValue(lab, ['hosts', host, 'addresses', 'public', 'addresses'], [{ ip, prefix: 24, family: 4 }])
 
 test('a host behind a router looks for all others, and they for nobody that they cannot reach', () => {
   const all = tinc.settings(atHome(example, 'pve3', '192.168.1.13'))

@@ -2,16 +2,16 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../../renderers/shared/model/lab.ts'
-import type { Move, Transition } from '../../../renderers/renderer.ts'
+import type { LockstepMove, RolloutTransition } from '../../../renderers/renderer.ts'
 import { tinc } from '../../../renderers/tinc/index.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const example = await labIn('example')
+const example = await loadTestLab('example')
 const nodes = ['pve1', 'pve2', 'pve3']
 const cluster = ['services', 'tinc', 'networks', 'cluster']
 
-function move(after: Lab, secrets: readonly string[] = [], before = example): Transition {
+function move(after: Lab, secrets: readonly string[] = [], before = example): RolloutTransition {
   return tinc.transition(tinc.settings(before), tinc.settings(after), new Set(secrets))
 }
 
@@ -28,7 +28,7 @@ function withCable(lab: Lab): Lab {
 }
 
 test('another port: all hosts of the VPN restart it in one step, and the other VPN is left alone', () => {
-  const way = move(changed(example, [...cluster, 'port'], 700))
+  const way = move(withLabValue(example, [...cluster, 'port'], 700))
   assert.is(way.kind, 'lockstep')
   if (way.kind !== 'lockstep') return
   assert.equal(
@@ -46,17 +46,17 @@ test('another mode, and another way to speak: all hosts of the VPN change in one
     ['additions', false],
     ['detours', true],
   ] as const) {
-    const way = move(changed(example, [...cluster, key], value))
+    const way = move(withLabValue(example, [...cluster, key], value))
     assert.is(way.kind, 'lockstep', key)
     assert.match(way.kind === 'lockstep' ? (way.moves[0]?.why ?? '') : '', 'how the hosts of the VPN "cluster" speak')
   }
 })
 
 test('another name: the peers learn it first, and only the host that has it restarts', () => {
-  const way = move(changed(example, [...cluster, 'nodes'], { pve1: { name: 'first' } }))
+  const way = move(withLabValue(example, [...cluster, 'nodes'], { pve1: { name: 'first' } }))
   assert.is(way.kind, 'lockstep')
   if (way.kind !== 'lockstep') return
-  const [{ inCharge, isLast, effects }] = way.moves as [Move]
+  const [{ inCharge, isLast, effects }] = way.moves as [LockstepMove]
   assert.equal([way.moves.length, inCharge, isLast], [1, 'pve1', true])
   assert.equal(
     nodes.map((node) => [effects[node]?.acts.at(-1), effects[node]?.interrupts]),
@@ -69,7 +69,7 @@ test('another name: the peers learn it first, and only the host that has it rest
 
 test('another physical network below it does the same to each VPN that runs over it', () => {
   const lab = withCable(example)
-  const way = move(changed(lab, ['services', 'tinc', 'over'], 'cable'), [], lab)
+  const way = move(withLabValue(lab, ['services', 'tinc', 'over'], 'cable'), [], lab)
   assert.is(way.kind, 'lockstep')
   if (way.kind !== 'lockstep') return
   assert.equal(
@@ -83,11 +83,11 @@ test('another physical network below it does the same to each VPN that runs over
 
 test('the addresses of two hosts at once, and a key together with the port, are commits of their own', () => {
   const address = (lab: Lab, host: string, ip: string) =>
-    changed(lab, ['hosts', host, 'addresses', 'public', 'addresses', 0, 'ip'], ip)
+    withLabValue(lab, ['hosts', host, 'addresses', 'public', 'addresses', 0, 'ip'], ip)
   const both = move(address(address(example, 'pve1', '198.51.100.77'), 'pve2', '203.0.113.77'))
   assert.is(both.kind, 'refuse')
   if (both.kind === 'refuse') assert.match(both.manual, "one host's address per commit")
-  assert.is(move(changed(example, [...cluster, 'port'], 700), ['tinc.cluster.pve1']).kind, 'refuse')
+  assert.is(move(withLabValue(example, [...cluster, 'port'], 700), ['tinc.cluster.pve1']).kind, 'refuse')
 })
 
 test.run()

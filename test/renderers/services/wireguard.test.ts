@@ -4,33 +4,33 @@ import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
 import type { RunningHost } from '../../../renderers/renderer.ts'
 import { wireguard } from '../../../renderers/wireguard/index.ts'
-import { reader } from '../../../renderers/wireguard/read.ts'
-import { compare } from '../../../scripts/lib/bundle/compare.ts'
-import { fill } from '../../../scripts/lib/bundle/fill.ts'
-import { rememberingSecrets, standInSecrets } from '../../../scripts/lib/deployment/secrets/secrets.ts'
-import { answered } from '../../../scripts/lib/repository/answered.ts'
-import { repositoryFiles } from '../../../scripts/lib/repository/repository-files.ts'
-import { plan } from '../../../scripts/lib/rollout/plan.ts'
-import { renderEdited, type Edit } from '../../twin/edited-lab.ts'
-import { changed } from '../changed.ts'
-import { otherAddress, otherPort, secondLink, withoutThird, withWireguard } from './wireguard-lab.ts'
+import { wireguardReader } from '../../../renderers/wireguard/read.ts'
+import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
+import { fillPlaceholders } from '../../../scripts/lib/bundle/fill-placeholders.ts'
+import { createSecretSource, createFakeSecrets } from '../../../scripts/lib/deployment/secrets/sources.ts'
+import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
+import { generateRepositoryFiles } from '../../../scripts/lib/repository/repository-files.ts'
+import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
+import { renderEdited, type LabEdit } from '../../twin/edited-lab.ts'
+import { withLabValue } from '../changed.ts'
+import { otherAddress, otherPort, secondLink, withoutThirdNode, withWireguard } from './wireguard-lab.ts'
 
-const labWith = (...edits: readonly Edit[]) =>
+const labWith = (...edits: readonly LabEdit[]) =>
   renderEdited('scripts/demo/lab', [['requirements.yaml', ', onlyFor: corosync', ''], ...withWireguard, ...edits])
 
-async function planned(...edits: readonly Edit[]) {
+async function planned(...edits: readonly LabEdit[]) {
   const [{ rendering: before }, { rendering: after }] = [await labWith(), await labWith(...edits)]
-  return plan(before, after, compare(before, after), renderers, { last: [] })
+  return planRollout(before, after, compareRenderings(before, after), renderers, { last: [] })
 }
 
-async function textOf(host: string, path: string, ...edits: readonly Edit[]): Promise<string> {
+async function textOf(host: string, path: string, ...edits: readonly LabEdit[]): Promise<string> {
   const { hosts, contents } = (await labWith(...edits)).rendering
   const file = hosts[host]?.parts.flatMap(({ files }) => files).find((each) => each.path === path)
-  return fill(contents[file?.content ?? ''] ?? [], standInSecrets(), {})
+  return fillPlaceholders(contents[file?.content ?? ''] ?? [], createFakeSecrets(), {})
 }
 
 test('the public half of a key is that of RFC 7748, section 6.1', () => {
-  const secrets = rememberingSecrets(() =>
+  const secrets = createSecretSource(() =>
     Buffer.from('77076d0a7318a57d3c16c17251b26645df4c2f87ebc0992ab177fba51db92c2a', 'hex').toString('base64'),
   )
   assert.is(
@@ -40,11 +40,11 @@ test('the public half of a key is that of RFC 7748, section 6.1', () => {
 })
 
 test('a node behind NAT has to speak first, and one with IPv6 only is reached by that', async () => {
-  const third = (address: string, gateway: string): readonly Edit[] => [
+  const third = (address: string, gateway: string): readonly LabEdit[] => [
     ['nodes/pve3.yaml', "[192.0.2.13/24, '2001:db8:3::13/64']", address],
     ['nodes/pve3.yaml', "[192.0.2.1, '2001:db8:3::1']", gateway],
   ]
-  const endpoints = async (host: string, edits: readonly Edit[]) =>
+  const endpoints = async (host: string, edits: readonly LabEdit[]) =>
     (await textOf(host, '/etc/wireguard/fast.conf', ...edits)).match(/(?<=Endpoint = ).*/g)
   const hidden = third('192.168.1.13/24', '192.168.1.1')
   assert.equal(await endpoints('pve1', hidden), ['203.0.113.12:51820'])
@@ -67,7 +67,7 @@ test('the firewall lets the votes in by the interfaces for detours, too', async 
 })
 
 test('no change of a peer, an address, a port or a link restarts a tunnel, or needs an outage', async () => {
-  for (const edits of [[withoutThird], [otherAddress], [otherPort], secondLink]) {
+  for (const edits of [[withoutThirdNode], [otherAddress], [otherPort], secondLink]) {
     const result = await planned(...edits)
     assert.is(result.kind, 'rollout', JSON.stringify(result))
     assert.not.match(JSON.stringify(result), '"do":"restart"')
@@ -77,9 +77,9 @@ test('no change of a peer, an address, a port or a link restarts a tunnel, or ne
 test('a name that is reserved for detours is an error if the lab cannot have worked with it, and otherwise a warning', async () => {
   const { lab } = await labWith()
   const severities = (name: string, carrier: string, fast: object) => {
-    const renamed = changed(lab, ['networks', 'cluster'], { ...lab.networks['cluster'], interface: name, carrier })
+    const renamed = withLabValue(lab, ['networks', 'cluster'], { ...lab.networks['cluster'], interface: name, carrier })
     const networks = { fast: { port: 51820, ...fast }, ...(carrier === 'wireguard' ? { cluster: { port: 655 } } : {}) }
-    const found = wireguard.problems?.(changed(renamed, ['services', 'wireguard', 'networks'], networks)) ?? []
+    const found = wireguard.problems?.(withLabValue(renamed, ['services', 'wireguard', 'networks'], networks)) ?? []
     return found.map(({ rule, severity }) => `${severity} ${rule}`)
   }
   const [error, warning] = [['error name-of-a-detour'], ['warning name-of-a-detour']]
@@ -115,7 +115,7 @@ test('the votes do not move from one carrier to the other in place', async () =>
 
 test('a new lab may have it between the nodes, and keeps its guests on tinc', async () => {
   const given = { node: ['a=192.0.2.11/24', 'b=192.0.2.12/24', 'c=192.0.2.13/24'], carrier: 'wireguard' }
-  const files = await repositoryFiles(await answered(given, 'lab', renderers, null), renderers)
+  const files = await generateRepositoryFiles(await collectInitAnswers(given, 'lab', renderers, null), renderers)
   assert.match(String(files['lab/networks.yaml']), /cluster:[^]*carrier: wireguard[^]*services:[^]*carrier: tinc/)
 })
 
@@ -139,7 +139,7 @@ test('import takes a mesh of the nodes, and names a tunnel that has more', async
         },
       }
     })
-    return reader.service(
+    return wireguardReader.service(
       hosts,
       lab,
       () => true,

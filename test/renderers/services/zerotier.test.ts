@@ -3,12 +3,12 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Lab } from '../../../renderers/renderer.ts'
 import { zerotier } from '../../../renderers/zerotier/index.ts'
-import { hardwareAddress, interfaceOf } from '../../../renderers/zerotier/naming.ts'
-import { changed } from '../changed.ts'
-import { labIn } from '../lab-folder.ts'
+import { zerotierMacAddress, zerotierInterfaceName } from '../../../renderers/zerotier/naming.ts'
+import { withLabValue } from '../changed.ts'
+import { loadTestLab } from '../lab-folder.ts'
 
-const visited = await labIn('visited')
-const example = await labIn('example')
+const visited = await loadTestLab('visited')
+const example = await loadTestLab('example')
 
 /** Of real members. */
 for (const [id, name] of [
@@ -16,12 +16,12 @@ for (const [id, name] of [
   ['08752e18b1faa61e', 'ztcdcnjpvp'],
   ['48d6023c46c1bfd8', 'ztosimha46'],
 ] as const) {
-  test(`the interface of ${id} is ${name}`, () => assert.is(interfaceOf(id), name))
+  test(`the interface of ${id} is ${name}`, () => assert.is(zerotierInterfaceName(id), name))
 }
 
 test('a member has the hardware address that ZeroTier makes of its own and the network’s', () => {
-  assert.is(hardwareAddress('8056c2e21c84a027', '87c29dbef6'), '26:27:46:81:5c:34')
-  assert.is(hardwareAddress('8056c2e21c84a052', '87c29dbef6').slice(0, 2), '32')
+  assert.is(zerotierMacAddress('8056c2e21c84a027', '87c29dbef6'), '26:27:46:81:5c:34')
+  assert.is(zerotierMacAddress('8056c2e21c84a052', '87c29dbef6').slice(0, 2), '32')
 })
 
 test('it keeps off the lab’s VPNs, but never off its own way out', () => {
@@ -33,12 +33,12 @@ test('it keeps off the lab’s VPNs, but never off its own way out', () => {
   const cluster = { subnets: ['10.0.0.0/24'], interfaces: ['cluster'] }
   const all = { subnets: ['10.0.0.0/24', '10.0.1.0/24'], interfaces: ['cluster', 'services', 'vmbr1'] }
   assert.equal(avoided(example), [all, cluster])
-  const longer = changed(example, ['networks', 'public', 'bridge'], 'vmbr10')
+  const longer = withLabValue(example, ['networks', 'public', 'bridge'], 'vmbr10')
   assert.equal(avoided(longer)[0]?.interfaces, ['cluster', 'services'])
 })
 
 test('another network is joined in place of the old one', () => {
-  const after = changed(visited, ['services', 'zerotier', 'id'], '8056c2e21c000001')
+  const after = withLabValue(visited, ['services', 'zerotier', 'id'], '8056c2e21c000001')
   const transition = zerotier.transition(zerotier.settings(visited), zerotier.settings(after))
   if (transition.kind !== 'rolling') throw new Error(transition.kind)
   const left = '/var/lib/zerotier-one/networks.d/8056c2e21c84a027.conf'

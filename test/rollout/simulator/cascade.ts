@@ -1,41 +1,49 @@
-/** What falls when something is away. */
-import type { Id, Member } from '../../../renderers/renderer.ts'
-
-/** `anyWay`: one of several ways to what a member needs is enough to make it fall, and nothing is gone before. */
-export type Fall = (start: readonly Id[], anyWay?: boolean) => ReadonlySet<Id>
+/** Computes which members fail when others are down. */
+import type { Id, GroupMember } from '../../../renderers/renderer.ts'
 
 /**
- * A member falls when, of something that it needs, no way is left; what it provides falls with it. A member with two definitions falls by
- * either. `gone` is away for good: it takes part in what falls, and does not fall again.
+ * With `anyAlternative`, losing any one alternative of a dependency makes a member fail, and lost hosts are ignored.
  */
-export function fallAmong(members: readonly Member[], gone: ReadonlySet<Id>): Fall {
+export type SimulatedCascade = (start: readonly Id[], anyAlternative?: boolean) => ReadonlySet<Id>
+
+/**
+ * A member fails when all alternatives of one of its dependencies are down, and everything it provides fails with it. A
+ * member with two definitions fails by either. The ids in `gone` are permanently down. They contribute to failures but
+ * are not in the result.
+ */
+export function createSimulatedCascade(members: readonly GroupMember[], gone: ReadonlySet<Id>): SimulatedCascade {
   const provides = new Map<Id, Id[]>()
-  const users = new Map<Id, Member[]>()
+  const users = new Map<Id, GroupMember[]>()
   for (const member of members) {
     provides.set(member.id, [...(provides.get(member.id) ?? []), ...member.provides])
     for (const id of new Set(member.needs.flat())) users.set(id, [...(users.get(id) ?? []), member])
   }
-  return (start, anyWay = false) => {
-    const away = new Set<Id>()
-    const left = anyWay ? [...start] : [...gone, ...start]
-    while (left.length > 0) {
-      const id = left.pop() as Id
-      if (away.has(id)) continue
-      away.add(id)
-      left.push(...(provides.get(id) ?? []))
+  return (start, anyAlternative = false) => {
+    const down = new Set<Id>()
+    const queue = anyAlternative ? [...start] : [...gone, ...start]
+    while (queue.length > 0) {
+      const id = queue.pop() as Id
+      if (down.has(id)) continue
+      down.add(id)
+      queue.push(...(provides.get(id) ?? []))
       for (const user of users.get(id) ?? []) {
-        const cut = anyWay || user.needs.some((ways) => ways.length > 0 && ways.every((way) => away.has(way)))
-        if (cut) left.push(user.id)
+        const cut =
+          anyAlternative ||
+          user.needs.some((alternatives) => alternatives.length > 0 && alternatives.every((other) => down.has(other)))
+        if (cut) queue.push(user.id)
       }
     }
-    if (gone.size > 0) for (const id of gone) away.delete(id)
-    return away
+    if (gone.size > 0) for (const id of gone) down.delete(id)
+    return down
   }
 }
 
-/** What goes at once with a host: all that stands on it, and its own ids that somebody needs. */
-export function lossOf(members: readonly Member[], host: string): readonly Id[] {
-  const own = members.filter((member) => member.host === host).flatMap(({ id, provides }) => [id, ...provides])
-  const asked = members.flatMap(({ needs }) => needs.flat()).filter((id) => id.endsWith(`@${host}`))
-  return [...new Set([...own, ...asked])]
+/**
+ * Returns the ids that fail directly with a host: its members, what they provide, and its other ids that some member
+ * needs.
+ */
+export function idsLostWithHost(members: readonly GroupMember[], host: string): readonly Id[] {
+  const provided = members.filter((member) => member.host === host).flatMap(({ id, provides }) => [id, ...provides])
+  const needed = members.flatMap(({ needs }) => needs.flat()).filter((id) => id.endsWith(`@${host}`))
+  return [...new Set([...provided, ...needed])]
 }

@@ -1,8 +1,11 @@
-/** Hosts that have to do with each other: over groups that promise something, and over what members need. */
-import type { Facts } from './facts.ts'
+/**
+ * Partitions hosts into cells. Hosts are connected by groups with a minimum above zero, and by the dependencies of
+ * members.
+ */
+import type { SimulatorFacts } from './facts.ts'
 
-/** The cell of a host, named after one of its hosts. */
-export function cellsOf(facts: Facts): (host: string) => string {
+/** The returned function gives the cell of a host, named after one of the cell's hosts. */
+export function createCellLookup(facts: SimulatorFacts): (host: string) => string {
   const cells = new Map<string, string>()
   const join = (hosts: readonly string[]) => {
     const [first = '', ...others] = hosts.map((host) => cells.get(host) ?? host)

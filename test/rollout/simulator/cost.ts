@@ -1,53 +1,57 @@
-/** What a job costs at the worst, and with which others on its host it may be one. */
+/** The worst-case cost of a job, and which jobs on one host may be merged. */
 import type { Id } from '../../../renderers/renderer.ts'
-import type { Facts, Pair } from './facts.ts'
-import type { Job } from './job.ts'
+import type { SimulatorFacts, GroupPair } from './facts.ts'
+import type { SimulatorJob } from './job.ts'
 
-/** Neither a network nor a way in nor a quorum is touched. */
-function isCheap({ layer }: Job): boolean {
+/** Whether the job affects no network, SSH access or quorum. */
+function isLowRisk({ layer }: SimulatorJob): boolean {
   return layer > 0 && layer < 4
 }
 
-const quiet = new WeakMap<Job, boolean>()
+const nonDisruptiveCache = new WeakMap<SimulatorJob, boolean>()
 
-/** Nobody that was there is away meanwhile, nor anybody whom another job brings. */
-export function isQuiet(facts: Facts, job: Job): boolean {
-  const known = quiet.get(job) ?? takesNobody(facts, job)
-  quiet.set(job, known)
-  return known
+/** Whether the job interrupts no existing member, and no member that another job adds. */
+export function isNonDisruptiveJob(facts: SimulatorFacts, job: SimulatorJob): boolean {
+  const cached = nonDisruptiveCache.get(job) ?? interruptsOnlyOwnNewMembers(facts, job)
+  nonDisruptiveCache.set(job, cached)
+  return cached
 }
 
-function takesNobody(facts: Facts, job: Job): boolean {
-  const falling = facts.members.filter(({ id }) => job.away.has(id))
-  const told = new Set(falling.flatMap(({ id, provides }) => [id, ...provides]))
-  const comes = (id: Id) => job.own.includes(id) && !facts.isIn('before', id)
-  return falling.every(({ id }) => comes(id)) && [...job.away].every((id) => told.has(id))
+function interruptsOnlyOwnNewMembers(facts: SimulatorFacts, job: SimulatorJob): boolean {
+  const interrupted = facts.members.filter(({ id }) => job.away.has(id))
+  const explained = new Set(interrupted.flatMap(({ id, provides }) => [id, ...provides]))
+  const isAddedByJob = (id: Id) => job.own.includes(id) && !facts.isIn('before', id)
+  return interrupted.every(({ id }) => isAddedByJob(id)) && [...job.away].every((id) => explained.has(id))
 }
 
-/** In layers; what interrupts nobody comes before all that does, and of newcomers the voters come first. */
-export function costOf(facts: Facts, job: Job): number {
-  if (!isCheap(job) || !isQuiet(facts, job)) return job.layer
-  return arrivalOf(facts, job) === 'pool' ? 0.9 : 0.1
+/**
+ * Returns the cost on the scale of layers. Non-disruptive jobs come before all disruptive ones, and new voters come
+ * before new pool members.
+ */
+export function jobCost(facts: SimulatorFacts, job: SimulatorJob): number {
+  if (!isLowRisk(job) || !isNonDisruptiveJob(facts, job)) return job.layer
+  return joinedGroupKind(facts, job) === 'pool' ? 0.9 : 0.1
 }
 
-/** A group of which nobody was there before. */
-export function isYoung(facts: Facts, { before }: Pair): boolean {
+/** Whether none of the group's members existed before. */
+export function isBrandNewGroup(facts: SimulatorFacts, { before }: GroupPair): boolean {
   return before === undefined || before.members.every(({ id }) => !facts.isIn('before', id))
 }
 
-/** To which kind of young groups a job brings members. */
-export function arrivalOf(facts: Facts, job: Job): Pair['kind'] | null {
+/** Returns the kind of the new groups that a job adds members to, or null if there are none. */
+export function joinedGroupKind(facts: SimulatorFacts, job: SimulatorJob): GroupPair['kind'] | null {
   const groups = facts.groups.filter(
-    (group) => group.after !== undefined && isYoung(facts, group) && job.own.some((id) => group.ids.has(id)),
+    (group) => group.after !== undefined && isBrandNewGroup(facts, group) && job.own.some((id) => group.ids.has(id)),
   )
   if (groups.length === 0) return null
   return groups.some(({ kind }) => kind === 'quorum') ? 'quorum' : 'pool'
 }
 
-/** Two jobs that may be one: on one host, cheap, and they take the same away, or nobody. */
-export function canBeOne(facts: Facts, a: Job, b: Job): boolean {
-  const isPlain = (job: Job) => !job.isWide && job.move === null && job.hosts.length === 1 && isCheap(job)
+/** Two jobs may be merged if they are low-risk, are on the same host, and interrupt either the same members or none. */
+export function canMergeJobs(facts: SimulatorFacts, a: SimulatorJob, b: SimulatorJob): boolean {
+  const isPlain = (job: SimulatorJob) => !job.isWide && job.move === null && job.hosts.length === 1 && isLowRisk(job)
   if (!isPlain(a) || !isPlain(b) || a.hosts[0] !== b.hosts[0]) return false
-  if (isQuiet(facts, a) || isQuiet(facts, b)) return isQuiet(facts, a) && isQuiet(facts, b)
+  if (isNonDisruptiveJob(facts, a) || isNonDisruptiveJob(facts, b))
+    return isNonDisruptiveJob(facts, a) && isNonDisruptiveJob(facts, b)
   return a.layer === b.layer && a.away.size === b.away.size && [...a.away].every((id) => b.away.has(id))
 }

@@ -1,15 +1,15 @@
-/** Chance that can be repeated: the same seed throws the same numbers on every machine. */
+/** A seeded random number generator, which gives the same numbers on every machine. */
 
 export interface Dice {
-  /** A whole number from 0 up to, not including, `sides`. */
+  /** Returns an integer from 0 up to, but not including, `sides`. */
   below(sides: number): number
-  /** True `times` out of `of`. */
+  /** Returns true with the probability `times` / `of`. */
   chance(times: number, of: number): boolean
   pick<T>(items: readonly T[]): T
 }
 
 /** Mulberry32, by Tommy Ettinger (public domain). */
-export function diceOf(seed: number): Dice {
+export function seededDice(seed: number): Dice {
   let state = seed >>> 0
   const next = () => {
     state = (state + 0x6d2b79f5) >>> 0

@@ -1,85 +1,88 @@
-/** A lab before and after as the simulator looks at it: naively, from the two renderings alone. */
-import type { Group, Id, Member } from '../../../renderers/renderer.ts'
+/** The simulator's view of a lab before and after a change, derived naively from the two renderings alone. */
+import type { Group, Id, GroupMember } from '../../../renderers/renderer.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
-import { type Fall, fallAmong, lossOf } from './cascade.ts'
-import { type Job, jobsOf } from './job.ts'
-import type { Case } from './lab-case.ts'
+import { type SimulatedCascade, createSimulatedCascade, idsLostWithHost } from './cascade.ts'
+import { type SimulatorJob, deriveJobs } from './job.ts'
+import type { PlannerCase } from './lab-case.ts'
 
-export interface Facts extends Case {
-  readonly groups: readonly Pair[]
-  /** Every definition of every member, of both sides. */
-  readonly members: readonly Member[]
-  /** Hosts that are not lost, and that a member stands on or needs something of. */
+export interface SimulatorFacts extends PlannerCase {
+  readonly groups: readonly GroupPair[]
+  /** Every definition of every member, before and after. */
+  readonly members: readonly GroupMember[]
+  /** The hosts that a member runs on or depends on, except lost hosts. */
   readonly hosts: readonly string[]
-  /** What went with the lost hosts. */
+  /** The ids that are down because of the lost hosts. */
   readonly gone: ReadonlySet<Id>
-  /** What is away once `start` is, on top of what is gone. */
-  readonly fall: Fall
-  /** What goes at once with a host. */
+  /** Returns the ids that are down once `start` is, not counting `gone`. */
+  readonly fall: SimulatedCascade
+  /** Returns the ids that fail directly with a host. */
   loss(host: string): readonly Id[]
-  readonly jobs: readonly Job[]
-  /** In place on that side, as far as the parts on its host tell. */
+  readonly jobs: readonly SimulatorJob[]
+  /** Whether the member is present on that side, judging by the parts on its host. */
   isIn(side: 'before' | 'after', id: Id): boolean
 }
 
-/** One group on both sides. */
-export interface Pair {
+/** One group before and after the change. */
+export interface GroupPair {
   readonly id: Id
   readonly kind: Group['kind']
   readonly before: Group | undefined
   readonly after: Group | undefined
-  /** Members of either side. */
+  /** The members on either side. */
   readonly ids: ReadonlySet<Id>
-  /** It worked before, and before hosts were lost. */
+  /** Whether the group met its minimum before the change and before any hosts were lost. */
   readonly worked: boolean
 }
 
-export function factsOf(lab: Case): Facts {
-  const sides = { before: groupsIn(lab.before), after: groupsIn(lab.after) }
-  const members = definitions([...sides.before.values(), ...sides.after.values()])
-  const bare = fallAmong(members, new Set())
-  const gone = bare(lab.lost.flatMap((host) => lossOf(members, host)))
-  const fall = gone.size === 0 ? bare : fallAmong(members, gone)
-  const makes = makersOf(lab)
-  const inside = {
-    before: placesIn(lab, sides.before, makes, 'before'),
-    after: placesIn(lab, sides.after, makes, 'after'),
+export function deriveSimulatorFacts(lab: PlannerCase): SimulatorFacts {
+  const sides = { before: groupsById(lab.before), after: groupsById(lab.after) }
+  const members = uniqueMemberDefinitions([...sides.before.values(), ...sides.after.values()])
+  const baseCascade = createSimulatedCascade(members, new Set())
+  const gone = baseCascade(lab.lost.flatMap((host) => idsLostWithHost(members, host)))
+  const fall = gone.size === 0 ? baseCascade : createSimulatedCascade(members, gone)
+  const makes = createMemberMatcher(lab)
+  const present = {
+    before: presentMemberIds(lab, sides.before, makes, 'before'),
+    after: presentMemberIds(lab, sides.after, makes, 'after'),
   }
-  const isIn = (side: 'before' | 'after', id: Id) => inside[side].has(id)
+  const isIn = (side: 'before' | 'after', id: Id) => present[side].has(id)
   const names = members.flatMap(({ host, needs }) => [host, ...needs.flat().map((id) => id.split('@')[1] ?? '')])
   const hosts = [...new Set(names)].filter((host) => host !== '' && !lab.lost.includes(host)).toSorted()
   const ids = [...new Set([...sides.before.keys(), ...sides.after.keys()])].toSorted()
-  const groups = ids.map((id): Pair => {
+  const groups = ids.map((id): GroupPair => {
     const [before, after] = [sides.before.get(id), sides.after.get(id)]
     const all = new Set([...(before?.members ?? []), ...(after?.members ?? [])].map((member) => member.id))
-    const there = before?.members.filter((member) => isIn('before', member.id)) ?? []
+    const presentMembers = before?.members.filter((member) => isIn('before', member.id)) ?? []
     const kind = (before ?? after)?.kind ?? 'pool'
-    const sum = there.reduce((total, member) => total + (kind === 'quorum' ? member.votes : 1), 0)
-    return { id, kind, before, after, ids: all, worked: there.length > 0 && sum >= (before?.minimum ?? 0) }
+    const sum = presentMembers.reduce((total, member) => total + (kind === 'quorum' ? member.votes : 1), 0)
+    return { id, kind, before, after, ids: all, worked: presentMembers.length > 0 && sum >= (before?.minimum ?? 0) }
   })
-  const losses = new Map(hosts.map((host) => [host, lossOf(members, host)]))
+  const losses = new Map(hosts.map((host) => [host, idsLostWithHost(members, host)]))
   const loss = (host: string) => losses.get(host) ?? []
-  const jobs = jobsOf(lab, members, groups, fall, makes)
+  const jobs = deriveJobs(lab, members, groups, fall, makes)
   return { ...lab, groups, members, hosts, gone, fall, loss, jobs, isIn }
 }
 
-/** Every definition of every member, once. */
-function definitions(groups: readonly Group[]): readonly Member[] {
+function uniqueMemberDefinitions(groups: readonly Group[]): readonly GroupMember[] {
   const members = groups.flatMap((group) => group.members)
   return [
-    ...new Map(members.map((each) => [`${each.id} ${each.needs.join(';')} ${each.provides.join()}`, each])).values(),
+    ...new Map(
+      members.map((entry) => [`${entry.id} ${entry.needs.join(';')} ${entry.provides.join()}`, entry]),
+    ).values(),
   ]
 }
 
-function groupsIn({ hosts }: Rendering): ReadonlyMap<Id, Group> {
+function groupsById({ hosts }: Rendering): ReadonlyMap<Id, Group> {
   return new Map(Object.values(hosts).flatMap((bundle) => bundle.groups.map((group) => [group.id, group] as const)))
 }
 
-/** Whether a part makes a member on its own host. */
-export type Makes = (part: string, member: Id) => boolean
+/** Whether a part creates a member on its own host. */
+export type CreatesMember = (part: string, member: Id) => boolean
 
-/** A member is made by the parts of its name ("vote" and "vote.unit"), or, where there are none, by its service's. */
-function makersOf({ before, after }: Case): Makes {
+/**
+ * A member is created by the parts with its name ("vote" and "vote.unit"), or by its service's parts if there are none.
+ */
+function createMemberMatcher({ before, after }: PlannerCase): CreatesMember {
   const parts = [before, after].flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.parts))
   const ids = new Set(parts.map(({ id }) => id))
   const makers = new Map<string, ReadonlySet<string>>()
@@ -91,27 +94,32 @@ function makersOf({ before, after }: Case): Makes {
   }
   return (part, member) => {
     const name = member.slice(0, member.indexOf('@'))
-    const known = makers.get(name) ?? makersNamed(name)
-    makers.set(name, known)
-    return known.has(part)
+    const cached = makers.get(name) ?? makersNamed(name)
+    makers.set(name, cached)
+    return cached.has(part)
   }
 }
 
-function placesIn(lab: Case, groups: ReadonlyMap<Id, Group>, makes: Makes, side: 'before' | 'after'): ReadonlySet<Id> {
+function presentMemberIds(
+  lab: PlannerCase,
+  groups: ReadonlyMap<Id, Group>,
+  makes: CreatesMember,
+  side: 'before' | 'after',
+): ReadonlySet<Id> {
   const all = [lab.before, lab.after].flatMap(({ hosts }) => Object.values(hosts).flatMap(({ parts }) => parts))
   const kinds = [...new Set(all.map(({ id }) => id))]
-  const isThere = ({ id, host }: Member) => {
+  const isPresent = ({ id, host }: GroupMember) => {
     if (!kinds.some((part) => makes(part, id))) return true
     const makers = (rendering: Rendering) => (rendering.hosts[host]?.parts ?? []).filter((part) => makes(part.id, id))
-    const own = makers(lab[side])
-    if (side === 'after' || own.length === 0) return own.length > 0
-    const young = makers(lab.after)
-    if (young.every((part) => own.some((each) => each.id === part.id))) return true
-    // The same settings make the same parts: where some are missing, an earlier rollout did not get through.
-    const service = own[0]?.service ?? ''
+    const current = makers(lab[side])
+    if (side === 'after' || current.length === 0) return current.length > 0
+    const next = makers(lab.after)
+    if (next.every((part) => current.some((entry) => entry.id === part.id))) return true
+    // The same settings produce the same parts, so missing parts mean that an earlier rollout did not finish.
+    const service = current[0]?.service ?? ''
     const [had, has] = [lab.before, lab.after].map(({ hosts }) => JSON.stringify(hosts[host]?.services[service]))
     return had !== has
   }
   const members = [...groups.values()].flatMap((group) => group.members)
-  return new Set(members.filter(isThere).map(({ id }) => id))
+  return new Set(members.filter(isPresent).map(({ id }) => id))
 }

@@ -1,22 +1,23 @@
-/** What the simulator is given: a lab before and after, and what the planner is told beyond that. */
-import type { Move } from '../../../renderers/renderer.ts'
+/** The input of the simulator: a lab before and after, and the planner's options. */
+import type { LockstepMove } from '../../../renderers/renderer.ts'
 import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
 
-export interface Case {
+export interface PlannerCase {
   readonly before: Rendering
   readonly after: Rendering
   readonly last: readonly string[]
-  /** Hosts that count as dead; nothing of theirs changes. */
+  /** Hosts that count as failed. Nothing changes on them. */
   readonly lost: readonly string[]
-  /** Groups that may fall. */
+  /** Groups that may drop below their minimum. */
   readonly acceptOutage: readonly string[]
-  /** Hosts that have to change together, as their renderer says. */
-  readonly moves?: readonly Move[]
+  /** Hosts that must change in lockstep, according to their renderer. */
+  readonly moves?: readonly LockstepMove[]
 }
 
-/** For a person who looks for the fault: one line per part and per group. */
-export function told({ before, after, last, lost, acceptOutage, moves = [] }: Case): string {
-  const side = (rendering: Rendering) => [...parts(rendering), ...groups(rendering)].map((line) => `  ${line}`)
+/** Formats a case for debugging, with one line per part and per group. */
+export function formatPlannerCase({ before, after, last, lost, acceptOutage, moves = [] }: PlannerCase): string {
+  const side = (rendering: Rendering) =>
+    [...formatParts(rendering), ...formatGroups(rendering)].map((line) => `  ${line}`)
   return [
     `last ${last.join()}; lost ${lost.join()}; outage accepted ${acceptOutage.join()}`,
     ...moves.map(
@@ -32,19 +33,19 @@ export function told({ before, after, last, lost, acceptOutage, moves = [] }: Ca
   ].join('\n')
 }
 
-function parts({ hosts }: Rendering): readonly string[] {
-  return Object.values(hosts).flatMap(({ host, parts: own }) =>
-    own.map(({ id, layer, reach, files }) => {
+function formatParts({ hosts }: Rendering): readonly string[] {
+  return Object.values(hosts).flatMap(({ host, parts: hostParts }) =>
+    hostParts.map(({ id, layer, reach, files }) => {
       const [file] = files
       return `${id}@${host} layer ${layer} ${reach} "${file?.content}" interrupts ${file?.onChange.interrupts.join()}`
     }),
   )
 }
 
-function groups({ hosts }: Rendering): readonly string[] {
+function formatGroups({ hosts }: Rendering): readonly string[] {
   const lines = Object.values(hosts).flatMap((bundle) =>
     bundle.groups.map(({ id, kind, minimum, members }) => {
-      const list = members.map((each) => `${each.id}*${each.votes} needs ${JSON.stringify(each.needs)}`)
+      const list = members.map((member) => `${member.id}*${member.votes} needs ${JSON.stringify(member.needs)}`)
       return `${kind} ${id} minimum ${minimum}: ${list.join('; ')}`
     }),
   )

@@ -1,75 +1,88 @@
-/** What a step says of its groups, recounted. */
+/** Recomputes the figures that each step reports for its groups. */
 import type { Id } from '../../../renderers/renderer.ts'
-import type { Facts } from './facts.ts'
-import type { Run, Turn } from './run.ts'
-import { type Demand, demandsOf, isThere, restsOn, weigh } from './standing.ts'
+import type { SimulatorFacts } from './facts.ts'
+import type { SimulatedRun, SimulatedStep } from './run.ts'
+import {
+  type SimulatedDemand,
+  groupDemandsAtInstant,
+  isMemberPresent,
+  jobReliesOnGroup,
+  availableWeight,
+} from './standing.ts'
 
-/** Beyond so many hosts a large margin is only estimated by the planner: then a margin of more than one is not recounted. */
-const exactHosts = 9
+/**
+ * With more hosts than this, the planner only estimates large margins, so a margin above one is not compared exactly.
+ */
+const maxExactHosts = 9
 
-export function wrongNumbers(facts: Facts, run: Run): readonly string[] {
+export function findWrongStepFigures(facts: SimulatorFacts, run: SimulatedRun): readonly string[] {
   return run.waves
     .flat()
-    .flatMap((turn) => [...missedGroups(facts, turn), ...miscounted(facts, turn), ...misnamed(facts, turn)])
+    .flatMap((simulated) => [
+      ...findUnreportedGroups(facts, simulated),
+      ...checkMargins(facts, simulated),
+      ...checkInterruptions(facts, simulated),
+    ])
 }
 
-function missedGroups(facts: Facts, { step, job }: Turn): readonly string[] {
-  const told = step.groups.map(({ group }) => group)
+function findUnreportedGroups(facts: SimulatorFacts, { step, job }: SimulatedStep): readonly string[] {
+  const reported = step.groups.map(({ group }) => group)
   return facts.groups
-    .filter((group) => group.worked && restsOn(job, group) && !told.includes(group.id))
+    .filter((group) => group.worked && jobReliesOnGroup(job, group) && !reported.includes(group.id))
     .map(({ id }) => `step ${step.id} does not tell of ${id}`)
 }
 
-function miscounted(facts: Facts, { step, job, done }: Turn): readonly string[] {
-  const count = counter(facts, job.away)
-  return step.groups.flatMap((told) => {
-    const group = facts.groups.find(({ id }) => id === told.group)
-    if (group === undefined) return [`step ${step.id} tells of ${told.group}, which nobody has`]
-    const figures = demandsOf(facts, group, { done, active: [job] }).map((demand) => {
-      const before = weigh(demand, new Set())
-      return { before, during: weigh(demand, job.away), needs: demand.needs, margin: count(demand) }
+function checkMargins(facts: SimulatorFacts, { step, job, done }: SimulatedStep): readonly string[] {
+  const count = createMarginCounter(facts, job.away)
+  return step.groups.flatMap((reported) => {
+    const group = facts.groups.find(({ id }) => id === reported.group)
+    if (group === undefined) return [`step ${step.id} tells of ${reported.group}, which nobody has`]
+    const figures = groupDemandsAtInstant(facts, group, { done, active: [job] }).map((demand) => {
+      const before = availableWeight(demand, new Set())
+      return { before, during: availableWeight(demand, job.away), needs: demand.needs, margin: count(demand) }
     })
-    // Of two demands that both hold, the tighter one is told.
+    // If two demands apply, the step reports the tighter one.
     const [tight] = figures.toSorted((a, b) => a.margin - b.margin || a.during - a.needs - (b.during - b.needs))
-    const bound = facts.hosts.length > exactHosts ? 2 : Number.POSITIVE_INFINITY
+    const bound = facts.hosts.length > maxExactHosts ? 2 : Number.POSITIVE_INFINITY
     const text = (one: { before: number; during: number; needs: number; margin: number } | undefined) =>
       `${one?.before} → ${one?.during}, needs ${one?.needs}, margin ${Math.min(one?.margin ?? 0, bound)}`
-    return text(told) === text(tight)
+    return text(reported) === text(tight)
       ? []
-      : [`step ${step.id} tells of ${told.group} ${text(told)}; it is ${text(tight)}`]
+      : [`step ${step.id} tells of ${reported.group} ${text(reported)}; it is ${text(tight)}`]
   })
 }
 
-/** How many hosts more may die, over every set of hosts that could. */
-function counter(facts: Facts, away: ReadonlySet<Id>): (demand: Demand) => number {
-  const fallen = new Map<string, ReadonlySet<Id>>()
-  const without = (dead: readonly string[]) => {
-    const key = dead.join()
-    const known = fallen.get(key) ?? facts.fall([...away, ...dead.flatMap((host) => facts.loss(host))])
-    fallen.set(key, known)
-    return known
+/** Counts how many more hosts may fail, by trying every set of hosts. */
+function createMarginCounter(facts: SimulatorFacts, away: ReadonlySet<Id>): (demand: SimulatedDemand) => number {
+  const cache = new Map<string, ReadonlySet<Id>>()
+  const without = (failedHosts: readonly string[]) => {
+    const key = failedHosts.join()
+    const cached = cache.get(key) ?? facts.fall([...away, ...failedHosts.flatMap((host) => facts.loss(host))])
+    cache.set(key, cached)
+    return cached
   }
   const touched = new Map(facts.hosts.map((host) => [host, facts.fall(facts.loss(host), true)]))
   return (demand) => {
-    if (weigh(demand, away) < demand.needs) return -1
+    if (availableWeight(demand, away) < demand.needs) return -1
     const left = [...demand.standing.keys()].filter((id) => !away.has(id))
     const near = facts.hosts.filter((host) => left.some((id) => touched.get(host)?.has(id)))
-    if (weigh(demand, without(near)) >= demand.needs) return near.length
+    if (availableWeight(demand, without(near)) >= demand.needs) return near.length
     for (let size = 1; size <= near.length; size += 1) {
-      if (choices(near, size).some((dead) => weigh(demand, without(dead)) < demand.needs)) return size - 1
+      if (combinations(near, size).some((failedHosts) => availableWeight(demand, without(failedHosts)) < demand.needs))
+        return size - 1
     }
     return near.length
   }
 }
 
-function choices<T>(items: readonly T[], size: number): readonly (readonly T[])[] {
+function combinations<T>(items: readonly T[], size: number): readonly (readonly T[])[] {
   if (size === 0) return [[]]
-  return items.flatMap((item, index) => choices(items.slice(index + 1), size - 1).map((rest) => [item, ...rest]))
+  return items.flatMap((item, index) => combinations(items.slice(index + 1), size - 1).map((rest) => [item, ...rest]))
 }
 
-/** Whoever stands and is taken away is named, and every host where that happens. */
-function misnamed(facts: Facts, { step, job, done }: Turn): readonly string[] {
-  const members = facts.members.filter(({ id }) => job.away.has(id) && isThere(facts, id, done))
+/** A step must list every present member that it interrupts, and the hosts of those members. */
+function checkInterruptions(facts: SimulatorFacts, { step, job, done }: SimulatedStep): readonly string[] {
+  const members = facts.members.filter(({ id }) => job.away.has(id) && isMemberPresent(facts, id, done))
   const ids = new Set(members.flatMap(({ id, provides }) => [id, ...provides]))
   const hosts = new Set([...job.hosts, ...members.map(({ host }) => host)])
   return [

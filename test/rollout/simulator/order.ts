@@ -1,112 +1,123 @@
-/** Which job may come before which: what stands on what, layers, and the order inside a part. */
-import { costOf } from './cost.ts'
-import type { Facts } from './facts.ts'
-import type { Job } from './job.ts'
+/** The rules for the order of jobs: dependencies, layers, and the order within a part. */
+import { jobCost } from './cost.ts'
+import type { SimulatorFacts } from './facts.ts'
+import type { SimulatorJob } from './job.ts'
 
 /**
- * physical: nothing before what it stands on, and nothing taken away from under its users. layers: also cheap to lose first, part by part.
- * full: also the order inside a part (new ones first, hosts to come last, the one in charge, the order of the group).
+ * physical: no job runs before its dependencies, and nothing is removed while it is in use.
+ * layers: in addition, lower-risk parts go first, part by part.
+ * full: in addition, the order within a part holds (new members first, then by the hosts that go last, the master, and
+ * the order of the group).
  */
-export type Strictness = 'physical' | 'layers' | 'full'
+export type OrderStrictness = 'physical' | 'layers' | 'full'
 
-export interface Rules {
-  /** Whether a job may be next while `open` (itself included) is still to be done. */
-  mayBeNext(job: Job, open: ReadonlySet<Job>, strictness: Strictness): boolean
-  /** Jobs that `job` has to come after, whatever else holds. */
-  standsOn(job: Job): readonly Job[]
-  /** Jobs of the same part that should come before. */
-  shouldFollow(job: Job): readonly Job[]
-  /** What the job's whole part costs at the worst. */
-  costOf(job: Job): number
-  /** Whether something that the job's whole part waits for is still open. */
-  isBlocked(job: Job, open: ReadonlySet<Job>): boolean
+export interface JobOrderRules {
+  /** Whether a job may run next while the jobs in `open`, which include it, remain. */
+  mayBeNext(job: SimulatorJob, open: ReadonlySet<SimulatorJob>, strictness: OrderStrictness): boolean
+  /** Returns the jobs that must always come before `job`. */
+  standsOn(job: SimulatorJob): readonly SimulatorJob[]
+  /** Returns the jobs of the same part that should come before `job`. */
+  shouldFollow(job: SimulatorJob): readonly SimulatorJob[]
+  /** Returns the worst-case cost of the job's whole part. */
+  costOf(job: SimulatorJob): number
+  /** Whether the job's whole part is waiting for a job in `open`. */
+  isBlocked(job: SimulatorJob, open: ReadonlySet<SimulatorJob>): boolean
 }
 
-interface Class {
+interface JobClass {
   readonly part: string
   readonly leaves: boolean
   readonly layer: number
-  readonly jobs: readonly Job[]
+  readonly jobs: readonly SimulatorJob[]
 }
 
-export function rulesOf(facts: Facts): Rules {
-  const classes = classesOf(facts)
-  const classOf = new Map(classes.flatMap((each) => each.jobs.map((job) => [job, each] as const)))
-  const after = new Map(classes.map((each) => [each, classes.filter((other) => waitsFor(facts, each, other))]))
-  const below = new Map(facts.jobs.map((job) => [job, facts.jobs.filter((other) => stands(facts, job, other))]))
-  const beside = new Map(
-    facts.jobs.map((job) => [job, (classOf.get(job)?.jobs ?? []).filter((other) => comesFirst(facts, other, job))]),
+export function deriveOrderRules(facts: SimulatorFacts): JobOrderRules {
+  const classes = groupJobsByPart(facts)
+  const classByJob = new Map(classes.flatMap((jobClass) => jobClass.jobs.map((job) => [job, jobClass] as const)))
+  const after = new Map(
+    classes.map((jobClass) => [jobClass, classes.filter((other) => waitsFor(facts, jobClass, other))]),
   )
-  const isBlockedClass = (each: Class, open: ReadonlySet<Job>): boolean =>
-    (after.get(each) ?? []).some((other) => other.jobs.some((job) => open.has(job)))
-  const isBlocked = (job: Job, open: ReadonlySet<Job>) => isBlockedClass(classOf.get(job) as Class, open)
-  const standsOn = (job: Job) => below.get(job) ?? []
-  const shouldFollow = (job: Job) => beside.get(job) ?? []
+  const prerequisites = new Map(
+    facts.jobs.map((job) => [job, facts.jobs.filter((other) => mustComeAfter(facts, job, other))]),
+  )
+  const predecessors = new Map(
+    facts.jobs.map((job) => [job, (classByJob.get(job)?.jobs ?? []).filter((other) => comesFirst(facts, other, job))]),
+  )
+  const isBlockedClass = (jobClass: JobClass, open: ReadonlySet<SimulatorJob>): boolean =>
+    (after.get(jobClass) ?? []).some((other) => other.jobs.some((job) => open.has(job)))
+  const isBlocked = (job: SimulatorJob, open: ReadonlySet<SimulatorJob>) =>
+    isBlockedClass(classByJob.get(job) as JobClass, open)
+  const standsOn = (job: SimulatorJob) => prerequisites.get(job) ?? []
+  const shouldFollow = (job: SimulatorJob) => predecessors.get(job) ?? []
   return {
     standsOn,
     shouldFollow,
-    costOf: (job) => (classOf.get(job) as Class).layer,
+    costOf: (job) => (classByJob.get(job) as JobClass).layer,
     isBlocked,
     mayBeNext: (job, open, strictness) => {
       if (standsOn(job).some((other) => open.has(other))) return false
       if (strictness === 'physical') return true
-      const own = classOf.get(job) as Class
+      const own = classByJob.get(job) as JobClass
       if (isBlockedClass(own, open)) return false
-      const left = classes.filter((each) => each.jobs.some((one) => open.has(one)) && !isBlockedClass(each, open))
-      if (left.some((each) => each.layer < own.layer)) return false
+      const left = classes.filter(
+        (jobClass) => jobClass.jobs.some((one) => open.has(one)) && !isBlockedClass(jobClass, open),
+      )
+      if (left.some((jobClass) => jobClass.layer < own.layer)) return false
       return strictness === 'layers' || !shouldFollow(job).some((other) => open.has(other))
     },
   }
 }
 
-function classesOf(facts: Facts): readonly Class[] {
+function groupJobsByPart(facts: SimulatorFacts): readonly JobClass[] {
   const { jobs } = facts
   const keys = [...new Set(jobs.map(({ part, kind }) => `${part} ${kind === 'removed'}`))]
   return keys.map((key) => {
     const own = jobs.filter(({ part, kind }) => `${part} ${kind === 'removed'}` === key)
-    const layer = Math.max(...own.map((job) => costOf(facts, job)))
+    const layer = Math.max(...own.map((job) => jobCost(facts, job)))
     return { part: own[0]?.part ?? '', leaves: own[0]?.kind === 'removed', layer, jobs: own }
   })
 }
 
-function waitsFor(facts: Facts, each: Class, other: Class): boolean {
-  if (each === other) return false
-  if (each.leaves && !other.leaves && each.part === other.part) return true
-  return each.jobs.some((job) => other.jobs.some((carrier) => stands(facts, job, carrier)))
+function waitsFor(facts: SimulatorFacts, jobClass: JobClass, other: JobClass): boolean {
+  if (jobClass === other) return false
+  if (jobClass.leaves && !other.leaves && jobClass.part === other.part) return true
+  return jobClass.jobs.some((job) => other.jobs.some((carrier) => mustComeAfter(facts, job, carrier)))
 }
 
-/** New ones come before those that use them; those that leave come after. Nothing stands on what it is itself. */
-function stands(facts: Facts, job: Job, other: Job): boolean {
+/** A new member comes before its users, and a removed member after them. A job does not depend on its own members. */
+function mustComeAfter(facts: SimulatorFacts, job: SimulatorJob, other: SimulatorJob): boolean {
   if (job === other) return false
   if (job.kind === 'removed') return uses(facts, other, job)
   return other.kind === 'new' && uses(facts, job, other)
 }
 
-function uses(facts: Facts, user: Job, carrier: Job): boolean {
+function uses(facts: SimulatorFacts, user: SimulatorJob, carrier: SimulatorJob): boolean {
   if (carrier.kind === 'changed') return false
   const carried = facts.fall(carrier.own, true)
   return user.own.some((id) => carried.has(id) && !carrier.own.includes(id))
 }
 
-function comesFirst(facts: Facts, a: Job, b: Job): boolean {
+function comesFirst(facts: SimulatorFacts, a: SimulatorJob, b: SimulatorJob): boolean {
   if (a === b) return false
   if (a.kind !== b.kind) return a.kind === 'new'
-  const isLast = (job: Job) => job.hosts.some((host) => facts.last.includes(host))
+  const isLast = (job: SimulatorJob) => job.hosts.some((host) => facts.last.includes(host))
   if (isLast(a) !== isLast(b)) return isLast(b)
-  const [chiefA, chiefB] = [takesTheChief(facts, a), takesTheChief(facts, b)]
-  if (chiefA !== chiefB) return chiefB
+  const [interruptsMasterA, interruptsMasterB] = [interruptsMaster(facts, a), interruptsMaster(facts, b)]
+  if (interruptsMasterA !== interruptsMasterB) return interruptsMasterB
   return facts.groups.some((group) => {
     const ids = (group.after ?? group.before)?.members.map(({ id }) => id) ?? []
-    const rank = (job: Job) => ids.findIndex((id) => job.own.includes(id))
+    const rank = (job: SimulatorJob) => ids.findIndex((id) => job.own.includes(id))
     return rank(a) >= 0 && rank(b) >= 0 && rank(a) < rank(b)
   })
 }
 
-/** Whether the last member of a pool that one member alone keeps up is away meanwhile: the master of a router. */
-function takesTheChief(facts: Facts, job: Job): boolean {
+/**
+ * Whether the job interrupts the last member of a pool with a minimum of one, such as the master of a virtual router.
+ */
+function interruptsMaster(facts: SimulatorFacts, job: SimulatorJob): boolean {
   return facts.groups.some(({ kind, before }) => {
     if (kind !== 'pool' || before?.minimum !== 1 || before.members.length < 2) return false
-    const chief = before.members.findLast(({ id }) => !facts.gone.has(id))
-    return chief !== undefined && job.away.has(chief.id)
+    const master = before.members.findLast(({ id }) => !facts.gone.has(id))
+    return master !== undefined && job.away.has(master.id)
   })
 }

@@ -1,35 +1,44 @@
-/** Every order of the jobs, tried: is there a safe one? */
-import type { Facts } from './facts.ts'
-import type { Job } from './job.ts'
-import type { Rules, Strictness } from './order.ts'
-import { demandsOf, restsOn, weigh } from './standing.ts'
+/** Searches all orders of the jobs for a safe one. */
+import type { SimulatorFacts } from './facts.ts'
+import type { SimulatorJob } from './job.ts'
+import type { JobOrderRules, OrderStrictness } from './order.ts'
+import { groupDemandsAtInstant, jobReliesOnGroup, availableWeight } from './standing.ts'
 
-/** With so many jobs at most every order is tried. */
-export const searched = 9
+/** The maximum number of jobs for an exhaustive search. */
+export const maxSearchedJobs = 9
 
-/** The first safe order found; null where there is none. What can be done after some jobs does not depend on the order in which they were done. */
-export function safeOrder(facts: Facts, rules: Rules, strictness: Strictness): readonly Job[] | null {
-  const dead = new Set<string>()
-  const from = (done: readonly Job[]): readonly Job[] | null => {
+/**
+ * Returns the first safe order found, or null. Dead ends are cached, because the options after a set of jobs do not
+ * depend on the order of those jobs.
+ */
+export function findSafeJobOrder(
+  facts: SimulatorFacts,
+  rules: JobOrderRules,
+  strictness: OrderStrictness,
+): readonly SimulatorJob[] | null {
+  const deadEnds = new Set<string>()
+  const search = (done: readonly SimulatorJob[]): readonly SimulatorJob[] | null => {
     const open = new Set(facts.jobs.filter((job) => !done.includes(job)))
     if (open.size === 0) return done
     const key = [...open].map((job) => job.key).join(' ')
-    if (dead.has(key)) return null
+    if (deadEnds.has(key)) return null
     for (const job of open) {
       if (!rules.mayBeNext(job, open, strictness) || !isSafe(facts, job, new Set(done))) continue
-      const found = from([...done, job])
+      const found = search([...done, job])
       if (found !== null) return found
     }
-    dead.add(key)
+    deadEnds.add(key)
     return null
   }
-  return from([])
+  return search([])
 }
 
-function isSafe(facts: Facts, job: Job, done: ReadonlySet<Job>): boolean {
+function isSafe(facts: SimulatorFacts, job: SimulatorJob, done: ReadonlySet<SimulatorJob>): boolean {
   return facts.groups
-    .filter((group) => group.worked && !facts.acceptOutage.includes(group.id) && restsOn(job, group))
+    .filter((group) => group.worked && !facts.acceptOutage.includes(group.id) && jobReliesOnGroup(job, group))
     .every((group) =>
-      demandsOf(facts, group, { done, active: [job] }).every((demand) => weigh(demand, job.away) >= demand.needs),
+      groupDemandsAtInstant(facts, group, { done, active: [job] }).every(
+        (demand) => availableWeight(demand, job.away) >= demand.needs,
+      ),
     )
 }

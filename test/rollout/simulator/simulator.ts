@@ -1,30 +1,30 @@
-/** Carries out what the planner says and tells everything that goes wrong. Shares no code with the planner. */
-import type { Plan } from '../../../scripts/lib/rollout/rollout.ts'
-import { type Facts, factsOf } from './facts.ts'
-import { openGates } from './gates.ts'
-import { unsafeInstants } from './interleaving.ts'
-import type { Case } from './lab-case.ts'
-import { wrongNumbers } from './numbers.ts'
-import { brokenOrder, needlessRefusal } from './reasoned.ts'
-import { runOf } from './run.ts'
-import { disturbIn, looseWaves } from './tight.ts'
+/** Simulates a plan and reports everything that goes wrong. Shares no code with the planner. */
+import type { RolloutPlan } from '../../../scripts/lib/rollout/rollout.ts'
+import { type SimulatorFacts, deriveSimulatorFacts } from './facts.ts'
+import { findGateErrors } from './gates.ts'
+import { findUnsafeInstants } from './interleaving.ts'
+import type { PlannerCase } from './lab-case.ts'
+import { findWrongStepFigures } from './numbers.ts'
+import { findOrderViolations, findNeedlessRefusal } from './reasoned.ts'
+import { matchStepsToJobs } from './run.ts'
+import { createJobConflictTest, findWavePackingErrors } from './tight.ts'
 
-/** Many planners are judged by the same labs. */
-const known = new WeakMap<Case, Facts>()
+/** Cached, because many planner variants are tested against the same labs. */
+const factsCache = new WeakMap<PlannerCase, SimulatorFacts>()
 
-/** Everything that is wrong with a plan for a lab, in sentences; empty where it is right. */
-export function faultsOf(lab: Case, plan: Plan): readonly string[] {
-  const facts = known.get(lab) ?? factsOf(lab)
-  known.set(lab, facts)
-  if (plan.kind === 'refused') return needlessRefusal(facts)
-  const run = runOf(facts, plan.rollout)
+/** Returns one sentence for each error in the plan, or nothing if the plan is correct. */
+export function findPlanErrors(lab: PlannerCase, plan: RolloutPlan): readonly string[] {
+  const facts = factsCache.get(lab) ?? deriveSimulatorFacts(lab)
+  factsCache.set(lab, facts)
+  if (plan.kind === 'refused') return findNeedlessRefusal(facts)
+  const run = matchStepsToJobs(facts, plan.rollout)
   if (run.faults.length > 0) return run.faults
-  const disturb = disturbIn(facts, run)
+  const conflicts = createJobConflictTest(facts, run)
   return [
-    ...unsafeInstants(facts, run),
-    ...wrongNumbers(facts, run),
-    ...openGates(facts, run),
-    ...brokenOrder(facts, run, disturb),
-    ...looseWaves(run, disturb),
+    ...findUnsafeInstants(facts, run),
+    ...findWrongStepFigures(facts, run),
+    ...findGateErrors(facts, run),
+    ...findOrderViolations(facts, run, conflicts),
+    ...findWavePackingErrors(run, conflicts),
   ]
 }

@@ -1,8 +1,11 @@
-/** Every lab of up to four nodes, within bounds: a VPN that carries a quorum, and what may become of each on every node. */
-import { type GroupSketch, type PartSketch, rendering } from '../sketch.ts'
-import type { Case } from './lab-case.ts'
+/**
+ * Enumerates all labs of up to four nodes that have a VPN carrying a quorum, with every possible change to both on each
+ * node.
+ */
+import { type GroupSketch, type PartSketch, sketchRendering } from '../sketch.ts'
+import type { PlannerCase } from './lab-case.ts'
 
-/** What becomes of the voter and of the VPN below it on one node. */
+/** What happens to the voter and its VPN on one node. */
 interface Fate {
   readonly voter: 'same' | 'changed' | 'new' | 'gone'
   readonly vpn: 'same' | 'changed'
@@ -12,14 +15,17 @@ const fates: readonly Fate[] = (['same', 'changed', 'new', 'gone'] as const).fla
   (['same', 'changed'] as const).map((vpn) => ({ voter, vpn })),
 )
 
-/** One file for all voters or one each, and a first voter with one vote or two, before and after. */
-interface Way {
+/**
+ * Whether the voters share one file or have one each, and whether the first voter has one vote or two, before and
+ * after.
+ */
+interface QuorumVariant {
   readonly reach: 'cluster' | 'host'
   readonly before: number
   readonly after: number
 }
 
-const ways: readonly Way[] = (['cluster', 'host'] as const).flatMap((reach) =>
+const variants: readonly QuorumVariant[] = (['cluster', 'host'] as const).flatMap((reach) =>
   [
     [1, 1],
     [1, 2],
@@ -27,11 +33,14 @@ const ways: readonly Way[] = (['cluster', 'host'] as const).flatMap((reach) =>
   ].map(([before = 1, after = 1]) => ({ reach, before, after })),
 )
 
-/** With `nodes` nodes, all of them; nodes but for the first are alike, so each set of fates is given once. */
-export function* smallLabs(nodes: number): Generator<Case> {
-  for (const way of ways) {
+/**
+ * Yields all labs with `nodes` nodes. All nodes except the first are interchangeable, so each combination of fates
+ * appears once.
+ */
+export function* enumerateSmallCases(nodes: number): Generator<PlannerCase> {
+  for (const variant of variants) {
     for (const first of fates) {
-      for (const others of multisets(fates, nodes - 1)) yield smallLab(way, [first, ...others])
+      for (const others of multisets(fates, nodes - 1)) yield buildSmallCase(variant, [first, ...others])
     }
   }
 }
@@ -41,19 +50,23 @@ function multisets<T>(items: readonly T[], size: number): readonly (readonly T[]
   return items.flatMap((item, index) => multisets(items.slice(index), size - 1).map((rest) => [item, ...rest]))
 }
 
-function smallLab(way: Way, list: readonly Fate[]): Case {
+function buildSmallCase(variant: QuorumVariant, list: readonly Fate[]): PlannerCase {
   const side = (name: 'before' | 'after') => {
-    const there = list.map((fate, index) => ({ ...fate, host: `n${index + 1}`, votes: index === 0 ? way[name] : 1 }))
-    const voters = there.filter(({ voter }) => voter !== (name === 'before' ? 'new' : 'gone'))
+    const placements = list.map((fate, index) => ({
+      ...fate,
+      host: `n${index + 1}`,
+      votes: index === 0 ? variant[name] : 1,
+    }))
+    const voters = placements.filter(({ voter }) => voter !== (name === 'before' ? 'new' : 'gone'))
     const text = (fate: string) => (fate === 'changed' && name === 'after' ? 'young' : 'old')
     const settings = { side: name }
-    const vpns = there.map(({ host, vpn }): PartSketch => {
+    const vpns = placements.map(({ host, vpn }): PartSketch => {
       return { host, part: 'vpn', layer: 4, files: text(vpn), effect: { interrupts: [`vpn@${host}`] }, settings }
     })
     const votes = voters.map(({ host, voter }): PartSketch => {
-      return { host, part: 'vote', layer: 8, reach: way.reach, files: text(voter), settings }
+      return { host, part: 'vote', layer: 8, reach: variant.reach, files: text(voter), settings }
     })
-    return rendering([...vpns, ...votes], [vpnGroup(list.length), quorum(voters)])
+    return sketchRendering([...vpns, ...votes], [vpnGroup(list.length), voterGroup(voters)])
   }
   return { before: side('before'), after: side('after'), last: [], lost: [], acceptOutage: [] }
 }
@@ -64,7 +77,7 @@ function vpnGroup(nodes: number): GroupSketch {
   return { id: 'vpn', minimum: nodes - 1, members }
 }
 
-function quorum(voters: readonly { readonly host: string; readonly votes: number }[]): GroupSketch {
+function voterGroup(voters: readonly { readonly host: string; readonly votes: number }[]): GroupSketch {
   const members = voters.map(({ host, votes }) => ({ id: `vote@${host}`, votes, needs: [[`net:cluster@${host}`]] }))
   const all = voters.reduce((sum, { votes }) => sum + votes, 0)
   return { id: 'vote', kind: 'quorum', minimum: Math.floor(all / 2) + 1, members }

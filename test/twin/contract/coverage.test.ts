@@ -1,22 +1,32 @@
 /** Every call of a Proxmox VE program in the product has a row in the contract table, and every row has a call. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { variant } from '../../analysis/variant.ts'
-import { guestLab } from '../../deployment/labs/guest-lab.ts'
-import { filesBelow, type SourceFile } from '../../house/source-tree.ts'
+import { renderVariant } from '../../analysis/variant.ts'
+import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
+import { readSourceTree, type SourceFile } from '../../house/source-tree.ts'
 import { callsNotCovered, filesNotCovered } from '../../proxmox/contract/not-covered.ts'
-import { table } from '../../proxmox/contract/table.ts'
-import { advice, indirect, notProxmoxFiles, withoutApiCalls } from './indirect.ts'
-import { apiCallsIn, pveFilesIn, shellWords, siteOf, sitesIn, withoutComments, type Site } from './scan.ts'
+import { contractTable } from '../../proxmox/contract/table.ts'
+import { commandsInMessages, indirectCalls, notProxmoxFiles, withoutApiCalls } from './indirect.ts'
+import {
+  findApiCalls,
+  findPveFiles,
+  shellWords,
+  createCallSite,
+  findCallSites,
+  withoutComments,
+  type CallSite,
+} from './scan.ts'
 
-const notProduct = /^scripts\/lib\/twin\/(?:embedded\/|proxmox\/|machines\/proxmox-node)|\/golden\/|\.(?:md|json)$/
-const sources = [...filesBelow('scripts'), ...filesBelow('renderers')].filter(({ path }) => !notProduct.test(path))
+const notProduct = /^scripts\/lib\/twin\/(?:simulated\/|proxmox\/|machines\/proxmox-doubles)|\/golden\/|\.(?:md|json)$/
+const sources = [...readSourceTree('scripts'), ...readSourceTree('renderers')].filter(
+  ({ path }) => !notProduct.test(path),
+)
 
-const rows = table.flatMap((section) => section.rows)
+const rows = contractTable.flatMap((section) => section.rows)
 const callRows = rows
   .filter(({ file }) => file === undefined)
   .map(({ title, call }) => ({
-    ...siteOf(title, shellWords(call)),
+    ...createCallSite(title, shellWords(call)),
     options: call.match(/--[\w-]+/g) ?? ([] as string[]),
   }))
 
@@ -24,21 +34,23 @@ const globOf = (pattern: string) => new RegExp(`^${pattern.replaceAll('.', '[.]'
 const entryFor = <T>(entries: Readonly<Record<string, T>>, path: string) =>
   Object.entries(entries).find(([end]) => path.endsWith(`/${end}`))?.[1]
 
-interface Call extends Site {
+interface Call extends CallSite {
   /** A variable subcommand or path that indirect.ts does not explain. */
   readonly isUnread?: boolean
 }
 
 function callsIn(file: SourceFile): readonly Call[] {
   const { path, text } = file
-  return [...sitesIn(file), ...(path === withoutApiCalls ? [] : apiCallsIn(file))].flatMap((site): readonly Call[] => {
-    const resolve = entryFor(indirect, path)?.[site.signature]
-    if (resolve !== undefined) return resolve(withoutComments(text)).map((words) => siteOf(path, words))
-    if (site.isInText && entryFor(advice, path)?.includes(site.signature) === true) return []
-    // A variable that holds one of the two is found where it is used.
-    if (site.signature === 'pct' || site.signature === 'qm') return []
-    return [{ ...site, isUnread: /\*(?: |$)/.test(site.signature) }]
-  })
+  return [...findCallSites(file), ...(path === withoutApiCalls ? [] : findApiCalls(file))].flatMap(
+    (site): readonly Call[] => {
+      const resolve = entryFor(indirectCalls, path)?.[site.signature]
+      if (resolve !== undefined) return resolve(withoutComments(text)).map((words) => createCallSite(path, words))
+      if (site.isInText && entryFor(commandsInMessages, path)?.includes(site.signature) === true) return []
+      // A variable that holds one of the two is found where it is used.
+      if (site.signature === 'pct' || site.signature === 'qm') return []
+      return [{ ...site, isUnread: /\*(?: |$)/.test(site.signature) }]
+    },
+  )
 }
 
 const perProgram = (call: Call): readonly Call[] =>
@@ -71,12 +83,14 @@ test('every row is about a command that the product calls', () => {
 
 test('every exception in indirect.ts is still needed', () => {
   const listed = [
-    ...Object.entries(indirect).map(([end, entries]) => [end, Object.keys(entries)] as const),
-    ...Object.entries(advice),
+    ...Object.entries(indirectCalls).map(([end, entries]) => [end, Object.keys(entries)] as const),
+    ...Object.entries(commandsInMessages),
   ]
   const stale = listed.flatMap(([end, signatures]) => {
     const files = sources.filter(({ path }) => path.endsWith(`/${end}`))
-    const found = files.flatMap((file) => [...sitesIn(file), ...apiCallsIn(file)]).map(({ signature }) => signature)
+    const found = files
+      .flatMap((file) => [...findCallSites(file), ...findApiCalls(file)])
+      .map(({ signature }) => signature)
     return signatures.filter((signature) => !found.includes(signature)).map((signature) => `${end}: ${signature}`)
   })
   assert.equal(stale, [])
@@ -92,12 +106,12 @@ function listsIn(value: unknown): readonly (readonly string[])[] {
 test('every rendered command has a row: probes, actions, and those that create guests', async () => {
   const place = 'node: pve1\nwork: wiki\ntags: [a]\n'
   const address = (last: number) => `addresses: { public: { address: 192.0.2.${last}, gateway: 192.0.2.1 } }\n`
-  const guests = guestLab({
+  const guests = renderGuestLab({
     'guests/wiki.yaml': `type: lxc\nvmid: 110\n${place}${address(110)}create: { order: 1, mounts: { /srv: { disk: 1GiB } } }\n`,
     'guests/apps.yaml': `type: vm\nvmid: 120\n${place}${address(120)}create: { image: 'local:import/debian.qcow2' }\n`,
   })
   const lists = listsIn(
-    [guests, (await variant({}, 'lab')).rendering].map(({ hosts, guests: created }) => [hosts, created]),
+    [guests, (await renderVariant({}, 'lab')).rendering].map(({ hosts, guests: created }) => [hosts, created]),
   )
   const texts = new Set(lists.map((words) => JSON.stringify(words)))
   const rendered = [...texts].flatMap((text) => callsIn({ path: 'rendered.ts', text }))
@@ -106,7 +120,7 @@ test('every rendered command has a row: probes, actions, and those that create g
 })
 
 test('every file below /etc/pve that the sources name has a row, and every such row has a file', () => {
-  const named = [...new Set(sources.flatMap(pveFilesIn))].filter((path) => !notProxmoxFiles.test(path))
+  const named = [...new Set(sources.flatMap(findPveFiles))].filter((path) => !notProxmoxFiles.test(path))
   const covered = [...rows.flatMap(({ file }) => file ?? []), ...Object.keys(filesNotCovered)]
   const isSame = (a: string, b: string) => globOf(a).test(b) || globOf(b).test(a)
   assert.equal(

@@ -2,16 +2,16 @@
 import { rmSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { withCluster } from '../../deployment/labs/stand-in-cluster.ts'
-import { memoryFolder } from '../../memory-folder.ts'
-import { runSection, type Target } from '../../proxmox/contract/runner.ts'
+import { testWithFakeCluster } from '../../deployment/labs/stand-in-cluster.ts'
+import { createMemoryFolder } from '../../memory-folder.ts'
+import { runSection, type ContractTarget } from '../../proxmox/contract/runner.ts'
 import { selectedSections } from '../../proxmox/contract/table.ts'
-import { nodes } from '../namespaces/nodes.ts'
+import { namespaceNodesTest } from '../namespaces/nodes.ts'
 import { withRehearsalNodes } from './rehearsal.ts'
 import { withSimulatedHosts } from './simulated.ts'
 import { fencingDouble, guestsDouble } from './test-only.ts'
 
-async function assertContract(target: Target): Promise<void> {
+async function assertContract(target: ContractTarget): Promise<void> {
   const differences: string[] = []
   for (const section of selectedSections()) differences.push(...(await runSection(target, section)))
   assert.ok(differences.length === 0, `\n${differences.join('\n')}`)
@@ -19,14 +19,16 @@ async function assertContract(target: Target): Promise<void> {
 
 test('simulated hosts behave as the contract table says', () => withSimulatedHosts(assertContract))
 
-nodes('the nodes of a rehearsal behave as the contract table says', () => withRehearsalNodes(assertContract))
+namespaceNodesTest('the nodes of a rehearsal behave as the contract table says', () =>
+  withRehearsalNodes(assertContract),
+)
 
-withCluster('the test double of HA, replication and backups behaves as the contract table says', (cluster) =>
+testWithFakeCluster('the test double of HA, replication and backups behaves as the contract table says', (cluster) =>
   assertContract(guestsDouble(cluster)),
 )
 
 test('the test double of HA fencing behaves as the contract table says', async () => {
-  const root = memoryFolder('quorate-fencing-')
+  const root = createMemoryFolder('quorate-fencing-')
   try {
     await assertContract(fencingDouble(root))
   } finally {

@@ -1,12 +1,18 @@
-/** Finds calls of Proxmox VE's programs in source text. It reports too much rather than too little: what it cannot read has a "*" in its signature. */
+/**
+ * Finds calls of Proxmox VE programs in source text. It prefers false positives to missed calls, and writes "*" in a
+ * signature for anything that it cannot read.
+ */
 import type { SourceFile } from '../../house/source-tree.ts'
 
-export interface Site {
+export interface CallSite {
   readonly path: string
-  /** The program and what selects its action: "pct start", "pvesh get /cluster/options". "tool" is pct or qm. */
+  /**
+   * The program and the arguments that select its action, such as "pct start" or "pvesh get /cluster/options". "tool"
+   * means pct or qm.
+   */
   readonly signature: string
   readonly options: readonly string[]
-  /** Inside a longer text, where it is usually advice in a message. */
+  /** True if the match is inside a longer text, which is usually advice in a message. */
   readonly isInText: boolean
 }
 
@@ -17,7 +23,7 @@ const programs = [
 ].flatMap((names) => names.split(' '))
 const program = `(?:${programs.join('|')})`
 
-/** All of pct and qm. After a variable, one of these words is a call through that variable. */
+/** All subcommands of pct and qm. A variable followed by one of them counts as a call through that variable. */
 const guestCommands =
   `agent cleanup clone cloudinit config console cpusets create delsnapshot destroy df disk enter exec fsck fstrim guest importdisk importovf list
   listsnapshot migrate monitor mount move-disk move-volume pending pull push reboot remote-migrate rescan reset resize restore resume rollback sendkey set showcmd
@@ -27,82 +33,84 @@ const guestCommand = `(?:${guestCommands.join('|')})`
 const withoutSubcommand = /^(?:vzdump|qmrestore|pmxcfs|pveversion|lxc-.*)$/
 const groups = /^(?:pvesh .*|\S+ (?:disk|guest|crm-command|qdevice|kernel|rules)|.* node-maintenance)$/
 
-/** `words`: a command, with "*" for what is not literal. */
-export function siteOf(path: string, words: readonly string[], isInText = false): Site {
+/** `words` is the command, with "*" for each part that is not literal. */
+export function createCallSite(path: string, words: readonly string[], isInText = false): CallSite {
   let length = words.length === 1 || withoutSubcommand.test(words[0] ?? '') ? 1 : 2
   while (length < (words[0] === 'pvesh' ? 3 : 4) && groups.test(words.slice(0, length).join(' '))) length += 1
   const signature = Array.from({ length }, (_, index) => words[index] ?? '*').join(' ')
-  const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words
-  return { path, signature, options: own.filter((word) => /^--[\w-]+$/.test(word)), isInText }
+  const ownArgs = words.includes('--') ? words.slice(0, words.indexOf('--')) : words
+  return { path, signature, options: ownArgs.filter((word) => /^--[\w-]+$/.test(word)), isInText }
 }
 
 export function withoutComments(text: string): string {
   return text.replaceAll(/^\s*(?:#|\/\/|\/?\*(?:\*| |\/)|import ).*$/gm, (line) => (/^\s*\*\)/.test(line) ? line : ''))
 }
 
-export function sitesIn({ path, text }: SourceFile): readonly Site[] {
+export function findCallSites({ path, text }: SourceFile): readonly CallSite[] {
   const code = withoutComments(text)
   const find = (pattern: string) => [...code.matchAll(new RegExp(pattern, 'g'))]
   const mentions = find(String.raw`(?<![\w./-])${program}(?![\w.-])|(?<=bin/)${program}(?![\w.-])`)
   const isShell = !/\.(?:ts|js|py)$/.test(path)
   const named = mentions.flatMap(({ 0: name, index }) => {
     const [before, after] = [code.slice(code.lastIndexOf('\n', index) + 1, index), code.slice(index + name.length)]
-    // pmxcfs is also the name of a store. As a program it has options.
+    // "pmxcfs" is also the name of a store. It counts as a program only if options follow.
     if (name === 'pmxcfs' && !/^['", ]+-/.test(after)) return []
     if (isShell && ((/=\s?$/.test(before) && !before.startsWith('Exec')) || after.startsWith('"')))
-      return siteOf(path, [name])
+      return createCallSite(path, [name])
     if (!isShell && /['"`](?:\/[\w/]+\/)?$/.test(before) && /^['"`]/.test(after))
-      return siteOf(
+      return createCallSite(
         path,
         /[[,(]\s*\S[\w/]*$/.test(code.slice(0, index).slice(-80)) ? [name, ...listWords(after.slice(1))] : [name],
       )
-    return siteOf(path, [name, ...shellWords(after)], !isShell || isQuoted(before))
+    return createCallSite(path, [name, ...shellWords(after)], !isShell || isQuoted(before))
   })
   if (mentions.length === 0 && !/tool|guest_kind|vmid/i.test(code)) return named
   const inShell = find(String.raw`(?:"\$\w+"|\$\{[^{}]*\}|\{\w+\}|\$\w+) (?=${guestCommand} +["$\d{])`).map(
-    ({ 0: start, index }) => siteOf(path, ['tool', ...shellWords(code.slice(index + start.length))], !isShell),
+    ({ 0: start, index }) => createCallSite(path, ['tool', ...shellWords(code.slice(index + start.length))], !isShell),
   )
   const inLists = find(
     String.raw`(?:\[\s*[\w.]+(?:\([^()]*\))?|(?<![\w'"])[\w.]*[tT]ool\w*)(?=,\s*['"]${guestCommand}['"])`,
-  ).map(({ 0: start, index }) => siteOf(path, ['tool', ...listWords(code.slice(index + start.length))]))
+  ).map(({ 0: start, index }) => createCallSite(path, ['tool', ...listWords(code.slice(index + start.length))]))
   return [...named, ...inShell, ...(isShell ? [] : inLists)]
 }
 
-/** Command substitutions start again outside of quotes. */
+/** Quoting starts afresh inside a command substitution. */
 function isQuoted(before: string): boolean {
   const rest = before.slice(before.replaceAll('$((', '   ').lastIndexOf('$(') + 1).replaceAll(/'[^']*'|"[^"]*"/g, '')
   return /['"]/.test(rest)
 }
 
-function literal(word: string): string {
+function maskVariables(word: string): string {
   return word.replaceAll(/\$\{[^{}\n]*\}|\{[\w[\]'.]+\}|\$[\w@*]+/g, '*')
 }
 
-/** Up to the end of the command, or of the sentence. */
+/** Returns the words up to the end of the command or sentence. */
 export function shellWords(text: string): readonly string[] {
-  const command = /^[^\n|;&()<>`',:]*/.exec(literal(text.slice(0, 400)))?.[0] ?? ''
+  const command = /^[^\n|;&()<>`',:]*/.exec(maskVariables(text.slice(0, 400)))?.[0] ?? ''
   return command.replaceAll('"', '').split(/\s+/).filter(Boolean)
 }
 
-/** The items that follow in a list or among arguments. `text` starts before a comma. */
+/** Returns the remaining items of an array or argument list. `text` starts before a comma. */
 export function listWords(text: string): readonly string[] {
   const item = /\s*,\s*(?:'([^']*)'|f?"([^"]*)"|`([^`]*)`|((?:[^,()[\]\n]|\((?:[^()]|\([^()]*\))*\)|\[[^[\]]*\])+))/gy
-  return [...text.matchAll(item)].map(([, single, double, template]) => literal(single ?? double ?? template ?? '*'))
-}
-
-/** Paths of the API, whichever function gets them. One that no method precedes is taken to be read. */
-export function apiCallsIn({ path, text }: SourceFile): readonly Site[] {
-  const code = literal(withoutComments(text))
-  const paths =
-    /(?<=['"`= ])(?<!(?:get|set|create|delete|"\*")['",\s`]+)\/(?:nodes|cluster|access|pools|storage|version)\b[\w/*-]*/g
-  return [...code.matchAll(paths)].map(({ 0: api, index }) =>
-    siteOf(path, ['pvesh', 'get', api, ...listWords(code.slice(index + api.length + 1))]),
+  return [...text.matchAll(item)].map(([, single, double, template]) =>
+    maskVariables(single ?? double ?? template ?? '*'),
   )
 }
 
-/** Paths below /etc/pve, and names that only its files have. */
-export function pveFilesIn({ text }: SourceFile): readonly string[] {
-  const code = literal(withoutComments(text)).replaceAll(/(?<=\/|\*)"|"(?=[/*])/g, '')
+/** Finds API paths, whichever function they are passed to. A path without a preceding method counts as a read. */
+export function findApiCalls({ path, text }: SourceFile): readonly CallSite[] {
+  const code = maskVariables(withoutComments(text))
+  const paths =
+    /(?<=['"`= ])(?<!(?:get|set|create|delete|"\*")['",\s`]+)\/(?:nodes|cluster|access|pools|storage|version)\b[\w/*-]*/g
+  return [...code.matchAll(paths)].map(({ 0: api, index }) =>
+    createCallSite(path, ['pvesh', 'get', api, ...listWords(code.slice(index + api.length + 1))]),
+  )
+}
+
+/** Finds paths below /etc/pve, and file names that occur only there. */
+export function findPveFiles({ text }: SourceFile): readonly string[] {
+  const code = maskVariables(withoutComments(text)).replaceAll(/(?<=\/|\*)"|"(?=[/*])/g, '')
   const found = code.matchAll(
     /(?<=\/etc\/pve\/)[\w/*.-]*[\w*]|(?<=['"`])(?:(?:ha\/)?\w+\.cfg|\.members|\.vmlist)(?=['"`])|(?<=\*\/)(?:ha\/\w+(?:\.cfg)?|local\b)/g,
   )

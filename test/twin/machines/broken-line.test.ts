@@ -4,12 +4,12 @@
  */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Edit } from '../edited-lab.ts'
-import { inRepository, leftBehind, rehearse, runInside, twin } from './rehearse.ts'
+import type { LabEdit } from '../edited-lab.ts'
+import { withLabRepository, rehearsalLeftovers, runRehearseCommand, runTwinProgram, twinTest } from './rehearse.ts'
 
 const lab = 'scripts/demo/lab'
 /** What check recommends, so that the votes do without the VPN while all of its hosts change. */
-const secondLink: readonly Edit[] = [
+const secondLink: readonly LabEdit[] = [
   [
     'services/corosync.yaml',
     '[cluster]',
@@ -17,40 +17,40 @@ const secondLink: readonly Edit[] = [
   ],
   ['requirements.yaml', ', onlyFor: corosync', ''],
 ]
-const detours: readonly Edit[] = [
+const detours: readonly LabEdit[] = [
   ['services/tinc.yaml', 'port: 655', 'port: 655\n    detours: true'],
   ['services/tinc.yaml', 'port: 656', 'port: 656\n    detours: true'],
   ['services/keepalived.yaml', 'id: 10', 'id: 10\n    missed: 7'],
 ]
-const lease: readonly Edit[] = [['services/dnsmasq.yaml', 'lease: 48h', 'lease: 24h']]
+const lease: readonly LabEdit[] = [['services/dnsmasq.yaml', 'lease: 48h', 'lease: 24h']]
 /** What the plan asks to accept: all but the votes. */
 const accepted = ['tinc.cluster', 'tinc.services', 'dnsmasq', 'keepalived.services']
 
-twin('a lab that runs gets detours, no vote is lost meanwhile, and then a line may break', () =>
-  inRepository(
+twinTest('a lab that runs gets detours, no vote is lost meanwhile, and then a line may break', () =>
+  withLabRepository(
     lab,
     detours,
     async (folder) => {
       const faults = ['line-cut:pve1-pve2', 'line-cut:pve1-pve3']
-      const { report, log } = await rehearse(folder, '--accept-outage', ...accepted, '--fault', ...faults)
+      const { report, log } = await runRehearseCommand(folder, '--accept-outage', ...accepted, '--fault', ...faults)
       assert.equal(report.violations, [], log.slice(-3000))
       assert.is(report.groups.find(({ id }) => id === 'corosync')?.fewest, 3)
       assert.equal(
         report.faults.map(({ name, host }) => `${name}:${host}`),
         faults,
       )
-      assert.equal(leftBehind(), [])
+      assert.equal(rehearsalLeftovers(), [])
     },
     secondLink,
   ),
 )
 
-twin('with detours a line may break while a step is armed', () =>
-  inRepository(
+twinTest('with detours a line may break while a step is armed', () =>
+  withLabRepository(
     lab,
     lease,
     async (folder) => {
-      const { report, log } = await rehearse(folder, '--fault', 'line-cut:pve2-pve3@1')
+      const { report, log } = await runRehearseCommand(folder, '--fault', 'line-cut:pve2-pve3@1')
       assert.equal(report.violations, [], log.slice(-3000))
       assert.is(report.faults.length, 1)
     },
@@ -58,9 +58,9 @@ twin('with detours a line may break while a step is armed', () =>
   ),
 )
 
-twin('without them a node is without quorum until the line is whole again, and that counts', () =>
-  inRepository(lab, lease, async (folder) => {
-    const { report } = await rehearse(folder, '--fault', 'line-cut:pve1-pve2')
+twinTest('without them a node is without quorum until the line is whole again, and that counts', () =>
+  withLabRepository(lab, lease, async (folder) => {
+    const { report } = await runRehearseCommand(folder, '--fault', 'line-cut:pve1-pve2')
     assert.match(
       report.violations.join('\n'),
       /line-cut of pve1-pve2 after the rollout: corosync@pve[12] was without quorum/,
@@ -68,10 +68,10 @@ twin('without them a node is without quorum until the line is whole again, and t
   }),
 )
 
-twin('a lost ping takes a link of corosync down, and with pingInterval none does', async () => {
-  const rarePings: Edit = ['services/corosync.yaml', 'pingInterval: 200', 'token: 8000']
-  assert.is(await runInside(lab, 'lost-pings.ts', [...detours, rarePings]), 'passed')
-  assert.equal(leftBehind(), [])
+twinTest('a lost ping takes a link of corosync down, and with pingInterval none does', async () => {
+  const rarePings: LabEdit = ['services/corosync.yaml', 'pingInterval: 200', 'token: 8000']
+  assert.is(await runTwinProgram(lab, 'lost-pings.ts', [...detours, rarePings]), 'passed')
+  assert.equal(rehearsalLeftovers(), [])
 })
 
 test.run()

@@ -1,12 +1,14 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Changed } from './inside/corosync-change.ts'
-import { leftBehind, runInside, twin } from './rehearse.ts'
+import type { CorosyncChangeResult } from './inside/corosync-change.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 
-twin(
+twinTest(
   'corosync.conf on Proxmox VE: a longer token goes through with two of three votes there at any time; one that costs the quorum is taken back by every node itself',
   async () => {
-    const found = JSON.parse(await runInside('scripts/demo/lab', 'corosync-change.ts')) as readonly Changed[]
+    const found = JSON.parse(
+      await runTwinProgram('scripts/demo/lab', 'corosync-change.ts'),
+    ) as readonly CorosyncChangeResult[]
     const [longer, short, unwatched, rebooted, outage] = found
     assert.is(found.length, 5)
     for (const { name, unwell, again } of found) assert.equal([unwell, again], [null, [0, 0]], name)
@@ -27,7 +29,7 @@ twin(
       assert.equal(each?.tokens, [null, null, null, null], each?.name)
     }
     assert.ok((rebooted?.fewest ?? 0) >= 2, 'while one node boots the others stay')
-    assert.equal(leftBehind(), [])
+    assert.equal(rehearsalLeftovers(), [])
   },
 )
 

@@ -1,13 +1,13 @@
 /** Every node dies in turn on real machines: what is left is what `quorate failures` says. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inRepository, leftBehind, rehearse, twin } from './rehearse.ts'
+import { withLabRepository, rehearsalLeftovers, runRehearseCommand, twinTest } from './rehearse.ts'
 
 const edits = [['services/dnsmasq.yaml', 'lease: 48h', 'lease: 24h']] as const
 
-twin('without any one node as much is left of every group as the failure analysis says', () =>
-  inRepository('scripts/demo/lab', edits, async (folder) => {
-    const { exit, report, log } = await rehearse(folder, '--each-node')
+twinTest('without any one node as much is left of every group as the failure analysis says', () =>
+  withLabRepository('scripts/demo/lab', edits, async (folder) => {
+    const { exit, report, log } = await runRehearseCommand(folder, '--each-node')
     assert.equal(report.violations, [], log.slice(-3000))
     assert.is(exit, 0)
     assert.equal(
@@ -20,7 +20,7 @@ twin('without any one node as much is left of every group as the failure analysi
         fewest,
         `without ${host}`,
       )
-    assert.equal(leftBehind(), [])
+    assert.equal(rehearsalLeftovers(), [])
   }),
 )
 

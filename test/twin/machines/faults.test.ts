@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { assertContract } from '../../contracts/contract.ts'
-import { inRepository, leftBehind, rehearse, twin } from './rehearse.ts'
+import { withLabRepository, rehearsalLeftovers, runRehearseCommand, twinTest } from './rehearse.ts'
 
 const cases = [
   {
@@ -35,9 +35,9 @@ const netem = ['tc', 'qdisc', 'add', 'dev', 'lo', 'root', 'netem', 'delay', '1ms
 const hasNetem = spawnSync('unshare', ['--net', ...netem]).status === 0
 
 for (const { name, edits, faults, ended, hosts, slow } of cases) {
-  twin(`${name}: afterwards every host is wholly ${hosts.join(' or ')}`, () =>
-    inRepository('test/labs/trio', edits, async (folder) => {
-      const { report, log } = await rehearse(folder, '--fault', ...faults)
+  twinTest(`${name}: afterwards every host is wholly ${hosts.join(' or ')}`, () =>
+    withLabRepository('test/labs/trio', edits, async (folder) => {
+      const { report, log } = await runRehearseCommand(folder, '--fault', ...faults)
       assertContract('rehearsal', report)
       assert.equal(report.violations, [], log.slice(-3000))
       assert.equal(
@@ -52,7 +52,7 @@ for (const { name, edits, faults, ended, hosts, slow } of cases) {
       assert.equal([...new Set(Object.values(report.hosts))].toSorted(), hosts)
       const fast = report.notRehearsed.some((what) => what.includes(`lines (${slow}; each way)`))
       assert.is(fast, slow !== null && !hasNetem, report.notRehearsed.join('\n'))
-      assert.equal(leftBehind(), [])
+      assert.equal(rehearsalLeftovers(), [])
     }),
   )
 }

@@ -3,27 +3,27 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../../renderers/index.ts'
-import { answered } from '../../../scripts/lib/repository/answered.ts'
-import { labFiles } from '../../../scripts/lib/repository/lab-files.ts'
-import { top } from '../../house/source-tree.ts'
-import type { Found } from './inside/fresh.ts'
-import { leftBehind, runInside, twin } from './rehearse.ts'
+import { collectInitAnswers } from '../../../scripts/lib/repository/collect-answers.ts'
+import { generateLabFiles } from '../../../scripts/lib/repository/lab-files.ts'
+import { repositoryRoot } from '../../house/source-tree.ts'
+import type { FreshInstallResult } from './inside/fresh.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 
 const node = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24']
 
-twin(
+twinTest(
   'three freshly installed servers are one cluster after one deployment, also once all were restarted; and one leaves, restarts, and is reached',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-fresh-'))
     try {
       for (const [path, text] of Object.entries(
-        labFiles(await answered({ node, guests: 'none' }, 'lab', renderers, null), renderers),
+        generateLabFiles(await collectInitAnswers({ node, guests: 'none' }, 'lab', renderers, null), renderers),
       )) {
         mkdirSync(dirname(join(folder, path)), { recursive: true })
         // So it says what is lacking; packages come later.
         writeFileSync(join(folder, path), text.replace('packages: install\n', ''))
       }
-      const found = JSON.parse(await runInside(relative(top, folder), 'fresh.ts')) as Found
+      const found = JSON.parse(await runTwinProgram(relative(repositoryRoot, folder), 'fresh.ts')) as FreshInstallResult
       assert.equal(found.typed, [
         'pve1: apt-get install tinc',
         'pve2: apt-get install tinc',
@@ -40,11 +40,11 @@ twin(
       assert.equal(found.formed, Array(3).fill(`3 writable ${conf}`))
       assert.equal(found.restarted, Array(3).fill(`3 writable ${conf}`))
       assert.equal(found.left, [`2 writable ${conf}`, `2 writable ${conf}`, ''])
-      assert.equal(leftBehind(), [])
+      assert.equal(rehearsalLeftovers(), [])
     } finally {
       rmSync(folder, { recursive: true, force: true })
     }
   },
 )
 
-twin.run()
+twinTest.run()

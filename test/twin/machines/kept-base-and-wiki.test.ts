@@ -1,24 +1,24 @@
 /**
- * A base that is kept for the next rehearsal, and on it one pull request and one deployment: see test/deployment/guests/wiki.test.ts. The container itself is
+ * A base that is kept for the next rehearsal, and on it one pull request and one deployment: see test/deployment/proxmox-guests/wiki.test.ts. The container itself is
  * played by its node's stand-ins.
  */
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { inFolder } from '../../tools/folders.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 import { beforeWiki, withWiki } from '../wiki-edits.ts'
-import type { Found } from './inside/wiki.ts'
-import { leftBehind, runInside, twin } from './rehearse.ts'
+import type { WikiScenarioResult } from './inside/wiki.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 
-const run = () => runInside('scripts/demo/lab', 'wiki.ts', beforeWiki, withWiki)
+const run = () => runTwinProgram('scripts/demo/lab', 'wiki.ts', beforeWiki, withWiki)
 
-twin(
+twinTest(
   'machines with a kept base are as those on which it was deployed; a wiki that a pull request adds is there by its name, through HAProxy, after one deployment; and a damaged base is not used',
   () =>
-    inFolder(async (bases) => {
+    withTempFolder(async (bases) => {
       process.env['QUORATE_TEST_BASES'] = bases
-      const first = JSON.parse(await run()) as Found
-      const { base, wiki } = JSON.parse(await run()) as Found
+      const first = JSON.parse(await run()) as WikiScenarioResult
+      const { base, wiki } = JSON.parse(await run()) as WikiScenarioResult
       // Until the lab has a haproxy.cfg, that of Debian's package is there.
       const dns1 =
         'mixed: /etc/dnsmasq.conf old, /etc/dnsmasq.names old, /etc/haproxy/haproxy.cfg neither, /etc/haproxy/wiki.pem old'
@@ -36,8 +36,8 @@ twin(
       writeFileSync(join(bases, name, 'pve2.tar'), 'no disk')
       assert.is(await run(), '', 'it ends before any machine runs')
       assert.equal(readdirSync(bases), [], 'and the next one begins with nothing')
-      assert.equal(leftBehind(), [])
+      assert.equal(rehearsalLeftovers(), [])
     }),
 )
 
-twin.run()
+twinTest.run()

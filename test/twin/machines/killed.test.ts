@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { closeEnclosure, openEnclosure } from '../../../scripts/lib/twin/machines/enclosure.ts'
-import { inRepository, leftBehind, machinesOf, startRehearsal, twin } from './rehearse.ts'
+import { removeTwinSandbox, createTwinSandbox } from '../../../scripts/lib/twin/machines/sandbox.ts'
+import { withLabRepository, rehearsalLeftovers, runningMachines, startRehearsal, twinTest } from './rehearse.ts'
 
-twin('a rehearsal that is killed leaves no machine, and the next one removes the rest', () =>
-  inRepository('test/labs/trio', [], async (folder) => {
+twinTest('a rehearsal that is killed leaves no machine, and the next one removes the rest', () =>
+  withLabRepository('test/labs/trio', [], async (folder) => {
     const child = startRehearsal(folder)
     child.stdout.resume()
     await new Promise<void>((resolve) => {
@@ -15,17 +15,17 @@ twin('a rehearsal that is killed leaves no machine, and the next one removes the
       })
       child.once('close', () => resolve())
     })
-    assert.ok(machinesOf(child.pid).length > 0, 'machines were up')
+    assert.ok(runningMachines(child.pid).length > 0, 'machines were up')
     const gone = new Promise((resolve) => void child.once('close', resolve))
     child.kill('SIGKILL')
     await gone
     const until = Date.now() + 20_000
-    while (machinesOf(child.pid).length > 0 && Date.now() < until)
+    while (runningMachines(child.pid).length > 0 && Date.now() < until)
       await new Promise((resolve) => void setTimeout(resolve, 100))
-    assert.equal(machinesOf(child.pid), [])
+    assert.equal(runningMachines(child.pid), [])
     // What is left but machines goes when another one is opened, which another test may have done.
-    await closeEnclosure(await openEnclosure(join(folder, 'lab')))
-    assert.equal(leftBehind(), [])
+    await removeTwinSandbox(await createTwinSandbox(join(folder, 'lab')))
+    assert.equal(rehearsalLeftovers(), [])
   }),
 )
 

@@ -1,6 +1,6 @@
 import { test } from 'uvu'
-import { halfway, killsIn, ofAllHosts } from './kills.ts'
+import { halfDonePhases, defineKillTest, allHostsChange } from './kills.ts'
 
-killsIn(ofAllHosts, 'deployer-killed', halfway)
+defineKillTest(allHostsChange, 'deployer-killed', halfDonePhases)
 
 test.run()

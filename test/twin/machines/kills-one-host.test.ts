@@ -1,6 +1,6 @@
 import { test } from 'uvu'
-import { halfway, killsIn, ofOneHost } from './kills.ts'
+import { halfDonePhases, defineKillTest, singleHostChange } from './kills.ts'
 
-for (const kill of ['deployer-killed', 'wan-cut', 'node-frozen']) killsIn(ofOneHost, kill, halfway)
+for (const kill of ['deployer-killed', 'wan-cut', 'node-frozen']) defineKillTest(singleHostChange, kill, halfDonePhases)
 
 test.run()

@@ -1,23 +1,29 @@
-/** Kills of deployment/faults/every-message.test.ts on real machines, around arming, telling and confirming. */
+/**
+ * Repeats the kills of deployment/faults/every-message.test.ts on real machines, around arming, activation and
+ * confirmation.
+ */
 import * as assert from 'uvu/assert'
-import type { Edit } from '../edited-lab.ts'
-import { inRepository, leftBehind, rehearse, twin } from './rehearse.ts'
+import type { LabEdit } from '../edited-lab.ts'
+import { withLabRepository, rehearsalLeftovers, runRehearseCommand, twinTest } from './rehearse.ts'
 
 const phases = ['gated', 'armed', 'activated', 'probed', 'confirmed'] as const
-/** Where something is half done. Before and behind that a fault meets hosts that are alike, which simulated ones show as well. */
-export const halfway: readonly (typeof phases)[number][] = ['armed', 'activated', 'probed']
+/**
+ * The phases in which a step is half done. In earlier and later phases the hosts are all in the same state, which
+ * simulated hosts cover equally well.
+ */
+export const halfDonePhases: readonly (typeof phases)[number][] = ['armed', 'activated', 'probed']
 const custom = 'services/custom.yaml'
 const motd = 'files/n2/etc/motd'
 
-/** A change, and the lab that it starts from. */
-export interface Change {
+/** A change, and the edits that produce the lab before it. */
+export interface KillScenario {
   readonly what: string
-  readonly base: readonly Edit[]
-  readonly edits: readonly Edit[]
+  readonly base: readonly LabEdit[]
+  readonly edits: readonly LabEdit[]
 }
 
-/** One host gets a file. */
-export const ofOneHost: Change = {
+/** Changes a file on one host. */
+export const singleHostChange: KillScenario = {
   what: 'of one host that gets a file',
   base: [
     [
@@ -30,32 +36,38 @@ export const ofOneHost: Change = {
   edits: [[motd, 'one', 'two']],
 }
 
-/** All hosts get another corosync.conf. */
-export const ofAllHosts: Change = {
+/** Changes corosync.conf on all hosts. */
+export const allHostsChange: KillScenario = {
   what: 'of all hosts that get another corosync.conf',
   base: [],
   edits: [['services/corosync.yaml', 'token: 3000', 'token: 4000']],
 }
 
-/** One fault at each of these phases of a step. */
-export function killsIn({ what, base, edits }: Change, kill: string, at: readonly string[] = phases): void {
+/** Defines a test that injects the fault `kill` once in each of these phases of a step. */
+export function defineKillTest(
+  { what, base, edits }: KillScenario,
+  kill: string,
+  at: readonly string[] = phases,
+): void {
   const faults = at.map((phase) => `${kill}@1.${phase}`)
-  twin(`${kill} when a step ${what} is ${at.join(', ')}: after one more ordinary run every host is wholly new`, () =>
-    inRepository(
-      'test/labs/trio',
-      edits,
-      async (folder) => {
-        const { report, log } = await rehearse(folder, '--fault', ...faults)
-        assert.equal(report.violations, [], log.slice(-3000))
-        assert.is(report.faults.length, faults.length)
-        const ends = report.faults.map(({ name, rollout }) => `${name}: ${rollout}`)
-        const held = new Set(Object.values(report.hosts))
-        held.delete('unchanged')
-        assert.equal([...held], ['new'], ends.join('\n'))
-        process.stdout.write(`\n${faults.length} kills, 0 violations\n`)
-        assert.equal(leftBehind(), [])
-      },
-      base,
-    ),
+  twinTest(
+    `${kill} when a step ${what} is ${at.join(', ')}: after one more ordinary run every host is wholly new`,
+    () =>
+      withLabRepository(
+        'test/labs/trio',
+        edits,
+        async (folder) => {
+          const { report, log } = await runRehearseCommand(folder, '--fault', ...faults)
+          assert.equal(report.violations, [], log.slice(-3000))
+          assert.is(report.faults.length, faults.length)
+          const results = report.faults.map(({ name, rollout }) => `${name}: ${rollout}`)
+          const hostStates = new Set(Object.values(report.hosts))
+          hostStates.delete('unchanged')
+          assert.equal([...hostStates], ['new'], results.join('\n'))
+          process.stdout.write(`\n${faults.length} kills, 0 violations\n`)
+          assert.equal(rehearsalLeftovers(), [])
+        },
+        base,
+      ),
   )
 }

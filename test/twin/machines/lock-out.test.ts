@@ -1,12 +1,12 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Found } from './inside/lock-out.ts'
-import { leftBehind, runInside, twin } from './rehearse.ts'
+import type { LockoutResults } from './inside/lock-out.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 
-twin(
+twinTest(
   'a change that cuts the deployer off from a host is taken back by that host alone, whatever it cuts with; a host that lacks a package is not touched, and the command that installs it is named',
   async () => {
-    const { cuts, lacking } = JSON.parse(await runInside('test/labs/trio', 'lock-out.ts')) as Found
+    const { cuts, lacking } = JSON.parse(await runTwinProgram('test/labs/trio', 'lock-out.ts')) as LockoutResults
     assert.is(cuts.length, 4)
     for (const { name, exit, why: said, back, held, again } of cuts) {
       assert.is(exit, 3, `${name}: ${said}`)
@@ -24,7 +24,7 @@ twin(
     assert.is(lacking.failure?.next, 'on n2: apt-get install nftables; then deploy again')
     assert.ok(lacking.kept[0].includes('/var/lib/quorate/manifest.json '), 'what is kept was looked at')
     assert.is(lacking.kept[1], lacking.kept[0])
-    assert.equal(leftBehind(), [])
+    assert.equal(rehearsalLeftovers(), [])
   },
 )
 

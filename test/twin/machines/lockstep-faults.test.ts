@@ -1,18 +1,20 @@
 /** Another VRRP password on real machines, while nodes are switched off and on. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inRepository, leftBehind, rehearse, twin } from './rehearse.ts'
+import { withLabRepository, rehearsalLeftovers, runRehearseCommand, twinTest } from './rehearse.ts'
 
 const edits = [['services/keepalived.yaml', '    password: true\n', '']] as const
 
-twin('the deployer dies and nodes are switched off and on meanwhile: never two owners, and all are alike again', () =>
-  inRepository('scripts/demo/lab', edits, async (folder) => {
-    const faults = ['node-rebooted:pve2@1.activated', 'node-rebooted:pve1@1.activated', 'deployer-killed@1.probed']
-    const { report, log } = await rehearse(folder, '--fault', ...faults)
-    assert.equal(report.violations, [], log.slice(-3000))
-    assert.is(report.faults.length, faults.length)
-    assert.equal(leftBehind(), [])
-  }),
+twinTest(
+  'the deployer dies and nodes are switched off and on meanwhile: never two owners, and all are alike again',
+  () =>
+    withLabRepository('scripts/demo/lab', edits, async (folder) => {
+      const faults = ['node-rebooted:pve2@1.activated', 'node-rebooted:pve1@1.activated', 'deployer-killed@1.probed']
+      const { report, log } = await runRehearseCommand(folder, '--fault', ...faults)
+      assert.equal(report.violations, [], log.slice(-3000))
+      assert.is(report.faults.length, faults.length)
+      assert.equal(rehearsalLeftovers(), [])
+    }),
 )
 
 test.run()

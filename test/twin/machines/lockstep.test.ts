@@ -1,21 +1,21 @@
 /** Another VRRP password on real machines: who owns the virtual address is looked at many times a second. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { inRepository, leftBehind, rehearse, twin } from './rehearse.ts'
+import { withLabRepository, rehearsalLeftovers, runRehearseCommand, twinTest } from './rehearse.ts'
 
 const edits = [['services/keepalived.yaml', '    password: true\n', '']] as const
 const router = 'the router 10.0.1.1'
 
-twin('the password of a virtual router goes: never two owners, and the address answers all the time', () =>
-  inRepository('scripts/demo/lab', edits, async (folder) => {
-    const { exit, report, log } = await rehearse(folder)
+twinTest('the password of a virtual router goes: never two owners, and the address answers all the time', () =>
+  withLabRepository('scripts/demo/lab', edits, async (folder) => {
+    const { exit, report, log } = await runRehearseCommand(folder)
     assert.equal(report.violations, [], log.slice(-3000))
     assert.is(exit, 0)
     const pool = report.groups.find(({ id }) => id === 'keepalived.services')
     assert.is(pool?.fewest, 1, 'both backups were stopped at once')
     const [step] = report.steps
     assert.ok(!step?.measured.some(({ id }) => id === router), JSON.stringify(step))
-    assert.equal(leftBehind(), [])
+    assert.equal(rehearsalLeftovers(), [])
   }),
 )
 

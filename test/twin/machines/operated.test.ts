@@ -2,28 +2,28 @@
 import { spawnSync } from 'node:child_process'
 import * as assert from 'uvu/assert'
 import { withWireguard } from '../../renderers/services/wireguard-lab.ts'
-import { exampleWith, kubernetesPart } from '../example-part.ts'
-import { leftBehind, runInside, twin } from './rehearse.ts'
+import { reduceExampleLab, kubernetesLabEdits } from '../example-part.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 
-twin(
+twinTest(
   'a guest whose node dies starts where "failures" said, with its last copy, and its backup can be restored',
   async () => {
-    assert.is(await runInside('scripts/demo/lab', 'live-on.ts', [['services/dnsmasq.yaml', '', null]]), 'passed')
+    assert.is(await runTwinProgram('scripts/demo/lab', 'live-on.ts', [['services/dnsmasq.yaml', '', null]]), 'passed')
   },
 )
 
-twin('updates and restarts cost one vote at a time, whatever goes wrong', async () => {
-  assert.is(await runInside('scripts/demo/lab', 'upkeep.ts'), 'passed')
-  assert.equal(leftBehind(), [])
+twinTest('updates and restarts cost one vote at a time, whatever goes wrong', async () => {
+  assert.is(await runTwinProgram('scripts/demo/lab', 'upkeep.ts'), 'passed')
+  assert.equal(rehearsalLeftovers(), [])
 })
 
-twin('WireGuard changes without a cut between the others, and goes round each broken line', async () => {
-  assert.is(await runInside('lab', 'wireguard.ts', [...exampleWith(), ...withWireguard]), 'passed')
+twinTest('WireGuard changes without a cut between the others, and goes round each broken line', async () => {
+  assert.is(await runTwinProgram('lab', 'wireguard.ts', [...reduceExampleLab(), ...withWireguard]), 'passed')
 })
 
 const title = "Kubernetes' API serves again after each node's death and each change, and loses no write"
 if (spawnSync('kube-apiserver', ['--version']).status === 0)
-  twin(title, async () => assert.is(await runInside('lab', 'kubernetes.ts', kubernetesPart), 'passed'))
-else twin.skip(`${title} (kube-apiserver is not installed)`, () => {})
+  twinTest(title, async () => assert.is(await runTwinProgram('lab', 'kubernetes.ts', kubernetesLabEdits), 'passed'))
+else twinTest.skip(`${title} (kube-apiserver is not installed)`, () => {})
 
-twin.run()
+twinTest.run()

@@ -1,11 +1,11 @@
 import * as assert from 'uvu/assert'
-import type { Found } from './inside/pvecm.ts'
-import { leftBehind, runInside, twin } from './rehearse.ts'
+import type { PvecmResult } from './inside/pvecm.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
 
-twin(
+twinTest(
   'three Proxmox nodes as installed become one cluster by typed commands, and one that is cut off keeps what it had',
   async () => {
-    const found = JSON.parse(await runInside('scripts/demo/lab', 'pvecm.ts', [])) as Found
+    const found = JSON.parse(await runTwinProgram('scripts/demo/lab', 'pvecm.ts', [])) as PvecmResult
     assert.equal(found.alone, ['pve1', 'pve2', 'pve3'])
     assert.equal(found.together, ['pve1', 'pve1', 'pve1'])
     assert.match(found.halfway, /Permission denied|Operation not permitted/)
@@ -20,8 +20,8 @@ twin(
     assert.match(found.later, 'Permission denied')
     assert.is(found.modes, '440\n555\n500')
     assert.equal([found.old, found.back], ['old', 'new'])
-    assert.equal(leftBehind(), [])
+    assert.equal(rehearsalLeftovers(), [])
   },
 )
 
-twin.run()
+twinTest.run()

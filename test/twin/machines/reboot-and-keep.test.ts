@@ -3,12 +3,12 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { halfway, killsIn, ofOneHost } from './kills.ts'
-import { inRepository, launcher, leftBehind, startRehearsal, twin } from './rehearse.ts'
-import { isEveryCase } from '../../tools/cases.ts'
+import { halfDonePhases, defineKillTest, singleHostChange } from './kills.ts'
+import { withLabRepository, launcher, rehearsalLeftovers, startRehearsal, twinTest } from './rehearse.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
 
 // A probe writes nothing: to the host it is the same whether the power goes before it or after it.
-killsIn(ofOneHost, 'node-rebooted', isEveryCase ? halfway : ['activated'])
+defineKillTest(singleHostChange, 'node-rebooted', isExhaustiveRun ? halfDonePhases : ['activated'])
 
 /** A person who enters a machine and types these lines. */
 function look(folder: string, host: string, lines: string) {
@@ -16,8 +16,8 @@ function look(folder: string, host: string, lines: string) {
   return spawnSync(process.execPath, words, { cwd: folder, input: lines, encoding: 'utf8' })
 }
 
-twin('machines that are kept can be looked into until Ctrl-C ends them', () =>
-  inRepository(
+twinTest('machines that are kept can be looked into until Ctrl-C ends them', () =>
+  withLabRepository(
     'test/labs/trio',
     [],
     async (folder) => {
@@ -50,9 +50,9 @@ twin('machines that are kept can be looked into until Ctrl-C ends them', () =>
         child.kill('SIGINT')
       }
       assert.is(await ended, 0, log.slice(-3000))
-      assert.equal(leftBehind(), [])
+      assert.equal(rehearsalLeftovers(), [])
     },
-    ofOneHost.base,
+    singleHostChange.base,
   ),
 )
 

@@ -1,73 +1,78 @@
-/** Rehearsals as a user starts them, and what they must not leave. Each takes minutes. */
+/** Starts rehearsals as a user does, and finds anything that they leave behind. Each rehearsal takes minutes. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
-import { closeEnclosure, openEnclosure, runEnclosed, whyNoTwin } from '../../../scripts/lib/twin/machines/enclosure.ts'
-import { imagesFor } from '../../../scripts/lib/twin/machines/image.ts'
+import {
+  removeTwinSandbox,
+  createTwinSandbox,
+  runInTwinSandbox,
+  checkTwinPrerequisites,
+} from '../../../scripts/lib/twin/machines/sandbox.ts'
+import { ensureHostImages } from '../../../scripts/lib/twin/machines/image.ts'
 import type { RehearsalReport } from '../../../scripts/lib/twin/report.ts'
-import { top } from '../../house/source-tree.ts'
-import { edit, onRelease, renderEdited, type Edit } from '../edited-lab.ts'
-import type { StageOrder } from './inside/own-stage.ts'
-import { typescript } from '../../tools/typescript.ts'
-import { inFolder } from '../../tools/folders.ts'
+import { repositoryRoot } from '../../house/source-tree.ts'
+import { applyLabEdit, debianReleaseEdit, renderEdited, type LabEdit } from '../edited-lab.ts'
+import type { TwinProgramInput } from './inside/own-stage.ts'
+import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
+import { withTempFolder } from '../../tools/folders.ts'
 
-const find = (program: string) =>
+const isInstalled = (program: string) =>
   Promise.resolve(spawnSync('/bin/sh', ['-c', 'command -v "$1"', 'sh', program]).status === 0)
-const why = await whyNoTwin(find)
-/** A test that needs a twin. */
-export const twin: typeof test = Object.assign(
+const skipReason = await checkTwinPrerequisites(isInstalled)
+/** Defines a test that is skipped if this machine cannot run a twin. */
+export const twinTest: typeof test = Object.assign(
   (name: string, run: Parameters<typeof test>[1]) =>
-    why === null ? test(name, run) : test.skip(`${name} (${why.what})`, run),
+    skipReason === null ? test(name, run) : test.skip(`${name} (${skipReason.what})`, run),
   test,
 )
 
-export const launcher = join(top, 'scripts/launcher.js')
-const state = '/run/quorate-twin'
+export const launcher = join(repositoryRoot, 'scripts/launcher.js')
+const stateFolder = '/run/quorate-twin'
 
-/** The lab in a repository of its own, committed (`base`: edited before that), and then edited; gone after the test. */
-export async function inRepository(
+/** Copies the lab into a temporary repository, commits it with the `base` edits, applies `edits` and calls `run`. */
+export async function withLabRepository(
   lab: string,
-  edits: readonly Edit[],
+  edits: readonly LabEdit[],
   run: (folder: string) => Promise<void>,
-  base: readonly Edit[] = [],
+  base: readonly LabEdit[] = [],
 ): Promise<void> {
-  await inFolder(async (folder) => {
-    cpSync(join(top, lab), join(folder, 'lab'), { recursive: true })
-    const git = (...words: readonly string[]) =>
-      execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.org', ...words], {
+  await withTempFolder(async (folder) => {
+    cpSync(join(repositoryRoot, lab), join(folder, 'lab'), { recursive: true })
+    const git = (...args: readonly string[]) =>
+      execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.org', ...args], {
         cwd: folder,
         stdio: 'ignore',
       })
-    for (const one of [onRelease(lab), ...base]) edit(join(folder, 'lab'), one)
+    for (const change of [debianReleaseEdit(lab), ...base]) applyLabEdit(join(folder, 'lab'), change)
     git('init', '-q')
     git('add', '-A')
     git('commit', '-qm', 'base')
-    for (const one of edits) edit(join(folder, 'lab'), one)
+    for (const change of edits) applyLabEdit(join(folder, 'lab'), change)
     await run(folder)
   })
 }
 
-interface Ran {
+interface RehearsalRun {
   readonly exit: number | null
   readonly report: RehearsalReport
   readonly log: string
 }
 
-/** Processes whose rehearsals this one has to answer for: another test's may run beside it. */
-const ours = [process.pid]
+/** The processes whose rehearsals belong to this test file. Rehearsals of other tests may run concurrently. */
+const ownPids = [process.pid]
 
-/** `quorate rehearse` for the lab in the repository. */
-export function startRehearsal(folder: string, ...words: readonly string[]) {
-  const all = [launcher, 'rehearse', '--lab', join(folder, 'lab'), '--base', 'HEAD', ...words]
-  const child = spawn(process.execPath, all, { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] })
-  if (child.pid !== undefined) ours.push(child.pid)
+/** Starts `quorate rehearse` for the lab in the repository. */
+export function startRehearsal(folder: string, ...args: readonly string[]) {
+  const argv = [launcher, 'rehearse', '--lab', join(folder, 'lab'), '--base', 'HEAD', ...args]
+  const child = spawn(process.execPath, argv, { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] })
+  if (child.pid !== undefined) ownPids.push(child.pid)
   return child
 }
 
-/** Rehearses the change in the repository; rejects where there is no report. */
-export function rehearse(folder: string, ...words: readonly string[]): Promise<Ran> {
-  const child = startRehearsal(folder, '--json', ...words)
+/** Rehearses the change in the repository. Rejects if there is no report. */
+export function runRehearseCommand(folder: string, ...args: readonly string[]): Promise<RehearsalRun> {
+  const child = startRehearsal(folder, '--json', ...args)
   let out = ''
   let log = ''
   child.stdout.on('data', (chunk: Buffer) => (out += chunk.toString()))
@@ -80,19 +85,22 @@ export function rehearse(folder: string, ...words: readonly string[]): Promise<R
   )
 }
 
-/** Runs a test's own program, a file in inside/, in an enclosure for the nodes of a lab with some edits, and with those of a `change` besides; gives the last line that it printed. */
-export async function runInside(
+/**
+ * Runs a test program from inside/ in the twin's namespaces, and returns the last line that it printed. The twin is for
+ * `lab` with `baseEdits`, and `change` has the further edits to rehearse.
+ */
+export async function runTwinProgram(
   lab: string,
   program: string,
-  more: readonly Edit[] = [],
-  change: readonly Edit[] = [],
+  baseEdits: readonly LabEdit[] = [],
+  change: readonly LabEdit[] = [],
 ): Promise<string> {
-  const edits = [onRelease(lab), ...more]
+  const edits = [debianReleaseEdit(lab), ...baseEdits]
   const { rendering } = await renderEdited(lab, [...edits, ...change])
-  const images = await imagesFor([rendering], { folder: '/var/cache/quorate/images', making: () => {} })
-  const enclosure = await openEnclosure(join(top, lab))
+  const images = await ensureHostImages([rendering], { folder: '/var/cache/quorate/images', making: () => {} })
+  const enclosure = await createTwinSandbox(join(repositoryRoot, lab))
   const lines: string[] = []
-  const order: StageOrder = {
+  const order: TwinProgramInput = {
     lab,
     edits,
     change,
@@ -100,39 +108,45 @@ export async function runInside(
     cgroup: enclosure.cgroup,
     images,
   }
-  const words = [process.execPath, ...typescript(join(import.meta.dirname, 'inside', program), JSON.stringify(order))]
+  const argv = [
+    process.execPath,
+    ...nodeTypeScriptArgs(join(import.meta.dirname, 'inside', program), JSON.stringify(order)),
+  ]
   try {
-    await runEnclosed(enclosure, words, '', (line) => lines.push(line), new AbortController().signal)
+    await runInTwinSandbox(enclosure, argv, '', (line) => lines.push(line), new AbortController().signal)
   } finally {
-    await closeEnclosure(enclosure)
+    await removeTwinSandbox(enclosure)
   }
   return lines.at(-1) ?? ''
 }
 
-/** Whoever once typed `ip netns add` on this machine has a mount that no rehearsal made. */
-const thereBefore = new Set(why === null ? traces() : [])
+/** If `ip netns add` was ever run on this machine, there is a mount that no rehearsal created. */
+const initialTraces = new Set(skipReason === null ? listTraces() : [])
 
-/** What this test's rehearsals, which are over, must not have left. */
-export function leftBehind(): readonly string[] {
-  return traces().filter((trace) => {
-    const pid = ownerOf(trace)
-    return pid === null ? !thereBefore.has(trace) : ours.includes(pid)
+/** Returns what the finished rehearsals of this test file left behind, which must be nothing. */
+export function rehearsalLeftovers(): readonly string[] {
+  return listTraces().filter((trace) => {
+    const pid = ownerPid(trace)
+    return pid === null ? !initialTraces.has(trace) : ownPids.includes(pid)
   })
 }
 
-/** The machines of the rehearsal that this process runs. */
-export function machinesOf(pid: number | undefined): readonly string[] {
-  return traces().filter((trace) => trace.startsWith('systemd-nspawn') && ownerOf(trace) === pid)
+/** Returns the machines of the rehearsal that the process `pid` runs. */
+export function runningMachines(pid: number | undefined): readonly string[] {
+  return listTraces().filter((trace) => trace.startsWith('systemd-nspawn') && ownerPid(trace) === pid)
 }
 
-/** The process after which the rehearsal is named that the trace is of; null where it has no name in it. */
-function ownerOf(trace: string): number | null {
+/** Returns the PID in the name of the rehearsal that left this trace, or null if the trace contains no such name. */
+function ownerPid(trace: string): number | null {
   const name = /\b(\d+)-[0-9a-f]{8}\b/.exec(trace)
   return name === null ? null : Number(name[1])
 }
 
-/** Machines, mounts, cgroups and records of all rehearsals. Only a mount of a network namespace has no name in it, and none is ever seen from here. */
-function traces(): readonly string[] {
+/**
+ * Lists the machines, mounts, cgroups and records of all rehearsals. Only network namespace mounts lack a rehearsal
+ * name, and those of a rehearsal are never visible from here.
+ */
+function listTraces(): readonly string[] {
   const processes = readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .map((pid) => {
@@ -142,13 +156,13 @@ function traces(): readonly string[] {
         return ''
       }
     })
-    .filter((words) => /^systemd-nspawn .*--network-namespace-path=\/run\/netns/.test(words))
+    .filter((commandLine) => /^systemd-nspawn .*--network-namespace-path=\/run\/netns/.test(commandLine))
   const mounts = readFileSync('/proc/self/mountinfo', 'utf8')
     .split('\n')
-    .filter((line) => line.includes(state) || line.includes(' /run/netns '))
+    .filter((line) => line.includes(stateFolder) || line.includes(' /run/netns '))
   const groups = ['/sys/fs/cgroup/unified', '/sys/fs/cgroup/systemd', '/sys/fs/cgroup']
     .filter((root) => existsSync(root))
     .flatMap((root) => readdirSync(root).filter((name) => name.startsWith('quorate-twin')))
-  const records = existsSync(state) ? readdirSync(state) : []
+  const records = existsSync(stateFolder) ? readdirSync(stateFolder) : []
   return [...processes, ...mounts, ...groups, ...records]
 }

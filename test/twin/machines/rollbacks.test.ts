@@ -1,13 +1,15 @@
 /** What a rollback leaves running, on Debian with the real systemd and the real daemons. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Found } from './inside/rollbacks.ts'
-import { runInside, twin } from './rehearse.ts'
+import type { RollbackResults } from './inside/rollbacks.ts'
+import { runTwinProgram, twinTest } from './rehearse.ts'
 import { addedCases, everyAddition, rollbackCases } from './rollback-cases.ts'
 
-let running: Promise<Found> | undefined
+let running: Promise<RollbackResults> | undefined
 const found = () =>
-  (running ??= runInside('test/labs/trio', 'rollbacks.ts', [], everyAddition).then((line) => JSON.parse(line) as Found))
+  (running ??= runTwinProgram('test/labs/trio', 'rollbacks.ts', [], everyAddition).then(
+    (line) => JSON.parse(line) as RollbackResults,
+  ))
 
 const names = [
   ...addedCases.map(([name]) => `${name} is added`),
@@ -16,7 +18,7 @@ const names = [
 ]
 
 for (const name of names) {
-  twin(`after a rollback the running state is as before: ${name}`, async () => {
+  twinTest(`after a rollback the running state is as before: ${name}`, async () => {
     const attempt = (await found()).attempts.find((each) => each.name === name)
     assert.ok(attempt !== undefined)
     assert.is(attempt.exit, 3, attempt.failure)
@@ -26,7 +28,7 @@ for (const name of names) {
   })
 }
 
-twin(
+twinTest(
   'the boot guard runs before every unit that reads the files of a step, and the firewall before the network',
   async () => {
     assert.equal((await found()).powerCut.order, {
@@ -40,7 +42,7 @@ twin(
   },
 )
 
-twin(
+twinTest(
   "after a power cut the first boot has the old variables and the old units, and the user's command runs again",
   async () => {
     const { whileArmed, afterBoot } = (await found()).powerCut

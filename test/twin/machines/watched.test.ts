@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Edit } from '../edited-lab.ts'
-import { leftBehind, runInside, twin } from './rehearse.ts'
-import type { Found } from './inside/watched.ts'
+import type { LabEdit } from '../edited-lab.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
+import type { MonitoringResult } from './inside/watched.ts'
 
 const service = `network: services
 servers: [pve1]
@@ -12,18 +12,21 @@ quorum: [nodes]
 alertmanager:
   webhook: { url: 'http://10.0.1.99/' }
 `
-const prometheus: readonly Edit[] = [['services/prometheus.yaml', null, service]]
+const prometheus: readonly LabEdit[] = [['services/prometheus.yaml', null, service]]
 
-twin('Prometheus reaches all that the lab has it watch, and an alert tells of a node that has no power', async () => {
-  const found = JSON.parse(await runInside('scripts/demo/lab', 'watched.ts', prometheus)) as Found
-  const { targets, early, alerts } = found
-  const nodes = ['pve1', 'pve2', 'pve3'].map((host) => `node ${host}`)
-  assert.equal(Object.keys(targets).toSorted(), ['alertmanager pve1', ...nodes, 'prometheus pve1'])
-  assert.equal([...new Set(Object.values(targets))], ['1'])
-  assert.equal(early, [])
-  assert.ok(alerts.includes('QuorumMemberMissing'), JSON.stringify(found))
-  assert.not(alerts.includes('QuorumLost'), 'two of three are a quorum')
-  assert.equal(leftBehind(), [])
-})
+twinTest(
+  'Prometheus reaches all that the lab has it watch, and an alert tells of a node that has no power',
+  async () => {
+    const found = JSON.parse(await runTwinProgram('scripts/demo/lab', 'watched.ts', prometheus)) as MonitoringResult
+    const { targets, early, alerts } = found
+    const nodes = ['pve1', 'pve2', 'pve3'].map((host) => `node ${host}`)
+    assert.equal(Object.keys(targets).toSorted(), ['alertmanager pve1', ...nodes, 'prometheus pve1'])
+    assert.equal([...new Set(Object.values(targets))], ['1'])
+    assert.equal(early, [])
+    assert.ok(alerts.includes('QuorumMemberMissing'), JSON.stringify(found))
+    assert.not(alerts.includes('QuorumLost'), 'two of three are a quorum')
+    assert.equal(rehearsalLeftovers(), [])
+  },
+)
 
 test.run()

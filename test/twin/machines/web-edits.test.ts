@@ -1,8 +1,8 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import type { Edit } from '../edited-lab.ts'
-import { leftBehind, runInside, twin } from './rehearse.ts'
-import type { Found } from './inside/web-edits.ts'
+import type { LabEdit } from '../edited-lab.ts'
+import { rehearsalLeftovers, runTwinProgram, twinTest } from './rehearse.ts'
+import type { WebEditsResult } from './inside/web-edits.ts'
 
 const service = `version: 9
 datacenter: { keyboard: de }
@@ -13,7 +13,7 @@ groups:
 guests:
   desk1: { display: spice }
 `
-const proxmox: readonly Edit[] = [
+const proxmox: readonly LabEdit[] = [
   ['services/proxmox.yaml', null, service],
   [
     'guests/desk1.yaml',
@@ -22,10 +22,12 @@ const proxmox: readonly Edit[] = [
   ],
 ]
 
-twin(
+twinTest(
   'what people do in the web interface between two rollouts survives; where they changed an entry of the lab’s, nothing is written and the change is shown',
   async () => {
-    const { exits, shown, files } = JSON.parse(await runInside('scripts/demo/lab', 'web-edits.ts', proxmox)) as Found
+    const { exits, shown, files } = JSON.parse(
+      await runTwinProgram('scripts/demo/lab', 'web-edits.ts', proxmox),
+    ) as WebEditsResult
     assert.equal(exits, [0, 4, 0], JSON.stringify(shown))
     const [survived = {}, untouched = {}, resumed = {}] = files
     const holds = (all: Readonly<Record<string, string>>, path: string, ...lines: readonly string[]) => {
@@ -48,7 +50,7 @@ twin(
     assert.match(shown[0]?.hunks ?? '', '-\tpath /var/lib/vz\n+\tpath /srv/vz\n')
     holds(untouched, 'storage.cfg', '\tpath /srv/vz', '\tcontent iso,backup,vztmpl', 'nfs: byhand')
     holds(resumed, 'storage.cfg', '\tpath /var/lib/vz', '\tcontent iso', 'nfs: byhand')
-    assert.equal(leftBehind(), [])
+    assert.equal(rehearsalLeftovers(), [])
   },
 )
 

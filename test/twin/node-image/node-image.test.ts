@@ -4,17 +4,17 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import { dirname, join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { FailureError } from '../../../scripts/lib/failure.ts'
-import { standIns } from '../../../scripts/lib/twin/limits.ts'
-import { hypervisorOptions } from '../../../scripts/lib/twin/machines/hypervisor.ts'
-import { removePaths, writeFiles } from '../../../scripts/lib/twin/machines/write-files.ts'
+import { listSimulatedComponents } from '../../../scripts/lib/twin/limitations.ts'
+import { nestedGuestNspawnArgs } from '../../../scripts/lib/twin/machines/nested-guests.ts'
+import { removeMachinePaths, writeMachineFiles } from '../../../scripts/lib/twin/machines/write-files.ts'
 import { readNodeImage } from '../../../scripts/lib/twin/node-image/read-node-image.ts'
-import { withRealGuests, zfsStorages } from '../../../scripts/lib/twin/node-image/real-guests.ts'
-import { realNodeFiles } from '../../../scripts/lib/twin/node-image/real-node.ts'
+import { adaptGuestsToNodeImage, zfsDatasetsByStorage } from '../../../scripts/lib/twin/node-image/adapt-guests.ts'
+import { nodeImageOverlayFiles } from '../../../scripts/lib/twin/node-image/node-files.ts'
 import type { RehearsalRequest } from '../../../scripts/lib/twin/request.ts'
-import { guestLab } from '../../deployment/labs/guest-lab.ts'
-import { top } from '../../house/source-tree.ts'
+import { renderGuestLab } from '../../deployment/labs/guest-lab.ts'
+import { repositoryRoot } from '../../house/source-tree.ts'
 import { suiteWithFolder } from '../../tools/folders.ts'
-import { typescript } from '../../tools/typescript.ts'
+import { nodeTypeScriptArgs } from '../../tools/typescript.ts'
 
 const test = suiteWithFolder('a node image')
 
@@ -60,19 +60,21 @@ test('only a program that it lacks gets a test double, and the report names it',
   const image = await readNodeImage(imageIn(folder, ['sbin/qm']), ['tinc'])
   assert.is(image.version, '9.2.11')
   const realNodes = { image, storage: '', datasets: [], files: {} }
-  const paths = realNodeFiles(realNodes).map(({ path }) => path)
+  const paths = nodeImageOverlayFiles(realNodes).map(({ path }) => path)
   assert.equal(
     paths.filter((path) => /\/(qm|pct|pvecm|pvesh|pveam|pve-cluster\.service)$/.test(path)),
     ['/usr/sbin/qm'],
   )
-  const lab = guestLab()
-  const simulated = standIns({ before: lab, after: lab, realNodes } as unknown as RehearsalRequest).join('\n')
+  const lab = renderGuestLab()
+  const simulated = listSimulatedComponents({ before: lab, after: lab, realNodes } as unknown as RehearsalRequest).join(
+    '\n',
+  )
   assert.match(simulated, 'qm: not in the node image')
   assert.not.match(simulated, 'pvecm')
 })
 
 test('a node gets no device but loop devices, and cannot load modules or set the clock', () => {
-  const options = hypervisorOptions({ diskMib: 1, removed: [], writable: {}, readOnly: {} })
+  const options = nestedGuestNspawnArgs({ diskMib: 1, removed: [], writable: {}, readOnly: {} })
   assert.equal(
     options.filter((option) => option.includes('/dev/') && !option.startsWith('--bind=/dev/loop')),
     [],
@@ -86,10 +88,10 @@ test('a symbolic link in it never leads to a write outside', async ({ folder }) 
   mkdirSync(join(root, 'root/.ssh'), { recursive: true })
   symlinkSync(join(outside, 'authorized_keys'), join(root, 'root/.ssh/authorized_keys'))
   symlinkSync(outside, join(root, 'etc'))
-  await writeFiles(root, [{ path: '/root/.ssh/authorized_keys', mode: 0o600, content: 'ours\n' }])
+  await writeMachineFiles(root, [{ path: '/root/.ssh/authorized_keys', mode: 0o600, content: 'ours\n' }])
   assert.is(readFileSync(join(root, 'root/.ssh/authorized_keys'), 'utf8'), 'ours\n')
-  await failureOf(writeFiles(root, [{ path: '/etc/ssh/key', mode: 0o600, content: '' }]))
-  await failureOf(removePaths(root, ['/etc/authorized_*']))
+  await failureOf(writeMachineFiles(root, [{ path: '/etc/ssh/key', mode: 0o600, content: '' }]))
+  await failureOf(removeMachinePaths(root, ['/etc/authorized_*']))
   assert.equal(readdirSync(outside), ['authorized_keys'])
   assert.is(readFileSync(join(outside, 'authorized_keys'), 'utf8'), 'mine\n')
 })
@@ -97,26 +99,30 @@ test('a symbolic link in it never leads to a write outside', async ({ folder }) 
 test('containers keep a ZFS storage and get a directory for any other, and VMs are not created', () => {
   const guest = (type: string, vmid: number, create: string) =>
     `type: ${type}\nvmid: ${vmid}\nnode: pve1\naddresses: { public: 192.0.2.${vmid} }\ncreate: { ${create} }\n`
-  const lab = guestLab({
+  const lab = renderGuestLab({
     'services/proxmox.yaml': 'version: 9\nstorage:\n  tank: { zfspool: tank/guests, content: [rootdir, images] }\n',
     'guests/wiki.yaml': guest('lxc', 110, 'storage: local-lvm, mounts: { /data: { disk: 1GiB } }'),
     'guests/blog.yaml': guest('lxc', 111, 'storage: tank'),
     'guests/app.yaml': guest('vm', 120, 'image: "local:import/debian.qcow2"'),
   })
-  const { guests = {}, hosts } = withRealGuests(lab, [])
-  assert.equal([...zfsStorages(lab)], [['tank', 'tank/guests']])
+  const { guests = {}, hosts } = adaptGuestsToNodeImage(lab, [])
+  assert.equal([...zfsDatasetsByStorage(lab)], [['tank', 'tank/guests']])
   assert.equal(Object.keys(guests), ['blog', 'wiki'])
   assert.match(guests['wiki']?.commands[0]?.join(' ') ?? '', '--rootfs rehearsal:8 --mp0 rehearsal:1,mp=/data')
   assert.match(guests['blog']?.commands[0]?.join(' ') ?? '', '--rootfs tank:8')
   assert.is(hosts['app']?.way.guest, undefined)
   assert.match(JSON.stringify(lab.hosts['pve1']?.parts), '120.conf')
   assert.not.match(JSON.stringify(hosts['pve1']?.parts), '120.conf')
-  assert.equal(withRealGuests(lab, ['pct', 'qm']), lab)
+  assert.equal(adaptGuestsToNodeImage(lab, ['pct', 'qm']), lab)
 })
 
 test('npm run test:proxmox says that it needs one, and fails', () => {
   const env = { ...process.env, QUORATE_PVE_ROOT: '' }
-  const { status, stdout } = spawnSync(process.execPath, typescript(join(top, 'test/proxmox/run.ts')), { env })
+  const { status, stdout } = spawnSync(
+    process.execPath,
+    nodeTypeScriptArgs(join(repositoryRoot, 'test/proxmox/run.ts')),
+    { env },
+  )
   assert.is(status, 1)
   assert.match(stdout.toString(), /^QUORATE_PVE_ROOT is not set\n[^]*0 passed, 1 failed, 0 skipped\n$/)
 })

@@ -1,7 +1,7 @@
 /** A local apt archive with Debian's own libc6, systemd and a second kernel. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { aptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
+import { resolveImageAptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
 import { execute } from './execute.ts'
 
 /** Its name sorts after that of the installed kernel, so it counts as the newer one. It is also the smallest. */
@@ -13,7 +13,7 @@ const index = String.raw`for deb in *.deb; do
 done >Packages`
 
 export async function createArchive(folder: string): Promise<void> {
-  const { suite, sources } = await aptSources(13)
+  const { suite, sources } = await resolveImageAptSources(13)
   const keep = `--extract-hook=cd "$1"/var/cache/apt/archives && cp libc6_* systemd_* linux-image-* '${folder}'`
   await mkdir(folder)
   const download = ['--variant=extract', '--architectures=amd64', `--include=libc6,systemd,${secondKernel}`, keep]
@@ -22,7 +22,10 @@ export async function createArchive(folder: string): Promise<void> {
   await execute(['env', `--chdir=${folder}`, 'sh', 'index.sh'])
 }
 
-/** For the VM's shell: dpkg takes libc6, systemd and the kernel's metapackage for old versions, so apt installs the archive's. */
-export const makeOutdated = String.raw`sed -i -E '/^Package: (libc6|systemd)$/,/^$/s/^Version: .*/&~old/' /var/lib/dpkg/status
+/**
+ * A script for the VM that makes dpkg treat libc6, systemd and the kernel metapackage as outdated, so that apt installs
+ * the archive's versions.
+ */
+export const markOutdatedScript = String.raw`sed -i -E '/^Package: (libc6|systemd)$/,/^$/s/^Version: .*/&~old/' /var/lib/dpkg/status
 printf 'Package: ${secondKernel}\nStatus: install ok installed\nArchitecture: amd64\nVersion: 1\nMaintainer: test\nDescription: test\n\n' >>/var/lib/dpkg/status
 : >/var/lib/dpkg/info/${secondKernel}.list`

@@ -8,7 +8,7 @@ import { debianSystem } from './system.ts'
 export interface DiskContents {
   /** Written on top of Debian's files, by absolute path. Scripts are executable, and files named `…_key` are private. */
   readonly files: Readonly<Record<string, string>>
-  /** Folders of this machine that are copied, by their path on the disk. */
+  /** Folders to copy from this machine, keyed by their path on the disk. */
   readonly folders?: Readonly<Record<string, string>>
   /** systemd units to enable. */
   readonly units: readonly string[]
@@ -17,13 +17,16 @@ export interface DiskContents {
 }
 
 const mebibyte = 1024 * 1024
-/** MiB. GRUB's core image is in the gap before the first partition. */
+/** In MiB. GRUB's core image is in the gap before the first partition. */
 const partitions = { root: { start: 1, size: 3072 }, data: { start: 3073, size: 1024 } }
 
 /** Under emulation, norandmaps lets QEMU reuse translated code, so that processes start several times faster. */
 const kernelOptions = 'console=ttyS0,115200 norandmaps mitigations=off init_on_alloc=0 audit=0'
 
-/** They have nothing to do in this VM, and would slow down every `systemctl daemon-reload`. An empty file masks one. */
+/**
+ * These generators are not needed in the VM and would slow down every `systemctl daemon-reload`. An empty file masks a
+ * generator.
+ */
 const maskedGenerators = Object.fromEntries(
   ['debug', 'gpt-auto', 'hibernate-resume', 'rc-local', 'run', 'ssh', 'system-update', 'sysv', 'tpm2'].map((name) => [
     `/etc/systemd/system-generators/systemd-${name}-generator`,
@@ -76,7 +79,10 @@ async function writePartitionTable(path: string): Promise<void> {
   await execute(['sfdisk', '--quiet', '--no-tell-kernel', path], `label: dos\n${lines.join('')}`)
 }
 
-/** The first 440 bytes of the MBR are boot code. Unless patched, GRUB's loads the core image from the second sector. */
+/**
+ * The first 440 bytes of the MBR are boot code. Unless it is patched, GRUB's boot code loads the core image from the
+ * second sector.
+ */
 async function installGrub(path: string, grub: string): Promise<void> {
   const [boot, core] = [await readFile(join(grub, 'boot.img')), await readFile(join(grub, 'core.img'))]
   const disk = await open(path, 'r+')

@@ -1,8 +1,10 @@
-import { run } from '../../../scripts/lib/twin/command.ts'
+import { runProcess } from '../../../scripts/lib/twin/run-process.ts'
 
-/** Runs a program on this machine and returns its standard output. Throws, with all it printed, unless it exits with 0. */
+/**
+ * Runs a program on this machine and returns its standard output. Throws with all its output unless it exits with 0.
+ */
 export async function execute(argv: readonly string[], input = ''): Promise<string> {
-  const { exit, stdout, stderr } = await run(argv, input)
+  const { exit, stdout, stderr } = await runProcess(argv, input)
   if (exit !== 0) throw new Error(`${argv.join(' ')} exited with ${exit ?? 'a signal'}:\n${stdout}${stderr}`)
   return stdout
 }

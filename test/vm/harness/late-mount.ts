@@ -14,7 +14,7 @@ RemainAfterExit=yes
 ExecStart=/usr/local/sbin/wait-for-other-jobs
 `
 
-/** The limit is for a job that waits for the mount without telling systemd. */
+/** The retry limit covers a job that waits for the mount without declaring that to systemd. */
 const script = `#!/bin/sh
 idle=0
 for try in $(seq 60); do

@@ -18,7 +18,10 @@ export interface Hardware {
   readonly network: Network
   /** The kernel's and systemd's console messages are appended to this file. */
   readonly bootLog: string
-  /** The PCI slot of the first NIC; the second is in the next one. In another slot than 3, udev gives them other names. */
+  /**
+   * The PCI slot of the first NIC. The second NIC is in the next slot. With a slot other than 3, udev gives the NICs
+   * different names.
+   */
   readonly nicSlot?: number
 }
 
@@ -33,7 +36,7 @@ export async function startMachine(hardware: Hardware): Promise<Machine> {
   const qemu = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'], detached: true })
   const closed = once(qemu, 'close')
   if (qemu.pid !== undefined) raisePriority(qemu.pid)
-  // The console reports a VM that has stopped.
+  // Write errors are ignored, because the console already reports a stopped VM.
   qemu.stdin.on('error', () => qemu.stdin.destroy())
   const cutPower = async () => {
     qemu.kill('SIGKILL')
@@ -48,8 +51,8 @@ export async function startMachine(hardware: Hardware): Promise<Machine> {
 }
 
 /**
- * The VM's timers run in real time, however little processor time it gets. With autogroups (sched(7)), a nice value only counts within a session, so
- * QEMU has a session of its own, whose group gets the same value.
+ * Raises QEMU's priority, because the VM's timers run in real time however little CPU time it gets. With autogroups
+ * (sched(7)), a nice value counts only within a session, so QEMU has its own session, whose group gets the same value.
  */
 function raisePriority(pid: number): void {
   const niceness = -5

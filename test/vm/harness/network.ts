@@ -5,7 +5,7 @@ import { execute } from './execute.ts'
 
 export interface Network {
   readonly tap: string
-  /** The MAC address of this side. */
+  /** The MAC address of the TAP device. */
   readonly mac: string
   /** The command line that runs `argv` in the namespace. The program is killed if this process dies. */
   inside(argv: readonly string[]): [string, ...string[]]
@@ -17,12 +17,15 @@ export interface Network {
 const tap = 'tap0'
 const mac = '02:00:00:00:00:01'
 
-/** `address`: this side's, with its prefix length. The namespace has no name, so it ends with its last process. */
+/**
+ * `address` is the TAP device's address with its prefix length. The namespace has no name, so it ends with its last
+ * process.
+ */
 export async function createNetwork(address: string): Promise<Network> {
   const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo ready; exec ip -force -batch -'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
-  // Before this line, the process may still be in this machine's own namespace.
+  // Until it prints "ready", the process may still be in this machine's own namespace.
   await Promise.race([once(holder.stdout, 'data'), once(holder, 'close')])
   if (holder.exitCode !== null) throw new Error('cannot create a network namespace: run the test as root')
   const network: Network = {

@@ -9,7 +9,10 @@ export interface SerialConsole {
 
 const greeting = '@@ready'
 
-/** What the VM needs on its disk. The pipes hide the terminal, so that there are no prompts, pagers or colours. */
+/**
+ * The files that the VM needs on its disk. The pipes hide the terminal, so that there are no prompts, pagers or
+ * colours.
+ */
 export const consoleShellFiles = {
   '/etc/systemd/system/console-shell.service': `[Unit]
 Description=Root shell on ttyS1
@@ -32,7 +35,7 @@ export async function openSerialConsole(
   output: Readable,
   bootSeconds: number,
 ): Promise<SerialConsole> {
-  const read = reader(output)
+  const read = createOutputReader(output)
   await read(new RegExp(`${greeting}\n`), bootSeconds, 'the shell to start')
   const oneAtATime = pLimit(1)
   let count = 0
@@ -41,8 +44,8 @@ export async function openSerialConsole(
     input.write(
       `echo @@begin ${id}; timeout ${seconds} sh -ec ${quote(script)} </dev/null 2>&1; echo "@@end ${id} $?"\n`,
     )
-    const answer = new RegExp(String.raw`@@begin ${id}\n([\s\S]*)@@end ${id} (\d+)\n`)
-    const [, printed = '', exit] = await read(answer, seconds + 30, script)
+    const resultPattern = new RegExp(String.raw`@@begin ${id}\n([\s\S]*)@@end ${id} (\d+)\n`)
+    const [, printed = '', exit] = await read(resultPattern, seconds + 30, script)
     const failure = exit === '124' ? `did not end within ${seconds} s` : `exited with ${exit}`
     if (exit !== '0') throw new Error(`on the serial console, "${script}" ${failure}:\n${printed}`)
     return printed.trim()
@@ -55,20 +58,20 @@ function quote(text: string): string {
 }
 
 /** Returns a function that waits until the output matches a pattern, and consumes the output up to there. */
-function reader(output: Readable) {
+function createOutputReader(output: Readable) {
   let text = ''
   output.setEncoding('utf8').on('data', (chunk: string) => (text += chunk))
   return (pattern: RegExp, seconds: number, what: string) =>
     new Promise<RegExpExecArray>((resolve, reject) => {
       const stopListening = () => {
         clearTimeout(timer)
-        output.off('data', look).off('close', look)
+        output.off('data', checkOutput).off('close', checkOutput)
       }
-      const fail = (why: string) => {
+      const fail = (reason: string) => {
         stopListening()
-        reject(new Error(`${why} while the serial console waited for: ${what}\n${text}`))
+        reject(new Error(`${reason} while the serial console waited for: ${what}\n${text}`))
       }
-      const look = () => {
+      const checkOutput = () => {
         const match = pattern.exec(text)
         if (match === null) return output.closed ? fail('the VM stopped') : undefined
         text = text.slice(match.index + match[0].length)
@@ -76,7 +79,7 @@ function reader(output: Readable) {
         resolve(match)
       }
       const timer = setTimeout(fail, seconds * 1000, `${seconds} s passed`)
-      output.on('data', look).on('close', look)
-      look()
+      output.on('data', checkOutput).on('close', checkOutput)
+      checkOutput()
     })
 }

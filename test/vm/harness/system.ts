@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { canonicalJson, sha256 } from '../../../scripts/lib/bundle/canonical.ts'
-import { aptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
+import { resolveImageAptSources } from '../../../scripts/lib/twin/machines/apt-sources.ts'
 import { execute } from './execute.ts'
 
 const cache = '/var/cache/quorate/vm'
@@ -23,7 +23,8 @@ const recipe = [
   '--essential-hook=mkdir -p "$1"/etc/initramfs-tools/conf.d && echo MODULES=list >"$1"/etc/initramfs-tools/conf.d/modules',
   String.raw`--customize-hook=printf '%s\n' virtio_pci virtio_blk virtio_net ext4 >>"$1"/etc/initramfs-tools/modules`,
   '--customize-hook=chroot "$1" update-initramfs -u',
-  // grub-install needs a block device. grub-mkimage only writes a file, which createDisk copies to the start of the disk.
+  // grub-install needs a block device, whereas grub-mkimage only writes a file, which createDisk copies to the start of
+  // the disk.
   '--customize-hook=mkdir -p "$1"/boot/grub && cp -r "$1"/usr/lib/grub/i386-pc "$1"/boot/grub/',
   '--customize-hook=chroot "$1" grub-mkimage -O i386-pc -o /boot/grub/i386-pc/core.img -p "(hd0,msdos1)/boot/grub" biosdisk part_msdos ext2',
   '--customize-hook=rm -f "$1"/etc/ssh/ssh_host_* "$1"/etc/resolv.conf',
@@ -31,7 +32,7 @@ const recipe = [
 
 /** Returns the folder of the system, which must not be changed. The first call installs it, in a few minutes. */
 export async function debianSystem(): Promise<string> {
-  const { suite, sources } = await aptSources(13)
+  const { suite, sources } = await resolveImageAptSources(13)
   const system = join(cache, sha256(canonicalJson({ suite, recipe })).slice(0, 16))
   if (existsSync(system)) return system
   await mkdir(cache, { recursive: true })
@@ -41,7 +42,7 @@ export async function debianSystem(): Promise<string> {
     // Another run may have installed the same system meanwhile.
     if (!existsSync(system)) await rename(join(staging, 'root'), system)
   } finally {
-    // mmdebstrap mounts /dev, /proc and /sys in there, and leaves them if it is killed.
+    // mmdebstrap mounts /dev, /proc and /sys in the staging folder, and leaves them mounted if it is killed.
     await execute(['rm', '-rf', '--one-file-system', staging])
   }
   return system

@@ -1,42 +1,42 @@
-/** Files that others write too, read so that whatever is not understood stays as it is, byte by byte. */
-import type { Own } from '../../../../renderers/renderer.ts'
-import { keys } from './keys.ts'
-import type { Layout } from './layout.ts'
-import { records } from './records.ts'
-import { sections } from './sections.ts'
+/** Parses files that quorate shares with other writers. Anything that is not understood is preserved byte for byte. */
+import type { EntryOwnership } from '../../../../renderers/renderer.ts'
+import { keyValueFormat } from './key-value-format.ts'
+import type { FieldLayout } from './field-layout.ts'
+import { createRecordFormat } from './record-format.ts'
+import { sectionFormat } from './section-format.ts'
 
-/** What an entry is called, and its text as it stands in the file. */
-export type Entry = readonly [name: string, text: string]
+/** An entry's name, and its text as written in the file. */
+export type ConfigEntry = readonly [name: string, text: string]
 
-/** A stretch of a file. */
-export interface Piece {
+/** A contiguous part of a file. */
+export interface ConfigChunk {
   readonly raw: string
-  /** Empty for what is no entry: comments, empty lines, and lines that the file's readers leave out. */
-  readonly entries: readonly Entry[]
+  /** Empty for comments, blank lines and lines that the file's consumers ignore. */
+  readonly entries: readonly ConfigEntry[]
 }
 
-export interface Format {
-  /** The whole text: the pieces put together are the same text again. One character per byte. */
-  pieces(text: string): readonly Piece[]
-  /** Entries as a piece of the file. */
-  print(entries: readonly Entry[]): string
-  /** An entry's text in normal form: equal for two that mean the same. */
-  meaning(text: string): string
+export interface SharedFileFormat {
+  /** Splits a text into chunks that concatenate to the same text again. The text has one character per byte. */
+  split(text: string): readonly ConfigChunk[]
+  /** Serializes entries in the file's syntax. */
+  print(entries: readonly ConfigEntry[]): string
+  /** Returns an entry's text in normal form, which is equal for equivalent entries. */
+  normalize(text: string): string
   /** An entry's fields by key. */
   fields(text: string): ReadonlyMap<string, string>
   /** The entry with these fields set, or removed if undefined. The rest of its text is unchanged. */
   withFields(text: string, changes: ReadonlyMap<string, string | undefined>): string
-  layout(key: string): Layout
-  /** Whether a new entry has its place behind this one. */
+  layout(key: string): FieldLayout
+  /** Whether the new entry `name` belongs after the entry `other`. */
   follows(name: string, other: string): boolean
 }
 
-export function formatOf(own: Own): Format {
-  if (own.by === 'records') return records(own.kinds)
-  return own.by === 'sections' ? sections : keys
+export function sharedFileFormat(own: EntryOwnership): SharedFileFormat {
+  if (own.by === 'records') return createRecordFormat(own.kinds)
+  return own.by === 'sections' ? sectionFormat : keyValueFormat
 }
 
-/** All entries by name. Of two with one name the later one counts, as for the files' readers. */
-export function entriesIn(format: Format, text: string): ReadonlyMap<string, string> {
-  return new Map(format.pieces(text).flatMap(({ entries }) => entries))
+/** Returns all entries by name. If a name occurs twice, the later entry wins, as it does for the file's consumers. */
+export function parseConfigEntries(format: SharedFileFormat, text: string): ReadonlyMap<string, string> {
+  return new Map(format.split(text).flatMap(({ entries }) => entries))
 }

@@ -1,32 +1,38 @@
-/** Which files of a change are code, which runs where the change is reviewed and later beside the hosts' keys, or say whom to trust. */
+/**
+ * Finds the security-sensitive files in a change: code, which runs during review and later with access to the hosts'
+ * keys, and files that define trust.
+ */
 import { resolve } from 'node:path'
-import { repoRootOf } from '../../roots.ts'
+import { findRepoRoot } from '../../roots.ts'
 import { openGit } from './git.ts'
 
-/** In whatever folder quorate lies. */
-const folders = /(?:^|\/)(?:renderers|scripts|node_modules|\.github|\.ci)\//
-/** What npm and the build read. */
-const files =
+/** Matches at any depth, because quorate may be in a sub-folder. */
+const codeFolders = /(?:^|\/)(?:renderers|scripts|node_modules|\.github|\.ci)\//
+/** Files that npm and the build read. */
+const buildFiles =
   /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|\.npmrc|tsconfig[^/]*\.json|lab\.schema\.json|[^/]+\.(?:tgz|tar\.gz))$/
-/** Those of the lab's own files too: nunjucks is no sandbox. */
+/** Includes the lab's own templates, because nunjucks is not a sandbox. */
 const templates = /\.njk$/
 
-/** The hosts' keys that are believed, and who can read the secrets. */
-const trusted = /(?:^|\/)(?:known_hosts|\.sops\.yaml)$/
+/** The pinned SSH host keys, and the list of who can decrypt the secrets. */
+const trustFiles = /(?:^|\/)(?:known_hosts|\.sops\.yaml)$/
 
-/** `path`: relative to the top of the repository, with "/". */
-export function isTrust(path: string): boolean {
-  return trusted.test(path)
+/** `path` is relative to the repository root and uses "/". */
+export function isTrustFile(path: string): boolean {
+  return trustFiles.test(path)
 }
 
-/** `path`: relative to the top of the repository, with "/". */
-export function isCode(path: string): boolean {
-  return folders.test(path) || files.test(path) || templates.test(path)
+/** `path` is relative to the repository root and uses "/". */
+export function isCodeFile(path: string): boolean {
+  return codeFolders.test(path) || buildFiles.test(path) || templates.test(path)
 }
 
-/** The code, and what says whom to trust, that differs between a commit and the working tree of a lab's repository, relative to the repository's top; sorted. */
-export async function codeChanges(labFolder: string, commit: string | null): Promise<readonly string[]> {
-  const git = await openGit(repoRootOf(resolve(labFolder)))
+/**
+ * Lists the code and trust files that differ between a commit and the working tree. The paths are sorted and relative
+ * to the repository root.
+ */
+export async function changedCodeAndTrustFiles(labFolder: string, commit: string | null): Promise<readonly string[]> {
+  const git = await openGit(findRepoRoot(resolve(labFolder)))
   if (git === null || commit === null) return []
-  return (await git.changedAnywhere(commit)).filter((path) => isCode(path) || isTrust(path)).toSorted()
+  return (await git.changedAnywhere(commit)).filter((path) => isCodeFile(path) || isTrustFile(path)).toSorted()
 }

@@ -1,76 +1,97 @@
-/** The repository's history. The only file that imports simple-git. */
+/** Access to the git repository. This is the only file that imports simple-git. */
 import { realpath } from 'node:fs/promises'
 import { simpleGit, type SimpleGit } from 'simple-git'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 
-export interface Git {
-  /** The folder it was opened for, relative to the top of the work tree, with "/"; empty at the top. */
+export interface GitRepository {
+  /** The opened folder relative to the root of the working tree, with "/". Empty at the root. */
   readonly prefix: string
-  /** The commit checked out; null before the first one. `uncommitted`: something differs from it or is not tracked. */
+  /**
+   * Returns the checked-out commit, or null before the first commit. `uncommitted` is true if there are modified or
+   * untracked files.
+   */
   current(): Promise<{ readonly commit: string | null; readonly uncommitted: boolean }>
-  /** The commit checked out; null before the first one. */
+  /** Returns the checked-out commit, or null before the first commit. */
   head(): Promise<string | null>
-  /** The commit before it; null where there is none. */
+  /** Returns the parent of HEAD, or null if there is none. */
   parent(): Promise<string | null>
-  /** By path (relative to the folder): the names that git gives to the contents of a commit's files at these paths and below them. */
+  /** Returns the blob IDs of a commit's files at and below these paths, by path relative to the folder. */
   blobs(commit: string, paths: readonly string[]): Promise<ReadonlyMap<string, string>>
-  /** Of files that are there (relative to the folder) those that a commit could not bring back as they are: changed, ignored and overlooked ones alike. */
-  unsaved(commit: string, paths: readonly string[]): Promise<readonly string[]>
-  /** The full hash of a revision; a FailureError (exit 2) where there is no such commit. */
+  /**
+   * Returns those of the given existing files that the commit could not restore as they are: modified, ignored and
+   * assume-unchanged files. Paths are relative to the folder.
+   */
+  unrecoverableFiles(commit: string, paths: readonly string[]): Promise<readonly string[]>
+  /** Returns the full hash of a revision. Throws a FailureError (exit 2) if there is no such commit. */
   resolve(revision: string): Promise<string>
-  /** The merge base of what is checked out with the main branch; null before the first commit. A FailureError (exit 2) where there is none. */
+  /**
+   * Returns the merge base of HEAD and the main branch, or null before the first commit. Throws a FailureError (exit 2)
+   * if there is none.
+   */
   mergeBase(): Promise<string | null>
-  /** The commit that all hosts were last brought to, as refs/quorate/deployed says; null where nothing says so. */
+  /** Returns the last commit deployed to all hosts, from refs/quorate/deployed. Null if the ref does not exist. */
   deployed(): Promise<string | null>
   /**
-   * Moves refs/quorate/deployed to a commit in one go, where it still is at `from` (null: where there is none). False where somebody has moved
-   * it meanwhile; a FailureError where git cannot move it.
+   * Atomically moves refs/quorate/deployed to `to` if it still points to `from` (null: if it does not exist). Returns
+   * false if the ref has moved in the meantime. Throws a FailureError if git cannot update it.
    */
   moveDeployed(to: string, from: string | null): Promise<boolean>
-  /** The commit whose deployment began and did not end with all hosts there, as refs/quorate/unfinished says; null where nothing says so. */
+  /**
+   * Returns the commit whose deployment started but did not reach all hosts, from refs/quorate/unfinished. Null if the
+   * ref does not exist.
+   */
   unfinished(): Promise<string | null>
-  /** Has refs/quorate/unfinished say so of a commit, or (null) of none any more. */
+  /** Points refs/quorate/unfinished to a commit, or deletes the ref if the commit is null. */
   setUnfinished(commit: string | null): Promise<void>
   /**
-   * Whether a commit (its full hash) is in the history of another one, `to`. So it is, too, where a merge has made one commit of several: then one
-   * that came since holds the very same files. False where this repository has no such commit.
+   * Whether a commit, given by its full hash, is in the history of `to`. A squash merge counts too, and is recognized
+   * by a later commit with the same tree. False if the repository does not have the commit.
    */
-  isIn(commit: string, to: string): Promise<boolean>
+  isInHistory(commit: string, to: string): Promise<boolean>
   isShallow(): Promise<boolean>
-  /** Whether two commits hold the very same files. */
-  isSame(one: string, other: string): Promise<boolean>
-  /** The commits that `to` has and `from` has not, and that touch the path (relative to the folder). The newest first. */
-  commitsBetween(from: string, to: string, path: string): Promise<readonly Commit[]>
-  /** Paths, of those given (relative to the folder), that differ between the commit and the working tree, untracked ones included. */
+  /** Whether two commits contain identical files. */
+  haveSameTree(one: string, other: string): Promise<boolean>
+  /**
+   * Lists the commits in `to` but not in `from` that touch the path, newest first. The path is relative to the folder.
+   */
+  commitsBetween(from: string, to: string, path: string): Promise<readonly CommitSummary[]>
+  /**
+   * Lists the files at or below the given paths that differ between the commit and the working tree, including
+   * untracked files. Paths are relative to the folder.
+   */
   changedPaths(commit: string, paths: readonly string[]): Promise<readonly string[]>
-  /** Every path that differs between the commit and the working tree, untracked ones included. Relative to the top. */
+  /**
+   * Lists all files that differ between the commit and the working tree, including untracked files. Paths are relative
+   * to the repository root.
+   */
   changedAnywhere(commit: string): Promise<readonly string[]>
   /**
-   * A second work tree of the commit, without running hooks. The folder must not exist. `only`: just this path, relative to the top
-   * (much quicker in a large repository); nothing where the commit does not have it.
+   * Checks the commit out into a new worktree, without running hooks. The folder must not exist. `only` limits the
+   * checkout to one path relative to the repository root, which is much faster in a large repository. If the commit
+   * lacks that path, nothing is checked out.
    */
   addWorktree(folder: string, commit: string, only?: string): Promise<void>
-  /** Removes it, whatever is in it. */
+  /** Removes a worktree, even if it has changes. */
   removeWorktree(folder: string): Promise<void>
-  /** Forgets the work trees whose folder is gone. */
+  /** Prunes the worktrees whose folder no longer exists. */
   prune(): Promise<void>
 }
 
-export interface Commit {
+export interface CommitSummary {
   /** The full hash. */
   readonly commit: string
-  /** The first line of its message: anything that somebody could commit. */
+  /** The first line of the commit message. This is untrusted text. */
   readonly subject: string
 }
 
-/** Not below refs/heads, so it is nobody's branch, and a clone does not bring it along. */
+/** Outside refs/heads, so it is not a branch and a clone does not fetch it. */
 export const deployedRef = 'refs/quorate/deployed'
 
-/** While this is there, another commit is not deployed without a person's word. */
+/** While this ref exists, deploying a different commit needs the user's explicit consent. */
 export const unfinishedRef = 'refs/quorate/unfinished'
 
-/** Where the main branch is looked for, in this order. */
+/** Candidates for the main branch, in order of preference. */
 const mainBranches = [
   'refs/remotes/origin/HEAD',
   'refs/remotes/origin/main',
@@ -79,45 +100,48 @@ const mainBranches = [
   'refs/heads/master',
 ]
 
-/** The repository that the folder is in; null where it is in none, or git is not installed. A FailureError (exit 2) where git refuses it. */
-export async function openGit(folder: string): Promise<Git | null> {
-  const git = client(await realpath(folder))
-  const answer = await git.raw('rev-parse', '--is-inside-work-tree', '--show-prefix').catch((error: unknown) => {
-    const words = error instanceof Error ? error.message.trim() : String(error)
-    if (/not a git repository|spawn git ENOENT/.test(words)) return ''
-    throw noCommit('git-failed', `git refuses ${folder}: ${words}`, 'do what git says, then run again', error)
+/**
+ * Opens the repository that contains the folder. Returns null if there is none or git is not installed. Throws a
+ * FailureError (exit 2) if git refuses the folder.
+ */
+export async function openGit(folder: string): Promise<GitRepository | null> {
+  const git = createClient(await realpath(folder))
+  const output = await git.raw('rev-parse', '--is-inside-work-tree', '--show-prefix').catch((error: unknown) => {
+    const message = error instanceof Error ? error.message.trim() : String(error)
+    if (/not a git repository|spawn git ENOENT/.test(message)) return ''
+    throw gitError('git-failed', `git refuses ${folder}: ${message}`, 'do what git says, then run again', error)
   })
-  const [isInside, shown = ''] = answer.split('\n')
+  const [isInside, rawPrefix = ''] = output.split('\n')
   if (isInside !== 'true') return null
-  const prefix = shown.replace(/\/$/, '')
-  // What is in a commit's history never changes, and a run asks before its lease and after it.
-  const histories = new Map<string, Promise<boolean>>()
+  const prefix = rawPrefix.replace(/\/$/, '')
+  // Cached because a commit's history never changes, and a run queries it both before and after taking the lease.
+  const historyCache = new Map<string, Promise<boolean>>()
   return {
     prefix,
-    current: () => current(git),
-    head: () => verified(git, 'HEAD'),
-    parent: () => verified(git, 'HEAD^'),
-    blobs: (commit, paths) => blobs(git, commit, paths),
-    unsaved: (commit, paths) => unsaved(git, commit, paths),
-    resolve: (revision) => resolve(git, revision),
+    current: () => readStatus(git),
+    head: () => findCommit(git, 'HEAD'),
+    parent: () => findCommit(git, 'HEAD^'),
+    blobs: (commit, paths) => listBlobs(git, commit, paths),
+    unrecoverableFiles: (commit, paths) => unrecoverableFiles(git, commit, paths),
+    resolve: (revision) => resolveRevision(git, revision),
     mergeBase: () => mergeBase(git),
-    deployed: () => verified(git, deployedRef),
+    deployed: () => findCommit(git, deployedRef),
     moveDeployed: (to, from) => moveDeployed(git, to, from),
     unfinished: async () => {
-      // Whatever it names, it is there: what cannot be read is no reason to go on.
+      // for-each-ref reports the ref even if its target cannot be read, which must still block a deployment.
       const ref = await git.raw('for-each-ref', '--format=%(objectname)', unfinishedRef)
       return ref.trim() === '' ? null : ref.trim()
     },
     setUnfinished: async (commit) => {
       await git.raw('update-ref', ...(commit === null ? ['-d', unfinishedRef] : [unfinishedRef, commit]))
     },
-    isIn(commit, to) {
-      const known = histories.get(`${commit} ${to}`) ?? isIn(git, commit, to)
-      if (isHash(to)) histories.set(`${commit} ${to}`, known)
-      return known
+    isInHistory(commit, to) {
+      const result = historyCache.get(`${commit} ${to}`) ?? isInHistory(git, commit, to)
+      if (isHash(to)) historyCache.set(`${commit} ${to}`, result)
+      return result
     },
     isShallow: async () => (await git.raw('rev-parse', '--is-shallow-repository')).trim() === 'true',
-    isSame: async (one, other) => {
+    haveSameTree: async (one, other) => {
       const trees = await Promise.all([one, other].map((commit) => git.raw('rev-parse', `${commit}^{tree}`)))
       return trees[0] === trees[1]
     },
@@ -134,19 +158,20 @@ export async function openGit(folder: string): Promise<Git | null> {
   }
 }
 
-/** Makes the folder a repository, with the branch "main" and no commit. False where git is not installed. */
-export async function startHistory(folder: string): Promise<boolean> {
-  const git = client(folder)
+/** Initializes a repository with the branch "main" and no commit. Returns false if git is not installed. */
+export async function initGitRepository(folder: string): Promise<boolean> {
+  const git = createClient(folder)
   const { installed } = await git.version()
   if (installed) await git.raw('init', '--initial-branch=main')
   return installed
 }
 
 /**
- * simple-git waits 50 ms longer for a command that printed nothing: each is taken to have printed an empty text at its end.
- * Hooks of the repository are not ours to run; variables such as GIT_DIR, set inside of a hook, would lead elsewhere.
+ * Emits an empty chunk at the end of each command's output, because simple-git waits an extra 50 ms for a command that
+ * printed nothing. Disables the repository's hooks, and drops variables such as GIT_DIR, which inside a hook would
+ * point to another repository.
  */
-function client(folder: string): SimpleGit {
+function createClient(folder: string): SimpleGit {
   const git = simpleGit(folder, { config: ['core.hooksPath=/dev/null'], unsafe: { allowUnsafeHooksPath: true } })
   const { PATH = '', HOME = '/nonexistent' } = process.env
   return git
@@ -154,15 +179,19 @@ function client(folder: string): SimpleGit {
     .outputHandler((_command, stdout) => void stdout.once('end', () => stdout.emit('data', Buffer.alloc(0))))
 }
 
-async function current(git: SimpleGit): Promise<{ commit: string | null; uncommitted: boolean }> {
+async function readStatus(git: SimpleGit): Promise<{ commit: string | null; uncommitted: boolean }> {
   const status = await git.raw('status', '--porcelain=v2', '--branch', '--no-ahead-behind', '--untracked-files=normal')
   const lines = status.split('\n').filter((line) => line !== '')
   const oid = lines.find((line) => line.startsWith('# branch.oid '))?.split(' ')[2] ?? ''
-  // Before the first commit it is "(initial)".
+  // Before the first commit, the oid is "(initial)".
   return { commit: isHash(oid) ? oid : null, uncommitted: lines.some((line) => !line.startsWith('# ')) }
 }
 
-async function blobs(git: SimpleGit, commit: string, paths: readonly string[]): Promise<ReadonlyMap<string, string>> {
+async function listBlobs(
+  git: SimpleGit,
+  commit: string,
+  paths: readonly string[],
+): Promise<ReadonlyMap<string, string>> {
   const list = await git.raw('ls-tree', '-r', '-z', commit, '--', ...paths)
   const lines = list.split('\0').filter((line) => line !== '')
   return new Map(
@@ -173,11 +202,11 @@ async function blobs(git: SimpleGit, commit: string, paths: readonly string[]): 
   )
 }
 
-async function resolve(git: SimpleGit, revision: string): Promise<string> {
+async function resolveRevision(git: SimpleGit, revision: string): Promise<string> {
   const legal = /^[^-\p{Cc}\s:][^\p{Cc}\s:]*$/u.test(revision) && revision.length <= 255
-  const commit = legal ? await verified(git, revision) : null
+  const commit = legal ? await findCommit(git, revision) : null
   if (commit !== null) return commit
-  throw noCommit(
+  throw gitError(
     'revision-not-found',
     `${JSON.stringify(revision)} is not a commit of this repository`,
     'name a branch, a tag or a commit; in CI, fetch it first (fetch-depth: 0)',
@@ -185,38 +214,41 @@ async function resolve(git: SimpleGit, revision: string): Promise<string> {
 }
 
 async function mergeBase(git: SimpleGit): Promise<string | null> {
-  const head = await verified(git, 'HEAD')
+  const head = await findCommit(git, 'HEAD')
   if (head === null) return null
   for (const branch of mainBranches) {
-    const main = await verified(git, branch)
+    const main = await findCommit(git, branch)
     if (main === null) continue
     const base = await git.raw('merge-base', head, main).catch(() => '')
     if (base.trim() !== '') return base.trim()
-    throw noCommit(
+    throw gitError(
       'revision-not-found',
       `HEAD and ${branch} have no commit in common`,
       'fetch the whole history (fetch-depth: 0), or name the base with --base REV',
     )
   }
-  throw noCommit(
+  throw gitError(
     'revision-not-found',
     `there is no main branch to compare with (looked for ${mainBranches.join(', ')})`,
     'name the base with --base REV',
   )
 }
 
-/** The commit's hash, or null. Git answers on standard error where there is none, and then nothing is there. */
-async function verified(git: SimpleGit, revision: string): Promise<string | null> {
-  const known = commits.get(git) ?? new Set()
+/** Returns the commit's hash, or null if git reports an error because the commit does not exist. */
+async function findCommit(git: SimpleGit, revision: string): Promise<string | null> {
+  const known = verifiedCommits.get(git) ?? new Set()
   if (known.has(revision)) return revision
-  const answer = await git.raw('rev-parse', '--verify', '--end-of-options', `${revision}^{commit}`).catch(() => '')
-  if (!isHash(answer.trim())) return null
-  commits.set(git, known.add(answer.trim()))
-  return answer.trim()
+  const output = await git.raw('rev-parse', '--verify', '--end-of-options', `${revision}^{commit}`).catch(() => '')
+  if (!isHash(output.trim())) return null
+  verifiedCommits.set(git, known.add(output.trim()))
+  return output.trim()
 }
 
-/** By repository: full hashes that git has named as commits. A run comes back to the deployed one several times. */
-const commits = new WeakMap<SimpleGit, Set<string>>()
+/**
+ * Caches, per repository, the full hashes that git has confirmed as commits, because a run looks up the deployed commit
+ * several times.
+ */
+const verifiedCommits = new WeakMap<SimpleGit, Set<string>>()
 
 function isHash(text: string): boolean {
   return /^[0-9a-f]{40,64}$/.test(text)
@@ -224,7 +256,7 @@ function isHash(text: string): boolean {
 
 async function moveDeployed(git: SimpleGit, to: string, from: string | null): Promise<boolean> {
   try {
-    // Of a ref that is not there yet, git wants all zeros as the old value.
+    // For a ref that does not exist yet, git expects all zeros as the old value.
     await git.raw('update-ref', deployedRef, to, from ?? '0'.repeat(to.length))
     return true
   } catch (error) {
@@ -238,9 +270,9 @@ async function moveDeployed(git: SimpleGit, to: string, from: string | null): Pr
   }
 }
 
-async function isIn(git: SimpleGit, commit: string, to: string): Promise<boolean> {
+async function isInHistory(git: SimpleGit, commit: string, to: string): Promise<boolean> {
   if (isHash(commit) && commit === to) return true
-  if (!isHash(commit) || (await verified(git, commit)) === null) return false
+  if (!isHash(commit) || (await findCommit(git, commit)) === null) return false
   if ((await git.raw('rev-list', '--max-count=1', `${to}..${commit}`)).trim() === '') return true
   const [tree, since] = await Promise.all([
     git.raw('rev-parse', `${commit}^{tree}`),
@@ -249,7 +281,12 @@ async function isIn(git: SimpleGit, commit: string, to: string): Promise<boolean
   return since.split('\n').includes(tree.trim())
 }
 
-async function commitsBetween(git: SimpleGit, from: string, to: string, path: string): Promise<readonly Commit[]> {
+async function commitsBetween(
+  git: SimpleGit,
+  from: string,
+  to: string,
+  path: string,
+): Promise<readonly CommitSummary[]> {
   const log = await git.raw('log', '-z', '--format=%H %s', `${from}..${to}`, '--', `:(literal)${path}`)
   const lines = log.split('\0').filter((line) => line !== '')
   return lines.map((line) => {
@@ -261,19 +298,23 @@ async function commitsBetween(git: SimpleGit, from: string, to: string, path: st
 async function addWorktree(git: SimpleGit, target: string, commit: string, only?: string): Promise<void> {
   if (only === undefined) return void (await git.raw('worktree', 'add', '--detach', target, commit))
   const path = `:(top,literal)${only}`
-  const [held] = await Promise.all([
+  const [committed] = await Promise.all([
     git.raw('ls-tree', '--full-tree', '--name-only', commit, '--', only),
     git.raw('worktree', 'add', '--detach', '--no-checkout', target, commit),
   ])
-  if (held !== '') await client(target).raw('checkout', commit, '--', path)
+  if (committed !== '') await createClient(target).raw('checkout', commit, '--', path)
 }
 
-async function unsaved(git: SimpleGit, commit: string, paths: readonly string[]): Promise<readonly string[]> {
+async function unrecoverableFiles(
+  git: SimpleGit,
+  commit: string,
+  paths: readonly string[],
+): Promise<readonly string[]> {
   if (paths.length === 0) return []
-  const held = await blobs(git, commit, paths)
-  // With the changes that git makes itself when it writes a file, such as of line ends.
+  const committed = await listBlobs(git, commit, paths)
+  // hash-object applies git's own conversions, such as line endings.
   const hashes = (await git.raw('hash-object', '--', ...paths)).split('\n')
-  return paths.filter((path, index) => held.get(path) !== hashes[index])
+  return paths.filter((path, index) => committed.get(path) !== hashes[index])
 }
 
 async function changedPaths(git: SimpleGit, commit: string, paths: readonly string[]): Promise<readonly string[]> {
@@ -298,6 +339,6 @@ async function changedAnywhere(git: SimpleGit, commit: string): Promise<readonly
     .filter((path) => path !== '')
 }
 
-function noCommit(code: FailureCode, what: string, next: string, cause?: unknown): FailureError {
+function gitError(code: FailureCode, what: string, next: string, cause?: unknown): FailureError {
   return new FailureError({ code, what, where: 'git', now: 'nothing was compared', next }, 2, { cause })
 }

@@ -1,28 +1,28 @@
-/** What lies between the commit that the hosts are at and another one. */
+/** Lists the commits between the deployed commit and another one. */
 import { relative, resolve, sep } from 'node:path'
-import { repoRootOf } from '../../roots.ts'
-import { openGit, type Commit, type Git } from './git.ts'
+import { findRepoRoot } from '../../roots.ts'
+import { openGit, type CommitSummary, type GitRepository } from './git.ts'
 
-export interface SinceDeployed {
-  /** The commit that all hosts were last brought to; null where refs/quorate/deployed is not there. */
+export interface CommitsSinceDeployment {
+  /** The last commit deployed to all hosts. Null if refs/quorate/deployed does not exist. */
   readonly deployed: string | null
-  /** Commits that touch the lab and that the hosts have not: the newest first. */
-  readonly ahead: readonly Commit[]
-  /** Those that the hosts have and the other commit has not: what going there takes back. */
-  readonly behind: readonly Commit[]
+  /** Commits that touch the lab and are not deployed yet, newest first. */
+  readonly ahead: readonly CommitSummary[]
+  /** Deployed commits that the other commit lacks. Deploying it would roll them back. */
+  readonly behind: readonly CommitSummary[]
 }
 
 /**
- * `labFolder`: where the lab is; `commit`: what it is compared with; `opened`: its repository, where that is known already. Null where there is no commit
- * to compare with.
+ * Compares `commit` with the deployed commit. `opened` is the lab's repository, if it is already open. Returns null if
+ * there is no commit to compare with.
  */
-export async function sinceDeployed(
+export async function commitsSinceDeployment(
   labFolder: string,
   commit: string | null,
-  opened?: Git | null,
-): Promise<SinceDeployed | null> {
+  opened?: GitRepository | null,
+): Promise<CommitsSinceDeployment | null> {
   const lab = resolve(labFolder)
-  const repoRoot = repoRootOf(lab)
+  const repoRoot = findRepoRoot(lab)
   const git = opened === undefined ? await openGit(repoRoot) : opened
   if (git === null || commit === null) return null
   const deployed = await git.deployed()

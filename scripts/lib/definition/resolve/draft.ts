@@ -1,74 +1,76 @@
-/** A lab on its way: as much of it as could be understood, with the places that the rules speak about. */
-import type { Address, Lab, Place } from '../../../../renderers/shared/model/lab.ts'
+/** A partially resolved lab: everything that could be resolved, with the source locations that the rules report. */
+import type { InterfaceAddress, Lab, LabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import type { Range } from '../address.ts'
+import type { IpRange } from '../ip-address.ts'
 
-export interface Draft {
-  /** Without what is unsure. */
+export interface DraftLab {
+  /** Excludes everything that is unresolved. */
   readonly lab: Lab
-  /** Every address of every host in it. */
-  readonly addresses: readonly PlacedAddress[]
-  readonly gateways: readonly PlacedGateway[]
-  readonly routers: readonly PlacedRouter[]
-  /** Every address that any file speaks of, ends of ranges and parts of what is unsure included: none of them is free. */
+  /** All addresses of all hosts in `lab`. */
+  readonly addresses: readonly LocatedAddress[]
+  readonly gateways: readonly LocatedGateway[]
+  readonly routers: readonly LocatedVirtualIp[]
+  /** Every address that appears in any file, including range limits and unresolved items. None of them is free. */
   readonly mentioned: ReadonlySet<string>
-  /** Every range of addresses that any file speaks of, as of a DHCP server: nor is one in between. */
-  readonly leased: readonly Range[]
-  readonly unsure: Unsure
+  /** Every address range that appears in any file, such as a DHCP pool. No address within them is free. */
+  readonly leased: readonly IpRange[]
+  readonly unresolved: UnresolvedNames
 }
 
-export interface PlacedAddress {
+export interface LocatedAddress {
   readonly host: string
   readonly network: string
-  readonly address: Address
-  /** Whether the prefix is written there, or taken from the network. */
+  readonly address: InterfaceAddress
+  /** True if the prefix is written explicitly, false if it is taken from the network. */
   readonly prefixWritten: boolean
-  readonly at: Place
+  readonly at: LabPath
 }
 
-export interface PlacedGateway {
+export interface LocatedGateway {
   readonly host: string
   readonly network: string
   readonly ip: string
   readonly family: 4 | 6
-  readonly at: Place
+  readonly at: LabPath
 }
 
-/** An address that moves between hosts. */
-export interface PlacedRouter {
+/** A virtual IP, which moves between hosts. */
+export interface LocatedVirtualIp {
   readonly network: string
-  /** Null: that of the network's virtual router. */
+  /** Null for the network's virtual router. */
   readonly name: string | null
   readonly ip: string
-  readonly at: Place
+  readonly at: LabPath
 }
 
-/** What exists but could not be understood: naming it is no mistake, and what is missing because of it is none either. */
-export interface Unsure {
+/**
+ * Items that exist but could not be resolved. Referring to them is not an error, and neither is anything that is
+ * missing because of them.
+ */
+export interface UnresolvedNames {
   readonly hosts: ReadonlySet<string>
-  /** Null: networks.yaml itself cannot be read, so that every name may be one. */
+  /** Null if networks.yaml itself is unreadable, in which case any name may be a network. */
   readonly networks: ReadonlySet<string> | null
   readonly services: ReadonlySet<string>
-  /** Of hosts that are unsure. */
+  /** The tags of the unresolved hosts. */
   readonly tags: ReadonlySet<string>
-  /** Paths of files with a mistake in them. */
+  /** The paths of files with errors. */
   readonly files: ReadonlySet<string>
 }
 
-/** A rule looks at the whole draft and says everything that breaks it. */
-export type Rule = (draft: Draft) => readonly Finding[]
+/** Checks the whole draft and returns all violations. */
+export type LabRule = (draft: DraftLab) => readonly Finding[]
 
-/** Whether a name may stand for a network. */
-export function isNetwork(draft: Pick<Draft, 'lab' | 'unsure'>, name: string): boolean {
-  return Object.hasOwn(draft.lab.networks, name) || isUnsureNetwork(draft.unsure, name)
+/** Whether the name is that of a resolved network, or may be that of an unresolved one. */
+export function isDeclaredNetwork(draft: Pick<DraftLab, 'lab' | 'unresolved'>, name: string): boolean {
+  return Object.hasOwn(draft.lab.networks, name) || isUnresolvedNetwork(draft.unresolved, name)
 }
 
-/** Whether the name is that of a network which could not be understood. */
-export function isUnsureNetwork(unsure: Unsure, name: string): boolean {
-  return unsure.networks === null || unsure.networks.has(name)
+export function isUnresolvedNetwork(unresolved: UnresolvedNames, name: string): boolean {
+  return unresolved.networks === null || unresolved.networks.has(name)
 }
 
-/** Words joined for a sentence: "a, b and c". */
-export function listed(words: readonly string[]): string {
+/** For example "a, b and c". */
+export function joinWithAnd(words: readonly string[]): string {
   return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)!}`
 }

@@ -1,41 +1,47 @@
-/** What a guest's file says of how the guest is made → how it is made. */
-import type { Creation, Json } from '../../../../renderers/shared/model/lab.ts'
-import { sortedByKey } from '../lab-file.ts'
-import { mebibytes, written } from './mebibytes.ts'
+/** Converts between the `create` section of a guest's file and its resolved form. */
+import type { GuestCreateOptions, Json } from '../../../../renderers/shared/model/lab.ts'
+import { sortEntriesByKey } from '../definition-file.ts'
+import { parseMebibytes, formatMebibytes } from './mebibytes.ts'
 
-/** As the schema promises it. */
-export interface WrittenCreation extends Omit<Creation, 'diskGiB' | 'swapMiB' | 'mounts'> {
+/** The `create` section after schema validation. */
+export interface RawGuestCreation extends Omit<GuestCreateOptions, 'diskGiB' | 'swapMiB' | 'mounts'> {
   readonly disk?: string
   readonly swap?: string
   readonly mounts?: Readonly<Record<string, { readonly disk: string; readonly backup?: boolean }>>
 }
 
-export function resolveCreation({ disk, swap, features, mounts = {}, ...plain }: WrittenCreation): Creation {
-  const more = sortedByKey(Object.entries(mounts)).map(([folder, { disk: size, ...rest }]) => {
-    return [folder, { diskGiB: gibibytes(size), ...rest }] as const
+export function resolveGuestCreation({
+  disk,
+  swap,
+  features,
+  mounts = {},
+  ...plain
+}: RawGuestCreation): GuestCreateOptions {
+  const mountEntries = sortEntriesByKey(Object.entries(mounts)).map(([folder, { disk: size, ...rest }]) => {
+    return [folder, { diskGiB: parseGibibytes(size), ...rest }] as const
   })
   return {
     ...plain,
-    ...(disk === undefined ? {} : { diskGiB: gibibytes(disk) }),
-    ...(swap === undefined ? {} : { swapMiB: mebibytes(swap) }),
+    ...(disk === undefined ? {} : { diskGiB: parseGibibytes(disk) }),
+    ...(swap === undefined ? {} : { swapMiB: parseMebibytes(swap) }),
     ...(features === undefined ? {} : { features: features.toSorted() }),
-    ...(more.length === 0 ? {} : { mounts: Object.fromEntries(more) }),
+    ...(mountEntries.length === 0 ? {} : { mounts: Object.fromEntries(mountEntries) }),
   }
 }
 
-function gibibytes(text: string): number {
-  return mebibytes(text) / 1024
+function parseGibibytes(text: string): number {
+  return parseMebibytes(text) / 1024
 }
 
-/** Backwards. */
-export function writtenCreation({ diskGiB, swapMiB, mounts, ...plain }: Creation): Json {
-  const more = Object.entries(mounts ?? {}).map(([folder, { diskGiB: size, ...rest }]) => {
-    return [folder, { disk: written(size * 1024), ...rest }] as const
+/** The inverse of `resolveGuestCreation`. */
+export function serializeGuestCreation({ diskGiB, swapMiB, mounts, ...plain }: GuestCreateOptions): Json {
+  const mountEntries = Object.entries(mounts ?? {}).map(([folder, { diskGiB: size, ...rest }]) => {
+    return [folder, { disk: formatMebibytes(size * 1024), ...rest }] as const
   })
   return {
     ...plain,
-    ...(diskGiB === undefined ? {} : { disk: written(diskGiB * 1024) }),
-    ...(swapMiB === undefined ? {} : { swap: written(swapMiB) }),
-    ...(more.length === 0 ? {} : { mounts: Object.fromEntries(more) }),
+    ...(diskGiB === undefined ? {} : { disk: formatMebibytes(diskGiB * 1024) }),
+    ...(swapMiB === undefined ? {} : { swap: formatMebibytes(swapMiB) }),
+    ...(mountEntries.length === 0 ? {} : { mounts: Object.fromEntries(mountEntries) }),
   }
 }

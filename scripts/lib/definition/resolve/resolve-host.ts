@@ -1,50 +1,50 @@
-/** A node's or guest's file → a host. */
+/** Resolves the file of a node or guest into a host. */
 import type {
-  Address,
+  InterfaceAddress,
   Attachment,
   Host,
   Network,
-  Place,
+  LabPath,
   Platform,
-  Release,
+  DebianRelease,
 } from '../../../../renderers/shared/model/lab.ts'
-import { hostFile, hostPlace } from '../../../../renderers/shared/model/lab.ts'
+import { hostDefinitionFile, hostLabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { isIn, readAddress } from '../address.ts'
-import { mistake } from '../../../../renderers/shared/model/mistake.ts'
-import type { PlacedAddress, PlacedGateway } from './draft.ts'
-import { sortedByKey } from '../lab-file.ts'
-import { mebibytes } from './mebibytes.ts'
-import { resolveCreation, type WrittenCreation } from './resolve-creation.ts'
-import { notAnAddress } from './resolve-networks.ts'
-import { sortedKeys } from '../sorted-keys.ts'
+import { isIpInSubnet, parseIpAddress } from '../ip-address.ts'
+import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
+import type { LocatedAddress, LocatedGateway } from './draft.ts'
+import { sortEntriesByKey } from '../definition-file.ts'
+import { parseMebibytes } from './mebibytes.ts'
+import { resolveGuestCreation, type RawGuestCreation } from './resolve-creation.ts'
+import { invalidAddressError } from './resolve-networks.ts'
+import { sortKeysDeep } from '../sort-keys.ts'
 
-/** As the schema promises it; a node has an id, a guest a type, vmid and node. */
-export interface WrittenHost {
+/** A host's file after schema validation. A node has an id, and a guest has a type, vmid and node. */
+export interface RawHost {
   readonly title?: string
   readonly id?: number
   readonly platform?: Platform
-  readonly debian?: Release
+  readonly debian?: DebianRelease
   readonly type?: 'lxc' | 'vm'
   readonly vmid?: number
   readonly node?: string
   readonly work?: string
-  readonly create?: WrittenCreation
+  readonly create?: RawGuestCreation
   readonly survives?: { readonly node: string }
   readonly backup?: 'daily' | 'weekly'
   readonly memory?: string
   readonly tags?: readonly string[]
   readonly reachedAt?: string
-  readonly addresses: Readonly<Record<string, WrittenAttachment>>
+  readonly addresses: Readonly<Record<string, RawAttachment>>
 }
 
-/** What lab.yaml says of hosts that say nothing of it themselves. */
-export interface Usual {
+/** Defaults from lab.yaml for hosts that do not set these keys. */
+export interface HostDefaults {
   readonly platform: Platform
-  readonly debian?: Release
+  readonly debian?: DebianRelease
 }
 
-type WrittenAttachment =
+type RawAttachment =
   | string
   | readonly string[]
   | {
@@ -58,40 +58,43 @@ type WrittenAttachment =
 
 export interface ResolvedHost {
   readonly host: Host
-  readonly addresses: readonly PlacedAddress[]
-  readonly gateways: readonly PlacedGateway[]
-  /** Any of them makes the host unsure. */
+  readonly addresses: readonly LocatedAddress[]
+  readonly gateways: readonly LocatedGateway[]
+  /** Any finding makes the host unresolved. */
   readonly findings: readonly Finding[]
 }
 
-/** `networkOf` gives the network of a name; null where it is not understood: such an attachment is left out. */
+/**
+ * `findNetwork` looks up a network by name. It returns null for an unresolved network, whose attachment is then
+ * omitted.
+ */
 export function resolveHost(
   identity: Pick<Host, 'name' | 'kind'>,
-  written: WrittenHost,
-  usual: Usual,
-  networkOf: (name: string) => Network | null,
+  raw: RawHost,
+  defaults: HostDefaults,
+  findNetwork: (name: string) => Network | null,
 ): ResolvedHost {
   const findings: Finding[] = []
-  const attachments = sortedByKey(Object.entries(written.addresses)).flatMap(([name, attachment]) => {
-    const network = networkOf(name)
+  const attachments = sortEntriesByKey(Object.entries(raw.addresses)).flatMap(([name, attachment]) => {
+    const network = findNetwork(name)
     return network === null ? [] : [resolveAttachment(identity, network, attachment, findings)]
   })
-  const debian = written.debian ?? usual.debian
-  const outside = readAddress(written.reachedAt ?? '')?.ip ?? null
-  if (written.reachedAt !== undefined && outside === null)
-    findings.push(notAnAddress(written.reachedAt, hostPlace(identity, 'reachedAt')))
-  // In this order it is the same object in every later stage.
-  const host = sortedKeys<Host>({
+  const debian = raw.debian ?? defaults.debian
+  const reachedAtIp = parseIpAddress(raw.reachedAt ?? '')?.ip ?? null
+  if (raw.reachedAt !== undefined && reachedAtIp === null)
+    findings.push(invalidAddressError(raw.reachedAt, hostLabPath(identity, 'reachedAt')))
+  // Sorted now, so that later stages reuse this object instead of sorting a copy.
+  const host = sortKeysDeep<Host>({
     ...identity,
-    title: written.title ?? identity.name,
-    platform: identity.kind === 'guest' ? 'debian' : (written.platform ?? usual.platform),
+    title: raw.title ?? identity.name,
+    platform: identity.kind === 'guest' ? 'debian' : (raw.platform ?? defaults.platform),
     ...(debian === undefined ? {} : { debian }),
-    id: written.id ?? null,
-    tags: (written.tags ?? []).toSorted(),
-    ...(written.memory === undefined ? {} : { memoryMiB: mebibytes(written.memory) }),
-    ...(outside === null ? {} : { reachedAt: outside }),
+    id: raw.id ?? null,
+    tags: (raw.tags ?? []).toSorted(),
+    ...(raw.memory === undefined ? {} : { memoryMiB: parseMebibytes(raw.memory) }),
+    ...(reachedAtIp === null ? {} : { reachedAt: reachedAtIp }),
     addresses: Object.fromEntries(attachments.map(({ attachment }) => [attachment.network, attachment])),
-    guest: guestFacts(identity, written),
+    guest: resolveGuest(identity, raw),
   })
   return {
     host,
@@ -101,113 +104,119 @@ export function resolveHost(
   }
 }
 
-function guestFacts(identity: Pick<Host, 'name' | 'kind'>, written: WrittenHost): Host['guest'] {
+function resolveGuest(identity: Pick<Host, 'name' | 'kind'>, raw: RawHost): Host['guest'] {
   if (identity.kind === 'node') return null
-  const { type, vmid, node, work, create, survives, backup } = written
+  const { type, vmid, node, work, create, survives, backup } = raw
   if (type === undefined || vmid === undefined || node === undefined) {
-    throw new Error(`${hostFile(identity)} was let through by its schema without type, vmid or node`)
+    throw new Error(`${hostDefinitionFile(identity)} was let through by its schema without type, vmid or node`)
   }
   return {
     type,
     vmid,
     node,
     ...(work === undefined ? {} : { work }),
-    ...(create === undefined ? {} : { create: resolveCreation(create) }),
-    ...(survives === undefined ? {} : { lossMinutes: minutes(survives.node) }),
+    ...(create === undefined ? {} : { create: resolveGuestCreation(create) }),
+    ...(survives === undefined ? {} : { lossMinutes: parseMinutes(survives.node) }),
     ...(backup === undefined ? {} : { backup }),
   }
 }
 
-/** "15m" or "2h", as the schema promises. */
-function minutes(text: string): number {
+/** Parses a schema-validated duration such as "15m" or "2h". */
+function parseMinutes(text: string): number {
   return Number.parseInt(text, 10) * (text.endsWith('h') ? 60 : 1)
 }
 
-interface ReadAttachment {
+interface ResolvedAttachment {
   readonly attachment: Attachment
-  readonly addresses: readonly PlacedAddress[]
-  readonly gateways: readonly PlacedGateway[]
+  readonly addresses: readonly LocatedAddress[]
+  readonly gateways: readonly LocatedGateway[]
 }
 
 function resolveAttachment(
   identity: Pick<Host, 'name' | 'kind'>,
   network: Network,
-  written: WrittenAttachment,
+  raw: RawAttachment,
   findings: Finding[],
-): ReadAttachment {
-  const long =
-    typeof written === 'object' && !Array.isArray(written)
-      ? (written as Exclude<WrittenAttachment, string | readonly string[]>)
-      : null
-  const at = hostPlace(identity, 'addresses', network.name)
-  const ofHost = { host: identity.name, network: network.name }
-  const written1 =
-    long === null ? placed(written as string | readonly string[], at) : placed(long.address, below(at, 'address'))
-  const addresses = written1.flatMap((place) =>
-    readAttachment(place, network, findings).map((read) => ({ ...ofHost, ...read })),
+): ResolvedAttachment {
+  const longForm =
+    typeof raw === 'object' && !Array.isArray(raw) ? (raw as Exclude<RawAttachment, string | readonly string[]>) : null
+  const at = hostLabPath(identity, 'addresses', network.name)
+  const owner = { host: identity.name, network: network.name }
+  const addressTexts =
+    longForm === null
+      ? locateTexts(raw as string | readonly string[], at)
+      : locateTexts(longForm.address, childPath(at, 'address'))
+  const addresses = addressTexts.flatMap((location) =>
+    resolveAddress(location, network, findings).map((parsed) => ({ ...owner, ...parsed })),
   )
-  const hops = long?.gateway === undefined ? [] : placed(long.gateway, below(at, 'gateway'))
-  const gateways = hops.flatMap(({ text, at: place }) => {
-    const gateway = readAddress(text)
-    if (gateway === null) findings.push(notAnAddress(text, place))
-    return gateway === null ? [] : [{ ...ofHost, ip: gateway.ip, family: gateway.family, at: place }]
+  const hops = longForm?.gateway === undefined ? [] : locateTexts(longForm.gateway, childPath(at, 'gateway'))
+  const gateways = hops.flatMap(({ text, at: location }) => {
+    const gateway = parseIpAddress(text)
+    if (gateway === null) findings.push(invalidAddressError(text, location))
+    return gateway === null ? [] : [{ ...owner, ip: gateway.ip, family: gateway.family, at: location }]
   })
   const attachment = {
     network: network.name,
     addresses: addresses.map(({ address }) => address),
     gateways: gateways.map(({ ip }) => ip),
-    port: long?.port ?? null,
-    ...(long?.bond === undefined ? {} : { bond: { mode: 'active-backup', ...long.bond } }),
-    ...(long?.dhcp === undefined ? {} : { byDhcp: true as const }),
-    line: long?.line === undefined ? null : { latencyMs: long.line.latency ?? 0, lossPercent: long.line.loss ?? 0 },
+    port: longForm?.port ?? null,
+    ...(longForm?.bond === undefined ? {} : { bond: { mode: 'active-backup', ...longForm.bond } }),
+    ...(longForm?.dhcp === undefined ? {} : { byDhcp: true as const }),
+    line:
+      longForm?.line === undefined
+        ? null
+        : { latencyMs: longForm.line.latency ?? 0, lossPercent: longForm.line.loss ?? 0 },
   }
   return { attachment, addresses, gateways }
 }
 
-interface PlacedText {
+interface LocatedText {
   readonly text: string
-  readonly at: Place
+  readonly at: LabPath
 }
 
-function placed(written: string | readonly string[], at: Place): readonly PlacedText[] {
-  if (typeof written === 'string') return [{ text: written, at }]
-  return written.map((text, index) => ({ text, at: below(at, index) }))
+function locateTexts(raw: string | readonly string[], at: LabPath): readonly LocatedText[] {
+  if (typeof raw === 'string') return [{ text: raw, at }]
+  return raw.map((text, index) => ({ text, at: childPath(at, index) }))
 }
 
-function below(place: Place, ...path: readonly (string | number)[]): Place {
-  return { ...place, path: [...place.path, ...path] }
+function childPath(location: LabPath, ...path: readonly (string | number)[]): LabPath {
+  return { ...location, path: [...location.path, ...path] }
 }
 
-function readAttachment(
-  { text, at }: PlacedText,
+function resolveAddress(
+  { text, at }: LocatedText,
   network: Network,
   findings: Finding[],
-): readonly Pick<PlacedAddress, 'address' | 'prefixWritten' | 'at'>[] {
-  const read = readAddress(text)
-  if (read === null) {
-    findings.push(notAnAddress(text, at))
+): readonly Pick<LocatedAddress, 'address' | 'prefixWritten' | 'at'>[] {
+  const parsed = parseIpAddress(text)
+  if (parsed === null) {
+    findings.push(invalidAddressError(text, at))
     return []
   }
-  const prefix = read.prefix ?? prefixIn(network, read)
+  const prefix = parsed.prefix ?? inferPrefix(network, parsed)
   if (prefix === null) {
     const message = `${text} has no prefix, and the network "${network.name}" has no subnet to take it from`
     findings.push(
-      mistake(
+      errorFinding(
         'prefix-missing',
         at,
         message,
-        `add the prefix that your provider gave you, for example ${text}/${read.family === 4 ? 24 : 64}`,
+        `add the prefix that your provider gave you, for example ${text}/${parsed.family === 4 ? 24 : 64}`,
       ),
     )
     return []
   }
-  const address: Address = { ip: read.ip, prefix, family: read.family }
-  return [{ address, prefixWritten: read.prefix !== null, at }]
+  const address: InterfaceAddress = { ip: parsed.ip, prefix, family: parsed.family }
+  return [{ address, prefixWritten: parsed.prefix !== null, at }]
 }
 
-/** That of the subnet it is in; an address outside of all is a mistake of its own, and one of them serves as well as another. */
-function prefixIn(network: Network, address: Pick<Address, 'ip' | 'family'>): number | null {
+/**
+ * Returns the prefix of the subnet that contains the address. An address outside all subnets is reported separately, so
+ * any prefix will do for it.
+ */
+function inferPrefix(network: Network, address: Pick<InterfaceAddress, 'ip' | 'family'>): number | null {
   if (network.subnets.length === 0) return null
-  const subnet = network.subnets.find((candidate) => isIn(address.ip, candidate))
+  const subnet = network.subnets.find((candidate) => isIpInSubnet(address.ip, candidate))
   return subnet === undefined ? (address.family === 4 ? 32 : 128) : Number(subnet.split('/')[1])
 }

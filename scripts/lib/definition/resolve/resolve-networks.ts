@@ -1,44 +1,45 @@
-/** networks.yaml → networks. */
+/** Resolves networks.yaml into networks. */
 import type { Network } from '../../../../renderers/shared/model/lab.ts'
-import { networkPlace } from '../../../../renderers/shared/model/lab.ts'
+import { networkLabPath } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { readAddress, subnetOf } from '../address.ts'
-import { mistake } from '../../../../renderers/shared/model/mistake.ts'
-import type { PlacedRouter, Unsure } from './draft.ts'
-import { nearest } from '../../../../renderers/shared/nearest.ts'
-import { soundEntries, sortedByKey, type LabFile } from '../lab-file.ts'
+import { parseIpAddress, containingSubnet } from '../ip-address.ts'
+import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
+import type { LocatedVirtualIp, UnresolvedNames } from './draft.ts'
+import { closestMatch } from '../../../../renderers/shared/did-you-mean.ts'
+import { validTopLevelEntries, sortEntriesByKey, type DefinitionFile } from '../definition-file.ts'
 
-export interface Networks {
+export interface ResolvedNetworks {
   readonly networks: Readonly<Record<string, Network>>
-  readonly routers: readonly PlacedRouter[]
-  readonly unsure: Unsure['networks']
+  readonly routers: readonly LocatedVirtualIp[]
+  readonly unresolved: UnresolvedNames['networks']
   readonly findings: readonly Finding[]
 }
 
-/** Which services the lab runs; not complete where one of their files has a name that no service has. */
-export interface Carriers {
+/** The services that the lab runs. `complete` is false if a file in services/ matches no known service. */
+export interface CarrierServices {
   readonly services: readonly string[]
   readonly complete: boolean
-  /** Services that can carry a network, run or not. */
-  readonly able: readonly string[]
+  /** All services that can carry a network, whether or not the lab runs them. */
+  readonly capable: readonly string[]
 }
 
-/** Every network that can be understood; the others are named in `unsure`. */
-export function resolveNetworks(file: LabFile | undefined, carriers: Carriers): Networks {
-  if (file === undefined || file.wrongKeys === null) return { networks: {}, routers: [], unsure: null, findings: [] }
-  const all = sortedByKey(soundEntries(file)).map(([name, written]) => resolveNetwork(name, written as WrittenNetwork))
+/** Resolves every network that it can, and lists the others in `unresolved`. */
+export function resolveNetworks(file: DefinitionFile | undefined, carriers: CarrierServices): ResolvedNetworks {
+  if (file === undefined || file.invalidKeys === null)
+    return { networks: {}, routers: [], unresolved: null, findings: [] }
+  const all = sortEntriesByKey(validTopLevelEntries(file)).map(([name, raw]) => resolveNetwork(name, raw as RawNetwork))
   const isCarried = ({ carrier }: Network) => carrier === 'physical' || carriers.services.includes(carrier)
-  const sound = all.filter(({ network, findings }) => findings.length === 0 && isCarried(network))
+  const valid = all.filter(({ network, findings }) => findings.length === 0 && isCarried(network))
   const uncarried = carriers.complete ? all.filter(({ network }) => !isCarried(network)) : []
-  const names = [...file.wrongKeys, ...all.filter((one) => !sound.includes(one)).map(({ network }) => network.name)]
+  const names = [...file.invalidKeys, ...all.filter((one) => !valid.includes(one)).map(({ network }) => network.name)]
   return {
-    networks: Object.fromEntries(sound.map(({ network }) => [network.name, network])),
-    routers: sound.flatMap(({ routers }) => routers),
-    // Behind a key that is no name, any name may have been meant.
-    unsure: names.every((name) => isNetworkName(name)) ? new Set(names) : null,
+    networks: Object.fromEntries(valid.map(({ network }) => [network.name, network])),
+    routers: valid.flatMap(({ routers }) => routers),
+    // If a key is not a valid name, any name may have been intended.
+    unresolved: names.every((name) => isNetworkName(name)) ? new Set(names) : null,
     findings: [
       ...all.flatMap(({ findings }) => findings),
-      ...uncarried.map(({ network }) => unknownCarrier(network, carriers)),
+      ...uncarried.map(({ network }) => unknownCarrierError(network, carriers)),
     ],
   }
 }
@@ -47,25 +48,25 @@ function isNetworkName(name: string): boolean {
   return /^[a-z][a-z0-9_-]{0,31}$/.test(name)
 }
 
-/** A network is carried by a port, or by a service that the lab runs. */
-function unknownCarrier({ name, carrier }: Network, { services, able }: Carriers): Finding {
-  const help = able.includes(carrier)
+/** A network's carrier must be a physical port or a service that the lab runs. */
+function unknownCarrierError({ name, carrier }: Network, { services, capable }: CarrierServices): Finding {
+  const help = capable.includes(carrier)
     ? `add services/${carrier}.yaml, or name another carrier`
-    : otherCarrier(nearest(carrier, ['physical', ...services, ...able]), able)
+    : carrierHelp(closestMatch(carrier, ['physical', ...services, ...capable]), capable)
   const message = `"${carrier}" cannot carry the network "${name}": the lab has no such service`
-  return mistake('unknown-carrier', networkPlace(name, 'carrier'), message, help)
+  return errorFinding('unknown-carrier', networkLabPath(name, 'carrier'), message, help)
 }
 
-/** Whatever quorate does not set up itself is a port to it. */
-function otherCarrier(meant: string | null, able: readonly string[]): string {
-  if (meant !== null) return `did you mean "${meant}"?`
-  const own =
+/** An interface that quorate does not set up itself counts as a physical port. */
+function carrierHelp(suggestion: string | null, capable: readonly string[]): string {
+  if (suggestion !== null) return `did you mean "${suggestion}"?`
+  const manualHelp =
     'for a VPN that you set up yourself, write "carrier: physical" and name its interface as "port:" of each node (port: wg0)'
-  return `quorate can set up ${able.join(', ')}; ${own}`
+  return `quorate can set up ${capable.join(', ')}; ${manualHelp}`
 }
 
-/** As the schema promises it. */
-interface WrittenNetwork {
+/** A network's entry after schema validation. */
+interface RawNetwork {
   readonly title?: string
   readonly carrier: string
   readonly subnets?: readonly string[]
@@ -78,72 +79,72 @@ interface WrittenNetwork {
 
 interface ResolvedNetwork {
   readonly network: Network
-  readonly routers: readonly PlacedRouter[]
-  /** Any of them makes the network unsure. */
+  readonly routers: readonly LocatedVirtualIp[]
+  /** Any finding makes the network unresolved. */
   readonly findings: readonly Finding[]
 }
 
-/** Brings addresses into their one spelling and fills in what follows from the rest. */
-function resolveNetwork(name: string, written: WrittenNetwork): ResolvedNetwork {
+/** Normalizes the addresses and fills in defaults. */
+function resolveNetwork(name: string, raw: RawNetwork): ResolvedNetwork {
   const findings: Finding[] = []
-  const subnets = (written.subnets ?? []).map((text, index) => {
-    const at = networkPlace(name, 'subnets', index)
-    return readSubnet(text, (rule, message, help) => findings.push(mistake(rule, at, message, help)))
+  const subnets = (raw.subnets ?? []).map((text, index) => {
+    const at = networkLabPath(name, 'subnets', index)
+    return parseSubnet(text, (rule, message, help) => findings.push(errorFinding(rule, at, message, help)))
   })
-  const routers = placedRouters(name, null, written.router, findings)
-  const virtual = sortedByKey(Object.entries(written.virtual ?? {})).map(
-    ([what, ips]) => [what, placedRouters(name, what, ips, findings)] as const,
+  const routers = resolveVirtualIps(name, null, raw.router, findings)
+  const virtual = sortEntriesByKey(Object.entries(raw.virtual ?? {})).map(
+    ([what, ips]) => [what, resolveVirtualIps(name, what, ips, findings)] as const,
   )
   const network: Network = {
     name,
-    title: written.title ?? name,
-    carrier: written.carrier,
+    title: raw.title ?? name,
+    carrier: raw.carrier,
     subnets,
-    interface: written.interface ?? (written.carrier === 'physical' ? null : name),
-    bridge: written.bridge ?? null,
-    mtu: written.mtu ?? null,
+    interface: raw.interface ?? (raw.carrier === 'physical' ? null : name),
+    bridge: raw.bridge ?? null,
+    mtu: raw.mtu ?? null,
     router: routers.map(({ ip }) => ip),
     ...(virtual.length === 0
       ? {}
-      : { virtual: Object.fromEntries(virtual.map(([what, placed]) => [what, placed.map(({ ip }) => ip)])) }),
+      : { virtual: Object.fromEntries(virtual.map(([what, located]) => [what, located.map(({ ip }) => ip)])) }),
   }
-  return { network, routers: [...routers, ...virtual.flatMap(([, placed]) => placed)], findings }
+  return { network, routers: [...routers, ...virtual.flatMap(([, located]) => located)], findings }
 }
 
-type Say = (rule: string, message: string, help: string) => void
+type ReportError = (rule: string, message: string, help: string) => void
 
-function readSubnet(text: string, say: Say): string {
-  const address = readAddress(text)
+function parseSubnet(text: string, report: ReportError): string {
+  const address = parseIpAddress(text)
   if (address === null || address.prefix === null) {
-    say('not-a-subnet', `${text} is not a subnet`, 'write it like 10.0.0.0/24 or 2001:db8::/64')
+    report('not-a-subnet', `${text} is not a subnet`, 'write it like 10.0.0.0/24 or 2001:db8::/64')
     return text
   }
-  const subnet = subnetOf({ ip: address.ip, prefix: address.prefix })
+  const subnet = containingSubnet({ ip: address.ip, prefix: address.prefix })
   if (subnet !== `${address.ip}/${address.prefix}`) {
-    say('subnet-has-host-bits', `${text} is an address inside a subnet, not the subnet`, `write ${subnet}`)
+    report('subnet-has-host-bits', `${text} is an address inside a subnet, not the subnet`, `write ${subnet}`)
   }
   return subnet
 }
 
-function placedRouters(
+function resolveVirtualIps(
   network: string,
   name: string | null,
-  written: string | readonly string[] | undefined,
+  raw: string | readonly string[] | undefined,
   findings: Finding[],
-): readonly PlacedRouter[] {
-  const texts = written === undefined ? [] : [written].flat()
+): readonly LocatedVirtualIp[] {
+  const texts = raw === undefined ? [] : [raw].flat()
   const key = name === null ? ['router'] : ['virtual', name]
   return texts.map((text, index) => {
-    const at = networkPlace(network, ...key, ...(typeof written === 'string' ? [] : [index]))
-    const address = readAddress(text)
-    if (address === null) findings.push(notAnAddress(text, at))
+    const at = networkLabPath(network, ...key, ...(typeof raw === 'string' ? [] : [index]))
+    const address = parseIpAddress(text)
+    if (address === null) findings.push(invalidAddressError(text, at))
     return { network, name, ip: address?.ip ?? text, at }
   })
 }
 
-/** What is said about text that looks like an address and is none. */
-export function notAnAddress(text: string, at: Finding['at']): Finding {
+/** The error for text that looks like an IP address but is not valid. */
+export function invalidAddressError(text: string, at: Finding['at']): Finding {
   const help =
     'write an IPv4 address like 10.0.0.1 (no leading zeros, each part 0 to 255) or an IPv6 address like 2001:db8::1'
-  return mistake('not-an-address', at, `${text} is not an address`, help)
+  return errorFinding('not-an-address', at, `${text} is not an address`, help)
 }

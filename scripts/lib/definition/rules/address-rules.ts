@@ -1,64 +1,73 @@
-/** Every address is usable, inside its network and one host's alone. */
+/** Checks that every address is usable, inside its network and unique. */
 import type { Network } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { freeAddress, isIn, subnetOf, unusable } from '../address.ts'
-import { mistake } from '../../../../renderers/shared/model/mistake.ts'
-import type { Draft, PlacedAddress } from '../resolve/draft.ts'
+import { nextFreeAddress, isIpInSubnet, containingSubnet, unusableAddressReason } from '../ip-address.ts'
+import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
+import type { DraftLab, LocatedAddress } from '../resolve/draft.ts'
 
-/** Addresses against their network's subnets and the rules of their family. */
-export function addressesFit(draft: Draft): readonly Finding[] {
-  return draft.addresses.flatMap((placed) => addressFits(draft, placed))
+/** Checks each address against its network's subnets and the reserved addresses of its family. */
+export function checkHostAddresses(draft: DraftLab): readonly Finding[] {
+  return draft.addresses.flatMap((located) => checkAddress(draft, located))
 }
 
-function addressFits(draft: Draft, placed: PlacedAddress): readonly Finding[] {
-  const { address, at } = placed
-  const network = draft.lab.networks[placed.network]!
-  const subnet = network.subnets.find((candidate) => isIn(address.ip, candidate))
+function checkAddress(draft: DraftLab, located: LocatedAddress): readonly Finding[] {
+  const { address, at } = located
+  const network = draft.lab.networks[located.network]!
+  const subnet = network.subnets.find((candidate) => isIpInSubnet(address.ip, candidate))
   if (network.subnets.length > 0 && subnet === undefined) {
     const message = `${address.ip} is not in network "${network.name}" (${network.subnets.join(', ')})`
-    return [mistake('address-outside-network', at, message, freeOne(draft, network, address.family))]
+    return [errorFinding('address-outside-network', at, message, suggestFreeAddress(draft, network, address.family))]
   }
-  if (subnet !== undefined && subnetOf(address) !== subnet) {
+  if (subnet !== undefined && containingSubnet(address) !== subnet) {
     const message = `${address.ip}/${address.prefix} has another prefix than its network "${network.name}" (${subnet})`
     return [
-      mistake('prefix-differs', at, message, `leave the prefix out, or write ${address.ip}/${subnet.split('/')[1]}`),
+      errorFinding(
+        'prefix-differs',
+        at,
+        message,
+        `leave the prefix out, or write ${address.ip}/${subnet.split('/')[1]}`,
+      ),
     ]
   }
-  const why = unusable(address)
-  if (why === null) return []
+  const reason = unusableAddressReason(address)
+  if (reason === null) return []
   const help =
     network.subnets.length > 0
-      ? freeOne(draft, network, address.family)
+      ? suggestFreeAddress(draft, network, address.family)
       : 'write the address that the host has in this network'
-  return [mistake('address-unusable', at, `${address.ip} ${why}; no host can have it`, help)]
+  return [errorFinding('address-unusable', at, `${address.ip} ${reason}; no host can have it`, help)]
 }
 
-/** A remedy: an address of that family in one of the network's subnets that nobody speaks of. */
-export function freeOne(draft: Draft, { name, subnets }: Pick<Network, 'name' | 'subnets'>, family: 4 | 6): string {
+/** Returns help text that suggests an unused address of this family in one of the network's subnets. */
+export function suggestFreeAddress(
+  draft: DraftLab,
+  { name, subnets }: Pick<Network, 'name' | 'subnets'>,
+  family: 4 | 6,
+): string {
   const subnet = subnets.find((candidate) => candidate.includes(':') === (family === 6))
   if (subnet === undefined) return `add an IPv${family} subnet to the network in networks.yaml, or remove the address`
-  const free = freeIn(draft, subnet)
+  const free = cachedFreeAddress(draft, subnet)
   if (free === null) return `${subnet} is full: add a subnet in networks.yaml`
-  // Elsewhere every host stands in a subnet of its own.
-  const isAsked = draft.lab.networks[name]?.subnets.includes(subnet) ?? false
-  return `take a free address, for example ${free}${isAsked ? ` (quorate next address ${name})` : ''}`
+  // The command does not apply to a network without subnets, in which each host has its own subnet.
+  const isNetworkSubnet = draft.lab.networks[name]?.subnets.includes(subnet) ?? false
+  return `take a free address, for example ${free}${isNetworkSubnet ? ` (quorate next address ${name})` : ''}`
 }
 
-const known = new WeakMap<Draft, Map<string, string | null>>()
+const freeAddressCache = new WeakMap<DraftLab, Map<string, string | null>>()
 
-/** Told with each of thousands of mistakes: looked for once in a subnet. */
-function freeIn(draft: Draft, subnet: string): string | null {
-  const bySubnet = known.get(draft) ?? new Map<string, string | null>()
-  known.set(draft, bySubnet)
-  const free = bySubnet.has(subnet) ? bySubnet.get(subnet)! : freeAddress(subnet, draft.mentioned, draft.leased)
+/** Cached per subnet, because thousands of errors may need the same suggestion. */
+function cachedFreeAddress(draft: DraftLab, subnet: string): string | null {
+  const bySubnet = freeAddressCache.get(draft) ?? new Map<string, string | null>()
+  freeAddressCache.set(draft, bySubnet)
+  const free = bySubnet.has(subnet) ? bySubnet.get(subnet)! : nextFreeAddress(subnet, draft.mentioned, draft.leased)
   bySubnet.set(subnet, free)
   return free
 }
 
-/** One address, one owner: hosts, virtual routers and other addresses that move. */
-export function addressesAreUnique(draft: Draft): readonly Finding[] {
+/** Checks that no address is used twice among hosts, virtual routers and other virtual IPs. */
+export function checkUniqueAddresses(draft: DraftLab): readonly Finding[] {
   const owners = new Map<string, string>()
-  const moving = draft.routers.map((one) => ({
+  const virtualIps = draft.routers.map((one) => ({
     ...one,
     owner:
       one.name === null
@@ -67,10 +76,17 @@ export function addressesAreUnique(draft: Draft): readonly Finding[] {
     family: one.ip.includes(':') ? (6 as const) : (4 as const),
     subnet: null,
   }))
-  const standing = draft.addresses.map(({ address, host, network, at }) => {
-    return { network, ip: address.ip, at, owner: `"${host}"`, family: address.family, subnet: subnetOf(address) }
+  const hostIps = draft.addresses.map(({ address, host, network, at }) => {
+    return {
+      network,
+      ip: address.ip,
+      at,
+      owner: `"${host}"`,
+      family: address.family,
+      subnet: containingSubnet(address),
+    }
   })
-  return [...moving, ...standing].flatMap(({ network, ip, at, owner, family, subnet }) => {
+  return [...virtualIps, ...hostIps].flatMap(({ network, ip, at, owner, family, subnet }) => {
     const other = owners.get(ip)
     if (other === undefined) {
       owners.set(ip, owner)
@@ -78,7 +94,7 @@ export function addressesAreUnique(draft: Draft): readonly Finding[] {
     }
     const { subnets } = draft.lab.networks[network]!
     const searched = subnets.length > 0 || subnet === null ? subnets : [subnet]
-    const help = freeOne(draft, { name: network, subnets: searched }, family)
-    return [mistake('address-taken', at, `${ip} is already the address of ${other}`, help)]
+    const help = suggestFreeAddress(draft, { name: network, subnets: searched }, family)
+    return [errorFinding('address-taken', at, `${ip} is already the address of ${other}`, help)]
   })
 }

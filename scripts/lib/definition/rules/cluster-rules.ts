@@ -1,52 +1,51 @@
-/** The lab as something that can be reached. */
-import { hostPlace, labFile } from '../../../../renderers/shared/model/lab.ts'
+/** Checks that the lab has nodes and that quorate can reach them. */
+import { hostLabPath, labFile } from '../../../../renderers/shared/model/lab.ts'
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { mistake } from '../../../../renderers/shared/model/mistake.ts'
-import { isNetwork, listed, type Draft } from '../resolve/draft.ts'
-import { remedyForName } from '../../../../renderers/shared/nearest.ts'
-import { shown } from '../shown.ts'
+import { errorFinding } from '../../../../renderers/shared/model/findings.ts'
+import { isDeclaredNetwork, joinWithAnd, type DraftLab } from '../resolve/draft.ts'
+import { suggestValidName } from '../../../../renderers/shared/did-you-mean.ts'
+import { displayValue } from '../display-value.ts'
 
 /**
- * Hosts are managed over a network that the lab does not carry itself: over a VPN of its own, a mistake in that VPN would cut the way
- * on which it is fixed.
+ * The management network must be physical. If it were one of the lab's own VPNs, an error in that VPN would cut the
+ * connection needed to fix it.
  */
-export function managementIsApart(draft: Draft): readonly Finding[] {
-  const { lab, unsure } = draft
+export function checkManagementNetwork(draft: DraftLab): readonly Finding[] {
+  const { lab, unresolved } = draft
   const name = lab.management.network
-  // Without a network in it, lab.yaml has a mistake that is named already.
+  // An empty name means that lab.yaml has an error that is already reported.
   if (name === '') return []
   const at = { file: labFile, path: ['management', 'network'] }
   const physical = Object.values(lab.networks).filter(({ carrier }) => carrier === 'physical')
-  if (!isNetwork(draft, name)) {
-    const help = remedyForName(
+  if (!isDeclaredNetwork(draft, name)) {
+    const help = suggestValidName(
       name,
       physical.map((network) => network.name),
       'physical network in networks.yaml',
     )
-    return [mistake('unknown-network', at, `there is no network ${shown(name)}`, help)]
+    return [errorFinding('unknown-network', at, `there is no network ${displayValue(name)}`, help)]
   }
   const network = Object.hasOwn(lab.networks, name) ? lab.networks[name] : undefined
-  if (network === undefined || unsure.networks === null) return []
+  if (network === undefined || unresolved.networks === null) return []
   if (network.carrier !== 'physical') {
     const message = `quorate would connect through "${name}", which ${network.carrier} carries: a mistake there would lock everybody out`
-    const help = `name a physical network${physical.length > 0 ? `: ${listed(physical.map((other) => other.name))}` : ''}`
-    return [mistake('management-on-carried-network', at, message, help)]
+    const help = `name a physical network${physical.length > 0 ? `: ${joinWithAnd(physical.map((other) => other.name))}` : ''}`
+    return [errorFinding('management-on-carried-network', at, message, help)]
   }
   return Object.values(lab.hosts)
     .filter((host) => host.kind === 'node' && !Object.hasOwn(host.addresses, name))
     .map((node) => {
       const message = `"${node.name}" has no address in "${name}", the network through which quorate connects`
       return {
-        ...mistake('node-unreachable', hostPlace(node, 'addresses'), message, `add "${name}:" with its address`),
+        ...errorFinding('node-unreachable', hostLabPath(node, 'addresses'), message, `add "${name}:" with its address`),
         onKey: true,
       }
     })
 }
 
-/** A lab without nodes has nowhere to run. */
-export function nodesExist({ lab, unsure }: Draft): readonly Finding[] {
-  // Of which kind an unsure host is does not matter here: it may be a node.
-  if (unsure.hosts.size > 0 || Object.values(lab.hosts).some(({ kind }) => kind === 'node')) return []
+export function checkLabHasNodes({ lab, unresolved }: DraftLab): readonly Finding[] {
+  // An unresolved host may be a node.
+  if (unresolved.hosts.size > 0 || Object.values(lab.hosts).some(({ kind }) => kind === 'node')) return []
   const at = { file: labFile, path: [] }
-  return [mistake('no-nodes', at, 'the lab has no nodes', 'add a file for each server: nodes/NAME.yaml')]
+  return [errorFinding('no-nodes', at, 'the lab has no nodes', 'add a file for each server: nodes/NAME.yaml')]
 }

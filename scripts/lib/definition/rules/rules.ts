@@ -1,40 +1,45 @@
-/** Everything that a lab has to be beyond the schema, whichever services it runs. */
+/** The rules that every lab must satisfy beyond the schema, regardless of its services. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import type { Draft, Rule } from '../resolve/draft.ts'
-import { addressesAreUnique, addressesFit } from './address-rules.ts'
-import { bondsFit } from './bond-rules.ts'
-import { managementIsApart, nodesExist } from './cluster-rules.ts'
-import { leasesFit } from './dhcp-rules.ts'
-import { gatewaysFit } from './gateway-rules.ts'
-import { guestsFit } from './guest-rules.ts'
-import { numbersAreUnique, tagsAreNoNames } from './host-rules.ts'
-import { interfacesAreUnique, mtusFit, networksAreDisjoint, routersAreInside } from './network-rules.ts'
-import { portsFit } from './port-rules.ts'
-import { memoryFits, noInterfaceIsLoopback, unattendedHasWindow, vlanMtusFit } from './workable-rules.ts'
+import type { DraftLab, LabRule } from '../resolve/draft.ts'
+import { checkUniqueAddresses, checkHostAddresses } from './address-rules.ts'
+import { checkBonds } from './bond-rules.ts'
+import { checkManagementNetwork, checkLabHasNodes } from './cluster-rules.ts'
+import { checkDhcpAddresses } from './dhcp-rules.ts'
+import { checkGateways } from './gateway-rules.ts'
+import { checkGuestPlacement } from './guest-rules.ts'
+import { checkUniqueHostIds, checkTagNameConflicts } from './host-rules.ts'
+import { checkInterfaceNames, checkIpv6Mtus, checkSubnetOverlaps, checkVirtualIpSubnets } from './network-rules.ts'
+import { checkNodePorts } from './port-rules.ts'
+import {
+  checkMemoryOvercommit,
+  checkLoopbackInterfaces,
+  checkUnattendedRebootWindow,
+  checkVlanMtus,
+} from './sanity-rules.ts'
 
-const rules: readonly Rule[] = [
-  addressesAreUnique,
-  addressesFit,
-  bondsFit,
-  gatewaysFit,
-  guestsFit,
-  interfacesAreUnique,
-  leasesFit,
-  managementIsApart,
-  memoryFits,
-  mtusFit,
-  networksAreDisjoint,
-  nodesExist,
-  noInterfaceIsLoopback,
-  numbersAreUnique,
-  portsFit,
-  routersAreInside,
-  tagsAreNoNames,
-  unattendedHasWindow,
-  vlanMtusFit,
+const rules: readonly LabRule[] = [
+  checkUniqueAddresses,
+  checkHostAddresses,
+  checkBonds,
+  checkGateways,
+  checkGuestPlacement,
+  checkInterfaceNames,
+  checkDhcpAddresses,
+  checkManagementNetwork,
+  checkMemoryOvercommit,
+  checkIpv6Mtus,
+  checkSubnetOverlaps,
+  checkLabHasNodes,
+  checkLoopbackInterfaces,
+  checkUniqueHostIds,
+  checkNodePorts,
+  checkVirtualIpSubnets,
+  checkTagNameConflicts,
+  checkUnattendedRebootWindow,
+  checkVlanMtus,
 ]
 
-/** What breaks any of the rules. */
-export function brokenRules(draft: Draft): readonly Finding[] {
+/** Runs all rules and returns their findings. */
+export function checkLabRules(draft: DraftLab): readonly Finding[] {
   return rules.flatMap((rule) => rule(draft))
 }

@@ -1,23 +1,28 @@
-/** Text that ends up in configuration files stays on its line. */
+/** Prevents text from the lab from injecting lines into configuration files. */
 import type { Finding } from '../../../../renderers/renderer.ts'
-import { mistake, mistakenKey } from '../../../../renderers/shared/model/mistake.ts'
-import { shown } from '../shown.ts'
+import { errorFinding, keyErrorFinding } from '../../../../renderers/shared/model/findings.ts'
+import { displayValue } from '../display-value.ts'
 
-// Control characters, line and paragraph separators, and the private-use characters that mark holes while a file is rendered.
-const unwanted = /[\p{Cc}\p{Co}\p{Cs}\u2028\u2029]/u
+// Control characters, line and paragraph separators, and the private-use characters that mark placeholders during
+// rendering.
+const forbiddenCharacters = /[\p{Cc}\p{Co}\p{Cs}\u2028\u2029]/u
 
-/** Every text and key of a file with a character that could add a line to a configuration file. The value must be free of cycles. */
-export function textsAreOneLine(file: string, value: unknown, path: readonly string[] = []): readonly Finding[] {
-  if (typeof value === 'string') return unwanted.test(value) ? [oneLine(file, path, value, false)] : []
+/**
+ * Reports every string and key with a character that could add a line to a configuration file. The value must not
+ * contain cycles.
+ */
+export function checkControlCharacters(file: string, value: unknown, path: readonly string[] = []): readonly Finding[] {
+  if (typeof value === 'string')
+    return forbiddenCharacters.test(value) ? [controlCharacterError(file, path, value, false)] : []
   if (value === null || typeof value !== 'object') return []
   return Object.entries(value).flatMap(([key, item]) => [
-    ...(unwanted.test(key) ? [oneLine(file, [...path, key], key, true)] : []),
-    ...textsAreOneLine(file, item, [...path, key]),
+    ...(forbiddenCharacters.test(key) ? [controlCharacterError(file, [...path, key], key, true)] : []),
+    ...checkControlCharacters(file, item, [...path, key]),
   ])
 }
 
-function oneLine(file: string, path: readonly string[], text: string, isKey: boolean): Finding {
-  const message = `${shown(text)} has a line break, a tab or another control character`
+function controlCharacterError(file: string, path: readonly string[], text: string, isKey: boolean): Finding {
+  const message = `${displayValue(text)} has a line break, a tab or another control character`
   const help = 'write it on one line, without such characters'
-  return (isKey ? mistakenKey : mistake)('control-character', { file, path }, message, help)
+  return (isKey ? keyErrorFinding : errorFinding)('control-character', { file, path }, message, help)
 }

@@ -1,12 +1,15 @@
-/** What ajv makes of quorate's own schema takes longer than everything else that `check` does, so a build brings it along (prepare-checks.js). */
+/**
+ * Validators that the build precompiles (prepare-checks.js), because compiling quorate's schema with ajv takes longer
+ * than everything else that `check` does.
+ */
 import type { Renderer } from '../../../../renderers/renderer.ts'
 
-export interface PreparedChecks {
-  /** Those whose schema it is: with a service of somebody's own it is another one, and compiled when it is asked. */
+export interface PrecompiledValidators {
+  /** The renderers whose schema was compiled. A custom service changes the schema, which is then compiled on demand. */
   readonly renderers: readonly Renderer[]
-  /** By entry of $defs: whether a value is sound. */
+  /** For each entry of $defs, a function that returns whether a value is valid. */
   readonly checks: Readonly<Record<string, (value: unknown) => boolean>>
 }
 
-/** Null where the sources run as they are. */
-export const preparedChecks: PreparedChecks | null = null
+/** Null when quorate runs from source. */
+export const preparedChecks: PrecompiledValidators | null = null

@@ -1,8 +1,8 @@
-/** The keys that a schema knows, through references, lists, names that the user gives, and several forms. */
-import { isMap } from '../is-map.ts'
+/** Lists the keys that a schema allows, following references, lists, user-chosen names and alternatives. */
+import { isRecord } from '../is-record.ts'
 
-/** As much of JSON Schema as explains a key. */
-export interface Schema {
+/** The subset of JSON Schema that is needed to document a key. */
+export interface JsonSchemaNode {
   readonly $ref?: string
   readonly title?: string
   readonly description?: string
@@ -14,45 +14,58 @@ export interface Schema {
   readonly default?: unknown
   readonly examples?: readonly unknown[]
   readonly required?: readonly string[]
-  readonly properties?: Readonly<Record<string, Schema>>
-  readonly additionalProperties?: boolean | Schema
-  readonly items?: Schema
-  readonly anyOf?: readonly Schema[]
-  readonly oneOf?: readonly Schema[]
+  readonly properties?: Readonly<Record<string, JsonSchemaNode>>
+  readonly additionalProperties?: boolean | JsonSchemaNode
+  readonly items?: JsonSchemaNode
+  readonly anyOf?: readonly JsonSchemaNode[]
+  readonly oneOf?: readonly JsonSchemaNode[]
 }
 
-export type Defs = Readonly<Record<string, Schema>>
+export type SchemaDefs = Readonly<Record<string, JsonSchemaNode>>
 
-export interface Key {
-  /** "port"; behind a name that the user gives "NAME.port". */
-  readonly way: string
-  readonly schema: Schema
+export interface SchemaKey {
+  /** For example "port", or "NAME.port" below a user-chosen name. */
+  readonly path: string
+  readonly schema: JsonSchemaNode
   readonly required: boolean
-  /** What stands there in the examples. */
+  /** The key's values in the examples. */
   readonly examples: readonly unknown[]
 }
 
-/** The schema with what it refers to; what it says itself counts first. */
-export function resolved(schema: Schema, defs: Defs): Schema {
-  const { $ref, ...own } = schema
+/** Inlines a schema's $ref. The schema's own keywords take precedence. */
+export function resolveSchemaRef(schema: JsonSchemaNode, defs: SchemaDefs): JsonSchemaNode {
+  const { $ref, ...local } = schema
   const target = $ref === undefined ? undefined : defs[$ref.replace('#/$defs/', '')]
-  return target === undefined ? own : { ...resolved(target, defs), ...own }
+  return target === undefined ? local : { ...resolveSchemaRef(target, defs), ...local }
 }
 
-/** Each key once, in the schema's order. `examples`: values that the schema holds for. */
-export function keysWithin(schema: Schema, examples: readonly unknown[], defs: Defs): readonly Key[] {
-  const { properties = {}, required = [], additionalProperties, items, anyOf = [], oneOf = [] } = resolved(schema, defs)
-  const maps = examples.filter(isMap)
-  const named = Object.entries(properties).map(([way, property]) => ({
-    way,
-    schema: resolved(property, defs),
-    required: required.includes(way),
-    examples: maps.flatMap((map) => (Object.hasOwn(map, way) ? [map[way]] : [])),
+/** Lists each key once, in schema order. `examples` are values that match the schema. */
+export function listSchemaKeys(
+  schema: JsonSchemaNode,
+  examples: readonly unknown[],
+  defs: SchemaDefs,
+): readonly SchemaKey[] {
+  const {
+    properties = {},
+    required = [],
+    additionalProperties,
+    items,
+    anyOf = [],
+    oneOf = [],
+  } = resolveSchemaRef(schema, defs)
+  const maps = examples.filter(isRecord)
+  const named = Object.entries(properties).map(([path, property]) => ({
+    path,
+    schema: resolveSchemaRef(property, defs),
+    required: required.includes(path),
+    examples: maps.flatMap((map) => (Object.hasOwn(map, path) ? [map[path]] : [])),
   }))
   const byName =
-    typeof additionalProperties === 'object' ? keysWithin(additionalProperties, maps.flatMap(Object.values), defs) : []
-  const listed = items === undefined ? [] : keysWithin(items, examples.filter(Array.isArray).flat(), defs)
-  const forms = [...anyOf, ...oneOf].flatMap((form) => keysWithin(form, examples, defs))
-  const all = [...named, ...byName.map((key) => ({ ...key, way: `NAME.${key.way}` })), ...listed, ...forms]
-  return [...new Map(all.toReversed().map((key) => [key.way, key])).values()].toReversed()
+    typeof additionalProperties === 'object'
+      ? listSchemaKeys(additionalProperties, maps.flatMap(Object.values), defs)
+      : []
+  const inItems = items === undefined ? [] : listSchemaKeys(items, examples.filter(Array.isArray).flat(), defs)
+  const forms = [...anyOf, ...oneOf].flatMap((form) => listSchemaKeys(form, examples, defs))
+  const all = [...named, ...byName.map((key) => ({ ...key, path: `NAME.${key.path}` })), ...inItems, ...forms]
+  return [...new Map(all.toReversed().map((key) => [key.path, key])).values()].toReversed()
 }

@@ -1,32 +1,33 @@
-/** The definition's whole shape, lab.schema.json: the base kinds' schema and every service's own, in one document. */
+/** Assembles lab.schema.json from the base schema and the schemas of all services. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import base from './base.schema.json' with { type: 'json' }
 
-type Tree = { readonly [key: string]: unknown }
+type JsonObject = { readonly [key: string]: unknown }
 
-/** A document with nothing but definitions. */
-export type LabSchema = Tree & { readonly $defs: Tree }
+/** A schema document that only contains definitions. */
+export type LabSchema = JsonObject & { readonly $defs: JsonObject }
 
 /**
- * JSON Schema 2020-12 with one entry below $defs per kind of file: "lab", "networks", "node", "guest" and each service's name. The $defs
- * inside a service's schema become "<service>.<name>", so that two services cannot clash. The services' checks stand beside those of every lab.
+ * Returns a JSON Schema 2020-12 document with one $defs entry per kind of file: "lab", "networks", "node", "guest" and
+ * each service's name. A service's own $defs are renamed to "<service>.<name>" to avoid collisions. The services'
+ * requirement checks are added to the built-in ones.
  */
 export function assembleSchema(renderers: readonly Pick<Renderer, 'service' | 'schema' | 'checks'>[]): LabSchema {
-  const defs: Record<string, unknown> = { ...base.$defs, 'base.check': checkSchema(renderers) }
+  const defs: Record<string, unknown> = { ...base.$defs, 'base.check': requirementCheckSchema(renderers) }
   for (const { service, schema } of renderers.toSorted((a, b) => (a.service < b.service ? -1 : 1))) {
     if (Object.hasOwn(defs, service)) {
       throw new Error(`two definitions want the name "${service}" in lab.schema.json: rename the service`)
     }
-    const { $defs, $schema: _dialect, $id: _id, ...own } = schema as Tree
-    defs[service] = moved(own, service)
-    for (const [name, def] of Object.entries(($defs as Tree | undefined) ?? {})) {
-      defs[`${service}.${name}`] = moved(def, service)
+    const { $defs, $schema: _dialect, $id: _id, ...body } = schema as JsonObject
+    defs[service] = rewriteRefs(body, service)
+    for (const [name, def] of Object.entries(($defs as JsonObject | undefined) ?? {})) {
+      defs[`${service}.${name}`] = rewriteRefs(def, service)
     }
   }
   return { ...base, $defs: defs }
 }
 
-function checkSchema(renderers: readonly Pick<Renderer, 'service' | 'checks'>[]): Tree {
+function requirementCheckSchema(renderers: readonly Pick<Renderer, 'service' | 'checks'>[]): JsonObject {
   const check = base.$defs['base.check']
   const properties: Record<string, unknown> = { ...check.properties }
   for (const { service, checks = {} } of renderers) {
@@ -39,18 +40,18 @@ function checkSchema(renderers: readonly Pick<Renderer, 'service' | 'checks'>[])
   return { ...check, properties }
 }
 
-/** The same schema with its references pointing at where its definitions went. */
-function moved(schema: unknown, service: string): unknown {
-  if (Array.isArray(schema)) return schema.map((item) => moved(item, service))
+/** Rewrites a service schema's references to point to the new location of its definitions. */
+function rewriteRefs(schema: unknown, service: string): unknown {
+  if (Array.isArray(schema)) return schema.map((item) => rewriteRefs(item, service))
   if (schema === null || typeof schema !== 'object') return schema
   const entries = Object.entries(schema).map(([key, value]) => {
-    if (key === '$ref' && typeof value === 'string') return [key, movedRef(value, service)]
-    return [key, moved(value, service)]
+    if (key === '$ref' && typeof value === 'string') return [key, rewriteRef(value, service)]
+    return [key, rewriteRefs(value, service)]
   })
-  return Object.fromEntries(entries) as Tree
+  return Object.fromEntries(entries) as JsonObject
 }
 
-function movedRef(ref: string, service: string): string {
+function rewriteRef(ref: string, service: string): string {
   if (ref === '#') return `#/$defs/${service}`
   return ref.startsWith('#/$defs/') ? ref.replace('#/$defs/', `#/$defs/${service}.`) : ref
 }

@@ -1,71 +1,72 @@
-/** Characters that look right to people, and are not what YAML takes for a colon or a space. */
-import type { Span } from './yaml-fault.ts'
+/** Detects common YAML typos, such as characters that only look like a colon or a space. */
+import type { TextSpan } from './yaml-errors.ts'
 
-export interface Typo {
-  readonly at: Span
+export interface YamlTypo {
+  readonly at: TextSpan
   readonly message: string
   readonly help: string
 }
 
-const key = String.raw`^(\s*(?:- +)?([\w.-]+)`
+const keyPrefix = String.raw`^(\s*(?:- +)?([\w.-]+)`
 
-/** Of one line with its key; the first group ends before the character that is at fault. */
+/** Each pattern matches a line with a key. The first group ends just before the offending character. */
 const typos: readonly {
-  readonly sign: RegExp
-  readonly say: (key: string, character: string) => Omit<Typo, 'at'>
+  readonly pattern: RegExp
+  readonly describe: (key: string, character: string) => Omit<YamlTypo, 'at'>
 }[] = [
   {
-    sign: new RegExp(String.raw`${key}\s*)([：﹕꞉︰])`, 'u'),
-    say: (name, character) => ({
-      message: `after "${name}" there is a character that only looks like a colon (${codeOf(character)})`,
+    pattern: new RegExp(String.raw`${keyPrefix}\s*)([：﹕꞉︰])`, 'u'),
+    describe: (name, character) => ({
+      message: `after "${name}" there is a character that only looks like a colon (${formatCodePoint(character)})`,
       help: 'replace it with ":"',
     }),
   },
   {
-    sign: new RegExp(String.raw`${key}:)([^\S \t\r\n]|\u200B)`, 'u'),
-    say: (name, character) => ({
-      message: `after "${name}:" there is a character that only looks like a space (${codeOf(character)})`,
+    pattern: new RegExp(String.raw`${keyPrefix}:)([^\S \t\r\n]|\u200B)`, 'u'),
+    describe: (name, character) => ({
+      message: `after "${name}:" there is a character that only looks like a space (${formatCodePoint(character)})`,
       help: 'delete it and type a space',
     }),
   },
   {
-    sign: new RegExp(String.raw`${key}:)([^\s:/])`, 'u'),
-    say: (name) => ({ message: `there is no space after "${name}:"`, help: 'add a space after the colon' }),
+    pattern: new RegExp(String.raw`${keyPrefix}:)([^\s:/])`, 'u'),
+    describe: (name) => ({ message: `there is no space after "${name}:"`, help: 'add a space after the colon' }),
   },
 ]
 
-/** In a line that holds no other colon which YAML would take for the key's; null where there is none. */
-export function typoIn(line: string, start: number): Typo | null {
-  for (const { sign, say } of typos) {
-    const [, before = '', name = '', character = ''] = sign.exec(line) ?? []
+/** For a line that has no other colon that YAML would accept after the key. Returns null if there is no typo. */
+export function findYamlTypoInLine(line: string, start: number): YamlTypo | null {
+  for (const { pattern, describe } of typos) {
+    const [, before = '', name = '', character = ''] = pattern.exec(line) ?? []
     if (character === '') continue
     const at = start + before.length
-    return { at: { start: at, end: at + character.length }, ...say(name, character) }
+    return { at: { start: at, end: at + character.length }, ...describe(name, character) }
   }
   return null
 }
 
-/** In the line of an offset. */
-export function typoAt(text: string, offset: number): Typo | null {
+/** Checks the line that contains the offset. */
+export function findYamlTypoAtOffset(text: string, offset: number): YamlTypo | null {
   const start = text.lastIndexOf('\n', offset - 1) + 1
-  return typoIn(text.slice(start).split('\n', 1)[0] ?? '', start)
+  return findYamlTypoInLine(text.slice(start).split('\n', 1)[0] ?? '', start)
 }
 
-/** The line below an offset, where that is indented further than the offset's own, which has a value already. */
-export function deeperBelow(text: string, offset: number): Typo | null {
+/** Reports the line after the offset if it is indented further than the offset's line, which already has a value. */
+export function findOverIndentedLine(text: string, offset: number): YamlTypo | null {
   const start = text.lastIndexOf('\n', offset - 1) + 1
-  const [own = '', below = ''] = text.slice(start).split('\n', 2)
-  if (/:(?:\s|$)/.test(own.slice(offset - start)) || indentOf(below) <= indentOf(own)) return null
-  const from = start + own.length + 1
+  const [currentLine = '', nextLine = ''] = text.slice(start).split('\n', 2)
+  if (/:(?:\s|$)/.test(currentLine.slice(offset - start)) || indentWidth(nextLine) <= indentWidth(currentLine))
+    return null
+  const from = start + currentLine.length + 1
   const message = 'this line is indented further than the one above it, which has a value already'
-  return { at: { start: from, end: from + indentOf(below) }, message, help: 'indent it like the line above' }
+  return { at: { start: from, end: from + indentWidth(nextLine) }, message, help: 'indent it like the line above' }
 }
 
-function indentOf(line: string): number {
+function indentWidth(line: string): number {
   return line.length - line.trimStart().length
 }
 
-/** "U+00A0" */
-function codeOf(character: string): string {
+/** For example "U+00A0". */
+function formatCodePoint(character: string): string {
   return `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
 }

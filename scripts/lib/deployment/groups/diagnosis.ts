@@ -1,59 +1,71 @@
-/** What is behind the faults of a step: each host's once, the root cause first. */
+/** Summarizes why a step's probes failed, with the root cause first and each host's failure listed once. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import type { GroupHealth, GroupView } from './groups.ts'
+import type { GroupHealth, GroupView } from './group-health.ts'
 
-export interface Diagnosis {
-  /** For a person: what to look at first, and what follows from it in a few words. */
+export interface FailureDiagnosis {
+  /** A summary for the user: what to check first, followed briefly by its consequences. */
   readonly text: string
-  /** All of it, one per probe and group. */
+  /** Every failure, one per probe and group. */
   readonly faults: readonly string[]
 }
 
-interface Fault {
+interface GroupFailure {
   readonly host: string | null
   readonly group: Id
   readonly text: string
 }
 
 /**
- * `own`: what the written hosts' own probes said; `groups`: what the groups said; each view with its last answer. Null where all is well.
- * A host that does not answer comes first, then a written host's own probe, then the first group.
+ * Returns null if everything is healthy. `hostResults` holds the last results of the changed hosts' own probes, and
+ * `groupResults` those of the groups. Unreachable hosts are listed first, then failed host probes. Without either, the
+ * first unhealthy group is the cause.
  */
-export function diagnosis(
-  own: readonly (readonly [GroupView, GroupHealth])[],
-  groups: readonly (readonly [GroupView, GroupHealth])[],
+export function diagnoseFailures(
+  hostResults: readonly (readonly [GroupView, GroupHealth])[],
+  groupResults: readonly (readonly [GroupView, GroupHealth])[],
   lost: ReadonlySet<string>,
-): Diagnosis | null {
-  const away = new Map(
-    [...own, ...groups].flatMap(([, health]) => [...health.away]).filter(([host]) => !lost.has(host)),
+): FailureDiagnosis | null {
+  const unreachable = new Map(
+    [...hostResults, ...groupResults].flatMap(([, health]) => [...health.away]).filter(([host]) => !lost.has(host)),
   )
-  const probes = own.flatMap((each) => faultsOf(each, lost)).filter(({ host }) => !away.has(host ?? ''))
-  const others = groups.flatMap((each) => faultsOf(each, lost))
-  const unwell = [...new Set(others.map(({ group }) => group))]
-  const faults = [...away.values(), ...probes.map(({ text }) => text), ...others.map(({ text }) => text)]
+  const probeFailures = hostResults
+    .flatMap((result) => listGroupFailures(result, lost))
+    .filter(({ host }) => !unreachable.has(host ?? ''))
+  const groupFailures = groupResults.flatMap((result) => listGroupFailures(result, lost))
+  const unhealthyGroups = [...new Set(groupFailures.map(({ group }) => group))]
+  const faults = [
+    ...unreachable.values(),
+    ...probeFailures.map(({ text }) => text),
+    ...groupFailures.map(({ text }) => text),
+  ]
   if (faults.length === 0) return null
-  const roots = [...away.values(), ...probes.map(({ text }) => text)]
-  if (roots.length > 0) return { text: withMore(roots, unwell), faults: unique(faults) }
-  const first = others.filter(({ group }) => group === unwell[0]).map(({ text }) => text)
-  return { text: withMore(first, unwell.slice(1)), faults: unique(faults) }
+  const roots = [...unreachable.values(), ...probeFailures.map(({ text }) => text)]
+  if (roots.length > 0) return { text: summarizeCauses(roots, unhealthyGroups), faults: unique(faults) }
+  const first = groupFailures.filter(({ group }) => group === unhealthyGroups[0]).map(({ text }) => text)
+  return { text: summarizeCauses(first, unhealthyGroups.slice(1)), faults: unique(faults) }
 }
 
-function faultsOf([view, health]: readonly [GroupView, GroupHealth], lost: ReadonlySet<string>): readonly Fault[] {
+function listGroupFailures(
+  [view, health]: readonly [GroupView, GroupHealth],
+  lost: ReadonlySet<string>,
+): readonly GroupFailure[] {
   const group = view.group.id
   const down = view.members.flatMap(({ id, host }) => {
-    const why = health.down.get(id)
-    return why === undefined || lost.has(host) ? [] : [{ host, group, text: id === host ? why : `${id}: ${why}` }]
+    const reason = health.down.get(id)
+    return reason === undefined || lost.has(host)
+      ? []
+      : [{ host, group, text: id === host ? reason : `${id}: ${reason}` }]
   })
   return [...down, ...health.disagree.map((text) => ({ host: null, group, text }))]
 }
 
-function withMore(roots: readonly string[], unwell: readonly Id[]): string {
+function summarizeCauses(roots: readonly string[], unhealthyGroups: readonly Id[]): string {
   const causes = unique(roots)
   const shown = causes.slice(0, 3).join('; ')
   const rest = causes.length > 3 ? `; and ${causes.length - 3} faults more` : ''
-  return unwell.length === 0
+  return unhealthyGroups.length === 0
     ? `${shown}${rest}`
-    : `${shown}${rest}; and ${unwell.length} more: ${unwell.join(', ')} not healthy`
+    : `${shown}${rest}; and ${unhealthyGroups.length} more: ${unhealthyGroups.join(', ')} not healthy`
 }
 
 function unique(texts: readonly string[]): readonly string[] {

@@ -1,13 +1,16 @@
-/** What a guest is asked that a step has started anew: whether it answers, and everything on it is back. */
+/**
+ * Builds the health checks for a guest that a step has restarted: it must be reachable, and all its services must be up
+ * again.
+ */
 import type { Bundle } from '../../bundle/rendering.ts'
-import type { GroupView } from './groups.ts'
-import { ownView } from './host-health.ts'
+import type { GroupView } from './group-health.ts'
+import { buildHostHealthView } from './host-health.ts'
 
-/** From the start of a guest until it accepts SSH connections, on a busy node. Seconds. */
+/** The time from a guest's start until it accepts SSH connections, on a busy node. */
 const bootSeconds = { pct: 60, qm: 300 } as const
 
-/** `held`: what it has now; null where nothing was deployed to it yet. */
-export function restartedView(guest: string, tool: 'pct' | 'qm', held: Bundle | null): GroupView {
-  const answers = { title: `${guest} answers`, run: ['true'], exit: [0], withinSeconds: bootSeconds[tool] }
-  return ownView(guest, [answers, ...(held?.parts.flatMap(({ probe }) => probe) ?? [])])
+/** `deployed` is the guest's current bundle, or null if nothing has been deployed to it yet. */
+export function buildRestartedGuestView(guest: string, tool: 'pct' | 'qm', deployed: Bundle | null): GroupView {
+  const reachableProbe = { title: `${guest} answers`, run: ['true'], exit: [0], withinSeconds: bootSeconds[tool] }
+  return buildHostHealthView(guest, [reachableProbe, ...(deployed?.parts.flatMap(({ probe }) => probe) ?? [])])
 }

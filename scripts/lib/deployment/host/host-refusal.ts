@@ -1,14 +1,14 @@
-import { AnsweredError } from '../ssh/answered.ts'
+import { ReachableHostError } from '../ssh/reachable-host-error.ts'
 import type { Failure } from '../../failure.ts'
 
 /** The host answered and refused the call. After any other FailureError from a call, it is unknown what the host did. */
-export class HostRefusal extends AnsweredError {
+export class HostRefusal extends ReachableHostError {
   /** The host script's word for the kind of reason, such as "busy" or "fenced". */
   readonly reason: string
   /** The host script's message. */
   readonly detail: string
 
-  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof AnsweredError>) {
+  constructor({ code, text }: ScriptRefusal, ...error: ConstructorParameters<typeof ReachableHostError>) {
     super(...error)
     this.reason = code
     this.detail = text

@@ -1,58 +1,66 @@
 /** Runs probes on a host. */
 import type { Probe } from '../../../../renderers/renderer.ts'
-import type { Fields } from './host-side.ts'
-import { fault, type Answered } from './probe-fault.ts'
+import type { LineFields } from './script-call.ts'
+import { describeProbeFailure, type CommandResult } from './probe-failure.ts'
 import type { Session } from './session.ts'
 import { runProbeCommands } from './client/commands.ts'
 
-/** Questions to a host that were asked at the same time. */
-interface Batch {
-  /** Each once, by its words: one answer is as good for everybody who asked at that moment. */
-  readonly runs: Map<string, Fields>
-  readonly answers: Promise<ReadonlyMap<string, Answered>>
+/** The commands requested for one host in the same event loop turn. */
+interface CommandBatch {
+  /** Keyed by argument vector, so that callers of the same command share one result. */
+  readonly runs: Map<string, LineFields>
+  readonly results: Promise<ReadonlyMap<string, CommandResult>>
 }
 
-const gathered = new WeakMap<Session, Map<string, Batch>>()
+const pendingBatches = new WeakMap<Session, Map<string, CommandBatch>>()
 
 /**
- * Runs argument vectors on a host, several at a time; what is asked in the same moment goes in one call. The answers come in the order of
- * the questions.
+ * Runs commands on a host concurrently and returns their results in order. Commands requested in the same event loop
+ * turn are sent in one call.
  */
-export async function runOn(host: string, session: Session, runs: readonly Fields[]): Promise<readonly Answered[]> {
+export async function runBatchedCommands(
+  host: string,
+  session: Session,
+  runs: readonly LineFields[],
+): Promise<readonly CommandResult[]> {
   if (runs.length === 0) return []
-  const batch = batchFor(host, session)
+  const batch = currentBatch(host, session)
   const keys = runs.map((run) => JSON.stringify(run))
-  for (const [index, key] of keys.entries()) batch.runs.set(key, runs[index] as Fields)
-  const answers = await batch.answers
-  return keys.map((key) => answers.get(key) as Answered)
+  for (const [index, key] of keys.entries()) batch.runs.set(key, runs[index] as LineFields)
+  const results = await batch.results
+  return keys.map((key) => results.get(key) as CommandResult)
 }
 
-function batchFor(host: string, session: Session): Batch {
-  const batches = gathered.get(session) ?? new Map<string, Batch>()
-  gathered.set(session, batches)
-  const open = batches.get(host)
-  if (open !== undefined) return open
-  const runs = new Map<string, Fields>()
-  const answers = new Promise<void>((resolve) => setImmediate(resolve)).then(async () => {
+function currentBatch(host: string, session: Session): CommandBatch {
+  const batches = pendingBatches.get(session) ?? new Map<string, CommandBatch>()
+  pendingBatches.set(session, batches)
+  const pending = batches.get(host)
+  if (pending !== undefined) return pending
+  const runs = new Map<string, LineFields>()
+  const results = new Promise<void>((resolve) => setImmediate(resolve)).then(async () => {
     batches.delete(host)
-    return await call(host, session, runs)
+    return await sendBatch(host, session, runs)
   })
-  const batch = { runs, answers }
+  const batch = { runs, results }
   batches.set(host, batch)
   return batch
 }
 
-async function call(host: string, session: Session, runs: ReadonlyMap<string, Fields>) {
-  const answers = await runProbeCommands(session, host, [...runs.values()])
-  return new Map([...runs.keys()].map((key, index) => [key, answers[index] as Answered]))
+async function sendBatch(host: string, session: Session, runs: ReadonlyMap<string, LineFields>) {
+  const results = await runProbeCommands(session, host, [...runs.values()])
+  return new Map([...runs.keys()].map((key, index) => [key, results[index] as CommandResult]))
 }
 
-/** Every probe that is not well. */
-export async function faultsOn(host: string, session: Session, probes: readonly Probe[]): Promise<readonly string[]> {
-  const answers = await runOn(
+/** Runs the probes and returns a message for each one that failed. */
+export async function findProbeFailures(
+  host: string,
+  session: Session,
+  probes: readonly Probe[],
+): Promise<readonly string[]> {
+  const results = await runBatchedCommands(
     host,
     session,
     probes.map((probe) => probe.run),
   )
-  return probes.flatMap((probe, index) => fault(probe, answers[index] as Answered) ?? [])
+  return probes.flatMap((probe, index) => describeProbeFailure(probe, results[index] as CommandResult) ?? [])
 }

@@ -1,113 +1,119 @@
-/** All connections of one run: one per host, opened when it is first needed and again after it was lost. */
+/** The SSH connections of one run. Each host has one, which is opened on first use and reopened after it is lost. */
 import { FailureError } from '../../failure.ts'
-import { type Entry, entriesIn, entriesOf } from '../../bundle/entry.ts'
+import { type SshEndpoint, filterEndpoints, routeEndpoints } from '../../bundle/ssh-endpoint.ts'
 import type { Clock } from '../clock.ts'
-import { callHost } from './host-side.ts'
-import type { Connect, Remote, Upload } from '../ssh/remote.ts'
-import type { Route } from '../ssh/addresses.ts'
+import { callHostScript } from './script-call.ts'
+import type { HostConnector, RemoteHost, FileUpload } from '../ssh/remote.ts'
+import type { OrderedSshRoute } from '../ssh/routes.ts'
 import { sendRawCall, type RawCallSender } from './protocol/raw-call.ts'
 
 /** The functions in client/ send the calls. */
 export interface Session extends RawCallSender {
-  put(host: string, files: readonly Upload[], ms: number): Promise<void>
-  /** The public keys that this run may come in by, as authorized_keys holds them. */
-  ownKeys(host: string): Promise<readonly string[]>
+  put(host: string, files: readonly FileUpload[], ms: number): Promise<void>
+  /** The public keys that this run may log in with, in authorized_keys encoding. */
+  loginKeys(host: string): Promise<readonly string[]>
   /**
-   * Retires the connection, if any: the next call opens a new one, and calls that are under way on the old one are not cut off.
-   * `first`: where to come in now, before anything else is tried.
+   * Makes the next call open a new connection. Calls in progress finish on the old one. The endpoints in `first` are
+   * tried before all others.
    */
-  renew(host: string, first?: readonly Entry[]): void
-  /** Comes in once, by this entry alone: a new connection, logged in and closed again. Null where that went well, else why not. */
-  comeIn(host: string, entry: Entry): Promise<FailureError | null>
+  reconnect(host: string, first?: readonly SshEndpoint[]): void
+  /**
+   * Logs in through this endpoint only, on a new connection that is closed again. Returns the error, or null on
+   * success.
+   */
+  testLogin(host: string, endpoint: SshEndpoint): Promise<FailureError | null>
   setFence(fence: number): void
   readonly fence: number
   close(): void
 }
 
-/** Who asks about a host that just did not answer gets the same answer for this long: dialling it again takes longer. Milliseconds. */
-const awayMs = 3000
+/** How long a connection failure is reused for further calls to the host, because dialling again would take longer. */
+const unreachableCacheMs = 3000
 
-/** Connections that wait for their host's next turn. Of more than these, the one that has waited longest is closed, and opened anew when it is needed. */
-const mostIdle = 64
+/** Above this limit the least recently used connection is closed. It is reopened when needed. */
+const maxIdleConnections = 64
 
-/** `token` tells this run from any other with the same fencing number. */
+/** `token` distinguishes this run from others with the same fencing number. */
 export function openSession(
-  connect: Connect,
-  ways: Readonly<Record<string, Route>>,
+  connect: HostConnector,
+  routes: Readonly<Record<string, OrderedSshRoute>>,
   token: string,
   clock: Pick<Clock, 'now'>,
 ): Session {
-  const open = new Map<string, Promise<Remote>>()
-  const away = new Map<string, { readonly until: number; readonly error: unknown }>()
-  const atWork = new WeakMap<Promise<Remote>, number>()
-  const retired = new Set<Promise<Remote>>()
-  /** Hosts on whose connection nobody is at work, in the order in which that was last so. */
+  const open = new Map<string, Promise<RemoteHost>>()
+  const unreachable = new Map<string, { readonly until: number; readonly error: unknown }>()
+  const activeCalls = new WeakMap<Promise<RemoteHost>, number>()
+  const retired = new Set<Promise<RemoteHost>>()
+  /** Hosts whose connection has no active call, least recently used first. */
   const idle = new Set<string>()
-  /** Where each host was come in at last, or is to be come in at now. */
-  const preferred = new Map<string, readonly Entry[]>()
-  /** Nodes with the lease are asked again and again: to log in to hundreds of them each time would leave no time for steps. */
+  /** Preferred SSH endpoints per host: the last one that worked, or those passed to `reconnect`. */
+  const preferred = new Map<string, readonly SshEndpoint[]>()
+  /**
+   * Nodes that hold the lease stay connected, because they are called constantly and logging in to hundreds of them
+   * each time would leave no time for steps.
+   */
   const leased = new Set<string>()
   let fence = 0
 
-  const remote = (host: string): Promise<Remote> => {
-    const known = open.get(host)
-    if (known !== undefined) return known
-    const gone = away.get(host)
-    if (gone !== undefined && clock.now() < gone.until) return Promise.reject(gone.error)
-    const way = ways[host]
-    if (way === undefined) return Promise.reject(new Error(`no way to ${host} is known`))
-    const fresh = connect(host, routeFrom(way, preferred.get(host) ?? []))
+  const getConnection = (host: string): Promise<RemoteHost> => {
+    const existing = open.get(host)
+    if (existing !== undefined) return existing
+    const lastFailure = unreachable.get(host)
+    if (lastFailure !== undefined && clock.now() < lastFailure.until) return Promise.reject(lastFailure.error)
+    const route = routes[host]
+    if (route === undefined) return Promise.reject(new Error(`no way to ${host} is known`))
+    const fresh = connect(host, preferEndpoints(route, preferred.get(host) ?? []))
     open.set(host, fresh)
     fresh.then(
       ({ entry }) => void preferred.set(host, [entry]),
       (error: unknown) => {
-        away.set(host, { until: clock.now() + awayMs, error })
-        forget(host, fresh)
+        unreachable.set(host, { until: clock.now() + unreachableCacheMs, error })
+        retire(host, fresh)
       },
     )
     return fresh
   }
-  /** Closed once nobody is at work on it: steps of one wave may share a host. */
-  const forget = (host: string, old: Promise<Remote>) => {
+  /** A retired connection is closed only after its last call ends, because the steps of one wave may share a host. */
+  const retire = (host: string, old: Promise<RemoteHost>) => {
     if (open.get(host) === old) open.delete(host)
     retired.add(old)
     closeIfIdle(old)
   }
-  const closeIfIdle = (old: Promise<Remote>) => {
-    if (!retired.has(old) || (atWork.get(old) ?? 0) > 0) return
+  const closeIfIdle = (old: Promise<RemoteHost>) => {
+    if (!retired.has(old) || (activeCalls.get(old) ?? 0) > 0) return
     retired.delete(old)
     closeNow(old)
   }
-  const renew = (host: string, first: readonly Entry[] = []) => {
+  const reconnect = (host: string, first: readonly SshEndpoint[] = []) => {
     if (first.length > 0) preferred.set(host, first)
-    away.delete(host)
+    unreachable.delete(host)
     const old = open.get(host)
-    if (old !== undefined) forget(host, old)
+    if (old !== undefined) retire(host, old)
   }
-  /** A lost connection is not used again; whether to try again is for the caller to say. */
-  const through = async <T>(host: string, use: (remote: Remote) => Promise<T>): Promise<T> => {
-    const opened = remote(host)
+  /** A connection is not reused after an error. The caller decides whether to retry. */
+  const withConnection = async <T>(host: string, use: (getConnection: RemoteHost) => Promise<T>): Promise<T> => {
+    const opened = getConnection(host)
     idle.delete(host)
-    atWork.set(opened, (atWork.get(opened) ?? 0) + 1)
+    activeCalls.set(opened, (activeCalls.get(opened) ?? 0) + 1)
     try {
       return await use(await opened)
     } catch (error) {
-      // Only this one: meanwhile somebody else may have opened a new one.
-      forget(host, opened)
+      // Retire only this connection, because another caller may have opened a new one already.
+      retire(host, opened)
       throw error
     } finally {
-      atWork.set(opened, (atWork.get(opened) ?? 1) - 1)
+      activeCalls.set(opened, (activeCalls.get(opened) ?? 1) - 1)
       closeIfIdle(opened)
-      if (open.get(host) === opened && atWork.get(opened) === 0) rest(host)
+      if (open.get(host) === opened && activeCalls.get(opened) === 0) markIdle(host)
     }
   }
-  const rest = (host: string) => {
+  const markIdle = (host: string) => {
     if (leased.has(host)) return
     idle.add(host)
-    const [longest] = idle
-    if (idle.size <= mostIdle || longest === undefined) return
-    idle.delete(longest)
-    renew(longest)
+    const [oldest] = idle
+    if (idle.size <= maxIdleConnections || oldest === undefined) return
+    idle.delete(oldest)
+    reconnect(oldest)
   }
 
   return {
@@ -116,21 +122,21 @@ export function openSession(
       // An upload follows "open", and its SFTP connection takes longer to set up than this call.
       const uploading = verb === 'open' ? open.get(host) : undefined
       uploading?.then(
-        (current) => current.expectFiles?.(),
+        (current) => current.prepareUploads?.(),
         () => {},
       )
       const lines = isFenced ? [['fence', String(fence), token], ...input] : input
-      return through(host, (current) => callHost(host, current, verb, args, lines, timeoutMs))
+      return withConnection(host, (current) => callHostScript(host, current, verb, args, lines, timeoutMs))
     },
-    ownKeys: (host) => through(host, (current) => current.keys()),
-    put: (host, files, ms) => through(host, (current) => current.put(files, ms)),
-    renew,
-    async comeIn(host, entry) {
-      const way = ways[host]
-      if (way === undefined) throw new Error(`no way to ${host} is known`)
+    loginKeys: (host) => withConnection(host, (current) => current.keys()),
+    put: (host, files, ms) => withConnection(host, (current) => current.put(files, ms)),
+    reconnect,
+    async testLogin(host, entry) {
+      const route = routes[host]
+      if (route === undefined) throw new Error(`no way to ${host} is known`)
       try {
-        const once = await connect(host, { ...way, entries: [entry] })
-        once.close()
+        const connection = await connect(host, { ...route, entries: [entry] })
+        connection.close()
         return null
       } catch (error) {
         if (error instanceof FailureError) return error
@@ -142,21 +148,21 @@ export function openSession(
       return fence
     },
     close: () => {
-      for (const each of [...open.values(), ...retired]) closeNow(each)
+      for (const connection of [...open.values(), ...retired]) closeNow(connection)
       open.clear()
       retired.clear()
     },
   }
 }
 
-/** Where only one thing is known nothing has to be put in order. */
-function routeFrom(way: Route, first: readonly Entry[]): Route {
-  const entries = way.entries ?? entriesOf(way)
-  if (entries.length < 2 || first.length === 0) return way
-  return { ...way, entries: [...first, ...entriesIn(entries, 'not', first)] }
+/** Moves the endpoints in `first` to the front. A route with a single endpoint is returned unchanged. */
+function preferEndpoints(route: OrderedSshRoute, first: readonly SshEndpoint[]): OrderedSshRoute {
+  const entries = route.entries ?? routeEndpoints(route)
+  if (entries.length < 2 || first.length === 0) return route
+  return { ...route, entries: [...first, ...filterEndpoints(entries, 'not', first)] }
 }
 
-function closeNow(connection: Promise<Remote>): void {
+function closeNow(connection: Promise<RemoteHost>): void {
   connection.then(
     (opened) => opened.close(),
     () => {},

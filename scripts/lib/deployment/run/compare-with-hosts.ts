@@ -1,19 +1,23 @@
 /** Compares the target with what the hosts have. */
-import type { Change } from '../../bundle/change.ts'
-import { compare } from '../../bundle/compare.ts'
+import type { FileChange } from '../../bundle/file-change.ts'
+import { compareRenderings } from '../../bundle/compare.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
-import { asJoined } from '../cluster/as-joined.ts'
-import { formationOf, membersAreThere, type Formation } from '../cluster/formation.ts'
-import { onlyAsked } from '../only.ts'
-import { adoptedOf, type Adopted } from '../state/adopted.ts'
-import { assess, liveSerials, type Assessment } from '../state/assess.ts'
-import { withEquivalent } from '../state/equivalent-files.ts'
-import type { Facts } from '../state/facts.ts'
-import { heldRendering } from '../state/held.ts'
-import { markedAnew } from '../state/marked-anew.ts'
-import { serialPaths } from '../state/survey.ts'
-import { settledByHand } from '../step/done-by-hand.ts'
-import type { Run } from './run.ts'
+import { predictFactsAfterJoin } from '../proxmox-cluster/predict-joined-facts.ts'
+import {
+  planClusterMembership,
+  servicesWithAppliedMembership,
+  type ClusterMembershipPlan,
+} from '../proxmox-cluster/plan-membership.ts'
+import { limitToSelectedHosts } from '../host-selection.ts'
+import { findAdoptedFiles, type AdoptedFile } from '../state/adopted.ts'
+import { assessChanges, liveSerials, type ChangeAssessment } from '../state/assess.ts'
+import { keepEquivalentFiles } from '../state/equivalent-files.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { deployedRendering } from '../state/deployed-rendering.ts'
+import { refreshRemovalRules } from '../state/removal-rules.ts'
+import { serialsByPath } from '../state/survey.ts'
+import { findCompletedManualTransitions } from '../step/manual-transitions.ts'
+import type { DeploymentRun } from './run.ts'
 
 /** The two sides of a deployment. */
 export interface DeploymentScope {
@@ -23,42 +27,42 @@ export interface DeploymentScope {
   readonly before: Rendering
   /** Hosts that --only leaves out keep what they have. */
   readonly target: Rendering
-  readonly formation: Formation | null
+  readonly formation: ClusterMembershipPlan | null
 }
 
 export interface HostComparison extends DeploymentScope {
   /** As they will be once the joining nodes are members. */
-  readonly facts: ReadonlyMap<string, Facts>
+  readonly facts: ReadonlyMap<string, HostFacts>
   /** Includes files that turn out to be up to date. */
-  readonly allChanges: readonly Change[]
-  readonly assessment: Assessment
-  readonly adopted: readonly Adopted[]
+  readonly allChanges: readonly FileChange[]
+  readonly assessment: ChangeAssessment
+  readonly adopted: readonly AdoptedFile[]
   /** Services whose manual step has been done. */
   readonly settled: readonly string[]
   readonly serials: Readonly<Record<string, number>>
 }
 
-export function findDeploymentScope(run: Run, facts: ReadonlyMap<string, Facts>): DeploymentScope {
-  const deployed = heldRendering(run.target.lab, facts.values())
-  const target = onlyAsked(run, deployed, facts.keys())
-  const before = markedAnew(deployed, target, run.renderers)
-  return { deployed, before, target, formation: formationOf(before, target, run.renderers, facts) }
+export function findDeploymentScope(run: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): DeploymentScope {
+  const deployed = deployedRendering(run.target.lab, facts.values())
+  const target = limitToSelectedHosts(run, deployed, facts.keys())
+  const before = refreshRemovalRules(deployed, target, run.renderers)
+  return { deployed, before, target, formation: planClusterMembership(before, target, run.renderers, facts) }
 }
 
 export async function compareWithHosts(
-  run: Run,
-  inspected: ReadonlyMap<string, Facts>,
+  run: DeploymentRun,
+  inspected: ReadonlyMap<string, HostFacts>,
   scope: DeploymentScope,
 ): Promise<HostComparison> {
   const { before, target, formation } = scope
-  const facts = asJoined(inspected, formation)
-  const allChanges = compare(before, target).filter(({ host }) => facts.has(host))
+  const facts = predictFactsAfterJoin(inspected, formation)
+  const allChanges = compareRenderings(before, target).filter(({ host }) => facts.has(host))
   const serials = readSerials(facts, target)
   const found = await assessFiles(run, { facts, target, allChanges, serials })
-  const adopted = adoptedOf(facts, found)
+  const adopted = findAdoptedFiles(facts, found)
   const settled = [
-    ...(await settledByHand(run.session, before, target, run)),
-    ...membersAreThere(before, target, run.renderers, inspected),
+    ...(await findCompletedManualTransitions(run.session, before, target, run)),
+    ...servicesWithAppliedMembership(before, target, run.renderers, inspected),
   ]
   // A run that was killed while it formed the cluster has already changed the cluster's file.
   const rewritten = formation === null ? settled : [...settled, formation.service]
@@ -70,17 +74,20 @@ export async function compareWithHosts(
   return { ...scope, facts, allChanges, assessment: { ...found, drifted }, adopted, settled, serials }
 }
 
-function readSerials(facts: ReadonlyMap<string, Facts>, target: Rendering): HostComparison['serials'] {
-  return liveSerials(facts, Object.fromEntries(Object.entries(serialPaths(target)).map(([path, { id }]) => [path, id])))
+function readSerials(facts: ReadonlyMap<string, HostFacts>, target: Rendering): HostComparison['serials'] {
+  return liveSerials(
+    facts,
+    Object.fromEntries(Object.entries(serialsByPath(target)).map(([path, { id }]) => [path, id])),
+  )
 }
 
 function assessFiles(
-  { session, secrets, override }: Run,
+  { session, secrets, override }: DeploymentRun,
   { facts, target, allChanges, serials }: Pick<HostComparison, 'facts' | 'target' | 'allChanges' | 'serials'>,
-): Promise<Assessment> {
+): Promise<ChangeAssessment> {
   const live = Object.fromEntries(Object.entries(serials).map(([id, number]) => [id, Math.max(1, number)]))
-  const assessment = assess(facts, target, allChanges, secrets, live, override)
-  return withEquivalent(session, facts, target, assessment, secrets, live)
+  const assessment = assessChanges(facts, target, allChanges, secrets, live, override)
+  return keepEquivalentFiles(session, facts, target, assessment, secrets, live)
 }
 
 /** An edit that quorate asked for as a manual step is not drift. */

@@ -1,65 +1,78 @@
-/** With which exit code a run ends, and what it says: 3 where all is as before, 4 where a person has to look first. */
-import { jointsOf, type Joint } from '../../rollout/steps/joint.ts'
-import { irreversibleIn } from '../../rollout/steps/rollback.ts'
+/**
+ * Determines the exit code and message of a failed run: 3 if everything is as before, 4 if an administrator must check
+ * first.
+ */
+import { mergeWaveSteps, type MergedStep } from '../../rollout/steps/merge-steps.ts'
+import { listIrreversibleChanges } from '../../rollout/steps/rollback.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
-import type { Ending } from '../outcome.ts'
-import type { Course } from '../step/course.ts'
-import { leftDisarmed } from '../step/ha/disarm-ha.ts'
-import type { StepEnd } from '../step/step-end.ts'
-import type { Progress } from './run.ts'
+import type { RunFailure } from '../outcome.ts'
+import type { RolloutState } from '../step/rollout-state.ts'
+import { haLeftDisarmedExit } from '../step/proxmox-ha/disarm.ts'
+import type { StepResult } from '../step/step-result.ts'
+import type { RunProgress } from './run.ts'
 import type { Failure } from '../../failure.ts'
 
-export interface Failed {
-  /** The step that failed; null where it was something between two steps. */
+export interface RolloutFailure {
+  /** The step that failed, or null if the failure occurred between steps. */
   readonly step: number | null
-  readonly ending: Ending
-  /** Why nothing that was confirmed is to be touched now. Absent where it may be. */
+  readonly ending: RunFailure
+  /** Why confirmed steps must not be rolled back now. Absent if they may be. */
   readonly hold?: string
 }
 
-/** How a run goes on after a step that was not confirmed, or that left HA disarmed. */
-export function failedBy(step: Joint, end: StepEnd): Failed {
-  const ending = end.kind === 'confirmed' ? null : endingOf(step, end)
-  if (end.ha?.kind !== 'disarmed') return { step: step.id, ending: ending as Ending }
-  return { step: step.id, ...leftDisarmed(step, ending, end.ha.failure) }
+/** Builds the failure for a step that was not confirmed or that left HA disarmed. */
+export function toRolloutFailure(step: MergedStep, result: StepResult): RolloutFailure {
+  const ending = result.kind === 'confirmed' ? null : stepExitInfo(step, result)
+  if (result.ha?.kind !== 'disarmed') return { step: step.id, ending: ending as RunFailure }
+  return { step: step.id, ...haLeftDisarmedExit(step, ending, result.ha.failure) }
 }
 
-function endingOf({ ids, parts, writes }: Joint, end: Exclude<StepEnd, { readonly kind: 'confirmed' }>): Ending {
+function stepExitInfo(
+  { ids, parts, writes }: MergedStep,
+  result: Exclude<StepResult, { readonly kind: 'confirmed' }>,
+): RunFailure {
   const where = `${ids.length === 1 ? 'step' : 'steps'} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
-  if (end.kind === 'not-started') {
-    const failure: Failure = { code: end.code, what: end.why, where, now: 'it was not begun', next: end.next }
-    return { failure, exit: end.exit }
+  if (result.kind === 'not-started') {
+    const failure: Failure = { code: result.code, what: result.why, where, now: 'it was not begun', next: result.next }
+    return { failure, exit: result.exit }
   }
-  const known = Object.values(end.hosts).every(({ state }) => state === 'reverted')
+  const isRolledBack = Object.values(result.hosts).every(({ state }) => state === 'reverted')
   const now = [
-    ...Object.entries(end.hosts).map(([host, { detail }]) => `${host}: ${detail}`),
-    ...irreversibleIn([{ writes }]).map((what) => `the rollback does not undo ${what}`),
+    ...Object.entries(result.hosts).map(([host, { detail }]) => `${host}: ${detail}`),
+    ...listIrreversibleChanges([{ writes }]).map((what) => `the rollback does not undo ${what}`),
   ]
-  const open = Object.keys(end.hosts).filter((host) => end.hosts[host]?.state !== 'reverted')
-  const next = known
-    ? `${end.disturbed === true ? 'see who else is at work there' : 'fix what is wrong, in the lab or on the host'}, and deploy again`
-    : `look at ${open.join(', ')}, then deploy again: what is pending there is finished first`
+  const unresolved = Object.keys(result.hosts).filter((host) => result.hosts[host]?.state !== 'reverted')
+  const next = isRolledBack
+    ? `${result.disturbed === true ? 'see who else is at work there' : 'fix what is wrong, in the lab or on the host'}, and deploy again`
+    : `look at ${unresolved.join(', ')}, then deploy again: what is pending there is finished first`
   // The code names why the step failed; the exit code says whether its rollback worked.
-  return { failure: { code: end.code, what: end.why, where, now: now.join('; '), next }, exit: known ? 3 : 4 }
+  return {
+    failure: { code: result.code, what: result.why, where, now: now.join('; '), next },
+    exit: isRolledBack ? 3 : 4,
+  }
 }
 
-/** What was under way beside the step that failed first, and was undone as well. */
-export function withOthers(failed: Failed, { rollout }: Course, { ends }: Progress): Failed {
-  const others = rollout.waves.flatMap(jointsOf).flatMap((step) => {
-    const end = ends.get(step.id)
-    return end?.kind === 'undone' && step.id !== failed.step ? [endingOf(step, end)] : []
+/** Adds the steps that ran concurrently with the first failed step and were also rolled back. */
+export function addConcurrentFailures(
+  failed: RolloutFailure,
+  { rollout }: RolloutState,
+  { stepResults }: RunProgress,
+): RolloutFailure {
+  const others = rollout.waves.flatMap(mergeWaveSteps).flatMap((step) => {
+    const result = stepResults.get(step.id)
+    return result?.kind === 'undone' && step.id !== failed.step ? [stepExitInfo(step, result)] : []
   })
   if (others.length === 0) return failed
   const all = [failed.ending, ...others]
-  const exit = all.find((each) => each.exit !== 3)?.exit ?? 3
-  const failure = { ...failed.ending.failure, now: all.map((each) => each.failure.now).join('; ') }
-  const open = others.find((each) => each.exit !== 3)
-  const next = exit !== failed.ending.exit && open !== undefined ? open.failure.next : failure.next
+  const exit = all.find((info) => info.exit !== 3)?.exit ?? 3
+  const failure = { ...failed.ending.failure, now: all.map((info) => info.failure.now).join('; ') }
+  const unresolved = others.find((info) => info.exit !== 3)
+  const next = exit !== failed.ending.exit && unresolved !== undefined ? unresolved.failure.next : failure.next
   return { ...failed, ending: { failure: { ...failure, next }, exit } }
 }
 
-/** Where a run ends that is through but for what a person has to do; null where nothing is left. */
-export function leftToDo({ byHand = [] }: Rollout): Ending | null {
+/** The exit code and message of a run that is complete except for manual work. Returns null if there is none. */
+export function manualWorkExitInfo({ byHand = [] }: Rollout): RunFailure | null {
   if (byHand.length === 0) return null
   const failure: Failure = {
     code: 'manual-action-needed',
@@ -71,12 +84,12 @@ export function leftToDo({ byHand = [] }: Rollout): Ending | null {
   return { failure, exit: 4 }
 }
 
-/** It ends as it would, and `now` is so besides. */
-export function closed({ failure, exit }: Ending, now: string): Ending {
-  return { failure: { ...failure, now: `${failure.now}; ${now}` }, exit }
+/** Appends `status` to the failure's description of the current state, and keeps the exit code. */
+export function appendStatus({ failure, exit }: RunFailure, status: string): RunFailure {
+  return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit }
 }
 
-/** Something stands that a person has to look at. */
-export function stands({ failure }: Ending, now: string): Ending {
-  return { failure: { ...failure, now: `${failure.now}; ${now}` }, exit: 4 }
+/** Appends `status` and sets exit code 4, because changes remain that an administrator must check. */
+export function escalateToManualCheck({ failure }: RunFailure, status: string): RunFailure {
+  return { failure: { ...failure, now: `${failure.now}; ${status}` }, exit: 4 }
 }

@@ -1,18 +1,18 @@
 /** The policy for refs/quorate/deployed and refs/quorate/unfinished: when they hold a commit back, and how a run moves them. */
 import type { DeployTarget } from '../../bundle/revisions/deploy-target.ts'
-import { deployedRef, type Git } from '../../bundle/revisions/git.ts'
-import { renderIfPossible, renderRevision } from '../../bundle/revisions/revision.ts'
-import { sinceDeployed, type SinceDeployed } from '../../bundle/revisions/since-deployed.ts'
-import type { Outcome } from '../outcome.ts'
+import { deployedRef, type GitRepository } from '../../bundle/revisions/git.ts'
+import { tryRenderRevision, renderRevision } from '../../bundle/revisions/render-revision.ts'
+import { commitsSinceDeployment, type CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
+import type { DeployOutcome } from '../outcome.ts'
 import type { DeployRequest } from '../request.ts'
-import type { Fix } from './after-failure/fix.ts'
-import { heldBy, heldOutcome, settle } from './after-failure/hold.ts'
-import type { Arrival } from './arrival.ts'
+import type { FixVerdict } from './after-failure/detect-fix.ts'
+import { findDeploymentHold, buildHeldOutcome, updateUnfinishedRef } from './after-failure/unfinished-deployment.ts'
+import type { DeploymentCoverage } from './deployment-coverage.ts'
 
 /** The repository as it was when the run began. */
 export interface DeploymentRefs {
   readonly target: DeployTarget
-  readonly since: SinceDeployed | null
+  readonly since: CommitsSinceDeployment | null
   /** The last commit that reached all hosts. */
   readonly deployed: string | null
   /** A commit whose deployment began and did not reach all hosts. */
@@ -30,7 +30,7 @@ export async function readDeploymentRefs(
   const { git, commit } = target
   const isExplicit = at !== undefined
   const [since, unfinished, head] = await Promise.all([
-    sinceDeployed(lab, commit, git),
+    commitsSinceDeployment(lab, commit, git),
     git?.unfinished() ?? null,
     isExplicit ? (git?.head() ?? null) : commit,
   ])
@@ -39,8 +39,8 @@ export async function readDeploymentRefs(
 
 export type HoldDecision =
   | { readonly kind: 'free' }
-  | Extract<Fix, { readonly kind: 'fix' }>
-  | { readonly kind: 'held'; readonly outcome: Outcome }
+  | Extract<FixVerdict, { readonly kind: 'fix' }>
+  | { readonly kind: 'held'; readonly outcome: DeployOutcome }
 
 /**
  * An unfinished deployment holds later commits back, except one that changes what failed. `findFix` asks the hosts about that. A run that leaves hosts out
@@ -48,27 +48,27 @@ export type HoldDecision =
  */
 export async function decideHold(
   { target: { git, commit, rendering }, unfinished, since, isExplicit }: DeploymentRefs,
-  { isForAllHosts, findFix }: { readonly isForAllHosts: boolean; readonly findFix: () => Promise<Fix> },
+  { isForAllHosts, findFix }: { readonly isForAllHosts: boolean; readonly findFix: () => Promise<FixVerdict> },
 ): Promise<HoldDecision> {
   if (git === null || commit === null || isExplicit) return { kind: 'free' }
-  const held = await heldBy(git, commit, unfinished, since)
+  const held = await findDeploymentHold(git, commit, unfinished, since)
   if (held === null) return { kind: 'free' }
-  const fix: Fix = isForAllHosts ? await findFix() : { kind: 'other', why: 'this run would not go to all hosts' }
-  return fix.kind === 'fix' ? fix : { kind: 'held', outcome: heldOutcome(rendering.lab, commit, held, fix.why) }
+  const fix: FixVerdict = isForAllHosts ? await findFix() : { kind: 'other', why: 'this run would not go to all hosts' }
+  return fix.kind === 'fix' ? fix : { kind: 'held', outcome: buildHeldOutcome(rendering.lab, commit, held, fix.why) }
 }
 
 /** The members of a deployment's request that read the git history. */
 export function historyCallbacks(
-  { target: { git, commit, again }, deployed, isExplicit }: DeploymentRefs,
+  { target: { git, commit, revisionRequest }, deployed, isExplicit }: DeploymentRefs,
   { isForAllHosts }: { readonly isForAllHosts: boolean },
 ): Pick<DeployRequest, 'lastDeployed' | 'renderCommit' | 'isInHistory'> {
   if (git === null) return {}
   const lastDeployed = async () =>
-    deployed === null ? {} : (await renderRevision({ ...again, revision: deployed })).rendering.hosts
+    deployed === null ? {} : (await renderRevision({ ...revisionRequest, revision: deployed })).rendering.hosts
   return {
-    renderCommit: (revision) => renderIfPossible({ ...again, revision }),
+    renderCommit: (revision) => tryRenderRevision({ ...revisionRequest, revision }),
     ...(isForAllHosts && { lastDeployed }),
-    ...(commit !== null && !isExplicit && { isInHistory: (other: string) => git.isIn(other, commit) }),
+    ...(commit !== null && !isExplicit && { isInHistory: (other: string) => git.isInHistory(other, commit) }),
   }
 }
 
@@ -76,7 +76,7 @@ export interface RefUpdater {
   /** Call this before the first write, so that no other commit follows automatically if the run is killed. */
   readonly markUnfinished: () => Promise<void>
   /** Moves both refs after the run, and returns the text that says where they are. */
-  finish(outcome: Outcome, arrival: Arrival): Promise<string>
+  finish(outcome: DeployOutcome, arrival: DeploymentCoverage): Promise<string>
 }
 
 export function createRefUpdater(refs: DeploymentRefs, { apply }: { readonly apply: boolean }): RefUpdater {
@@ -91,16 +91,16 @@ export function createRefUpdater(refs: DeploymentRefs, { apply }: { readonly app
     async finish(outcome, arrival) {
       const deployedText = await moveDeployedRef(git, outcome, arrival, refs.deployed)
       if (!apply || git === null || !isMarked) return deployedText
-      return deployedText + (await settle(git, outcome, arrival.kind === 'whole', refs.unfinished))
+      return deployedText + (await updateUnfinishedRef(git, outcome, arrival.kind === 'whole', refs.unfinished))
     },
   }
 }
 
 /** `from` is where the ref was when the run began. */
 async function moveDeployedRef(
-  git: Git | null,
-  outcome: Outcome,
-  arrival: Arrival,
+  git: GitRepository | null,
+  outcome: DeployOutcome,
+  arrival: DeploymentCoverage,
   from: string | null,
 ): Promise<string> {
   const stays = from === null ? `${deployedRef} is not set` : `${deployedRef} stays at ${from.slice(0, 7)}`

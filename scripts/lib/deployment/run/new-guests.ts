@@ -1,78 +1,97 @@
-/** The guests that a run makes: each when the first step comes that writes on it, and those without any at the end. */
+/**
+ * Creates a run's new guests, each just before the first step that writes to it. Guests without a step are created at
+ * the end.
+ */
 import pLimit, { type LimitFunction } from 'p-limit'
-import type { NewGuest } from '../../../../renderers/renderer.ts'
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { FailureError } from '../../failure.ts'
-import { madeFor } from '../../rollout/steps/new-guests.ts'
+import { createRequiredGuestLookup } from '../../rollout/steps/new-guests.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import { allOf } from '../all-of.ts'
-import { makeGuest, stopGuest } from '../guests/make.ts'
-import { isAsked } from '../only.ts'
-import { installLacked } from '../packages/install.ts'
-import type { Facts } from '../state/facts.ts'
-import { refuseUnfit, survey } from '../state/survey.ts'
-import type { Course } from '../step/course.ts'
-import type { Begun } from './run.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { createAndStartGuest, stopUnusedNewGuest } from '../proxmox-guests/create-guest.ts'
+import { isSelectedByOnly } from '../host-selection.ts'
+import { installMissingPackages } from '../packages/install-packages.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { refuseUnreadyHosts, surveyHosts } from '../state/survey.ts'
+import type { RolloutState } from '../step/rollout-state.ts'
+import type { LockedRun } from './run.ts'
 
-export interface NewGuests {
-  /** The course as it is for this step: the guests that it writes on are there. Throws a FailureError where one cannot be made. */
-  before(step: Pick<Step, 'writes'>, course: Course): Promise<Course>
-  /** Makes those that no step writes on. */
-  rest(): Promise<void>
-  /** Those that were made for a step and hold nothing after all are stopped. `isEmpty`: whether everything was taken back there. */
+export interface GuestCreator {
+  /**
+   * Creates the guests that the step writes to, and returns the updated rollout state. Throws a FailureError if one
+   * cannot be created.
+   */
+  prepareStep(step: Pick<Step, 'writes'>, state: RolloutState): Promise<RolloutState>
+  /** Creates the guests that no step writes to. */
+  createRemaining(): Promise<void>
+  /**
+   * Stops the guests that were created for a step but ended up with no files. `isEmpty` returns whether everything on a
+   * host was rolled back.
+   */
   stopEmpty(isEmpty: (host: string) => boolean): Promise<void>
 }
 
-export function newGuests(run: Begun, course: Course): NewGuests {
-  const unmade = [...course.facts.values()].filter((fact) => fact.unmade === true && isAsked(run, fact.host))
-  const wanted = madeFor(course.target.guests ?? {})
-  const made = new Map<string, Promise<Facts>>()
-  // Proxmox VE unpacks a template at full speed: two at a time would be slower, and guests that run would notice.
-  const turns = new Map<string, LimitFunction>()
-  const make = (host: string): Promise<Facts> => {
-    const guest = placed(course, host)
-    const turn = turns.get(guest.node) ?? pLimit(1)
-    turns.set(guest.node, turn)
-    const facts = made.get(host) ?? turn(() => makeOne(run, course, host, guest))
-    made.set(host, facts)
+export function createGuestsOnDemand(run: LockedRun, state: RolloutState): GuestCreator {
+  const missingGuests = [...state.facts.values()].filter(
+    (fact) => fact.unmade === true && isSelectedByOnly(run, fact.host),
+  )
+  const requiredGuests = createRequiredGuestLookup(state.target.guests ?? {})
+  const created = new Map<string, Promise<HostFacts>>()
+  // One guest at a time per node, because Proxmox VE unpacks a template at full speed. Two at once would be slower and
+  // would affect running guests.
+  const nodeQueues = new Map<string, LimitFunction>()
+  const create = (host: string): Promise<HostFacts> => {
+    const guest = resolveGuestNode(state, host)
+    const queue = nodeQueues.get(guest.node) ?? pLimit(1)
+    nodeQueues.set(guest.node, queue)
+    const facts = created.get(host) ?? queue(() => createAndInspectGuest(run, state, host, guest))
+    created.set(host, facts)
     return facts
   }
   return {
-    async before({ writes }, current) {
-      const hosts = wanted(writes).filter((host) => unmade.some((fact) => fact.host === host))
+    async prepareStep({ writes }, current) {
+      const hosts = requiredGuests(writes).filter((host) => missingGuests.some((fact) => fact.host === host))
       if (hosts.length === 0) return current
-      const fresh = await allOf(hosts, async (host) => [host, await make(host)] as const)
+      const fresh = await mapConcurrently(hosts, async (host) => [host, await create(host)] as const)
       return { ...current, facts: new Map([...current.facts, ...fresh]) }
     },
-    async rest() {
-      await allOf(unmade, ({ host }) => make(host))
+    async createRemaining() {
+      await mapConcurrently(missingGuests, ({ host }) => create(host))
     },
     async stopEmpty(isEmpty) {
-      await allOf([...made.keys()].filter(isEmpty), async (host) => {
-        // Where it was not made, or cannot be stopped, the next run sees what there is.
-        await (made.get(host) as Promise<Facts>).then(() => stopGuest(run, host, placed(course, host))).catch(known)
+      await mapConcurrently([...created.keys()].filter(isEmpty), async (host) => {
+        // If the guest was not created or cannot be stopped, the next run detects its state.
+        await (created.get(host) as Promise<HostFacts>)
+          .then(() => stopUnusedNewGuest(run, host, resolveGuestNode(state, host)))
+          .catch(ignoreFailureError)
       })
     },
   }
 }
 
-function known(error: unknown): void {
+function ignoreFailureError(error: unknown): void {
   if (!(error instanceof FailureError)) throw error
 }
 
-/** On the node that has it, where one has: an earlier run began to make it there. */
-function placed({ target, facts }: Course, host: string): NewGuest {
+/** If an earlier run started to create the guest on some node, that node is used. */
+function resolveGuestNode({ target, facts }: RolloutState, host: string): GuestCreationPlan {
   const guest = target.guests?.[host]
   if (guest === undefined) throw new Error(`nothing says how ${host} is made`)
-  return { ...guest, node: nodeWith(facts, guest) ?? guest.node }
+  return { ...guest, node: findGuestNode(facts, guest) ?? guest.node }
 }
 
-function nodeWith(facts: Course['facts'], { vmid }: NewGuest): string | null {
-  const said = [...facts.values()].flatMap(({ guests = [] }) => guests)
-  return said.find((each) => each.vmid === vmid && each.node !== null)?.node ?? null
+function findGuestNode(facts: RolloutState['facts'], { vmid }: GuestCreationPlan): string | null {
+  const statuses = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  return statuses.find((status) => status.vmid === vmid && status.node !== null)?.node ?? null
 }
 
-async function makeOne(run: Begun, course: Course, host: string, guest: NewGuest): Promise<Facts> {
-  if (!course.facts.has(guest.node)) {
+async function createAndInspectGuest(
+  run: LockedRun,
+  state: RolloutState,
+  host: string,
+  guest: GuestCreationPlan,
+): Promise<HostFacts> {
+  if (!state.facts.has(guest.node)) {
     const next = `bring ${guest.node} back, or give ${host} another node`
     throw new FailureError(
       {
@@ -85,12 +104,12 @@ async function makeOne(run: Begun, course: Course, host: string, guest: NewGuest
       4,
     )
   }
-  await makeGuest(run, host, guest, nodeWith(course.facts, guest) !== null)
-  // Older runs are not to write on a host that has come to the lab meanwhile.
+  await createAndStartGuest(run, host, guest, findGuestNode(state.facts, guest) !== null)
+  // Prevents older runs from writing to the newly added host.
   await run.raiseFence(host)
-  const brought = await installLacked(run, course.target, host)
-  if (brought !== null) run.progress.installed.push(brought)
-  const seen = await survey(run.session, course.target, [host])
-  refuseUnfit(seen, course.target, [])
-  return seen.facts.get(host) as Facts
+  const installed = await installMissingPackages(run, state.target, host)
+  if (installed !== null) run.progress.installed.push(installed)
+  const inspection = await surveyHosts(run.session, state.target, [host])
+  refuseUnreadyHosts(inspection, state.target, [])
+  return inspection.facts.get(host) as HostFacts
 }

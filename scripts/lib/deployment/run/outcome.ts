@@ -1,28 +1,28 @@
-/** What has happened so far in a run, and the outcome that follows from it. */
-import { grouped } from '../../rollout/grouped.ts'
+/** Builds the outcome of a run from its progress so far. */
+import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { Step } from '../../rollout/rollout.ts'
-import type { Facts } from '../state/facts.ts'
-import type { Progress, Run } from './run.ts'
-import { logsOf } from './after-failure/logs-to-read.ts'
-import { packagesOf } from './packages-outcome.ts'
-import { isAsked } from '../only.ts'
-import type { HostOutcome, Outcome, StepOutcome, Ending } from '../outcome.ts'
-import { differing, notUpToDate } from '../state/not-up-to-date.ts'
+import type { HostFacts } from '../state/facts.ts'
+import type { RunProgress, DeploymentRun } from './run.ts'
+import { buildJournalCommands } from './after-failure/journal-commands.ts'
+import { buildPackagesOutcome } from './packages-outcome.ts'
+import { isSelectedByOnly } from '../host-selection.ts'
+import type { HostOutcome, DeployOutcome, StepOutcome, RunFailure } from '../outcome.ts'
+import { findOutdatedFiles, describeOutdatedHost } from '../state/outdated-files.ts'
 import type { DeployRequest } from '../request.ts'
-import type { StepEnd } from '../step/step-end.ts'
+import type { StepResult } from '../step/step-result.ts'
 
-/** A run, as far as its outcome depends on it. */
-export type Asked = DeployRequest & Pick<Run, 'progress'>
+/** The parts of a run that its outcome depends on. */
+export type OutcomeInput = DeployRequest & Pick<DeploymentRun, 'progress'>
 
-/** Per host and per step, from what was seen only. */
-export function outcomeOf(run: Asked, ending: Ending | null): Outcome {
+/** Builds the outcome per host and per step, using only what was observed. */
+export function buildDeploymentOutcome(run: OutcomeInput, ending: RunFailure | null): DeployOutcome {
   const { target, progress } = run
   const steps = progress.rollout?.waves.flat() ?? []
   const hosts = Object.keys(target.hosts).toSorted()
-  const late = lateHosts(run)
+  const outdated = findOutdatedHosts(run)
   const logs = steps.flatMap(({ id, writes }) => {
-    const end = progress.ends.get(id)
-    return end?.kind === 'undone' ? logsOf(writes, end.since) : []
+    const result = progress.stepResults.get(id)
+    return result?.kind === 'undone' ? buildJournalCommands(writes, result.since) : []
   })
   return {
     format: 1,
@@ -30,47 +30,59 @@ export function outcomeOf(run: Asked, ending: Ending | null): Outcome {
     rollout: progress.rollout?.digest ?? null,
     commit: run.commit,
     exit: ending?.exit ?? 0,
-    hosts: Object.fromEntries(hosts.map((host) => [host, hostOutcome(run, steps, host, late.get(host) ?? null)])),
+    hosts: Object.fromEntries(hosts.map((host) => [host, hostOutcome(run, steps, host, outdated.get(host) ?? null)])),
     steps: steps.map((step) => ({ id: step.id, ...stepOutcome(run, step) })),
     failure: ending?.failure ?? null,
     ...(logs.length === 0 ? {} : { logs }),
     ...(progress.adopted === undefined || progress.adopted.length === 0 ? {} : { adopted: progress.adopted }),
-    ...leftBy(progress, steps),
-    ...packagesOf(run),
+    ...listReleasedFiles(progress, steps),
+    ...buildPackagesOutcome(run),
     ...(progress.edits === undefined ? {} : { edits: progress.edits }),
   }
 }
 
-/** What confirmed steps have left on its hosts. */
-function leftBy({ ends, back }: Progress, steps: readonly Step[]): Pick<Outcome, 'left'> {
-  const done = steps.filter(({ id }) => ends.get(id)?.kind === 'confirmed' && !back.has(id))
+/** The files that confirmed steps left on their hosts and that are no longer managed. */
+function listReleasedFiles(
+  { stepResults, rollbackResults }: RunProgress,
+  steps: readonly Step[],
+): Pick<DeployOutcome, 'left'> {
+  const done = steps.filter(({ id }) => stepResults.get(id)?.kind === 'confirmed' && !rollbackResults.has(id))
   const changes = done.flatMap(({ writes }) => writes.flatMap((write) => write.changes))
   const left = changes.flatMap(({ host, path, stays }) => (stays === true ? [{ host, path }] : []))
   return left.length === 0 ? {} : { left }
 }
 
-function stepOutcome({ apply, progress: { ends, back } }: Asked, { id }: Step): Omit<StepOutcome, 'id'> {
-  const end = ends.get(id)
-  if (end === undefined) return { outcome: 'not-started', detail: apply ? 'not begun' : 'would be done' }
-  return { ...stepEnd(end, back.get(id)), ...(end.ha === undefined ? {} : { ha: end.ha.kind }) }
-}
-
-function stepEnd(end: StepEnd, taken: 'reverted' | 'unknown' | undefined): Omit<StepOutcome, 'id'> {
-  const faults = end.kind !== 'confirmed' && end.faults.length > 0 ? { faults: end.faults } : {}
-  if (end.kind === 'not-started') return { outcome: 'not-started', detail: end.why, ...faults }
-  if (end.kind === 'undone') {
-    const clean = Object.values(end.hosts).every(({ state }) => state === 'reverted')
-    return { outcome: clean ? 'reverted' : 'unknown', detail: end.why, ...faults }
-  }
-  if (taken === undefined) return { outcome: 'confirmed', detail: 'confirmed' }
+function stepOutcome(
+  { apply, progress: { stepResults, rollbackResults } }: OutcomeInput,
+  { id }: Step,
+): Omit<StepOutcome, 'id'> {
+  const result = stepResults.get(id)
+  if (result === undefined) return { outcome: 'not-started', detail: apply ? 'not begun' : 'would be done' }
   return {
-    outcome: taken,
-    detail: taken === 'reverted' ? 'confirmed, and taken back later' : 'confirmed; taking it back failed',
+    ...describeStepResult(result, rollbackResults.get(id)),
+    ...(result.ha === undefined ? {} : { ha: result.ha.kind }),
   }
 }
 
-function hostOutcome(run: Asked, steps: readonly Step[], host: string, late: string | null): HostOutcome {
-  const outcome = outcomeOfSteps(run, steps, host, late)
+function describeStepResult(
+  result: StepResult,
+  rollbackResult: 'reverted' | 'unknown' | undefined,
+): Omit<StepOutcome, 'id'> {
+  const faults = result.kind !== 'confirmed' && result.faults.length > 0 ? { faults: result.faults } : {}
+  if (result.kind === 'not-started') return { outcome: 'not-started', detail: result.why, ...faults }
+  if (result.kind === 'undone') {
+    const clean = Object.values(result.hosts).every(({ state }) => state === 'reverted')
+    return { outcome: clean ? 'reverted' : 'unknown', detail: result.why, ...faults }
+  }
+  if (rollbackResult === undefined) return { outcome: 'confirmed', detail: 'confirmed' }
+  return {
+    outcome: rollbackResult,
+    detail: rollbackResult === 'reverted' ? 'confirmed, and taken back later' : 'confirmed; taking it back failed',
+  }
+}
+
+function hostOutcome(run: OutcomeInput, steps: readonly Step[], host: string, outdated: string | null): HostOutcome {
+  const outcome = hostOutcomeFromSteps(run, steps, host, outdated)
   const relocation = run.progress.relocated?.[host]
   if (relocation === undefined) return outcome
   if (!run.apply) return { ...outcome, detail: `with --apply it ${relocation}`, behind: true }
@@ -78,71 +90,80 @@ function hostOutcome(run: Asked, steps: readonly Step[], host: string, late: str
   return { ...outcome, outcome: 'applied', detail: 'moved or renamed' }
 }
 
-function outcomeOfSteps(run: Asked, steps: readonly Step[], host: string, late: string | null): HostOutcome {
+function hostOutcomeFromSteps(
+  run: OutcomeInput,
+  steps: readonly Step[],
+  host: string,
+  outdated: string | null,
+): HostOutcome {
   const { progress } = run
-  if (!progress.facts.has(host)) return notAsked(run, host)
-  const own = steps.filter((step) => concerns(progress, step, host))
-  const states = own.map((step) => stateOn(progress, step, host))
-  const numbers = (state: string) => own.filter((_, index) => states[index] === state).map(({ id }) => id)
-  const list = (state: string) => `${numbers(state).length === 1 ? 'step' : 'steps'} ${numbers(state).join(', ')}`
-  if (numbers('unknown').length > 0) {
-    const end = progress.ends.get(numbers('unknown')[0] as number)
-    const why = end?.kind === 'undone' ? end.hosts[host]?.detail : undefined
-    return { outcome: 'unknown', detail: `${list('unknown')}: ${why ?? 'what it holds now is not known'}` }
+  if (!progress.facts.has(host)) return uninspectedHostOutcome(run, host)
+  const hostSteps = steps.filter((step) => affectsHost(progress, step, host))
+  const states = hostSteps.map((step) => stepStateOnHost(progress, step, host))
+  const stepIds = (state: string) => hostSteps.filter((_, index) => states[index] === state).map(({ id }) => id)
+  const list = (state: string) => `${stepIds(state).length === 1 ? 'step' : 'steps'} ${stepIds(state).join(', ')}`
+  if (stepIds('unknown').length > 0) {
+    const result = progress.stepResults.get(stepIds('unknown')[0] as number)
+    const reason = result?.kind === 'undone' ? result.hosts[host]?.detail : undefined
+    return { outcome: 'unknown', detail: `${list('unknown')}: ${reason ?? 'what it holds now is not known'}` }
   }
   const left = {
-    ...(numbers('none').length > 0 ? { notBegun: numbers('none') } : {}),
-    ...(late === null ? {} : { behind: true as const }),
+    ...(stepIds('none').length > 0 ? { notBegun: stepIds('none') } : {}),
+    ...(outdated === null ? {} : { behind: true as const }),
   }
-  const rest = `${numbers('none').length > 0 ? `, ${list('none')} not begun` : ''}${late === null ? '' : `; ${late}`}`
-  if (numbers('confirmed').length > 0)
+  const rest = `${stepIds('none').length > 0 ? `, ${list('none')} not begun` : ''}${outdated === null ? '' : `; ${outdated}`}`
+  if (stepIds('confirmed').length > 0)
     return { outcome: 'applied', detail: `${list('confirmed')} confirmed${rest}`, ...left }
-  if (numbers('reverted').length > 0)
+  if (stepIds('reverted').length > 0)
     return { outcome: 'reverted', detail: `${list('reverted')} taken back${rest}`, ...left }
-  const begun = own.length === 0 ? null : `${list('none')} ${run.apply ? 'not begun' : 'would be done'}`
-  const detail = [begun, late].filter((each) => each !== null).join('; ') || 'up to date'
+  const pendingText = hostSteps.length === 0 ? null : `${list('none')} ${run.apply ? 'not begun' : 'would be done'}`
+  const detail = [pendingText, outdated].filter((item) => item !== null).join('; ') || 'up to date'
   return { outcome: 'unchanged', detail: progress.recorded.has(host) ? `${detail}; written down` : detail, ...left }
 }
 
-/** Whether what the host holds depends on how the step ended. What all nodes share one of them writes for all. */
-function concerns({ ends }: Progress, { id, writes }: Step, host: string): boolean {
-  const end = ends.get(id)
-  if (end?.kind === 'undone' && Object.hasOwn(end.hosts, host)) return true
-  return writes.some((write) => write.host === host && (write.changes.length > 0 || end?.kind !== 'confirmed'))
+/** Whether the host's files depend on the step's result. One node writes a shared file on behalf of all nodes. */
+function affectsHost({ stepResults }: RunProgress, { id, writes }: Step, host: string): boolean {
+  const result = stepResults.get(id)
+  if (result?.kind === 'undone' && Object.hasOwn(result.hosts, host)) return true
+  return writes.some((write) => write.host === host && (write.changes.length > 0 || result?.kind !== 'confirmed'))
 }
 
-function stateOn({ ends, back }: Progress, { id }: Step, host: string): 'none' | 'confirmed' | 'reverted' | 'unknown' {
-  const end = ends.get(id)
-  if (end === undefined || end.kind === 'not-started') return 'none'
-  if (end.kind === 'confirmed') return back.get(id) ?? 'confirmed'
-  const isBack = Object.values(end.hosts).every(({ state }) => state === 'reverted')
-  return end.hosts[host]?.state ?? (isBack ? 'reverted' : 'unknown')
+function stepStateOnHost(
+  { stepResults, rollbackResults }: RunProgress,
+  { id }: Step,
+  host: string,
+): 'none' | 'confirmed' | 'reverted' | 'unknown' {
+  const result = stepResults.get(id)
+  if (result === undefined || result.kind === 'not-started') return 'none'
+  if (result.kind === 'confirmed') return rollbackResults.get(id) ?? 'confirmed'
+  const isRolledBack = Object.values(result.hosts).every(({ state }) => state === 'reverted')
+  return result.hosts[host]?.state ?? (isRolledBack ? 'reverted' : 'unknown')
 }
 
-/** By host: what it lacks that no step of the rollout brings. */
-function lateHosts(run: Asked): ReadonlyMap<string, string> {
+/** For each outdated host, a description of the changes it is missing that no step of the rollout applies. */
+function findOutdatedHosts(run: OutcomeInput): ReadonlyMap<string, string> {
   const { target, only, progress } = run
   const { facts, rollout } = progress
   const byHand = new Set(rollout?.byHand?.map(({ service }) => service))
   if (rollout !== null && only.length === 0 && byHand.size === 0) return new Map()
-  const byHost = grouped(differing(facts, target), ({ host }) => host)
-  const late = (fact: Facts): string | null => {
+  const byHost = groupByKey(findOutdatedFiles(facts, target), ({ host }) => host)
+  const outdated = (fact: HostFacts): string | null => {
     const all = byHost.get(fact.host) ?? []
-    const why = notUpToDate(fact, all)
-    if (rollout === null || why === null) return why
-    if (!isAsked(run, fact.host)) return `left out (--only), and ${why}`
-    const services = [...new Set(all.flatMap(({ service }) => service ?? []))].filter((each) => byHand.has(each))
+    const reason = describeOutdatedHost(fact, all)
+    if (rollout === null || reason === null) return reason
+    if (!isSelectedByOnly(run, fact.host)) return `left out (--only), and ${reason}`
+    const services = [...new Set(all.flatMap(({ service }) => service ?? []))].filter((item) => byHand.has(item))
     return services.length === 0 ? null : `${services.join(', ')} as before, until it is done by hand`
   }
   return new Map(
     [...facts.values()].flatMap((fact) => {
-      const why = late(fact)
-      return why === null ? [] : [[fact.host, why] as const]
+      const reason = outdated(fact)
+      return reason === null ? [] : [[fact.host, reason] as const]
     }),
   )
 }
 
-function notAsked({ target, without }: Asked, host: string): HostOutcome {
+function uninspectedHostOutcome({ target, without }: OutcomeInput, host: string): HostOutcome {
   if (without.includes(host)) return { outcome: 'unknown', detail: 'left out (--without)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest') {
     return { outcome: 'unchanged', detail: 'it has no files' }

@@ -1,38 +1,42 @@
-/** What a run says of packages when it is over. Pure. */
+/** Builds the package section of a run's outcome. Pure. */
 import { type Failure, nothingChanged } from '../../failure.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
-import { isAsked } from '../only.ts'
-import type { Outcome, PackagesOutcome } from '../outcome.ts'
-import { lackedPackages } from '../state/needs.ts'
-import type { Progress } from './run.ts'
-import type { Asked } from './outcome.ts'
+import { isSelectedByOnly } from '../host-selection.ts'
+import type { DeployOutcome, PackagesOutcome } from '../outcome.ts'
+import { packagesToInstall } from '../state/needs.ts'
+import type { RunProgress } from './run.ts'
+import type { OutcomeInput } from './outcome.ts'
 
-/** What hosts lack, where nothing was installed there, and what they got. */
-export function packagesOf(run: Asked): Pick<Outcome, 'packages'> {
+/** Lists the packages installed on each host, and the missing packages of hosts where nothing was installed. */
+export function buildPackagesOutcome(run: OutcomeInput): Pick<DeployOutcome, 'packages'> {
   const { target, progress } = run
-  const got = new Set(progress.installed.map(({ host }) => host))
-  const lacking = [...progress.facts.values()].flatMap((facts): readonly PackagesOutcome[] => {
-    const packages = lackedPackages(facts, target)
-    return packages.length === 0 || !isAsked(run, facts.host) || got.has(facts.host)
+  const installedHosts = new Set(progress.installed.map(({ host }) => host))
+  const missing = [...progress.facts.values()].flatMap((facts): readonly PackagesOutcome[] => {
+    const packages = packagesToInstall(facts, target)
+    return packages.length === 0 || !isSelectedByOnly(run, facts.host) || installedHosts.has(facts.host)
       ? []
       : [{ host: facts.host, state: 'lacking', packages }]
   })
   const installed = progress.installed.map(({ host, packages, heldBack }): PackagesOutcome => {
-    const off = unstarted(host, heldBack, progress)
+    const off = findUnstartedUnits(host, heldBack, progress)
     return { host, state: 'installed', packages, ...(off.length === 0 ? {} : { off }) }
   })
-  const all = [...lacking, ...installed].toSorted((a, b) => (a.host < b.host ? -1 : 1))
+  const all = [...missing, ...installed].toSorted((a, b) => (a.host < b.host ? -1 : 1))
   return all.length === 0 ? {} : { packages: all }
 }
 
-/** Those of the units that no step has started there which was confirmed, and not taken back. */
-export function unstarted(
+/** Returns the units that were not started on the host by a step that is confirmed and not rolled back. */
+export function findUnstartedUnits(
   host: string,
   units: readonly string[],
-  { rollout, ends, back }: { readonly rollout: Rollout | null } & Pick<Progress, 'ends' | 'back'>,
+  {
+    rollout,
+    stepResults,
+    rollbackResults,
+  }: { readonly rollout: Rollout | null } & Pick<RunProgress, 'stepResults' | 'rollbackResults'>,
 ): readonly string[] {
   const done = (rollout?.waves.flat() ?? []).filter(
-    ({ id }) => ends.get(id)?.kind === 'confirmed' && back.get(id) !== 'reverted',
+    ({ id }) => stepResults.get(id)?.kind === 'confirmed' && rollbackResults.get(id) !== 'reverted',
   )
   const acts = done.flatMap(({ writes }) =>
     writes.filter((write) => write.host === host).flatMap((write) => write.acts),
@@ -41,8 +45,11 @@ export function unstarted(
   return units.filter((unit) => !started.includes(unit))
 }
 
-/** A failure that came after packages were installed: then something was changed. */
-export function onceInstalled(failure: Failure, { installed }: Pick<Progress, 'installed'>): Failure {
+/**
+ * Corrects the message of a failure that occurred after packages were installed, because the hosts have then been
+ * changed.
+ */
+export function mentionInstalledPackages(failure: Failure, { installed }: Pick<RunProgress, 'installed'>): Failure {
   if (installed.length === 0) return failure
   const names = installed
     .map(({ host }) => host)

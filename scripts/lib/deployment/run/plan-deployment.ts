@@ -1,22 +1,22 @@
 /** Turns the hosts' state into the rollout that will be carried out. */
 import type { Rendering } from '../../bundle/rendering.ts'
 import type { Rollout } from '../../rollout/rollout.ts'
-import { withheld } from '../../rollout/steps/withheld.ts'
-import { existingGuests } from '../guests/unmade.ts'
-import { noSecrets } from '../state/assess.ts'
-import { assumed, withDone, withKept } from '../state/assumed-state.ts'
-import type { Facts } from '../state/facts.ts'
-import { runningParts } from '../state/running.ts'
-import { storesOf } from '../state/stores.ts'
-import { serialPaths } from '../state/survey.ts'
-import type { Course } from '../step/course.ts'
+import { withholdServiceChanges } from '../../rollout/steps/withhold-services.ts'
+import { listExistingGuests } from '../proxmox-guests/missing-guests.ts'
+import { unavailableSecrets } from '../state/assess.ts'
+import { withAssumedParts, withManuallyAppliedGroups, withUpToDateSecrets } from '../state/assumed-state.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { findRunningParts } from '../state/running-parts.ts'
+import { pmxcfsIdsByHost } from '../state/pmxcfs-sharing.ts'
+import { serialsByPath } from '../state/survey.ts'
+import type { RolloutState } from '../step/rollout-state.ts'
 import { compareWithHosts, findDeploymentScope, type HostComparison } from './compare-with-hosts.ts'
 import { planOrRefuse, type PlannerInput } from './plan-or-refuse.ts'
 import { refuseIfCheckFails } from './preflight.ts'
-import type { Run } from './run.ts'
+import type { DeploymentRun } from './run.ts'
 
 /** Throws a FailureError if no safe order exists or a preflight check refuses. */
-export async function planDeployment(run: Run, facts: ReadonlyMap<string, Facts>): Promise<Course> {
+export async function planDeployment(run: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): Promise<RolloutState> {
   const scope = findDeploymentScope(run, facts)
   await refuseIfCheckFails('options', { run, formation: scope.formation })
 
@@ -24,11 +24,11 @@ export async function planDeployment(run: Run, facts: ReadonlyMap<string, Facts>
   run.progress.adopted = comparison.adopted
   await refuseIfCheckFails('files', { run, comparison })
 
-  const running = await runningParts(run.session, comparison.facts, run.target)
+  const running = await findRunningParts(run.session, comparison.facts, run.target)
   const plannerInput = toPlannerInput(run, comparison, running)
   const { rollout, strands } = planOrRefuse(
     { ...run, last: hostsToDeployLast(run, comparison.facts) },
-    { ...plannerInput, before: withKept(plannerInput.before, comparison.assessment.kept) },
+    { ...plannerInput, before: withUpToDateSecrets(plannerInput.before, comparison.assessment.kept) },
   )
 
   const unchecked = { ...initialState(run, comparison, rollout), strands, running, assumed: plannerInput.before.hosts }
@@ -37,43 +37,51 @@ export async function planDeployment(run: Run, facts: ReadonlyMap<string, Facts>
   return state
 }
 
-function toPlannerInput(run: Run, comparison: HostComparison, running: Course['running']): PlannerInput {
+function toPlannerInput(
+  run: DeploymentRun,
+  comparison: HostComparison,
+  running: RolloutState['running'],
+): PlannerInput {
   const { before, target, facts, settled, assessment } = comparison
-  const withRunningParts = (side: Rendering) => assumed(side, run.target, running, run.without)
+  const withRunningParts = (side: Rendering) => withAssumedParts(side, run.target, running, run.without)
   const inspected = [...facts.values()].filter(({ unmade }) => unmade !== true).map(({ host }) => host)
   return {
-    before: withDone(withRunningParts(before), run.target, settled),
+    before: withManuallyAppliedGroups(withRunningParts(before), run.target, settled),
     after: withRunningParts(target),
     changes: assessment.changes,
-    observed: { settled, stores: storesOf(facts), existing: [...inspected, ...existingGuests(facts, target)] },
+    observed: {
+      settled,
+      stores: pmxcfsIdsByHost(facts),
+      existing: [...inspected, ...listExistingGuests(facts, target)],
+    },
   }
 }
 
 /** A host whose update has stopped comes first, because its groups are unhealthy until it has the corrected files. */
-function hostsToDeployLast({ last }: Run, facts: ReadonlyMap<string, Facts>): readonly string[] {
+function hostsToDeployLast({ last }: DeploymentRun, facts: ReadonlyMap<string, HostFacts>): readonly string[] {
   const others = [...facts.values()].filter(({ isUpkeepOpen }) => isUpkeepOpen !== true).map(({ host }) => host)
   return others.length === facts.size ? last : others
 }
 
 function initialState(
-  run: Run,
+  run: DeploymentRun,
   { before, target, formation, facts, serials, assessment }: HostComparison,
   rollout: Rollout,
-): Omit<Course, 'strands' | 'running' | 'assumed'> {
+): Omit<RolloutState, 'strands' | 'running' | 'assumed'> {
   const manualServices = (rollout.byHand ?? []).map(({ service }) => service)
   return {
     rollout,
     formation,
     before: before.hosts,
     formerWays: run.formerWays ?? {},
-    target: withheld(before, target, manualServices),
-    secrets: run.secrets ?? noSecrets,
+    target: withholdServiceChanges(before, target, manualServices),
+    secrets: run.secrets ?? unavailableSecrets,
     serials,
-    serialPaths: serialPaths(target),
+    serialPaths: serialsByPath(target),
     facts,
     kept: assessment.kept,
     lost: new Set(run.without),
-    oldBytes: null,
+    rollbackSources: null,
     done: new Map(),
     // While a manual step is open, no host is at the commit.
     commit: manualServices.length > 0 ? null : run.commit,

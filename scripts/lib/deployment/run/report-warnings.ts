@@ -1,7 +1,7 @@
-import type { Run } from './run.ts'
+import type { DeploymentRun } from './run.ts'
 
-/** Prints warnings and adds them to the outcome. A run checks more than once, and reports each warning once. */
-export function reportWarnings({ progress, report }: Run, warnings: readonly string[]): void {
+/** Prints warnings and adds them to the outcome. Each warning is reported once, although a run repeats its checks. */
+export function reportWarnings({ progress, report }: DeploymentRun, warnings: readonly string[]): void {
   const reported = progress.notices?.warnings ?? []
   const fresh = [...new Set(warnings)].filter((warning) => !reported.includes(warning))
   for (const detail of fresh) report({ kind: 'warning', detail })

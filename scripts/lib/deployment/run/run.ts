@@ -1,62 +1,68 @@
-/** A run over the hosts: what it was asked, by what it reaches them, and what has come of it so far. */
+/** The state of a deployment run: its request, its SSH session and its progress. */
 import type { Rollout } from '../../rollout/rollout.ts'
 
 import { openSession } from '../host/session.ts'
-import type { Outcome } from '../outcome.ts'
-import type { Installed } from '../packages/install.ts'
+import type { DeployOutcome } from '../outcome.ts'
+import type { PackageInstallResult } from '../packages/install-packages.ts'
 import type { DeployRequest } from '../request.ts'
-import { waysTo } from '../ssh/addresses.ts'
-import type { Adopted } from '../state/adopted.ts'
-import type { Edit } from '../state/edits.ts'
-import type { Facts } from '../state/facts.ts'
-import type { StepEnd } from '../step/step-end.ts'
-import type { Tools } from '../step/tools.ts'
+import { mergeSshRoutes } from '../ssh/routes.ts'
+import type { AdoptedFile } from '../state/adopted.ts'
+import type { ManualEdit } from '../state/manual-edits.ts'
+import type { HostFacts } from '../state/facts.ts'
+import type { StepResult } from '../step/step-result.ts'
+import type { StepContext } from '../step/context.ts'
 
-export interface Run extends DeployRequest, Tools {
-  readonly progress: Progress
+export interface DeploymentRun extends DeployRequest, StepContext {
+  readonly progress: RunProgress
 }
 
-/** A run that holds the lease, and may write. */
-export interface Begun extends Run {
-  /** What the hosts said once nobody else could be at work. */
-  readonly facts: ReadonlyMap<string, Facts>
-  /** What they say now. Throws a FailureError where the run may not go on. */
-  look(): Promise<ReadonlyMap<string, Facts>>
-  /** Makes the lease last again; throws exit 5 where another run has it. */
+/** A run that holds the lease and may write to the hosts. */
+export interface LockedRun extends DeploymentRun {
+  /** The hosts' facts, read after all other runs were locked out. */
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** Reads the hosts' facts again. Throws a FailureError if the run must not continue. */
+  inspectHosts(): Promise<ReadonlyMap<string, HostFacts>>
+  /** Renews the lease. Throws a FailureError (exit 5) if another run holds it. */
   keepLease(): Promise<void>
   release(): Promise<void>
-  /** Makes a host that has come to the lab meanwhile this run's own. */
+  /** Raises the fencing number on a host that was added during the run. */
   raiseFence(host: string): Promise<void>
 }
 
-/** What has happened so far. */
-export interface Progress {
-  facts: ReadonlyMap<string, Facts>
+export interface RunProgress {
+  facts: ReadonlyMap<string, HostFacts>
   rollout: Rollout | null
-  /** What was on the hosts before us, and stays as it is. */
-  adopted?: readonly Adopted[]
-  /** What stands in the way on the hosts, and is not ours to overwrite. */
-  edits?: readonly Edit[]
-  /** What the firewall checks have found. */
-  notices?: Pick<Outcome, 'warnings' | 'snippets'>
-  /** By guest, how it was moved or renamed; in a run that only looks, how it would be. */
+  /** Files that were on the hosts before quorate managed them, and that are left unchanged. */
+  adopted?: readonly AdoptedFile[]
+  /** Edited or unmanaged files that block the run, because quorate must not overwrite them. */
+  edits?: readonly ManualEdit[]
+  /** The findings of the firewall checks. */
+  notices?: Pick<DeployOutcome, 'warnings' | 'snippets'>
+  /** How each guest was moved or renamed, or would be in a dry run. */
   relocated?: Readonly<Record<string, string>>
-  /** Packages that this run has installed. */
-  readonly installed: Installed[]
-  /** By step: how it ended. */
-  readonly ends: Map<number, StepEnd>
-  /** By step that was confirmed: how taking it back ended. */
-  readonly back: Map<number, 'reverted' | 'unknown'>
-  /** Hosts on which something was only written down. */
+  /** The packages that this run has installed. */
+  readonly installed: PackageInstallResult[]
+  /** The result of each step, by step id. */
+  readonly stepResults: Map<number, StepResult>
+  /** The rollback result of each confirmed step, by step id. */
+  readonly rollbackResults: Map<number, 'reverted' | 'unknown'>
+  /** The hosts on which something was recorded outside of a step. */
   readonly recorded: Set<string>
 }
 
-/** No host is contacted before it is asked something. Its session has to be closed. */
-export function openRun(request: DeployRequest): Run {
+/** Hosts are connected on first use. The caller must close the run's session. */
+export function openRun(request: DeployRequest): DeploymentRun {
   const { connect, target, formerWays = {}, token, clock } = request
   return {
     ...request,
-    session: openSession(connect, waysTo(target, formerWays), token, clock),
-    progress: { facts: new Map(), rollout: null, ends: new Map(), back: new Map(), recorded: new Set(), installed: [] },
+    session: openSession(connect, mergeSshRoutes(target, formerWays), token, clock),
+    progress: {
+      facts: new Map(),
+      rollout: null,
+      stepResults: new Map(),
+      rollbackResults: new Map(),
+      recorded: new Set(),
+      installed: [],
+    },
   }
 }

@@ -1,35 +1,38 @@
-/** Begins a run: every host inspected, and where something is to be written, the lease taken, the fence raised, and what a killed run left brought to an end. */
+/**
+ * Starts a run by inspecting every host. If there is something to write, it also takes the lease, raises the fencing
+ * number and recovers what a killed run left behind.
+ */
 import pLimit from 'p-limit'
-import type { NewGuest, PerHost } from '../../../../renderers/renderer.ts'
+import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import { FailureError, nothingChanged } from '../../failure.ts'
-import { allOf } from '../all-of.ts'
-import { driftOf } from '../state/assess.ts'
-import { finishMoves } from '../cluster/finish-moves.ts'
-import { withCopiedCertificates, withoutMember } from '../cluster/newcomer.ts'
-import { eachOnce } from '../state/stores.ts'
-import type { Facts } from '../state/facts.ts'
-import { keepLease } from './lease/keep-lease.ts'
-import { raiseFence, takeLease } from './lease/lease.ts'
-import type { Holder } from '../host/client/lease.ts'
-import { pending, finishKilledRun } from './after-failure/finish-killed-run.ts'
-import { otherReleases } from './other-release.ts'
-import { findRepositoryChanges } from './repositories.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { findDrift } from '../state/assess.ts'
+import { recoverClusterJobs } from '../proxmox-cluster/recover-cluster-jobs.ts'
+import { assumeQdeviceCertificatesCopied, predictFactsAfterNodeRemoval } from '../proxmox-cluster/replacement-server.ts'
+import { dedupeClusterFiles } from '../state/pmxcfs-sharing.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { keepLeaseAlive } from './lease/keep-lease.ts'
+import { raiseFencingNumber, takeLease } from './lease/lease.ts'
+import type { LeaseHolder } from '../host/client/lease.ts'
+import { describeUnfinishedWork, finishKilledRun } from './after-failure/finish-killed-run.ts'
+import { describeReleaseMismatches } from './debian-release-mismatch.ts'
+import { findRepositoryChanges } from './apt-repositories.ts'
 import type { DeployRequest } from '../request.ts'
-import type { Begun, Run } from './run.ts'
-import { atOnce, hostsToAsk, refuseUnfit, survey } from '../state/survey.ts'
-import { lostGuests, withUnmade } from '../guests/unmade.ts'
-import { backupsOf } from '../cluster/backups.ts'
+import type { LockedRun, DeploymentRun } from './run.ts'
+import { maxConcurrentHosts, hostsToInspect, refuseUnreadyHosts, surveyHosts } from '../state/survey.ts'
+import { findLostGuests, addUncreatedGuests } from '../proxmox-guests/missing-guests.ts'
+import { findNewestBackups } from '../proxmox-cluster/newest-backups.ts'
 
-/** What every host says before anybody holds the lease. Throws a FailureError where the run may not begin. */
-export async function firstLook(run: Run): Promise<ReadonlyMap<string, Facts>> {
+/** Reads every host's facts before the lease is taken. Throws a FailureError if the run must not start. */
+export async function inspectBeforeLease(run: DeploymentRun): Promise<ReadonlyMap<string, HostFacts>> {
   const { apply, gone, report, target } = run
-  const said = await look(run)
-  const first = gone === undefined ? said : withoutMember(said, gone)
-  const left = pending([...first.values()])
-  if (!apply && left.length > 0)
+  const inspected = await inspectAndCheckHosts(run)
+  const first = gone === undefined ? inspected : predictFactsAfterNodeRemoval(inspected, gone)
+  const unfinished = describeUnfinishedWork([...first.values()])
+  if (!apply && unfinished.length > 0)
     report({
       kind: 'waiting',
-      detail: `an earlier run left ${left.join('; ')}: --apply finishes or reverts that first`,
+      detail: `an earlier run left ${unfinished.join('; ')}: --apply finishes or reverts that first`,
     })
   for (const detail of [...first.values()].flatMap(({ waiting = [] }) => waiting)) report({ kind: 'waiting', detail })
   for (const { host, unavailable = [] } of apply ? [] : first.values()) {
@@ -42,49 +45,56 @@ export async function firstLook(run: Run): Promise<ReadonlyMap<string, Facts>> {
       kind: 'waiting',
       detail: `--apply switches ${host} to the ${repository} repositories: ${files.join(', ')}`,
     })
-  const other = otherReleases(first.values(), target.hosts)
-  if (other !== null) report({ kind: 'waiting', detail: other })
-  const [held] = [...first.values()].flatMap((facts) => facts.lease ?? [])
-  if (!apply && held !== undefined)
+  const releaseWarning = describeReleaseMismatches(first.values(), target.hosts)
+  if (releaseWarning !== null) report({ kind: 'waiting', detail: releaseWarning })
+  const [activeLease] = [...first.values()].flatMap((facts) => facts.lease ?? [])
+  if (!apply && activeLease !== undefined)
     report({
       kind: 'waiting',
-      detail: `${held.owner} is deploying (${held.run}): until that run is over --apply does not begin, and what is planned here may change`,
+      detail: `${activeLease.owner} is deploying (${activeLease.run}): until that run is over --apply does not begin, and what is planned here may change`,
     })
   return first
 }
 
-/** Makes the hosts this run's own. Throws a FailureError where it may not begin; what it took until then it has given back. */
-export async function start(run: Run): Promise<Begun> {
+/** Locks the hosts for this run. If the run must not start, releases the lease and throws a FailureError. */
+export async function lockAndStartRun(run: DeploymentRun): Promise<LockedRun> {
   const { session, clock, report, progress, leaseSeconds: seconds = 60 } = run
-  const hosts = hostsOf(run)
-  const holder: Holder = { owner: run.owner, run: run.run, token: run.token, seconds }
+  const hosts = listRunHosts(run)
+  const holder: LeaseHolder = { owner: run.owner, run: run.run, token: run.token, seconds }
   const nodes = Object.values(run.target.hosts)
     .filter(({ kind }) => kind === 'node')
     .map(({ host }) => host)
-  const { held, fence } = await lease(run, nodes.length > 0 ? nodes : hosts, holder)
-  const { keep, release } = keepLease(session, clock, held, nodes.length, holder)
+  const { held, fence } = await acquireLease(run, nodes.length > 0 ? nodes : hosts, holder)
+  const { keep, release } = keepLeaseAlive(session, clock, held, nodes.length, holder)
   try {
     session.setFence(fence)
-    const limit = pLimit(atOnce)
-    const raise = (host: string) => raiseFence(session, host, fence, holder)
-    const there = hosts.filter((host) => progress.facts.get(host)?.unmade !== true)
-    await allOf(there, (host) => limit(raise, host))
+    const limit = pLimit(maxConcurrentHosts)
+    const raise = (host: string) => raiseFencingNumber(session, host, fence, holder)
+    const existingHosts = hosts.filter((host) => progress.facts.get(host)?.unmade !== true)
+    await mapConcurrently(existingHosts, (host) => limit(raise, host))
     report({ kind: 'lease', hosts: held, fence, seconds })
-    // Until the fence was raised somebody else may have been at work: whatever was seen before that is not to be built on.
-    const fresh = await look(run, 'again')
+    // Inspects the hosts again, because another run may have changed them before the fencing number was raised.
+    const fresh = await inspectAndCheckHosts(run, 'again')
     refuseBusy(fresh)
-    const begun = { ...run, facts: fresh, look: () => look(run, 'again'), keepLease: keep, release, raiseFence: raise }
-    const left = await finishKilledRun(run, [...fresh.values()])
-    const moved = await finishMoves(begun, [...fresh.values()])
-    return left || moved ? { ...begun, facts: await look(run) } : begun
+    const lockedRun = {
+      ...run,
+      facts: fresh,
+      inspectHosts: () => inspectAndCheckHosts(run, 'again'),
+      keepLease: keep,
+      release,
+      raiseFence: raise,
+    }
+    const hasRecovered = await finishKilledRun(run, [...fresh.values()])
+    const moved = await recoverClusterJobs(lockedRun, [...fresh.values()])
+    return hasRecovered || moved ? { ...lockedRun, facts: await inspectAndCheckHosts(run) } : lockedRun
   } catch (error) {
     await release()
     throw error
   }
 }
 
-/** An update whose run was killed may restart a daemon at any moment. */
-function refuseBusy(facts: ReadonlyMap<string, Facts>): void {
+/** An update started by a killed run may restart a daemon at any moment. */
+function refuseBusy(facts: ReadonlyMap<string, HostFacts>): void {
   const host = [...facts.values()].find(({ isBusy }) => isBusy)?.host
   if (host === undefined) return
   const what = `an update, a migration or a backup of an earlier run is still at work on ${host}`
@@ -92,42 +102,57 @@ function refuseBusy(facts: ReadonlyMap<string, Facts>): void {
   throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChanged, next }, 5)
 }
 
-function hostsOf({ target, without, holding }: DeployRequest): readonly string[] {
-  return hostsToAsk(target, holding).filter((host) => !without.includes(host))
+function listRunHosts({ target, without, holding }: DeployRequest): readonly string[] {
+  return hostsToInspect(target, holding).filter((host) => !without.includes(host))
 }
 
-/** `again`: a look that is told of only where it finds something else than the one before. */
-async function look(run: Run, again: 'again' | null = null): Promise<ReadonlyMap<string, Facts>> {
+/** With `again`, the inspection is reported only if a host is unreachable or the amount of drift has changed. */
+async function inspectAndCheckHosts(
+  run: DeploymentRun,
+  again: 'again' | null = null,
+): Promise<ReadonlyMap<string, HostFacts>> {
   const { session, target, without, formerWays: former = {}, progress, report } = run
-  const all = await survey(session, target, hostsOf(run))
-  const asked = { target, without, former }
-  const seen = withUnmade(all, { ...asked, backups: await backupsOfLost(run, all.facts, lostGuests(all, asked)) })
-  const count = (facts: ReadonlyMap<string, Facts>) => eachOnce(facts, driftOf(facts)).length
-  const drifted = count(seen.facts)
-  const isNews = seen.away.size > 0 || drifted !== count(progress.facts)
-  progress.facts = seen.facts
-  if (again === null || isNews)
-    report({ kind: 'inspected', hosts: [...seen.facts.keys()], away: [...seen.away.keys()], drifted })
-  const facts = withCopiedCertificates(seen.facts, run.replacing ?? run.gone)
-  refuseUnfit({ ...seen, facts }, target, without)
+  const all = await surveyHosts(session, target, listRunHosts(run))
+  const scope = { target, without, former }
+  const inspection = addUncreatedGuests(all, {
+    ...scope,
+    backups: await findLostGuestBackups(run, all.facts, findLostGuests(all, scope)),
+  })
+  const count = (facts: ReadonlyMap<string, HostFacts>) => dedupeClusterFiles(facts, findDrift(facts)).length
+  const drifted = count(inspection.facts)
+  const hasChanged = inspection.unreachable.size > 0 || drifted !== count(progress.facts)
+  progress.facts = inspection.facts
+  if (again === null || hasChanged)
+    report({
+      kind: 'inspected',
+      hosts: [...inspection.facts.keys()],
+      away: [...inspection.unreachable.keys()],
+      drifted,
+    })
+  const facts = assumeQdeviceCertificatesCopied(inspection.facts, run.replacing ?? run.gone)
+  refuseUnreadyHosts({ ...inspection, facts }, target, without)
   return facts
 }
 
-/** Every node is asked, because a guest may have been backed up on another node's own storage. */
-function backupsOfLost({ session, target }: Run, facts: ReadonlyMap<string, Facts>, lost: PerHost<NewGuest>) {
+/** Queries every node, because a guest may have been backed up to another node's local storage. */
+function findLostGuestBackups(
+  { session, target }: DeploymentRun,
+  facts: ReadonlyMap<string, HostFacts>,
+  lost: PerHost<GuestCreationPlan>,
+) {
   const nodes = [...facts.keys()].filter((host) => target.hosts[host]?.kind === 'node')
-  return backupsOf(
+  return findNewestBackups(
     session,
     nodes,
     Object.values(lost).map(({ vmid }) => String(vmid)),
   )
 }
 
-async function lease({ session, clock, report }: Run, nodes: readonly string[], holder: Holder) {
+async function acquireLease({ session, clock, report }: DeploymentRun, nodes: readonly string[], holder: LeaseHolder) {
   for (;;) {
-    const answer = await takeLease(session, nodes, holder)
-    if (answer.kind === 'held') return { held: answer.hosts, fence: answer.fence }
-    const { host, seconds } = answer
+    const result = await takeLease(session, nodes, holder)
+    if (result.kind === 'held') return { held: result.hosts, fence: result.fence }
+    const { host, seconds } = result
     report({ kind: 'waiting', detail: `a killed run's timer on ${host} fires within ${seconds} s` })
     await clock.sleep((seconds + 3) * 1000)
   }

@@ -1,9 +1,9 @@
-/** Where the time of a run goes, from what it tells. */
+/** Breaks down a run's duration by activity, based on the events it reports. */
 import type { Clock } from '../clock.ts'
-import type { Event, Report } from '../event.ts'
+import type { DeployEvent, DeployEventListener } from '../event.ts'
 
-/** What it goes by, in the order in which it is said. */
-const uses = [
+/** The activities, in the order in which they are printed. */
+const activities = [
   'to look and plan',
   'to install packages',
   'to make guests',
@@ -12,53 +12,56 @@ const uses = [
   'to take back',
   'for the rest',
 ] as const
-type Use = (typeof uses)[number]
+type Activity = (typeof activities)[number]
 
-export interface TimeSpent {
-  /** Passes everything on. */
-  readonly report: Report
-  /** "54 s: 4 s to look and plan, 36 s to watch what changed, 14 s for the rest". */
+export interface RunTimeTracker {
+  /** Records the time and forwards every event. */
+  readonly report: DeployEventListener
+  /** For example "54 s: 4 s to look and plan, 36 s to watch what changed, 14 s for the rest". */
   text(): string
 }
 
-/** From now on. While a step is watched all time counts for that, whatever else is done meanwhile. */
-export function timeSpent(clock: Clock, report: Report): TimeSpent {
-  const began = clock.now()
-  const spent = new Map<Use, number>()
-  const watched = new Set<number>()
-  let [last, isPlanned, hasFailed] = [began, false, false]
-  const add = (use: Use) => {
+/**
+ * Starts measuring now. While a step is being monitored, all time counts as monitoring, whatever else runs
+ * concurrently.
+ */
+export function trackRunTime(clock: Clock, report: DeployEventListener): RunTimeTracker {
+  const startedAt = clock.now()
+  const spent = new Map<Activity, number>()
+  const monitoredSteps = new Set<number>()
+  let [last, isPlanned, hasFailed] = [startedAt, false, false]
+  const add = (activity: Activity) => {
     const now = clock.now()
-    spent.set(use, (spent.get(use) ?? 0) + now - last)
+    spent.set(activity, (spent.get(activity) ?? 0) + now - last)
     last = now
   }
-  /** What was done until this was told. */
-  const useUntil = (event: Event): Use => {
+  /** The activity that the time before this event is attributed to. */
+  const activityBefore = (event: DeployEvent): Activity => {
     if (hasFailed) return 'to take back'
-    if (watched.size > 0) return 'to watch what changed'
+    if (monitoredSteps.size > 0) return 'to watch what changed'
     if (event.kind === 'installing') return 'to install packages'
     if (event.kind === 'guest') return 'to make guests'
     if (!isPlanned) return 'to look and plan'
-    const isSent = event.kind === 'phase' && ['staged', 'validated'].includes(event.phase)
-    return isSent ? 'to send and check files' : 'for the rest'
+    const isStaging = event.kind === 'phase' && ['staged', 'validated'].includes(event.phase)
+    return isStaging ? 'to send and check files' : 'for the rest'
   }
   return {
     report(event) {
-      add(useUntil(event))
+      add(activityBefore(event))
       if (event.kind === 'planned') isPlanned = true
       if (event.kind === 'failed') hasFailed = true
-      if (event.kind === 'phase' && event.phase === 'activated') watched.add(event.step)
-      if (event.kind === 'phase' && event.phase === 'probed') watched.delete(event.step)
+      if (event.kind === 'phase' && event.phase === 'activated') monitoredSteps.add(event.step)
+      if (event.kind === 'phase' && event.phase === 'probed') monitoredSteps.delete(event.step)
       report(event)
     },
     text() {
       add(hasFailed ? 'to take back' : 'for the rest')
       const seconds = (ms: number) => Math.round(ms / 1000)
-      const parts = uses.flatMap((use) => {
-        const took = seconds(spent.get(use) ?? 0)
-        return took === 0 ? [] : [`${took} s ${use}`]
+      const parts = activities.flatMap((activity) => {
+        const took = seconds(spent.get(activity) ?? 0)
+        return took === 0 ? [] : [`${took} s ${activity}`]
       })
-      const all = `${seconds(last - began)} s`
+      const all = `${seconds(last - startedAt)} s`
       return parts.length === 0 ? all : `${all}: ${parts.join(', ')}`
     },
   }

@@ -1,106 +1,117 @@
-/** The waves of a rollout, one after the other in each of its strands; after the first failure no further step starts. */
+/** Runs a rollout's waves in order within each strand. No further step starts after the first failure. */
 import pLimit from 'p-limit'
 import { FailureError } from '../../failure.ts'
-import { type Joint, jointsOf } from '../../rollout/steps/joint.ts'
-import { allOf } from '../all-of.ts'
-import { despiteOthers } from '../step/files/shared-files.ts'
-import { stagingAhead, type Ahead } from './stage-ahead.ts'
-import type { Strand } from '../../rollout/ordering/strands.ts'
-import { formingFor } from './form-on-the-way.ts'
-import type { NewGuests } from './new-guests.ts'
-import { isAtRisk } from '../step/deadline.ts'
-import { jobOf } from '../step/job.ts'
-import type { Event } from '../event.ts'
-import type { Begun } from './run.ts'
-import { carryOut } from '../step/step.ts'
-import { after, type Course } from '../step/course.ts'
-import type { StepEnd } from '../step/step-end.ts'
-import { failedBy, withOthers, type Failed } from './exit-code.ts'
+import { type MergedStep, mergeWaveSteps } from '../../rollout/steps/merge-steps.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { retryOnConcurrentWrite } from '../step/files/concurrent-writes.ts'
+import { createPrestager, type Prestager } from './stage-ahead.ts'
+import type { StepStrand } from '../../rollout/ordering/strands.ts'
+import { formClusterOnDemand } from './form-cluster-on-demand.ts'
+import type { GuestCreator } from './new-guests.ts'
+import { isQuorumAtRisk } from '../step/deadline.ts'
+import { buildStepJob } from '../step/job.ts'
+import type { DeployEvent } from '../event.ts'
+import type { LockedRun } from './run.ts'
+import { executeStep } from '../step/step.ts'
+import { withStepConfirmed, type RolloutState } from '../step/rollout-state.ts'
+import type { StepResult } from '../step/step-result.ts'
+import { toRolloutFailure, addConcurrentFailures, type RolloutFailure } from './exit-code.ts'
 
-/** Steps that are carried out at the same time. */
-const sideBySide = 16
+/** The number of steps that run at the same time. */
+const maxConcurrentSteps = 16
 
-/** Null where all went well. Notes the end of every step in the run's progress. */
-export async function carryOutAll(
-  run: Begun,
-  course: Course,
-  guests: Pick<NewGuests, 'before'> | null = null,
-): Promise<Failed | null> {
-  const limit = pLimit(sideBySide)
-  // Where there is HA it may have to be disarmed for each of them, and is armed again before the next one begins.
-  const mayHaveHa = course.formation !== null || [...course.facts.values()].some(({ ha }) => ha !== 'none')
-  const atRisk = pLimit(mayHaveHa ? 1 : sideBySide)
-  const forming = formingFor(run, course)
-  /** What has to be there for the step is there: the guests that it writes on, and the cluster of those that share what it writes. */
-  const comeTo = async (step: Joint, { done }: Course): Promise<Course> => {
-    const formed = await forming.before(step)
-    return { ...(guests === null ? formed : await guests.before(step, formed)), done }
+/** Returns null on success. Records each step's result in the run's progress. */
+export async function executeRollout(
+  run: LockedRun,
+  state: RolloutState,
+  guests: Pick<GuestCreator, 'prepareStep'> | null = null,
+): Promise<RolloutFailure | null> {
+  const limit = pLimit(maxConcurrentSteps)
+  // With HA, steps that put the quorum at risk run one at a time, because HA may have to be disarmed for each and is
+  // rearmed before the next.
+  const mayHaveHa = state.formation !== null || [...state.facts.values()].some(({ ha }) => ha !== 'none')
+  const quorumRiskLimit = pLimit(mayHaveHa ? 1 : maxConcurrentSteps)
+  const clusterFormation = formClusterOnDemand(run, state)
+  /** Creates the step's prerequisites: the guests it writes to, and the cluster that shares its files. */
+  const prepareState = async (step: MergedStep, { done }: RolloutState): Promise<RolloutState> => {
+    const formed = await clusterFormation.prepareStep(step)
+    return { ...(guests === null ? formed : await guests.prepareStep(step, formed)), done }
   }
-  const ahead = stagingAhead(run)
-  let failed: Failed | null = null
-  let broken = false
-  const carryOutOne = async (step: Joint, now: Course, { before, begun, soaks }: Turn): Promise<boolean> => {
-    // With the last of its members a group has to be healthy; and whoever comes before it here has had its turn already, so nobody waits for ever.
+  const prestager = createPrestager(run)
+  let failed: RolloutFailure | null = null
+  let hasThrown = false
+  const runStep = async (
+    step: MergedStep,
+    current: RolloutState,
+    { before, begun, soaks }: WaveSlot,
+  ): Promise<boolean> => {
+    // A step that completes a group needs the whole group to be healthy. It waits only for earlier steps, so it cannot
+    // deadlock.
     if (step.completes.length > 0) await Promise.all(before)
-    if (failed !== null || broken) return false
-    const report = (event: Event) => {
+    if (failed !== null || hasThrown) return false
+    const report = (event: DeployEvent) => {
       if (event.kind === 'phase' && event.phase === 'activated') begun()
       run.report(event)
     }
-    const carry = () => oneStep({ ...run, report, soaks }, step, ahead, () => comeTo(step, now))
-    const end = await (isAtRisk(step) ? atRisk(carry) : carry()).catch((error: unknown) => {
-      broken = true
+    const execute = () =>
+      runStepWithRetry({ ...run, report, soaks }, step, prestager, () => prepareState(step, current))
+    const result = await (isQuorumAtRisk(step) ? quorumRiskLimit(execute) : execute()).catch((error: unknown) => {
+      hasThrown = true
       throw error
     })
-    for (const id of step.ids) run.progress.ends.set(id, end)
-    if (end.ha?.kind === 'disarmed' || end.kind !== 'confirmed') failed ??= failedBy(step, end)
-    return end.kind === 'confirmed'
+    for (const id of step.ids) run.progress.stepResults.set(id, result)
+    if (result.ha?.kind === 'disarmed' || result.kind !== 'confirmed') failed ??= toRolloutFailure(step, result)
+    return result.kind === 'confirmed'
   }
-  const carryOutStrand = async (waves: Strand): Promise<void> => {
-    let now = course
+  const runStrand = async (waves: StepStrand): Promise<void> => {
+    let current = state
     for (const [index, wave] of waves.entries()) {
-      const before = now
-      const steps = jointsOf(wave)
-      const next = () => {
-        if (failed === null) ahead.begin(steps.reduce(after, before), steps, jointsOf(waves[index + 1] ?? []))
+      const before = current
+      const steps = mergeWaveSteps(wave)
+      const prestageNextWave = () => {
+        if (failed === null)
+          prestager.prestage(steps.reduce(withStepConfirmed, before), steps, mergeWaveSteps(waves[index + 1] ?? []))
       }
-      await allOf(inTurn(steps, next), async ({ step, turn }) => {
-        const isConfirmed = await limit(carryOutOne, step, before, turn).finally(turn.begun)
-        if (isConfirmed) now = after(now, step)
+      await mapConcurrently(createWaveSlots(steps, prestageNextWave), async ({ step, turn }) => {
+        const isConfirmed = await limit(runStep, step, before, turn).finally(turn.begun)
+        if (isConfirmed) current = withStepConfirmed(current, step)
       })
     }
   }
-  // Also where one of them breaks off, the others come to their end while the lease is still held.
+  // If one strand throws, the others still finish while the lease is held.
   try {
-    await allOf(course.strands, carryOutStrand)
+    await mapConcurrently(state.strands, runStrand)
   } finally {
-    await ahead.drop()
+    await prestager.discardUnused()
   }
   if (failed === null) return null
-  const hold = forming.hold()
-  return { ...(hold === null ? {} : { hold }), ...withOthers(failed, course, run.progress) }
+  const hold = clusterFormation.rollbackBlocker()
+  return { ...(hold === null ? {} : { hold }), ...addConcurrentFailures(failed, state, run.progress) }
 }
 
-/** Of one wave: what a step may have to wait for. */
-interface Turn {
-  /** Those before it: each is activated, or over. */
+/** Synchronizes a step with the other steps of its wave. */
+interface WaveSlot {
+  /** One promise for each earlier step, resolved when that step is activated or has ended. */
   readonly before: readonly Promise<void>[]
-  /** Called when the step itself is. */
+  /** Called when this step is activated or has ended. */
   begun(): void
-  /** Called when all that it changed is well. */
+  /** Called when everything that this step changed is healthy. */
   soaks(): void
 }
 
-/** `next`: called when all of them are well. */
-function inTurn(wave: readonly Joint[], next: () => void): readonly { readonly step: Joint; readonly turn: Turn }[] {
+/** `onAllHealthy` is called once every step of the wave has become healthy. */
+function createWaveSlots(
+  wave: readonly MergedStep[],
+  onAllHealthy: () => void,
+): readonly { readonly step: MergedStep; readonly turn: WaveSlot }[] {
   const before: Promise<void>[] = []
-  const well = new Set<Joint>()
+  const healthy = new Set<MergedStep>()
   return wave.map((step) => {
     let begun = () => {}
     const soaks = () => {
-      if (well.has(step)) return
-      well.add(step)
-      if (well.size === wave.length) next()
+      if (healthy.has(step)) return
+      healthy.add(step)
+      if (healthy.size === wave.length) onAllHealthy()
     }
     const turn = { before: [...before], begun: () => begun(), soaks }
     before.push(new Promise((resolve) => (begun = resolve)))
@@ -108,14 +119,19 @@ function inTurn(wave: readonly Joint[], next: () => void): readonly { readonly s
   })
 }
 
-async function oneStep(run: Begun, step: Joint, ahead: Ahead, comeTo: () => Promise<Course>): Promise<StepEnd> {
+async function runStepWithRetry(
+  run: LockedRun,
+  step: MergedStep,
+  prestager: Prestager,
+  prepareState: () => Promise<RolloutState>,
+): Promise<StepResult> {
   try {
-    return await despiteOthers(run, async (before) => {
+    return await retryOnConcurrentWrite(run, async (previousAttempts) => {
       await run.keepLease()
-      // It may need hosts on which something lies ready by now.
-      if (before > 0) await ahead.drop()
-      const job = await jobOf(run.session, await comeTo(), step, before)
-      return carryOut(run, await ahead.takeUp(job))
+      // Discards prestaged files, because the retry may need the hosts that hold them.
+      if (previousAttempts > 0) await prestager.discardUnused()
+      const job = await buildStepJob(run.session, await prepareState(), step, previousAttempts)
+      return executeStep(run, await prestager.claim(job))
     })
   } catch (error) {
     if (!(error instanceof FailureError)) throw error

@@ -1,54 +1,54 @@
-/** The age identities of whoever runs this, from where SOPS looks for them. */
+/** Finds the user's age identities in the same locations as SOPS. */
 import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
-import { identitiesIn, identityPlaces, isForSops } from '../../secrets/age-identities.ts'
-import { commandWords } from '../../secrets/command-words.ts'
+import { parseAgeIdentities, findAgeIdentitySources, needsSopsProgram } from '../../secrets/age-identities.ts'
+import { splitCommandLine } from '../../secrets/split-command.ts'
 import type { AgeIdentity } from '../../secrets/data-key.ts'
-import { commandFailed } from '../../secrets/refusals.ts'
+import { ageKeyCommandError } from '../../secrets/errors.ts'
 
-export interface FoundIdentities {
+export interface AvailableAgeIdentities {
   readonly identities: readonly AgeIdentity[]
-  /** The places where there was none, or none for us. */
-  readonly looked: readonly string[]
-  /** What only the program `sops` can use. */
-  readonly forSops: readonly string[]
-  /** Asks the command in SOPS_AGE_KEY_CMD for a recipient's identities; null where there is no command. */
-  readonly ask: ((recipient: string) => Promise<readonly AgeIdentity[]>) | null
+  /** The locations that were searched, for the error message if no identity fits. */
+  readonly searched: readonly string[]
+  /** Identities that only the `sops` program can use. */
+  readonly sopsOnly: readonly string[]
+  /** Runs SOPS_AGE_KEY_CMD to get a recipient's identities. Null if that variable is not set. */
+  readonly queryKeyCommand: ((recipient: string) => Promise<readonly AgeIdentity[]>) | null
 }
 
-export async function foundIdentities(): Promise<FoundIdentities> {
-  const { files, identities, command, variables } = identityPlaces(process.env, process.platform)
-  const inFiles = await Promise.all(files.map(async ({ path, place }) => await inFile(path, place)))
-  const all: readonly AgeIdentity[] = [...identities, ...inFiles.flatMap(({ found }) => found)]
+export async function findAgeIdentities(): Promise<AvailableAgeIdentities> {
+  const { files, identities, command, variables } = findAgeIdentitySources(process.env, process.platform)
+  const fromFiles = await Promise.all(files.map(async ({ path, place }) => await readIdentityFile(path, place)))
+  const all: readonly AgeIdentity[] = [...identities, ...fromFiles.flatMap(({ found }) => found)]
   return {
-    identities: all.filter((identity) => !isForSops(identity)),
-    looked: ['SOPS_AGE_KEY', ...inFiles.map(({ place }) => place), 'SOPS_AGE_KEY_CMD'],
-    forSops: [...variables, ...all.filter(isForSops).map(({ place }) => `the identity in ${place}`)],
-    ask: command === '' ? null : async (recipient) => await fromCommand(command, recipient),
+    identities: all.filter((identity) => !needsSopsProgram(identity)),
+    searched: ['SOPS_AGE_KEY', ...fromFiles.map(({ place }) => place), 'SOPS_AGE_KEY_CMD'],
+    sopsOnly: [...variables, ...all.filter(needsSopsProgram).map(({ place }) => `the identity in ${place}`)],
+    queryKeyCommand: command === '' ? null : async (recipient) => await runKeyCommand(command, recipient),
   }
 }
 
-async function inFile(path: string, place: string) {
+async function readIdentityFile(path: string, place: string) {
   try {
-    return { place, found: identitiesIn(await readFile(path, 'utf8'), place) }
+    return { place, found: parseAgeIdentities(await readFile(path, 'utf8'), place) }
   } catch (error) {
     const { code = 'cannot be read' } = error as NodeJS.ErrnoException
     return { place: `${place} (${code === 'ENOENT' ? 'there is no such file' : code})`, found: [] }
   }
 }
 
-/** As SOPS does: without a shell, and the recipient is in the environment. */
-async function fromCommand(command: string, recipient: string): Promise<readonly AgeIdentity[]> {
-  const [program, ...args] = commandWords(command) ?? []
-  if (program === undefined) throw commandFailed('it is no command: a quote stays open, or nothing is in it')
+/** Like SOPS, runs the command without a shell and passes the recipient in the environment. */
+async function runKeyCommand(command: string, recipient: string): Promise<readonly AgeIdentity[]> {
+  const [program, ...args] = splitCommandLine(command) ?? []
+  if (program === undefined) throw ageKeyCommandError('it is no command: a quote stays open, or nothing is in it')
   try {
     const env = { ...process.env, SOPS_AGE_RECIPIENT: recipient }
     const { stdout } = await promisify(execFile)(program, args, { env, timeout: 120_000 })
-    return identitiesIn(stdout, 'what SOPS_AGE_KEY_CMD prints')
+    return parseAgeIdentities(stdout, 'what SOPS_AGE_KEY_CMD prints')
   } catch (error) {
-    // Neither the command nor what it prints is shown: either may hold a secret.
+    // The error omits the command and its output, because either may contain a secret.
     const { code = 'a signal' } = error as { code?: number | string }
-    throw commandFailed(code === 'ENOENT' ? 'there is no such program' : `it ended with ${code}`)
+    throw ageKeyCommandError(code === 'ENOENT' ? 'there is no such program' : `it ended with ${code}`)
   }
 }

@@ -1,71 +1,74 @@
-/** Finds secret values in a text, in every form that they may have there, and takes them out before anybody sees it. */
+/** Finds secret values in a text, in all their encodings, and masks them before the text is shown. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import { formsOf, shortest, type Form } from './secret-forms.ts'
+import { secretEncodings, minMaskableLength, type EncodedSecret } from './secret-encodings.ts'
 
 export interface KnownSecret {
   readonly id: Id
   readonly value: string
 }
 
-export interface Matcher {
-  /** The text with each value, and what begins as a value does, taken out. */
-  masked(text: string): string
-  /** Where a value begins, by offset; what only begins as one does counts where it is long enough to be no chance. */
-  found(text: string): readonly { readonly id: Id; readonly at: number }[]
+export interface SecretMatcher {
+  /** Replaces each secret value, and each prefix of one, with "***". */
+  mask(text: string): string
+  /** Returns the offset of each secret value. A prefix of a value counts only if it is too long to be a coincidence. */
+  find(text: string): readonly { readonly id: Id; readonly at: number }[]
 }
 
-/** The beginning of a value tells on it from here on, where something cut the rest off. */
-const head = 8
-/** All RSA keys of a size begin with the same sixteen characters. */
-const ownHead = 20
+/** A truncated secret is masked if at least this many characters remain. */
+const minMaskedPrefixLength = 8
+/** Must exceed 16, because all RSA keys of one size start with the same 16 characters. */
+const minReportedPrefixLength = 20
 
-interface Entry extends Form {
+interface SearchTerm extends EncodedSecret {
   readonly id: Id
 }
 
 interface Match {
-  readonly entry: Entry
+  readonly term: SearchTerm
   readonly length: number
 }
 
-/** What finds these values: the same for what is printed and for what was written. */
-export function matcherOf(known: readonly KnownSecret[]): Matcher {
-  const byStart = new Map<string, Entry[]>()
-  for (const { id, value } of known) {
-    for (const form of formsOf(value)) {
-      const start = form.text.slice(0, shortest)
+/** The same matcher is used for printed output and for written files. */
+export function createSecretMatcher(secrets: readonly KnownSecret[]): SecretMatcher {
+  const byStart = new Map<string, SearchTerm[]>()
+  for (const { id, value } of secrets) {
+    for (const form of secretEncodings(value)) {
+      const start = form.text.slice(0, minMaskableLength)
       byStart.set(start, [...(byStart.get(start) ?? []), { ...form, id }])
     }
   }
-  const matches = (text: string) => (byStart.size === 0 ? [] : allMatches(text, byStart))
+  const matches = (text: string) => (byStart.size === 0 ? [] : findMatches(text, byStart))
   return {
-    masked(text) {
-      let [left, last] = ['', 0]
-      for (const { at, entry, length } of matches(text)) {
-        const { start, end } = entry.isBase64 ? widened(text, at, at + length) : { start: at, end: at + length }
-        left += `${text.slice(last, Math.max(start, last))}***`
+    mask(text) {
+      let [output, last] = ['', 0]
+      for (const { at, term, length } of matches(text)) {
+        const { start, end } = term.isBase64 ? widenBase64Match(text, at, at + length) : { start: at, end: at + length }
+        output += `${text.slice(last, Math.max(start, last))}***`
         last = end
       }
-      return left + text.slice(last)
+      return output + text.slice(last)
     },
-    found: (text) =>
+    find: (text) =>
       matches(text)
-        .filter(({ entry, length }) => length >= Math.min(ownHead, entry.text.length))
-        .map(({ entry, at }) => ({ id: entry.id, at })),
+        .filter(({ term, length }) => length >= Math.min(minReportedPrefixLength, term.text.length))
+        .map(({ term, at }) => ({ id: term.id, at })),
   }
 }
 
-/** As a matcher of these values, whatever they are called. */
-export function masked(text: string, values: readonly string[]): string {
-  return matcherOf(values.map((value) => ({ id: '', value }))).masked(text)
+/** Masks `values` in `text`. For callers that do not need the secrets' names. */
+export function maskSecrets(text: string, values: readonly string[]): string {
+  return createSecretMatcher(values.map((value) => ({ id: '', value }))).mask(text)
 }
 
-/** From left to right, none within another. */
-function allMatches(text: string, byStart: ReadonlyMap<string, readonly Entry[]>): (Match & { readonly at: number })[] {
+/** Returns non-overlapping matches from left to right. */
+function findMatches(
+  text: string,
+  byStart: ReadonlyMap<string, readonly SearchTerm[]>,
+): (Match & { readonly at: number })[] {
   const matches: (Match & { readonly at: number })[] = []
-  for (let at = 0; at <= text.length - shortest; at += 1) {
-    const entries = byStart.get(text.slice(at, at + shortest))
-    const match = entries === undefined ? null : longest(text, at, entries)
+  for (let at = 0; at <= text.length - minMaskableLength; at += 1) {
+    const terms = byStart.get(text.slice(at, at + minMaskableLength))
+    const match = terms === undefined ? null : longestMatch(text, at, terms)
     if (match === null) continue
     matches.push({ ...match, at })
     at += match.length - 1
@@ -73,27 +76,26 @@ function allMatches(text: string, byStart: ReadonlyMap<string, readonly Entry[]>
   return matches
 }
 
-function longest(text: string, at: number, entries: readonly Entry[]): Match | null {
+function longestMatch(text: string, at: number, terms: readonly SearchTerm[]): Match | null {
   let best: Match | null = null
-  for (const entry of entries) {
-    const length = common(text, at, entry.text)
-    const counts = length === entry.text.length || length >= head
-    if (counts && length > (best?.length ?? 0)) best = { entry, length }
+  for (const term of terms) {
+    const length = commonPrefixLength(text, at, term.text)
+    const isLongEnough = length === term.text.length || length >= minMaskedPrefixLength
+    if (isLongEnough && length > (best?.length ?? 0)) best = { term, length }
   }
   return best
 }
 
-/** How many characters are the same from there on. */
-function common(text: string, at: number, part: string): number {
+function commonPrefixLength(text: string, at: number, part: string): number {
   let length = 0
   while (length < part.length && text[at + length] === part[length]) length += 1
   return length
 }
 
-/** One character on either side, and the padding. */
-function widened(text: string, from: number, to: number): { start: number; end: number } {
-  const isDigit = (at: number) => /^[\w+/-]$/.test(text[at] ?? '')
-  let end = isDigit(to) ? to + 1 : to
+/** Extends the match by one base64 character on each side, plus any padding. */
+function widenBase64Match(text: string, from: number, to: number): { start: number; end: number } {
+  const isBase64Char = (at: number) => /^[\w+/-]$/.test(text[at] ?? '')
+  let end = isBase64Char(to) ? to + 1 : to
   while (text[end] === '=' && end < to + 3) end += 1
-  return { start: isDigit(from - 1) ? from - 1 : from, end }
+  return { start: isBase64Char(from - 1) ? from - 1 : from, end }
 }

@@ -1,42 +1,45 @@
-/** Commands, uploads and ways on, over one connection. */
+/** Commands, uploads and port forwarding over one SSH connection. */
 import pLimit from 'p-limit'
 import type { Client, ClientChannel } from 'ssh2'
-import type { Entry } from '../../bundle/entry.ts'
-import type { Connection } from './connector.ts'
-import { keptShells } from './kept-shells.ts'
+import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import type { SshConnection } from './connector.ts'
+import { createShellPool } from './shell-pool.ts'
 import { FailureError } from '../../failure.ts'
-import { notReached, plain } from './unreached.ts'
-import type { Ran } from './remote.ts'
-import { settled } from './settled.ts'
-import type { Uploads } from './uploads.ts'
+import { endpointUnreachableError, errorMessageOrCode } from './connect-errors.ts'
+import type { ExecResult } from './remote.ts'
+import { callbackToPromise } from './callback-promise.ts'
+import type { SftpUploader } from './uploads.ts'
 
 /** sshd's default MaxSessions is 10. */
-const execsAtOnce = 8
+const maxConcurrentExecs = 8
 
-const mostOutput = 32 * 1024 * 1024
+const maxOutputBytes = 32 * 1024 * 1024
 
-/** `openUploads`: comes in once more, for files. */
-export function connection(
+/** `openUploads` opens a second connection for file uploads. */
+export function wrapSshClient(
   host: string,
-  entry: Entry,
+  entry: SshEndpoint,
   ssh: Client,
   lost: Promise<never>,
-  openUploads: () => Promise<Uploads>,
-): Omit<Connection, 'keys'> {
+  openUploads: () => Promise<SftpUploader>,
+): Omit<SshConnection, 'keys'> {
   const { address } = entry
-  const limit = pLimit(execsAtOnce)
-  let uploads: Promise<Uploads> | null = null
-  const uploading = () => (uploads ??= openUploads())
-  const begin = (command: string) => settled<ClientChannel>((done) => ssh.exec(command, done))
-  const runInShell = keptShells(begin, mostOutput)
-  const closing: (() => void)[] = []
-  /** The library never answers a call that the connection's end cut off, so each has a deadline and a race of its own. */
-  const call = async <T>(doing: string, ms: number, start: () => Promise<T>): Promise<T> => {
+  const limit = pLimit(maxConcurrentExecs)
+  let uploads: Promise<SftpUploader> | null = null
+  const getUploader = () => (uploads ??= openUploads())
+  const openChannel = (command: string) => callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
+  const runInShell = createShellPool(openChannel, maxOutputBytes)
+  const closeListeners: (() => void)[] = []
+  /**
+   * ssh2 never settles a call that is interrupted by a lost connection, so each call has its own timeout and races
+   * against `lost`.
+   */
+  const call = async <T>(context: string, ms: number, start: () => Promise<T>): Promise<T> => {
     try {
-      return await within(Promise.race([start(), lost]), ms, () => new Error(`no answer within ${ms / 1000} s`))
+      return await withTimeout(Promise.race([start(), lost]), ms, () => new Error(`no answer within ${ms / 1000} s`))
     } catch (error) {
       if (error instanceof FailureError) throw error
-      throw notReached(host, address, `${doing}: ${plain(error)}`, error)
+      throw endpointUnreachableError(host, address, `${context}: ${errorMessageOrCode(error)}`, error)
     }
   }
   return {
@@ -44,43 +47,43 @@ export function connection(
     exec: (command, stdin, ms, parts) =>
       limit(() =>
         call('the command was cut off', ms, async () =>
-          parts === undefined ? run(await begin(command), stdin) : runInShell(command, stdin, parts),
+          parts === undefined ? runOnChannel(await openChannel(command), stdin) : runInShell(command, stdin, parts),
         ),
       ),
     put: async (files, ms) => {
-      const opened = await uploading()
+      const opened = await getUploader()
       await call('the upload was cut off', ms, () => opened.put(files))
     },
-    expectFiles: () => void uploading().catch(() => {}),
+    prepareUploads: () => void getUploader().catch(() => {}),
     forward: (to, port) =>
       call(`no way on to ${to}`, 15_000, () =>
-        settled<ClientChannel>((done) => ssh.forwardOut('127.0.0.1', 0, to, port, done)),
+        callbackToPromise<ClientChannel>((done) => ssh.forwardOut('127.0.0.1', 0, to, port, done)),
       ),
-    onClose: (then) => closing.push(then),
+    onClose: (listener) => closeListeners.push(listener),
     close: () => {
       ssh.destroy()
       uploads?.then(
         (opened) => opened.close(),
         () => {},
       )
-      for (const then of closing) then()
+      for (const listener of closeListeners) listener()
     },
   }
 }
 
-function run(channel: ClientChannel, stdin: string): Promise<Ran> {
+function runOnChannel(channel: ClientChannel, stdin: string): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
     const output: Buffer[] = []
     const errors: Buffer[] = []
     let size = 0
     let exit: number | null = null
-    const keep = (into: Buffer[]) => (chunk: Buffer) => {
+    const collect = (into: Buffer[]) => (chunk: Buffer) => {
       size += chunk.length
-      if (size <= mostOutput) into.push(chunk)
-      else reject(new Error(`it printed more than ${mostOutput} bytes`))
+      if (size <= maxOutputBytes) into.push(chunk)
+      else reject(new Error(`it printed more than ${maxOutputBytes} bytes`))
     }
-    channel.on('data', keep(output))
-    channel.stderr.on('data', keep(errors))
+    channel.on('data', collect(output))
+    channel.stderr.on('data', collect(errors))
     channel.on('error', reject)
     channel.on('exit', (code: number | null) => (exit = code))
     channel.on('close', () =>
@@ -90,10 +93,10 @@ function run(channel: ClientChannel, stdin: string): Promise<Ran> {
   })
 }
 
-export function within<T>(promise: Promise<T>, ms: number, late: () => Error): Promise<T> {
+export function withTimeout<T>(promise: Promise<T>, ms: number, timeoutError: () => Error): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const deadline = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(late()), ms)
+    timer = setTimeout(() => reject(timeoutError()), ms)
   })
   return Promise.race([promise, deadline]).finally(() => clearTimeout(timer))
 }

@@ -1,93 +1,99 @@
-/** Connections to hosts over SSH, directly or through a node: whom to ask, in which turn, and how often. */
+/**
+ * Opens SSH connections to hosts, directly or through a node. Decides which endpoints to try, in which order and how
+ * often.
+ */
 import { connect as connectSocket, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConnectConfig } from 'ssh2'
-import { ssh2 } from './library.ts'
-import type { Route } from './addresses.ts'
-import type { ConnectOptions, Connect, Remote } from './remote.ts'
-import { type Enter, enterInTurn } from './enter-in-turn.ts'
+import { loadSsh2 } from './load-ssh2.ts'
+import type { OrderedSshRoute } from './routes.ts'
+import type { ConnectOptions, HostConnector, RemoteHost } from './remote.ts'
+import { type LoginThrottle, createLoginThrottle } from './login-throttle.ts'
 import { FailureError } from '../../failure.ts'
-import { AnsweredError } from './answered.ts'
+import { ReachableHostError } from './reachable-host-error.ts'
 import {
-  TurnedAwayError,
+  SshdRejectedError,
   HostKeyError,
-  away,
+  hostUnreachableError,
   connectionFailureReason,
-  unknownKey,
-  refusal,
-  turnedAway,
-  notReached,
-  plain,
-} from './unreached.ts'
-import { entriesOf, type Entry } from '../../bundle/entry.ts'
-import { placeOf } from './known-hosts.ts'
-import { listenForRefusal } from './greeting.ts'
-import { within, connection } from './connection.ts'
-import { guestRoute } from './guest-route.ts'
-import { publicKeysOf } from './private-key.ts'
-import { toldKeys } from './told-keys.ts'
-import type { LoggedIn } from './uploads.ts'
+  untrustedHostKeyError,
+  loginError,
+  sshdRejectedError,
+  endpointUnreachableError,
+  errorMessageOrCode,
+} from './connect-errors.ts'
+import { routeEndpoints, type SshEndpoint } from '../../bundle/ssh-endpoint.ts'
+import { knownHostsName } from './known-hosts.ts'
+import { listenForSshdRefusal } from './refusal-banner.ts'
+import { withTimeout, wrapSshClient } from './connection.ts'
+import { resolveGuestRoute } from './guest-route.ts'
+import { loginPublicKeys } from './private-key.ts'
+import { queryGuestHostKeys } from './guest-host-keys.ts'
+import type { LoggedInClient } from './uploads.ts'
 
-/** For one run: who comes in to the same place comes in turn. */
-export interface Opening extends ConnectOptions {
-  readonly enter: Enter
+/** The options of one run, with a throttle shared by all its connections to the same endpoint. */
+export interface ThrottledConnectOptions extends ConnectOptions {
+  readonly throttle: LoginThrottle
 }
 
 /**
- * Where too many were on their way in, some more moments are enough. Since OpenSSH 9.8 a server shuts out a client of whom 15 connections ended without a
- * login, for about as many seconds (sshd_config(5), PerSourcePenalties: noauth and min), and some calls of `trust` are enough for that. Whom it
- * shuts out for longer is told so after these 30 s.
+ * Short delays are enough after MaxStartups was exceeded. Since OpenSSH 9.8, a server also blocks a client for about 15
+ * s after 15 of its connections ended without a login (sshd_config(5), PerSourcePenalties: noauth and min), which a few
+ * calls of `trust` can trigger. A block that outlasts these 30 s is reported as an error.
  */
-const again: readonly number[] = [300, 700, 1500, 2500, 5000, 10_000, 10_000]
+const retryDelaysMs: readonly number[] = [300, 700, 1500, 2500, 5000, 10_000, 10_000]
 
-/** Not all at the same moment again. */
-const aboutMs = (ms: number) => sleep(ms * (0.75 + Math.random() / 2))
+/** The jitter keeps connections from all retrying at the same moment. */
+const sleepWithJitter = (ms: number) => sleep(ms * (0.75 + Math.random() / 2))
 
-export function opening(options: ConnectOptions): Opening {
-  const isAway = (error: unknown) =>
-    error instanceof FailureError && !(error instanceof AnsweredError) && !(error instanceof TurnedAwayError)
-  return { ...options, enter: enterInTurn(isAway) }
+export function withLoginThrottle(options: ConnectOptions): ThrottledConnectOptions {
+  const isUnreachable = (error: unknown) =>
+    error instanceof FailureError && !(error instanceof ReachableHostError) && !(error instanceof SshdRejectedError)
+  return { ...options, throttle: createLoginThrottle(isUnreachable) }
 }
 
-/** Connections to the hosts of a lab, directly or through any one of the nodes that their way names. */
-export function connector(given: ConnectOptions): Connect {
-  const options = opening(given)
-  return (host, way) =>
-    along(host, way, options, async (dial, hangUp, node) => {
-      const route = node === null ? way : await guestRoute(way, node.connection)
-      const remote = await direct(
+/** Connects to the lab's hosts, directly or through any jump node in their route. */
+export function createSshConnector(baseOptions: ConnectOptions): HostConnector {
+  const options = withLoginThrottle(baseOptions)
+  return (host, route) =>
+    withDialer(host, route, options, async (dial, hangUp, node) => {
+      const liveRoute = node === null ? route : await resolveGuestRoute(route, node.connection)
+      const remote = await connectToAnyEndpoint(
         host,
-        route,
+        liveRoute,
         dial,
-        node === null ? options : await knowing(host, route, node, options),
+        node === null ? options : await withGuestHostKeys(host, liveRoute, node, options),
       )
       remote.onClose(hangUp)
       return remote
     })
 }
 
-/** Hands over what opens byte streams to the host, and what closes the connection that they lead through; the next node is tried where one is no way. */
-export async function along<T>(
+/**
+ * Calls `use` with a dialer for the host and a function that closes the jump connection. If a jump node does not work,
+ * tries the next one.
+ */
+export async function withDialer<T>(
   host: string,
-  way: Route,
-  options: Opening,
-  use: (dial: Dial, hangUp: () => void, node: Node | null) => Promise<T>,
+  route: OrderedSshRoute,
+  options: ThrottledConnectOptions,
+  use: (dial: SocketDialer, hangUp: () => void, node: JumpNode | null) => Promise<T>,
 ): Promise<T> {
-  if (way.via.length === 0) return use(options.dial ?? dialTcp, () => {}, null)
+  if (route.via.length === 0) return use(options.dial ?? dialTcp, () => {}, null)
   const tried: string[] = []
   const causes: FailureError[] = []
-  for (const via of way.via) {
-    const jumpWay = options.ways[via]
-    if (jumpWay === undefined || jumpWay.via.length > 0) continue
-    let jump: Connection | null = null
+  for (const via of route.via) {
+    const jumpRoute = options.routes[via]
+    if (jumpRoute === undefined || jumpRoute.via.length > 0) continue
+    let jump: SshConnection | null = null
     try {
-      jump = await direct(via, jumpWay, options.dial ?? dialTcp, options)
-      const through = jump
+      jump = await connectToAnyEndpoint(via, jumpRoute, options.dial ?? dialTcp, options)
+      const jumpConnection = jump
       return await use(
-        (address, port) => through.forward(address, port),
-        () => through.close(),
-        { name: via, connection: through },
+        (address, port) => jumpConnection.forward(address, port),
+        () => jumpConnection.close(),
+        { name: via, connection: jumpConnection },
       )
     } catch (error) {
       jump?.close()
@@ -96,93 +102,116 @@ export async function along<T>(
       tried.push(`through ${via}: ${error.failure.what}`)
     }
   }
-  throw away(host, way, tried.join('; '), causes)
+  throw hostUnreachableError(host, route, tried.join('; '), causes)
 }
 
-/** A node that is gone through. */
-interface Node {
+interface JumpNode {
   readonly name: string
-  readonly connection: Connection
+  readonly connection: SshConnection
 }
 
-/** With the keys that a guest's node tells of it, where nobody has pinned any. */
-async function knowing(host: string, way: Route, node: Node, options: Opening): Promise<Opening> {
-  if (way.guest === undefined) return options
-  const entries = [way, options.ways[host] ?? way].flatMap((each: Route) => each.entries ?? entriesOf(each))
-  const keysOf = ({ address, port }: Pick<Entry, 'address' | 'port'>) => options.knownHosts.keysFor(address, port)
-  const pinned = entries.map(keysOf).find(({ types }) => types.length > 0)
+/** If no key is pinned for a guest, returns options with the host keys that its node reports. */
+async function withGuestHostKeys(
+  host: string,
+  route: OrderedSshRoute,
+  node: JumpNode,
+  options: ThrottledConnectOptions,
+): Promise<ThrottledConnectOptions> {
+  if (route.guest === undefined) return options
+  const entries = [route, options.routes[host] ?? route].flatMap(
+    (candidate: OrderedSshRoute) => candidate.entries ?? routeEndpoints(candidate),
+  )
+  const pinnedKeys = ({ address, port }: Pick<SshEndpoint, 'address' | 'port'>) =>
+    options.knownHosts.keysFor(address, port)
+  const pinned = entries.map(pinnedKeys).find(({ types }) => types.length > 0)
   if (pinned !== undefined) {
     // A guest keeps its keys when its address changes.
     const keysFor = (address: string, port: number) =>
-      keysOf({ address, port }).types.length > 0 ? keysOf({ address, port }) : pinned
+      pinnedKeys({ address, port }).types.length > 0 ? pinnedKeys({ address, port }) : pinned
     return { ...options, knownHosts: { keysFor } }
   }
-  const told = await toldKeys(host, way.guest, node.name, node.connection)
-  if (told.kind === 'keys') return { ...options, knownHosts: told.knownHosts }
-  const home = options.ways[told.node]
-  if (home === undefined) throw away(host, way, `${told.node} has it, which is no node of the lab`)
-  const other = await direct(told.node, home, options.dial ?? dialTcp, options)
+  const reply = await queryGuestHostKeys(host, route.guest, node.name, node.connection)
+  if (reply.kind === 'keys') return { ...options, knownHosts: reply.knownHosts }
+  const ownerRoute = options.routes[reply.node]
+  if (ownerRoute === undefined)
+    throw hostUnreachableError(host, route, `${reply.node} has it, which is no node of the lab`)
+  const ownerConnection = await connectToAnyEndpoint(reply.node, ownerRoute, options.dial ?? dialTcp, options)
   try {
-    const there = await toldKeys(host, way.guest, told.node, other)
-    if (there.kind === 'keys') return { ...options, knownHosts: there.knownHosts }
-    throw away(host, way, `it is moving from ${told.node} to ${there.node}`)
+    const ownerReply = await queryGuestHostKeys(host, route.guest, reply.node, ownerConnection)
+    if (ownerReply.kind === 'keys') return { ...options, knownHosts: ownerReply.knownHosts }
+    throw hostUnreachableError(host, route, `it is moving from ${reply.node} to ${ownerReply.node}`)
   } finally {
-    other.close()
+    ownerConnection.close()
   }
 }
 
-async function direct(host: string, way: Route, dial: Dial, options: Opening): Promise<Connection> {
+async function connectToAnyEndpoint(
+  host: string,
+  route: OrderedSshRoute,
+  dial: SocketDialer,
+  options: ThrottledConnectOptions,
+): Promise<SshConnection> {
   const tried: string[] = []
   const causes: FailureError[] = []
-  const entries = way.entries ?? entriesOf(way)
+  const entries = route.entries ?? routeEndpoints(route)
   const isOnePort = new Set(entries.map(({ port }) => port)).size === 1
   for (const entry of entries) {
     const { address, port } = entry
     try {
-      return await open(host, entry, dial, options)
+      return await openConnection(host, entry, dial, options)
     } catch (error) {
-      // A key that is not the pinned one, or is refused, is no better by another address.
+      // Trying another address does not help if the host key is wrong or the login key is refused.
       if (!(error instanceof FailureError) || error.host === host) throw error
       if (error instanceof HostKeyError && entries.length === 1) throw error
       causes.push(error)
-      const place = isOnePort ? address : `${address} port ${port}`
-      tried.push(`${place}: ${connectionFailureReason(error, host, address)}`)
+      const label = isOnePort ? address : `${address} port ${port}`
+      tried.push(`${label}: ${connectionFailureReason(error, host, address)}`)
     }
   }
-  throw away(host, way, tried.length > 0 ? tried.join('; ') : 'it has no management address', causes)
+  throw hostUnreachableError(host, route, tried.length > 0 ? tried.join('; ') : 'it has no management address', causes)
 }
 
-export type Dial = (address: string, port: number) => Promise<Duplex>
+export type SocketDialer = (address: string, port: number) => Promise<Duplex>
 
-export interface Connection extends Remote {
+export interface SshConnection extends RemoteHost {
   forward(address: string, port: number): Promise<Duplex>
-  onClose(then: () => void): void
+  onClose(listener: () => void): void
 }
 
-function open(host: string, entry: Entry, dial: Dial, options: Opening): Promise<Connection> {
-  return entered(entry, options, () => openOnce(host, entry, dial, options))
+function openConnection(
+  host: string,
+  entry: SshEndpoint,
+  dial: SocketDialer,
+  options: ThrottledConnectOptions,
+): Promise<SshConnection> {
+  return connectWithRetry(entry, options, () => openOnce(host, entry, dial, options))
 }
 
-/** Begins a connection when it is its turn, and again where sshd turned it away. */
-export async function entered<T>(
-  { address, port }: Entry,
-  { enter, pause = aboutMs }: Opening,
-  begin: () => Promise<T>,
+/** Connects when the throttle allows it, and retries if sshd rejects the connection. */
+export async function connectWithRetry<T>(
+  { address, port }: SshEndpoint,
+  { throttle, pause = sleepWithJitter }: ThrottledConnectOptions,
+  connect: () => Promise<T>,
 ) {
-  for (const ms of again) {
+  for (const ms of retryDelaysMs) {
     try {
-      return await enter(placeOf(address, port), begin)
+      return await throttle(knownHostsName(address, port), connect)
     } catch (error) {
-      if (!(error instanceof TurnedAwayError)) throw error
+      if (!(error instanceof SshdRejectedError)) throw error
       await pause(ms)
     }
   }
-  return await enter(placeOf(address, port), begin)
+  return await throttle(knownHostsName(address, port), connect)
 }
 
-async function openOnce(host: string, entry: Entry, dial: Dial, options: Opening): Promise<Connection> {
+async function openOnce(
+  host: string,
+  entry: SshEndpoint,
+  dial: SocketDialer,
+  options: ThrottledConnectOptions,
+): Promise<SshConnection> {
   const { client } = await logIn(host, entry, dial, options, async (config) => {
-    const ssh = new (ssh2().Client)()
+    const ssh = new (loadSsh2().Client)()
     const lost = new Promise<never>((_, reject) => {
       ssh.on('error', (error: Error) => reject(error))
       ssh.on('close', () => reject(new Error('the connection was closed')))
@@ -192,67 +221,81 @@ async function openOnce(host: string, entry: Entry, dial: Dial, options: Opening
     await Promise.race([ready, lost])
     return { ssh, lost }
   })
-  // Most connections bring no files, and the library for those is loaded when the first does.
+  // The SFTP library is loaded on first use, because most connections upload no files.
   const uploads = async () => {
-    const { openUploads } = await import('./uploads.ts')
-    return await entered(entry, options, () => openUploads(host, (begin) => logIn(host, entry, dial, options, begin)))
+    const { openSftpUploader } = await import('./uploads.ts')
+    return await connectWithRetry(entry, options, () =>
+      openSftpUploader(host, (connect) => logIn(host, entry, dial, options, connect)),
+    )
   }
-  return { ...connection(host, entry, client.ssh, client.lost, uploads), keys: () => publicKeysOf(options.identity) }
+  return {
+    ...wrapSshClient(host, entry, client.ssh, client.lost, uploads),
+    keys: () => loginPublicKeys(options.identity),
+  }
 }
 
-/** `begin`: has a client connect, and waits until it is logged in. Throws a FailureError that says why nobody was let in. */
+/** `connect` connects a client and waits for the login. Throws a FailureError that explains why the login failed. */
 async function logIn<T>(
   host: string,
-  entry: Entry,
-  dial: Dial,
+  entry: SshEndpoint,
+  dial: SocketDialer,
   options: ConnectOptions,
-  begin: (config: ConnectConfig) => Promise<T>,
-): Promise<LoggedIn<T>> {
+  connect: (config: ConnectConfig) => Promise<T>,
+): Promise<LoggedInClient<T>> {
   const { address, port, user } = entry
   const ms = options.connectMs ?? 15_000
   const pinned = options.knownHosts.keysFor(address, port)
-  if (pinned.types.length === 0) throw unknownKey(host, address, port, null)
-  const sock = await dialled(host, entry, dial, ms)
-  // Without this every answer waits for the last one's acknowledgement: 40 ms each.
+  if (pinned.types.length === 0) throw untrustedHostKeyError(host, address, port, null)
+  const sock = await dialWithTimeout(host, entry, dial, ms)
+  // With Nagle's algorithm, each response would wait 40 ms for the acknowledgement of the previous one.
   if (sock instanceof Socket) sock.setNoDelay(true)
-  // Not while logging in: a library that cannot be loaded must not pass for a host that is away.
-  ssh2()
-  let shown: Buffer | null = null
+  // Load the library before the login, so that a load error is not mistaken for an unreachable host.
+  loadSsh2()
+  let presentedKey: Buffer | null = null
   const config: ConnectConfig = {
     sock,
     username: user,
     ...('agent' in options.identity ? { agent: options.identity.agent } : { privateKey: options.identity.privateKey }),
-    // It would ask first whether anybody may come in without a key, which takes another round trip.
+    // By default ssh2 first tries the "none" method, which costs another round trip.
     authHandler: ['agent' in options.identity ? 'agent' : 'publickey'],
     readyTimeout: ms,
     keepaliveInterval: options.keepaliveMs ?? 5000,
     keepaliveCountMax: 3,
-    algorithms: { serverHostKey: algorithmsFor(pinned.types) as never },
+    algorithms: { serverHostKey: hostKeyAlgorithms(pinned.types) as never },
     hostVerifier: (key: Buffer) => {
-      shown = key
+      presentedKey = key
       return pinned.judge(key) === 'known'
     },
   }
-  let refused: () => string | null = () => null
+  let refusalReason: () => string | null = () => null
   try {
-    const begun = begin(config)
-    refused = listenForRefusal(sock)
-    const client = await within(begun, ms, () => new Error(`no answer within ${ms / 1000} s`))
+    const connecting = connect(config)
+    refusalReason = listenForSshdRefusal(sock)
+    const client = await withTimeout(connecting, ms, () => new Error(`no answer within ${ms / 1000} s`))
     return { client, hangUp: () => void sock.destroy() }
   } catch (error) {
     sock.destroy()
-    if (shown !== null && pinned.judge(shown) !== 'known')
-      throw unknownKey(host, address, port, shown, pinned.judge(shown))
-    const why = refused()
-    if (why === null) throw refusal(host, address, user, error)
-    throw turnedAway(host, address, why)
+    if (presentedKey !== null && pinned.judge(presentedKey) !== 'known')
+      throw untrustedHostKeyError(host, address, port, presentedKey, pinned.judge(presentedKey))
+    const reason = refusalReason()
+    if (reason === null) throw loginError(host, address, user, error)
+    throw sshdRejectedError(host, address, reason)
   }
 }
 
-export function dialled(host: string, { address, port }: Entry, dial: Dial, ms: number): Promise<Duplex> {
-  return within(dial(address, port), ms, () => new Error(`no answer within ${ms / 1000} s`)).catch((error: unknown) => {
-    throw error instanceof FailureError ? error : notReached(host, address, plain(error), error)
-  })
+export function dialWithTimeout(
+  host: string,
+  { address, port }: SshEndpoint,
+  dial: SocketDialer,
+  ms: number,
+): Promise<Duplex> {
+  return withTimeout(dial(address, port), ms, () => new Error(`no answer within ${ms / 1000} s`)).catch(
+    (error: unknown) => {
+      throw error instanceof FailureError
+        ? error
+        : endpointUnreachableError(host, address, errorMessageOrCode(error), error)
+    },
+  )
 }
 
 function dialTcp(address: string, port: number): Promise<Duplex> {
@@ -268,7 +311,7 @@ function dialTcp(address: string, port: number): Promise<Duplex> {
   })
 }
 
-/** An RSA key can sign with three hashes; SHA-1 is not asked for. */
-function algorithmsFor(types: readonly string[]): readonly string[] {
+/** An RSA key can sign with three hash algorithms. SHA-1 is not offered. */
+function hostKeyAlgorithms(types: readonly string[]): readonly string[] {
   return types.flatMap((type) => (type === 'ssh-rsa' ? ['rsa-sha2-512', 'rsa-sha2-256'] : [type]))
 }

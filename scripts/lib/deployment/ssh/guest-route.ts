@@ -1,27 +1,31 @@
-/** A guest with `create` may run with another address than the lab names. Any node can tell which that is. */
-import { entriesOf } from '../../bundle/entry.ts'
-import type { Route } from './addresses.ts'
-import type { Remote } from './remote.ts'
-import { rootShell } from './root-shell.ts'
+/**
+ * A guest with `create` may be running with a different address than the one in the lab. Any node can report the
+ * current address.
+ */
+import { routeEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { OrderedSshRoute } from './routes.ts'
+import type { RemoteHost } from './remote.ts'
+import { rootShellCommand } from './root-shell.ts'
 import script from './guest-host-keys.sh'
 
-const askMs = 30_000
+const queryTimeoutMs = 30_000
 
 /**
- * The route to the guest as it runs. A VM's new address that waits for a restart is replaced by its old one. If the guest has none of the route's addresses,
- * for example after a run that stopped halfway, its own are tried last.
+ * Returns the route to the guest's current addresses. If a VM's new address takes effect only after a restart, the old
+ * one is used. If the guest has none of the route's addresses, for example after an interrupted run, its actual
+ * addresses are tried last.
  */
-export async function guestRoute(way: Route, node: Remote): Promise<Route> {
-  if (way.guest === undefined) return way
+export async function resolveGuestRoute(route: OrderedSshRoute, node: RemoteHost): Promise<OrderedSshRoute> {
+  if (route.guest === undefined) return route
   const { stdout } = await node.exec(
-    rootShell(node.entry),
-    `${script.text}\nprint_addresses ${way.guest.vmid}\n`,
-    askMs,
+    rootShellCommand(node.entry),
+    `${script.text}\nprint_addresses ${route.guest.vmid}\n`,
+    queryTimeoutMs,
   )
-  const told = [...stdout.matchAll(/^address (\S+) (\S+)$/gm)]
-  const current = new Map(told.map(([, configured = '', now = '']) => [configured, now]))
+  const reported = [...stdout.matchAll(/^address (\S+) (\S+)$/gm)]
+  const current = new Map(reported.map(([, configured = '', now = '']) => [configured, now]))
   const addresses = [...current.values()].toSorted()
-  const known = (way.entries ?? entriesOf(way)).map((entry) => ({
+  const known = (route.entries ?? routeEndpoints(route)).map((entry) => ({
     ...entry,
     address: current.get(entry.address) ?? entry.address,
   }))
@@ -29,7 +33,7 @@ export async function guestRoute(way: Route, node: Remote): Promise<Route> {
     ? []
     : known.flatMap((entry) => addresses.map((address) => ({ ...entry, address })))
   return {
-    ...way,
+    ...route,
     entries: [...new Map([...known, ...others].map((entry) => [JSON.stringify(entry), entry])).values()],
   }
 }

@@ -2,79 +2,85 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
 
 export interface KnownHosts {
-  /** What is pinned for a host: key types that may be asked for, and a judgement of a key that was shown. */
+  /**
+   * Returns the keys pinned for an endpoint, with the key types to request and a function that verifies a presented
+   * key.
+   */
   keysFor(address: string, port: number): PinnedKeys
 }
 
 export interface PinnedKeys {
-  /** "ssh-ed25519" …, sorted, each once; empty where the host is not known. */
+  /** Sorted and unique, for example "ssh-ed25519". Empty if the host is unknown. */
   readonly types: readonly string[]
-  /** In the order of the file. */
+  /** In file order. */
   readonly keys: readonly Buffer[]
   judge(key: Buffer): 'known' | 'changed' | 'unknown' | 'revoked'
 }
 
-/** One that pins, revokes or vouches for a key. */
-export interface Line {
+/** A line that pins a key, revokes one or names a certificate authority. */
+export interface KnownHostsLine {
   readonly marker: '@revoked' | '@cert-authority' | null
   readonly patterns: readonly string[]
   readonly type: string
   readonly key: Buffer
 }
 
-/** Reads a known_hosts file; a line that cannot be read is an error, for it may be the one that mattered. */
+/** Throws on a malformed line instead of skipping it, because it may be the line that matters. */
 export function parseKnownHosts(text: string): KnownHosts {
-  const lines = text.split(/\r?\n/).flatMap((line, index) => parseLine(line, index + 1))
-  return { keysFor: (address, port) => pinned(lines, address, port) }
+  const lines = text.split(/\r?\n/).flatMap((line, index) => parseKnownHostsLine(line, index + 1))
+  return { keysFor: (address, port) => findPinnedKeys(lines, address, port) }
 }
 
-/** The lines of such a file that pin a key for one of the places, as they are. */
-export function linesFor(text: string, places: readonly { readonly address: string; readonly port: number }[]): string {
+/** Returns the unmodified lines that pin a key for any of the endpoints. */
+export function filterKnownHosts(
+  text: string,
+  endpoints: readonly { readonly address: string; readonly port: number }[],
+): string {
   const lines = text.split(/\r?\n/).filter((line) => {
     const known = parseKnownHosts(line)
-    return places.some(({ address, port }) => known.keysFor(address, port).types.length > 0)
+    return endpoints.some(({ address, port }) => known.keysFor(address, port).types.length > 0)
   })
   return lines.map((line) => `${line}\n`).join('')
 }
 
 /** "SHA256:…" as ssh-keygen -l prints it. */
-export function fingerprintOf(key: Buffer): string {
+export function sshKeyFingerprint(key: Buffer): string {
   return `SHA256:${createHash('sha256').update(key).digest('base64').replace(/=+$/, '')}`
 }
 
-/** The kind that a public key names first: "ssh-ed25519". */
-export function typeOf(key: Buffer): string {
+/** The type at the start of a public key blob, for example "ssh-ed25519". */
+export function sshKeyType(key: Buffer): string {
   return key.subarray(4, 4 + key.readUInt32BE(0)).toString('latin1')
 }
 
-/** What stands for an address and port in known_hosts: the port only where it is not 22. */
-export function placeOf(address: string, port: number): string {
+/** Formats an endpoint as in known_hosts, where port 22 is omitted. */
+export function knownHostsName(address: string, port: number): string {
   return port === 22 ? address : `[${address}]:${port}`
 }
 
-function pinned(lines: readonly Line[], address: string, port: number): PinnedKeys {
-  const mine = lines.filter((line) => matches(line.patterns, placeOf(address, port)))
-  // Certificates are not spoken by the SSH library, so an authority pins nothing.
-  const good = mine.filter((line) => line.marker === null)
+function findPinnedKeys(lines: readonly KnownHostsLine[], address: string, port: number): PinnedKeys {
+  const matching = lines.filter((line) => matchesHostPatterns(line.patterns, knownHostsName(address, port)))
+  // @cert-authority lines are ignored, because the SSH library does not support certificates.
+  const trusted = matching.filter((line) => line.marker === null)
   const revoked = lines.filter((line) => line.marker === '@revoked')
   return {
-    types: [...new Set(good.map((line) => line.type))].toSorted(),
-    keys: good.map((line) => line.key),
+    types: [...new Set(trusted.map((line) => line.type))].toSorted(),
+    keys: trusted.map((line) => line.key),
     judge(key) {
       if (revoked.some((line) => line.key.equals(key))) return 'revoked'
-      if (good.some((line) => line.key.equals(key))) return 'known'
-      return good.length > 0 ? 'changed' : 'unknown'
+      if (trusted.some((line) => line.key.equals(key))) return 'known'
+      return trusted.length > 0 ? 'changed' : 'unknown'
     },
   }
 }
 
-/** Nothing for a comment or an empty line; throws for what cannot be read. */
-export function parseLine(text: string, number: number): readonly Line[] {
+/** Returns an empty array for a comment or blank line. Throws on a malformed line. */
+export function parseKnownHostsLine(text: string, number: number): readonly KnownHostsLine[] {
   const trimmed = text.trim()
   if (trimmed === '' || trimmed.startsWith('#')) return []
-  const words = trimmed.split(/[ \t]+/)
-  const marker = words[0]?.startsWith('@') === true ? words.shift() : null
-  const [patterns, type, key] = words
+  const fields = trimmed.split(/[ \t]+/)
+  const marker = fields[0]?.startsWith('@') === true ? fields.shift() : null
+  const [patterns, type, key] = fields
   if (marker !== null && marker !== '@revoked' && marker !== '@cert-authority') {
     throw new Error(`known_hosts line ${number}: the marker "${marker}" is unknown`)
   }
@@ -84,20 +90,20 @@ export function parseLine(text: string, number: number): readonly Line[] {
   return [{ marker, patterns: patterns.split(','), type, key: Buffer.from(key, 'base64') }]
 }
 
-/** The blob names its own type first; a line where the two differ was damaged. */
+/** The key blob starts with its own type. If that differs from the type field, the line is corrupt. */
 function isKey(type: string, base64: string): boolean {
   const blob = Buffer.from(base64, 'base64')
-  return blob.length >= 4 && blob.length >= 4 + blob.readUInt32BE(0) && typeOf(blob) === type
+  return blob.length >= 4 && blob.length >= 4 + blob.readUInt32BE(0) && sshKeyType(blob) === type
 }
 
-/** Whether a list of patterns is about a place, as `placeOf` names it. */
-export function matches(patterns: readonly string[], name: string): boolean {
-  const hit = (pattern: string) => matchesOne(pattern, name)
+/** `name` is an endpoint as formatted by `knownHostsName`. */
+export function matchesHostPatterns(patterns: readonly string[], name: string): boolean {
+  const hit = (pattern: string) => matchesPattern(pattern, name)
   if (patterns.some((pattern) => pattern.startsWith('!') && hit(pattern.slice(1)))) return false
   return patterns.some((pattern) => !pattern.startsWith('!') && hit(pattern))
 }
 
-function matchesOne(pattern: string, name: string): boolean {
+function matchesPattern(pattern: string, name: string): boolean {
   if (pattern.startsWith('|1|')) return matchesHashed(pattern, name)
   const source = pattern
     .replace(/[\\^$.|+()[\]{}]/g, '\\$&')
@@ -106,11 +112,11 @@ function matchesOne(pattern: string, name: string): boolean {
   return new RegExp(`^${source}$`, 'i').test(name)
 }
 
-/** |1|salt|HMAC-SHA1(salt, name). */
+/** A hashed pattern has the form |1|salt|HMAC-SHA1(salt, name). */
 function matchesHashed(pattern: string, name: string): boolean {
   const [, , salt, hash] = pattern.split('|')
   if (salt === undefined || hash === undefined) return false
-  const wanted = Buffer.from(hash, 'base64')
-  const made = createHmac('sha1', Buffer.from(salt, 'base64')).update(name).digest()
-  return wanted.length === made.length && timingSafeEqual(wanted, made)
+  const expected = Buffer.from(hash, 'base64')
+  const actual = createHmac('sha1', Buffer.from(salt, 'base64')).update(name).digest()
+  return expected.length === actual.length && timingSafeEqual(expected, actual)
 }

@@ -1,20 +1,20 @@
-/** The keys that a person logs in with. */
+/** Inspects the user's SSH login keys. */
 import type { KnownPublicKeys, ParsedKey } from 'ssh2'
-import { ssh2 } from './library.ts'
+import { loadSsh2 } from './load-ssh2.ts'
 import type { ConnectOptions } from './remote.ts'
-import { settled } from './settled.ts'
+import { callbackToPromise } from './callback-promise.ts'
 
-export async function publicKeysOf(identity: ConnectOptions['identity']): Promise<readonly string[]> {
+export async function loginPublicKeys(identity: ConnectOptions['identity']): Promise<readonly string[]> {
   const keys = 'agent' in identity ? await keysInAgent(identity.agent) : [identity.privateKey]
   return keys.flatMap((key) => {
-    const parsed = ssh2().parseKey(key)
+    const parsed = loadSsh2().parseKey(key)
     return parsed instanceof Error ? [] : [parsed.getPublicSSH().toString('base64')]
   })
 }
 
 async function keysInAgent(socket: string): Promise<readonly (string | Buffer | ParsedKey)[]> {
-  const agent = ssh2().createAgent(socket)
-  const keys = await settled<KnownPublicKeys>((done) =>
+  const agent = loadSsh2().createAgent(socket)
+  const keys = await callbackToPromise<KnownPublicKeys>((done) =>
     agent.getIdentities((error, found) => done(error ?? null, found)),
   )
   return keys.map((key) => {
@@ -23,13 +23,12 @@ async function keysInAgent(socket: string): Promise<readonly (string | Buffer | 
   })
 }
 
-/** How most keys begin: "openssh-key-v1", and the cipher "none" (PROTOCOL.key of OpenSSH). */
-const unencrypted = '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAAAABG5vbmU'
+/** Most keys start with "openssh-key-v1" and the cipher "none" (OpenSSH's PROTOCOL.key). */
+const unencryptedKeyPrefix = '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAAAABG5vbmU'
 
-/** Whether it takes a passphrase to use a private key. */
 export function hasPassphrase(privateKey: string): boolean {
-  if (privateKey.startsWith(unencrypted)) return false
-  const parsed = ssh2().parseKey(privateKey)
+  if (privateKey.startsWith(unencryptedKeyPrefix)) return false
+  const parsed = loadSsh2().parseKey(privateKey)
   return (
     privateKey.startsWith('-----BEGIN ENCRYPTED') || (parsed instanceof Error && parsed.message.startsWith('Encrypted'))
   )

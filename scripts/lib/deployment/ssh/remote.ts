@@ -1,25 +1,28 @@
-/** A host, once it was reached. */
+/** The interface to a connected host. */
 import type { Duplex } from 'node:stream'
-import type { Route } from './addresses.ts'
-import type { Entry } from '../../bundle/entry.ts'
+import type { OrderedSshRoute } from './routes.ts'
+import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import type { KnownHosts } from './known-hosts.ts'
 
-/** Opens a new connection to a host. Throws a FailureError that says whether it is away, unknown, changed or refuses the key. */
-export type Connect = (host: string, way: Route) => Promise<Remote>
+/**
+ * Opens a new connection to a host. Throws a FailureError that says whether the host is unreachable, has an unknown or
+ * changed host key, or refuses the login key.
+ */
+export type HostConnector = (host: string, route: OrderedSshRoute) => Promise<RemoteHost>
 
-export interface Remote {
-  /** By which it was reached. */
-  readonly entry: Entry
+export interface RemoteHost {
+  /** The endpoint that this connection uses. */
+  readonly entry: SshEndpoint
   /**
    * Runs a command with standard input. Never waits longer than `ms`; rejects when the connection is lost.
    * With `parts`, the command must start a shell, which reads them before `stdin`. That shell is reused for later calls, and gets each part only once.
    */
-  exec(command: string, stdin: string, ms: number, parts?: readonly ScriptPart[]): Promise<Ran>
-  /** Writes files that did not exist, mode 0600; the folder has to be there. */
-  put(files: readonly Upload[], ms: number): Promise<void>
-  /** Begins what the first `put` would begin with. */
-  expectFiles?(): void
-  /** The public keys that may have let us in, in base64, as a line of authorized_keys holds them. */
+  exec(command: string, stdin: string, ms: number, parts?: readonly ScriptPart[]): Promise<ExecResult>
+  /** Creates new files with mode 0600. Their folder must exist. */
+  put(files: readonly FileUpload[], ms: number): Promise<void>
+  /** Opens the upload connection ahead of the first `put`. */
+  prepareUploads?(): void
+  /** The public keys that may have been used for the login, in base64 as in authorized_keys. */
   keys(): Promise<readonly string[]>
   close(): void
 }
@@ -31,31 +34,31 @@ export interface ScriptPart {
   readonly text: string
 }
 
-export interface Ran {
-  /** Null where a signal ended it. */
+export interface ExecResult {
+  /** Null if the command was killed by a signal. */
   readonly exit: number | null
   readonly stdout: string
   readonly stderr: string
 }
 
-export interface Upload {
+export interface FileUpload {
   /** Absolute, as SFTP sees it. */
   readonly path: string
   readonly content: Buffer
 }
 
 export interface ConnectOptions {
-  /** Of every host that may be jumped through. */
-  readonly ways: Readonly<Record<string, Route>>
+  /** The routes of all hosts that may serve as jump hosts. */
+  readonly routes: Readonly<Record<string, OrderedSshRoute>>
   readonly knownHosts: KnownHosts
   /** A private key's text, or the socket of an ssh-agent. Passwords are not supported. */
   readonly identity: { readonly privateKey: string } | { readonly agent: string }
-  /** Opens a byte stream to an address; TCP where it is not given. */
+  /** Opens a byte stream to an address. Defaults to TCP. */
   readonly dial?: (address: string, port: number) => Promise<Duplex>
-  /** Until a connection is ready. Milliseconds. */
+  /** The timeout for establishing a connection. */
   readonly connectMs?: number
-  /** Between keepalives; three that are not answered end the connection. Milliseconds. */
+  /** The keepalive interval. Three unanswered keepalives close the connection. */
   readonly keepaliveMs?: number
-  /** Waits for about so many milliseconds before a further try where sshd turns somebody away. */
+  /** Waits about `ms` before a retry after sshd has rejected a connection. */
   readonly pause?: (ms: number) => Promise<unknown>
 }

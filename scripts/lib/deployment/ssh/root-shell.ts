@@ -1,12 +1,13 @@
 /**
- * The command that has a host's shell read a text from standard input, as root. Anybody else than root needs sudo for that, by a rule for exactly
- * `/bin/sh -s`; where there is none he stays who he is, and the host side says so. A simulated host has a folder as its root, which is its user's own.
+ * The command that starts a root shell which reads its script from stdin. Users other than root need a sudo rule for
+ * exactly `/bin/sh -s`. Without one the shell runs unprivileged, and the host script reports that. A simulated host
+ * needs no sudo, because its root is a folder that the user owns.
  */
-export function rootShell({ user }: { readonly user: string }): string {
-  return user === 'root' ? 'sh -s' : `sh -c '${throughSudo}'`
+export function rootShellCommand({ user }: { readonly user: string }): string {
+  return user === 'root' ? 'sh -s' : `sh -c '${sudoScript}'`
 }
 
-const throughSudo = `if [ -z "$QUORATE_ROOT" ] && sudo -n -l /bin/sh -s >/dev/null 2>&1
+const sudoScript = `if [ -z "$QUORATE_ROOT" ] && sudo -n -l /bin/sh -s >/dev/null 2>&1
 then exec sudo -n /bin/sh -s
 else exec sh -s
 fi`

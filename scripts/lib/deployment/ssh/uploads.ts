@@ -1,34 +1,37 @@
-/** Files that go to a host by SFTP. They have a connection of their own: ssh2-sftp-client begins SFTP on each one that it opens. */
+/**
+ * Uploads files over SFTP. This needs a separate connection, because ssh2-sftp-client starts SFTP on every connection
+ * that it opens.
+ */
 import pLimit from 'p-limit'
 import type { ConnectConfig, SFTPWrapper } from 'ssh2'
 import SftpClient from 'ssh2-sftp-client'
-import type { Upload } from './remote.ts'
-import { settled } from './settled.ts'
+import type { FileUpload } from './remote.ts'
+import { callbackToPromise } from './callback-promise.ts'
 
-export interface Uploads {
-  /** Writes files that did not exist. Rejects where the connection is lost. */
-  put(files: readonly Upload[]): Promise<void>
+export interface SftpUploader {
+  /** Creates new files. Rejects if the connection is lost. */
+  put(files: readonly FileUpload[]): Promise<void>
   close(): void
 }
 
-/** Comes in once more to a host that was reached, by a client that `begin` has connect. */
-export type LogIn = <T>(begin: (config: ConnectConfig) => Promise<T>) => Promise<LoggedIn<T>>
+/** Logs in again to a connected host, using the client that `connect` sets up. */
+export type SshLogin = <T>(connect: (config: ConnectConfig) => Promise<T>) => Promise<LoggedInClient<T>>
 
-export interface LoggedIn<T> {
+export interface LoggedInClient<T> {
   readonly client: T
   hangUp(): void
 }
 
-const writesInFlight = 16
+const maxConcurrentWrites = 16
 
-export async function openUploads(host: string, logIn: LogIn): Promise<Uploads> {
-  let lose = () => {}
-  // The library never answers a write that the connection's end cut off.
-  const lost = new Promise<never>((_, reject) => (lose = () => reject(new Error('the connection was closed'))))
+export async function openSftpUploader(host: string, logIn: SshLogin): Promise<SftpUploader> {
+  let onLost = () => {}
+  // The library never settles a write that is interrupted by a lost connection.
+  const lost = new Promise<never>((_, reject) => (onLost = () => reject(new Error('the connection was closed'))))
   lost.catch(() => {})
-  const library = new SftpClient(host, { error: lose, end: lose, close: lose })
+  const library = new SftpClient(host, { error: onLost, end: onLost, close: onLost })
   const { client: sftp, hangUp } = await logIn((config) => library.connect(config))
-  const write = pLimit(writesInFlight)
+  const write = pLimit(maxConcurrentWrites)
   return {
     put: async (files) => {
       await Promise.race([lost, Promise.all(files.map((file) => write(() => upload(sftp, file))))])
@@ -37,8 +40,8 @@ export async function openUploads(host: string, logIn: LogIn): Promise<Uploads> 
   }
 }
 
-function upload(sftp: SFTPWrapper, file: Upload): Promise<void> {
-  return settled((done) =>
+function upload(sftp: SFTPWrapper, file: FileUpload): Promise<void> {
+  return callbackToPromise((done) =>
     sftp.writeFile(file.path, file.content, { flag: 'wx', mode: 0o600 }, (error) => done(error ?? undefined)),
   )
 }

@@ -1,24 +1,27 @@
-/** What was on the hosts before us, and is taken over as it is. */
+/** Files that existed before quorate managed them and are adopted unchanged. */
 import { isSharedFile } from './shared-entries.ts'
-import type { Assessment } from './assess.ts'
-import type { Facts } from './facts.ts'
+import type { ChangeAssessment } from './assess.ts'
+import type { HostFacts } from './facts.ts'
 
-export interface Adopted {
+export interface AdoptedFile {
   readonly host: string
   readonly path: string
-  /** bytes: they are those that would be written. meaning: they say the same in another way. */
+  /** bytes: identical to the rendered file. meaning: different text with the same meaning. */
   readonly equal: 'bytes' | 'meaning'
 }
 
-/** Files that hosts have, that we never wrote there, and that need not be written. */
-export function adoptedOf(facts: ReadonlyMap<string, Facts>, { kept }: Pick<Assessment, 'kept'>): readonly Adopted[] {
+/** Returns the existing files that quorate never wrote and does not need to write. */
+export function findAdoptedFiles(
+  facts: ReadonlyMap<string, HostFacts>,
+  { kept }: Pick<ChangeAssessment, 'kept'>,
+): readonly AdoptedFile[] {
   return Object.entries(kept).flatMap(([host, files]) => {
-    const known = new Set(facts.get(host)?.managed.map(({ path }) => path))
+    const managedPaths = new Set(facts.get(host)?.managed.map(({ path }) => path))
     return files
-      .filter(({ file }) => !known.has(file.path))
+      .filter(({ file }) => !managedPaths.has(file.path))
       .map(({ file, theirs }) => {
-        const isOther = theirs === true || isSharedFile(file)
-        return { host, path: file.path, equal: isOther ? 'meaning' : 'bytes' }
+        const isOnlyEquivalent = theirs === true || isSharedFile(file)
+        return { host, path: file.path, equal: isOnlyEquivalent ? 'meaning' : 'bytes' }
       })
   })
 }

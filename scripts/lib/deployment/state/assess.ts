@@ -1,107 +1,123 @@
-/** Which changes are still to be made, and which files are somebody else's. */
+/** Determines which changes are still needed and which files quorate does not own. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import type { Change } from '../../bundle/change.ts'
-import type { Secrets } from '../../bundle/fill.ts'
+import type { FileChange } from '../../bundle/file-change.ts'
+import type { SecretSource } from '../../bundle/fill-placeholders.ts'
 import type { FileManifest, PartManifest, Rendering } from '../../bundle/rendering.ts'
-import { claimedBy, isSharedFile, liveOn, waits } from './shared-entries.ts'
-import { fileIn } from './file-in.ts'
-import { sharing, storeOf } from './stores.ts'
-import type { Facts, Managed } from './facts.ts'
-import { wantedFile, type WantedFile } from './wanted.ts'
+import { conflictingEntries, isSharedFile, liveSharedFile, waitsForFileCreation } from './shared-entries.ts'
+import { findFileManifest } from './bundle-lookup.ts'
+import { hostsSharingPmxcfs, pmxcfsId } from './pmxcfs-sharing.ts'
+import type { HostFacts, ManagedFileStatus } from './facts.ts'
+import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
-export interface Assessment {
-  /** What has to be written or removed. */
-  readonly changes: readonly Change[]
-  /** By host: files that are on disk already up to date, and only have to be written down. */
-  readonly kept: Readonly<Record<string, readonly WantedFile[]>>
-  /** Files on disk that we never wrote, and whose content is not the wanted one: "host:path". */
+export interface ChangeAssessment {
+  /** The files to write or remove. */
+  readonly changes: readonly FileChange[]
+  /** By host, the files that are already up to date on disk and only need to be recorded. */
+  readonly kept: Readonly<Record<string, readonly DesiredFile[]>>
+  /** Existing files that quorate never wrote and whose content differs from the desired one, as "host:path". */
   readonly foreign: readonly string[]
-  /** Files that somebody edited or removed since we wrote them. */
-  readonly drifted: readonly Drift[]
-  /** Of foreign and edited ones that say what ours would, and that more people may read or write: what to do about it, by "host:path". */
+  /** Files that were edited or removed after quorate wrote them. */
+  readonly drifted: readonly FileDrift[]
+  /** Foreign or edited files that have equivalent content but looser permissions. Maps "host:path" to the fix. */
   readonly exposed: Readonly<Record<string, string>>
 }
 
-export interface Drift {
+export interface FileDrift {
   readonly host: string
   readonly path: string
   readonly kind: 'edited' | 'mode' | 'missing'
 }
 
 /**
- * Looks at every change with the eyes of its host. `serials`: by name the number that is live now.
- * A drifted file that nothing would change otherwise becomes a change when `override` names it.
- * Without `secrets` a file that holds one is the wanted one only where its host says so, by its public hash.
+ * Checks each change against the actual state of its host. `serials` has the live serial numbers by ID. A drifted file
+ * with no other change becomes a change if `override` lists it. Without `secrets`, a file that contains a secret counts
+ * as up to date only if its host reports the same public render hash.
  */
-export function assess(
-  facts: ReadonlyMap<string, Facts>,
+export function assessChanges(
+  facts: ReadonlyMap<string, HostFacts>,
   target: Rendering,
-  changes: readonly Change[],
-  secrets: Secrets | null,
+  changes: readonly FileChange[],
+  secrets: SecretSource | null,
   serials: Readonly<Record<Id, number>>,
   override: readonly string[],
-): Assessment {
-  const drifted = driftOf(facts)
-  const kept: Record<string, WantedFile[]> = {}
+): ChangeAssessment {
+  const drifted = findDrift(facts)
+  const kept: Record<string, DesiredFile[]> = {}
   const foreign: string[] = []
-  const open: Change[] = []
-  const all = [...changes, ...overridden(facts, target, changes, drifted, override), ...arrived(facts, target, changes)]
+  const remaining: FileChange[] = []
+  const all = [
+    ...changes,
+    ...overrideChanges(facts, target, changes, drifted, override),
+    ...newlyCreatedFileChanges(facts, target, changes),
+  ]
   for (const change of all) {
     const host = facts.get(change.host)
     const bundle = target.hosts[change.host]
     if (host === undefined) continue
-    const file = bundle === undefined ? null : fileIn(bundle, change.path)
-    if (waits(file) && host.paths[change.path]?.kind === 'absent') continue
+    const file = bundle === undefined ? null : findFileManifest(bundle, change.path)
+    if (waitsForFileCreation(file) && host.paths[change.path]?.kind === 'absent') continue
     if (file !== null) {
-      const live = liveOn(facts, change.host, file)
-      const wanted = isKnown(file, secrets) ? wantedFile(target, file, secrets ?? noSecrets, serials, live) : null
-      if (wanted !== null && isThere(host, wanted)) {
+      const live = liveSharedFile(facts, change.host, file)
+      const wanted = hasAllSecrets(file, secrets)
+        ? buildDesiredFile(target, file, secrets ?? unavailableSecrets, serials, live)
+        : null
+      if (wanted !== null && isFileUpToDate(host, wanted)) {
         kept[change.host] = [...(kept[change.host] ?? []), wanted]
         continue
       }
-      // Where the text is as it was, it is another key that is to be written: that hash says nothing of it.
-      if (wanted === null && change.before !== change.after && isReported(host, file)) continue
-      if (host.paths[change.path]?.kind !== 'absent' && isForeign(facts, file, change.host)) {
+      // If the render hash is unchanged, the change is a new key, which that hash does not cover.
+      if (wanted === null && change.before !== change.after && isReportedUpToDate(host, file)) continue
+      if (host.paths[change.path]?.kind !== 'absent' && isForeignFile(facts, file, change.host)) {
         foreign.push(`${change.host}:${change.path}`)
       }
     }
-    open.push(change)
+    remaining.push(change)
   }
-  return { changes: open, kept, foreign, drifted, exposed: {} }
+  return { changes: remaining, kept, foreign, drifted, exposed: {} }
 }
 
-/** For files without any; a run that applies has read them all. */
-export const noSecrets: Secrets = {
+/** A source for files that contain no secrets. A run with --apply has always read the real ones. */
+export const unavailableSecrets: SecretSource = {
   value(id) {
     throw new Error(`the secret "${id}" was not read`)
   },
-  seen: () => [],
+  usedValues: () => [],
 }
 
 /** Whether every secret in the file has a value. */
-export function isKnown(file: FileManifest, secrets: Secrets | null): boolean {
+export function hasAllSecrets(file: FileManifest, secrets: SecretSource | null): boolean {
   return Object.keys(file.secrets).every((id) => secrets !== null && secrets.has?.(id) !== false)
 }
 
-function isReported({ managed }: Facts, { path, renderHash }: FileManifest): boolean {
-  return managed.some((each) => each.path === path && each.renderHash === renderHash && each.intact === 'yes')
+function isReportedUpToDate({ managed }: HostFacts, { path, renderHash }: FileManifest): boolean {
+  return managed.some((item) => item.path === path && item.renderHash === renderHash && item.intact === 'yes')
 }
 
-/** Every file that is not as we wrote it. What all nodes share is as written when one of them finds it so. */
-export function driftOf(facts: ReadonlyMap<string, Facts>): readonly Drift[] {
+/**
+ * Returns all files that differ from what quorate wrote. A file on pmxcfs is intact if any node that shares it reports
+ * it intact.
+ */
+export function findDrift(facts: ReadonlyMap<string, HostFacts>): readonly FileDrift[] {
   const all = [...facts.values()].flatMap((fact) => fact.managed.map((file) => ({ fact, file })))
-  const place = ({ fact, file }: (typeof all)[number]) => `${storeOf(fact)} ${file.path}`
-  const shared = new Set(all.filter(({ file }) => file.store === 'pmxcfs' && file.intact === 'yes').map(place))
-  return all.flatMap((each) => {
-    const { fact, file } = each
-    if (file.intact === 'yes' || file.intact === 'pending' || (file.store === 'pmxcfs' && shared.has(place(each))))
+  const storeKey = ({ fact, file }: (typeof all)[number]) => `${pmxcfsId(fact)} ${file.path}`
+  const intactShared = new Set(all.filter(({ file }) => file.store === 'pmxcfs' && file.intact === 'yes').map(storeKey))
+  return all.flatMap((item) => {
+    const { fact, file } = item
+    if (
+      file.intact === 'yes' ||
+      file.intact === 'pending' ||
+      (file.store === 'pmxcfs' && intactShared.has(storeKey(item)))
+    )
       return []
     return [{ host: fact.host, path: file.path, kind: file.intact }]
   })
 }
 
-/** The live numbers: the highest that any host has. */
-export function liveSerials(facts: ReadonlyMap<string, Facts>, ids: Readonly<Record<string, Id>>): Record<Id, number> {
+/** The highest value of each serial number on any host. */
+export function liveSerials(
+  facts: ReadonlyMap<string, HostFacts>,
+  ids: Readonly<Record<string, Id>>,
+): Record<Id, number> {
   const numbers: Record<Id, number> = {}
   for (const { serials } of facts.values()) {
     for (const [path, number] of Object.entries(serials)) {
@@ -112,63 +128,70 @@ export function liveSerials(facts: ReadonlyMap<string, Facts>, ids: Readonly<Rec
   return numbers
 }
 
-/** Whether the file on disk is the wanted one, mode and owner included. */
-export function isThere(host: Facts, wanted: WantedFile): boolean {
+/** Compares content, mode and owner. */
+export function isFileUpToDate(host: HostFacts, wanted: DesiredFile): boolean {
   const fact = host.paths[wanted.file.path]
   if (fact?.kind !== 'file' || fact.content !== wanted.hash) return false
   return wanted.file.store === 'pmxcfs' || (fact.mode === wanted.file.mode && fact.owner === wanted.file.owner)
 }
 
-/** Whether somebody else's would be overwritten. */
-export function isForeign(facts: ReadonlyMap<string, Facts>, file: FileManifest, host: string): boolean {
-  if (isSharedFile(file)) return claimedBy(file, liveOn(facts, host, file)).length > 0
-  return !isOurs(facts, file, host)
+/** Whether writing the file would overwrite content that quorate does not manage. */
+export function isForeignFile(facts: ReadonlyMap<string, HostFacts>, file: FileManifest, host: string): boolean {
+  if (isSharedFile(file)) return conflictingEntries(file, liveSharedFile(facts, host, file)).length > 0
+  return !isManaged(facts, file, host)
 }
 
-function isOurs(facts: ReadonlyMap<string, Facts>, file: FileManifest, host: string): boolean {
-  const manages = (managed: readonly Managed[]) => managed.some((each) => each.path === file.path)
+function isManaged(facts: ReadonlyMap<string, HostFacts>, file: FileManifest, host: string): boolean {
+  const manages = (managed: readonly ManagedFileStatus[]) => managed.some((item) => item.path === file.path)
   if (file.store === 'pmxcfs') {
-    const there = facts.get(host)?.paths[file.path]
-    const isFormed = ({ pve }: Facts) => there?.kind === 'file' && pve?.formed === there.content
-    return sharing(facts, host).some((fact) => manages(fact.managed) || isFormed(fact))
+    const onDisk = facts.get(host)?.paths[file.path]
+    const isFromClusterJoin = ({ pve }: HostFacts) => onDisk?.kind === 'file' && pve?.formed === onDisk.content
+    return hostsSharingPmxcfs(facts, host).some((fact) => manages(fact.managed) || isFromClusterJoin(fact))
   }
   return manages(facts.get(host)?.managed ?? [])
 }
 
-/** Files that our entries have waited for, and that somebody has made since. */
-function arrived(facts: ReadonlyMap<string, Facts>, target: Rendering, changes: readonly Change[]): readonly Change[] {
-  const known = new Set(changes.map((change) => `${change.host}:${change.path}`))
+/** Changes for shared files that another program has now created, so that our waiting entries can be added. */
+function newlyCreatedFileChanges(
+  facts: ReadonlyMap<string, HostFacts>,
+  target: Rendering,
+  changes: readonly FileChange[],
+): readonly FileChange[] {
+  const changed = new Set(changes.map((change) => `${change.host}:${change.path}`))
   return [...facts.values()].flatMap(({ host, paths }) =>
     (target.hosts[host]?.parts ?? []).flatMap((part) =>
       part.files
-        .filter((file) => waits(file) && paths[file.path]?.kind === 'file' && !known.has(`${host}:${file.path}`))
-        .filter((file) => !isOurs(facts, file, host))
-        .map((file) => changeAgain(host, part, file, file.renderHash)),
+        .filter(
+          (file) =>
+            waitsForFileCreation(file) && paths[file.path]?.kind === 'file' && !changed.has(`${host}:${file.path}`),
+        )
+        .filter((file) => !isManaged(facts, file, host))
+        .map((file) => rewriteChange(host, part, file, file.renderHash)),
     ),
   )
 }
 
-/** A change of a file that is rendered as before. */
-function changeAgain(host: string, part: PartManifest, file: FileManifest, before: string): Change {
+/** A change that writes a file again although its rendering is unchanged. */
+function rewriteChange(host: string, part: PartManifest, file: FileManifest, before: string): FileChange {
   const hashes = { before, after: file.renderHash, contentBefore: file.content, contentAfter: file.content }
   return { host, path: file.path, service: part.service, part: part.id, kind: 'changed', ...hashes }
 }
 
-function overridden(
-  facts: ReadonlyMap<string, Facts>,
+function overrideChanges(
+  facts: ReadonlyMap<string, HostFacts>,
   target: Rendering,
-  changes: readonly Change[],
-  drifted: readonly Drift[],
+  changes: readonly FileChange[],
+  drifted: readonly FileDrift[],
   override: readonly string[],
-): readonly Change[] {
-  const known = new Set(changes.map((change) => `${change.host}:${change.path}`))
+): readonly FileChange[] {
+  const changed = new Set(changes.map((change) => `${change.host}:${change.path}`))
   return drifted.flatMap(({ host, path }) => {
     const bundle = target.hosts[host]
-    const part = bundle?.parts.find((each) => each.files.some((file) => file.path === path))
-    const file = part?.files.find((each) => each.path === path)
-    const before = facts.get(host)?.managed.find((each) => each.path === path)
-    if (known.has(`${host}:${path}`) || !override.includes(`${host}:${path}`)) return []
+    const part = bundle?.parts.find((item) => item.files.some((file) => file.path === path))
+    const file = part?.files.find((item) => item.path === path)
+    const before = facts.get(host)?.managed.find((item) => item.path === path)
+    if (changed.has(`${host}:${path}`) || !override.includes(`${host}:${path}`)) return []
     if (part === undefined || file === undefined || before === undefined) return []
-    return [changeAgain(host, part, file, before.renderHash)]
+    return [rewriteChange(host, part, file, before.renderHash)]
   })
 }

@@ -1,20 +1,20 @@
-/** Nodes that leave the lab: they are asked and written on for the last time. */
+/** Nodes that were removed from the lab are inspected and deployed to one last time. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
 
-/** Hosts that have files by a definition. */
-export function holdersIn(former: PerHost<Bundle>): readonly string[] {
-  return Object.values(former)
+export function hostsWithFiles(previous: PerHost<Bundle>): readonly string[] {
+  return Object.values(previous)
     .filter(({ parts }) => parts.length > 0)
     .map(({ host }) => host)
 }
 
 /**
- * The target, with nothing to hold for nodes that only the definition before it has. One that does not answer any more has to be counted as lost
- * (--without), as its votes may still stand in the others' files. A guest is its owner's to destroy, and nobody asks for it.
+ * Adds an empty bundle to the target for each node that exists only in the previous lab. If such a node is unreachable
+ * it must be declared lost (--without), because the other nodes' files may still count its votes. Removed guests are
+ * not contacted, and their owner has to destroy them.
  */
-export function withDeparting(target: Rendering, former: PerHost<Bundle>): Rendering {
-  const departing = Object.values(former)
+export function withDepartingNodes(target: Rendering, previous: PerHost<Bundle>): Rendering {
+  const departing = Object.values(previous)
     .filter(({ host, kind }) => kind === 'node' && !Object.hasOwn(target.hosts, host))
     .map((bundle) => [bundle.host, { ...bundle, leaves: true, services: {}, parts: [], groups: [] } as const] as const)
   if (departing.length === 0) return target

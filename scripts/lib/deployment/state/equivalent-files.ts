@@ -1,120 +1,135 @@
-/** Files that somebody wrote by hand, and that say what ours would: their hosts keep them as they are, and no unit is told anything. */
-import type { Change } from '../../bundle/change.ts'
-import type { Secrets } from '../../bundle/fill.ts'
-import { sameMeaning } from '../../bundle/meaning/same-meaning.ts'
+/**
+ * Finds hand-written files that mean the same as the rendered ones. They are kept unchanged, and no unit is reloaded.
+ */
+import type { FileChange } from '../../bundle/file-change.ts'
+import type { SecretSource } from '../../bundle/fill-placeholders.ts'
+import { isEquivalentConfig } from '../../bundle/meaning/equivalent-config.ts'
 import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
-import { isSharedFile, liveOn } from './shared-entries.ts'
-import { isForeign, isKnown, noSecrets, type Assessment } from './assess.ts'
-import { fileIn } from './file-in.ts'
-import { lookAt } from './inspect.ts'
-import type { Facts, PathFact } from './facts.ts'
+import { isSharedFile, liveSharedFile } from './shared-entries.ts'
+import { isForeignFile, hasAllSecrets, unavailableSecrets, type ChangeAssessment } from './assess.ts'
+import { findFileManifest } from './bundle-lookup.ts'
+import { inspectFiles } from './inspect.ts'
+import type { HostFacts, PathFact } from './facts.ts'
 import type { Session } from '../host/session.ts'
-import { wantedFile, type WantedFile } from './wanted.ts'
+import { buildDesiredFile, type DesiredFile } from './desired-file.ts'
 
 interface Candidate {
-  readonly change: Change
-  readonly wanted: WantedFile & { readonly source: Buffer }
-  readonly there: Extract<PathFact, { readonly kind: 'file' }>
+  readonly change: FileChange
+  readonly wanted: DesiredFile & { readonly source: Buffer }
+  readonly onDisk: Extract<PathFact, { readonly kind: 'file' }>
 }
 
-type Serials = Parameters<typeof wantedFile>[3]
+type Serials = Parameters<typeof buildDesiredFile>[3]
 
 /**
- * What was found, with these files among those that only have to be written down. Their bytes are read where their hosts' hashes do not tell: here, in
- * memory. `serials`: by name the number that is live now. Without `secrets` a file that holds one cannot be judged.
+ * Moves equivalent files from the assessment's changes to its kept files. If the hashes differ, the content is fetched
+ * and compared locally in memory. `serials` has the live serial numbers by ID. Without `secrets`, files that contain a
+ * secret cannot be compared.
  */
-export async function withEquivalent(
+export async function keepEquivalentFiles(
   session: Session,
-  facts: ReadonlyMap<string, Facts>,
+  facts: ReadonlyMap<string, HostFacts>,
   target: Rendering,
-  found: Assessment,
-  secrets: Secrets | null,
+  assessment: ChangeAssessment,
+  secrets: SecretSource | null,
   serials: Serials,
-): Promise<Assessment> {
-  const candidates = found.changes.flatMap((change) => candidateOf(facts, target, change, secrets, serials) ?? [])
-  const alike = await saidThere(session, candidates)
-  if (alike.length === 0) return found
-  const exposed = alike.filter(({ wanted, there }) => !isNoWider(there, wanted.file))
-  const taken = alike.filter((each) => !exposed.includes(each))
-  const names = new Set(taken.map(({ change }) => nameOf(change)))
-  const hosts = [...new Set([...Object.keys(found.kept), ...taken.map(({ change }) => change.host)])]
-  const own = (host: string) => taken.filter(({ change }) => change.host === host).map(asItIs)
+): Promise<ChangeAssessment> {
+  const candidates = assessment.changes.flatMap((change) => toCandidate(facts, target, change, secrets, serials) ?? [])
+  const equivalent = await filterEquivalent(session, candidates)
+  if (equivalent.length === 0) return assessment
+  const exposed = equivalent.filter(({ wanted, onDisk }) => !hasSafePermissions(onDisk, wanted.file))
+  const accepted = equivalent.filter((candidate) => !exposed.includes(candidate))
+  const names = new Set(accepted.map(({ change }) => hostPath(change)))
+  const hosts = [...new Set([...Object.keys(assessment.kept), ...accepted.map(({ change }) => change.host)])]
+  const keptFiles = (host: string) => accepted.filter(({ change }) => change.host === host).map(toKeptFile)
   return {
-    ...found,
-    changes: found.changes.filter((change) => !names.has(nameOf(change))),
-    foreign: found.foreign.filter((name) => !names.has(name)),
-    kept: Object.fromEntries(hosts.map((host) => [host, [...(found.kept[host] ?? []), ...own(host)]])),
-    exposed: Object.fromEntries(exposed.map((each) => [nameOf(each.change), wayOut(each)])),
+    ...assessment,
+    changes: assessment.changes.filter((change) => !names.has(hostPath(change))),
+    foreign: assessment.foreign.filter((name) => !names.has(name)),
+    kept: Object.fromEntries(hosts.map((host) => [host, [...(assessment.kept[host] ?? []), ...keptFiles(host)]])),
+    exposed: Object.fromEntries(
+      exposed.map((candidate) => [hostPath(candidate.change), describePermissionFix(candidate)]),
+    ),
   }
 }
 
-function nameOf({ host, path }: Change): string {
+function hostPath({ host, path }: FileChange): string {
   return `${host}:${path}`
 }
 
-/** Null for what we wrote ourselves: there the lab has changed. */
-function candidateOf(
-  facts: ReadonlyMap<string, Facts>,
+/** Returns null for a file that quorate wrote itself, because a difference then means that the lab changed. */
+function toCandidate(
+  facts: ReadonlyMap<string, HostFacts>,
   target: Rendering,
-  { host, path, ...rest }: Change,
-  secrets: Secrets | null,
+  { host, path, ...rest }: FileChange,
+  secrets: SecretSource | null,
   serials: Serials,
 ): Candidate | null {
   const bundle = target.hosts[host]
-  const file = bundle === undefined ? null : fileIn(bundle, path)
-  const there = facts.get(host)?.paths[path]
-  if (file === null || isSharedFile(file) || there?.kind !== 'file' || !isTheirs(facts, file, host)) return null
-  if (!isKnown(file, secrets)) return null
-  const wanted = wantedFile(target, file, secrets ?? noSecrets, serials, liveOn(facts, host, file))
+  const file = bundle === undefined ? null : findFileManifest(bundle, path)
+  const onDisk = facts.get(host)?.paths[path]
+  if (file === null || isSharedFile(file) || onDisk?.kind !== 'file' || !isHandWritten(facts, file, host)) return null
+  if (!hasAllSecrets(file, secrets)) return null
+  const wanted = buildDesiredFile(
+    target,
+    file,
+    secrets ?? unavailableSecrets,
+    serials,
+    liveSharedFile(facts, host, file),
+  )
   const { source } = wanted
-  return typeof source === 'string' ? null : { change: { host, path, ...rest }, wanted: { ...wanted, source }, there }
+  return typeof source === 'string' ? null : { change: { host, path, ...rest }, wanted: { ...wanted, source }, onDisk }
 }
 
-/** Also what was taken over as it was by a run that ended before its manifest was written. */
-function isTheirs(facts: ReadonlyMap<string, Facts>, file: FileManifest, host: string): boolean {
-  const known = facts.get(host)?.managed.find(({ path }) => path === file.path)
-  if (known === undefined) return isForeign(facts, file, host)
-  return known.intact === 'edited' || (known.intact === 'yes' && known.renderHash === file.renderHash)
+/** Includes files that were adopted by a run that ended before it wrote the manifest. */
+function isHandWritten(facts: ReadonlyMap<string, HostFacts>, file: FileManifest, host: string): boolean {
+  const record = facts.get(host)?.managed.find(({ path }) => path === file.path)
+  if (record === undefined) return isForeignFile(facts, file, host)
+  return record.intact === 'edited' || (record.intact === 'yes' && record.renderHash === file.renderHash)
 }
 
-/** Those of the candidates that say the same. */
-async function saidThere(session: Session, candidates: readonly Candidate[]): Promise<readonly Candidate[]> {
-  const unread = candidates.filter(({ wanted, there }) => !isEqual(wanted, there) && wanted.file.syntax !== undefined)
+async function filterEquivalent(session: Session, candidates: readonly Candidate[]): Promise<readonly Candidate[]> {
+  const unread = candidates.filter(
+    ({ wanted, onDisk }) => !hasSameHash(wanted, onDisk) && wanted.file.syntax !== undefined,
+  )
   const hosts = [...new Set(unread.map(({ change }) => change.host))]
-  const asked = hosts.map(async (host) => {
+  const queries = hosts.map(async (host) => {
     const paths = unread.filter(({ change }) => change.host === host).map(({ change }) => change.path)
-    return [host, (await lookAt(host, session, [], paths)).texts] as const
+    return [host, (await inspectFiles(host, session, [], paths)).texts] as const
   })
-  const texts = new Map(await Promise.all(asked))
-  return candidates.filter(({ change: { host, path }, wanted, there }) => {
-    if (isEqual(wanted, there)) return true
+  const texts = new Map(await Promise.all(queries))
+  return candidates.filter(({ change: { host, path }, wanted, onDisk }) => {
+    if (hasSameHash(wanted, onDisk)) return true
     const text = texts.get(host)?.[path]
-    return text !== undefined && sameMeaning(wanted.file.syntax, wanted.source.toString('latin1'), text)
+    return text !== undefined && isEquivalentConfig(wanted.file.syntax, wanted.source.toString('latin1'), text)
   })
 }
 
-function isEqual({ hash }: WantedFile, { content }: Candidate['there']): boolean {
+function hasSameHash({ hash }: DesiredFile, { content }: Candidate['onDisk']): boolean {
   return hash === content
 }
 
-/** Nobody may do more with it than with ours, and who has to run it can. What its readers can do less they did without until now. */
-function isNoWider({ mode, owner }: Candidate['there'], file: FileManifest): boolean {
+/**
+ * The file must grant others no more access than ours would, and its owner must have the same read and execute rights.
+ * Stricter permissions are fine, because the file's readers have worked with them so far.
+ */
+function hasSafePermissions({ mode, owner }: Candidate['onDisk'], file: FileManifest): boolean {
   if (file.store === 'pmxcfs') return true
-  const [is, wanted] = [Number.parseInt(mode, 8), Number.parseInt(file.mode, 8)]
-  return owner === file.owner && (is & ~wanted & 0o7077) === 0 && (is & 0o500) === (wanted & 0o500)
+  const [actual, wanted] = [Number.parseInt(mode, 8), Number.parseInt(file.mode, 8)]
+  return owner === file.owner && (actual & ~wanted & 0o7077) === 0 && (actual & 0o500) === (wanted & 0o500)
 }
 
-function wayOut({ change: { path }, wanted: { file }, there }: Candidate): string {
+function describePermissionFix({ change: { path }, wanted: { file }, onDisk }: Candidate): string {
   const access = [
-    ...(there.owner === file.owner ? [] : [`chown ${file.owner} ${path}`]),
-    ...(there.mode === file.mode ? [] : [`chmod ${file.mode} ${path}`]),
+    ...(onDisk.owner === file.owner ? [] : [`chown ${file.owner} ${path}`]),
+    ...(onDisk.mode === file.mode ? [] : [`chmod ${file.mode} ${path}`]),
   ]
-  return `it says what would be written, but is ${there.mode} ${there.owner} instead of ${file.mode} ${file.owner}; after "${access.join(' && ')}" there it is taken over as it is`
+  return `it says what would be written, but is ${onDisk.mode} ${onDisk.owner} instead of ${file.mode} ${file.owner}; after "${access.join(' && ')}" there it is taken over as it is`
 }
 
-function asItIs({ wanted, there }: Candidate): WantedFile {
-  const { mode, owner, content } = there
+function toKeptFile({ wanted, onDisk }: Candidate): DesiredFile {
+  const { mode, owner, content } = onDisk
   const access = wanted.file.store === 'pmxcfs' ? {} : { mode, owner }
-  const own = { ...wanted, file: { ...wanted.file, ...access }, hash: content }
-  return isEqual(wanted, there) ? own : { ...own, theirs: true }
+  const kept = { ...wanted, file: { ...wanted.file, ...access }, hash: content }
+  return hasSameHash(wanted, onDisk) ? kept : { ...kept, theirs: true }
 }

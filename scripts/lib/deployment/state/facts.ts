@@ -1,85 +1,94 @@
 /** The state of a host, as an inspection finds it. */
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
-import type { Renames } from '../../bundle/renames.ts'
+import type { GuestRenames } from '../../bundle/guest-renames.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
 import type { GuestFact } from './guest-facts.ts'
 import type { PveFacts } from './pve-facts.ts'
 
-export interface Facts {
+export interface HostFacts {
   readonly host: string
-  /** The folder that stands for "/" there; "/" on every real host. */
+  /** The host's root folder, which is "/" except on simulated hosts. */
   readonly root: string
   readonly clock: { readonly uptimeSeconds: number; readonly boot: string }
   readonly fence: number
   readonly lease: { readonly leftSeconds: number; readonly owner: string; readonly run: string } | null
-  /** What was last confirmed; null where nothing ever was. */
+  /** The last confirmed bundle, or null if there is none. */
   readonly manifest: Bundle | null
-  /** Guests have other names in the lab than in the host's manifest.json. `manifest` has the new ones. */
-  readonly renames?: Renames
-  readonly deployed: Deployed | null
-  /** What a run kept there that failed; see failed-run.ts. Absent where there is nothing. */
+  /**
+   * Set if guests have different names in the lab than in the host's manifest.json. `manifest` already uses the new
+   * names.
+   */
+  readonly renames?: GuestRenames
+  readonly deployed: DeploymentRecord | null
+  /** The record that a failed run left on the host, if any (see run/after-failure/). */
   readonly failed?: string
-  readonly generations: readonly Generation[]
+  readonly generations: readonly HostGeneration[]
   readonly freeKib: number
-  /** "13.2", or another word in /etc/debian_version; empty where there is none. */
+  /** The content of /etc/debian_version, such as "13.2". Empty if there is none. */
   readonly debian: string
-  /** The Proxmox web interface has a change waiting, which the next reboot would put over ours. */
+  /** The Proxmox VE web interface has a pending network change, which would overwrite ours at the next reboot. */
   readonly interfacesNew: boolean
-  /** Its first process is no systemd, so that no timer could take a step back. Absent where it is. */
+  /** Set if PID 1 is not systemd, so that no rollback timer can run. */
   readonly withoutSystemd?: true
   readonly ha: HostStatusReply['ha']['state']
-  /** HA is armed there, and of a version that can be disarmed. */
+  /** HA is armed and its version supports disarming. */
   readonly canDisarm: boolean
-  /** HA is disarmed for a step, and armed again by this host in so many seconds. Absent where no step of ours needed it. */
+  /** Set if HA was disarmed for a step. This host re-arms it after `leftSeconds`. */
   readonly rearm?: { readonly step: string; readonly leftSeconds: number }
   /** Null for a host without Proxmox VE. */
   readonly pve: PveFacts | null
   /** Proxmox VE's own firewall may be enabled. Absent if it is off. */
   readonly hasPveFirewall?: true
-  readonly managed: readonly Managed[]
-  /** Of the guests that run on the node, what their next start brings, in a sentence each. */
+  readonly managed: readonly ManagedFileStatus[]
+  /** For the node's running guests, the changes that take effect at their next start, one sentence each. */
   readonly waiting?: readonly string[]
-  /** What needs a person, in a sentence each. */
+  /** Problems that need an administrator, one sentence each. */
   readonly troubles?: readonly string[]
-  /** A command that is no part of a step is at work. */
+  /** A long-running command that is not part of a step is in progress. */
   readonly isBusy?: boolean
-  /** An update has begun there and is not finished. */
+  /** An update was started on the host and is not finished. */
   readonly isUpkeepOpen?: true
-  /** The files of apt that have to change for the lab's repository. Absent if none does. */
+  /** The apt source files that must change to match the lab's repository. Absent if there are none. */
   readonly repositoryFiles?: readonly string[]
-  /** Files that were asked for, by path. */
+  /** The state of the requested files, by path. */
   readonly paths: Readonly<Record<string, PathFact>>
-  /** Texts that were asked for, by path: one character per byte, empty where there is no file. */
+  /** The requested file contents by path, one character per byte. Empty if the file does not exist. */
   readonly texts: Readonly<Record<string, string>>
-  /** Needs that are not there. */
+  /** Required paths that do not exist. */
   readonly missing: readonly string[]
-  /** Packages that a deployment would install there, and that none of its sources has, as far as it knows them. Absent where there is none. */
+  /**
+   * Packages that a deployment would install but that are not in the host's current package lists. Absent if there are
+   * none.
+   */
   readonly unavailable?: readonly string[]
-  /** An installation of packages has not come to its end there. Absent where none was begun, or it is over. */
+  /** Set if a package installation was started and did not finish. */
   readonly halfInstalled?: true
-  /** Units that came with packages of ours, and that no step has enabled yet. Absent where there is none. */
+  /** Units from packages that quorate installed and that no step has enabled yet. Absent if there are none. */
   readonly heldBack?: readonly string[]
-  /** By path: the number in the live file, 0 where there is none. */
+  /** The serial number in each live file, by path. 0 if the file has none. */
   readonly serials: Readonly<Record<string, number>>
-  /** Those of the key pairs that were asked for that are there. */
-  readonly keys: Readonly<Record<Id, MadeKey>>
-  /** Of a node, what it knows of the guests that were asked for. Absent where none was. */
+  /** The requested key pairs that exist on the host. */
+  readonly keys: Readonly<Record<Id, HostGeneratedKey>>
+  /** What a node knows about the requested guests. Absent if none were requested. */
   readonly guests?: readonly GuestFact[]
-  /** It does not exist, or not whole, and is made before the first step that writes on it. Absent of all others. */
+  /**
+   * Set for a guest that does not exist or is only partly created. It is created before the first step that writes to
+   * it.
+   */
   readonly unmade?: true
 }
 
-/** A key pair that was made on its host. */
-export interface MadeKey {
-  /** SHA-256 of the private half, as a file there holds it. */
+/** A key pair that was generated on the host that uses it. */
+export interface HostGeneratedKey {
+  /** SHA-256 of the private key file. */
   readonly hash: string
   /** PKCS#1 DER in base64. */
   readonly publicHalf: string
 }
 
 /** Which commit a host is at. */
-export interface Deployed {
+export interface DeploymentRecord {
   readonly commit: string | null
   readonly rollout: string
   /** ISO 8601. */
@@ -88,27 +97,30 @@ export interface Deployed {
 
 export type GenerationState = HostStatusReply['generation'][number]['state']
 
-export interface Generation {
+export interface HostGeneration {
   readonly name: string
   readonly state: GenerationState
-  /** Seconds until its timer fires; 0 where none can. */
+  /** Seconds until its rollback timer fires, or 0 if no timer can fire. */
   readonly timerSeconds: number
-  /** What its last try to take itself back could not do, and whether the host tries again by itself. Absent where nothing is in the way. */
-  readonly trouble?: { readonly what: string; readonly isTriedAgain: boolean }
+  /** What failed in the last rollback attempt, and whether the host retries automatically. Absent if nothing failed. */
+  readonly trouble?: { readonly what: string; readonly willRetry: boolean }
 }
 
-/** A file that was written by us. */
-export interface Managed {
+/** A file that quorate wrote. */
+export interface ManagedFileStatus {
   readonly path: string
   readonly mode: string
   readonly owner: string
   readonly store: string
   readonly renderHash: string
-  /** yes; pending: as a step left it that is not over; edited: other bytes; mode: other mode or owner; missing. */
+  /**
+   * yes: unchanged. pending: as an unfinished step left it. edited: the content differs. mode: the mode or owner
+   * differs. missing: removed.
+   */
   readonly intact: 'yes' | 'pending' | 'edited' | 'mode' | 'missing'
 }
 
-/** content: sha256 of the bytes. other: no regular file. */
+/** `content` is the SHA-256 of the file. "other" means that the path is not a regular file. */
 export type PathFact =
   | { readonly kind: 'absent' | 'other' }
   | { readonly kind: 'file'; readonly content: string; readonly mode: string; readonly owner: string }

@@ -1,22 +1,27 @@
-/** Guests whose name or node in the lab is another one than at the last deployment, by what the nodes have recorded. */
-import type { NewGuest } from '../../../../renderers/renderer.ts'
-import { renameInBundle, type Renames } from '../../bundle/renames.ts'
+/**
+ * Finds guests that were renamed or assigned to another node in the lab since the last deployment, based on the nodes'
+ * manifests.
+ */
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { renameGuestsInBundle, type GuestRenames } from '../../bundle/guest-renames.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import type { Facts } from './facts.ts'
+import type { HostFacts } from './facts.ts'
 
 export interface GuestEdit {
   readonly host: string
-  readonly guest: NewGuest
-  /** The node that has it now. */
+  readonly guest: GuestCreationPlan
+  /** The node that the guest is currently on. */
   readonly node: string
   /** Its name in Proxmox VE is still the old one. */
   readonly needsRename: boolean
   readonly needsMove: boolean
 }
 
-type AllFacts = ReadonlyMap<string, Facts>
+type AllFacts = ReadonlyMap<string, HostFacts>
 
-/** By VMID, where the last deployment had a guest. A killed run may have left it on two nodes. */
+/**
+ * Each guest's node and name at the last deployment, by VMID. After a killed run, a guest may be recorded on two nodes.
+ */
 function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: string; name: string }[]> {
   const found = new Map<number, { node: string; name: string }[]>()
   for (const { id, files } of [...facts.values()].flatMap(({ manifest }) => manifest?.parts ?? [])) {
@@ -29,9 +34,9 @@ function listDeployed(facts: AllFacts): ReadonlyMap<number, readonly { node: str
 }
 
 /** The facts as if renamed guests had always had their new names. */
-export function withRenames(facts: AllFacts, { guests = {}, hosts }: Rendering): AllFacts {
+export function applyGuestRenames(facts: AllFacts, { guests = {}, hosts }: Rendering): AllFacts {
   const deployed = listDeployed(facts)
-  const renames: Renames = new Map([
+  const renames: GuestRenames = new Map([
     ...Object.entries(guests).flatMap(([host, { vmid }]) =>
       (deployed.get(vmid) ?? []).flatMap(({ name }) => (Object.hasOwn(hosts, name) ? [] : [[name, host] as const])),
     ),
@@ -40,19 +45,19 @@ export function withRenames(facts: AllFacts, { guests = {}, hosts }: Rendering):
     ),
   ])
   if (renames.size === 0) return facts
-  const renamed = (fact: Facts): Facts =>
-    fact.manifest === null ? fact : { ...fact, renames, manifest: renameInBundle(fact.manifest, renames) }
+  const renamed = (fact: HostFacts): HostFacts =>
+    fact.manifest === null ? fact : { ...fact, renames, manifest: renameGuestsInBundle(fact.manifest, renames) }
   return new Map([...facts].map(([host, fact]) => [host, renamed(fact)]))
 }
 
-export function renamesIn(facts: AllFacts): Renames {
+export function guestRenames(facts: AllFacts): GuestRenames {
   return [...facts.values()].find(({ renames }) => renames !== undefined)?.renames ?? new Map()
 }
 
-/** A guest that HA or a person has moved is not among them while its "node" stays as it is. */
+/** Ignores guests that HA or an administrator migrated, as long as their "node" in the lab is unchanged. */
 export function findGuestEdits(facts: AllFacts, { guests = {} }: Rendering): readonly GuestEdit[] {
   const deployed = listDeployed(facts)
-  const newNames = new Set(renamesIn(facts).values())
+  const newNames = new Set(guestRenames(facts).values())
   const all = [...facts.values()].flatMap((fact) => fact.guests ?? [])
   return Object.entries(guests).flatMap(([host, guest]) => {
     const isMoved = deployed.get(guest.vmid)?.some(({ node }) => node !== guest.node) === true

@@ -1,5 +1,8 @@
-/** What is set of guests by qm(1) and pct(1): how long that takes, and what of it their next start brings. */
-import { fileId } from '../../bundle/guest-file.ts'
+/**
+ * Guest options that are set with qm(1) and pct(1): how long setting them takes, and which ones wait for the next
+ * start.
+ */
+import { nodeIndependentPath } from '../../bundle/guest-config.ts'
 import type { PendingGuestChange } from '../host/client/generation.ts'
 
 /** A file as a step writes it, with the names of the entries that the step sets or removes. */
@@ -9,14 +12,14 @@ interface WrittenFile {
   readonly text: string
 }
 
-/** On a busy node. A call waits up to 10 s for the guest's lock (GuestHelpers.pm). Seconds. */
+/** The time for one call on a busy node. A call waits up to 10 s for the guest's lock (GuestHelpers.pm). */
 const callSeconds = 15
-/** A file system is created or grown. Seconds. */
+/** The time to create or grow a file system. */
 const diskSeconds = 60
 
 /** How long it may take to apply the guests' files among these: one call for the settings, and one for each disk and each replication job. */
-export function secondsForGuests(files: readonly WrittenFile[]): number {
-  const guests = files.filter(({ path }) => fileId(path) !== path)
+export function guestUpdateSeconds(files: readonly WrittenFile[]): number {
+  const guests = files.filter(({ path }) => nodeIndependentPath(path) !== path)
   return guests.reduce((sum, { names, text }) => {
     const disks = new Set(names.filter((name) => name === 'disk' || name.startsWith('mount/'))).size
     const jobs = /^copies: (\S+)/m.exec(text)?.[1]?.split(',').length ?? 0

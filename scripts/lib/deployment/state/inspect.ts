@@ -7,42 +7,45 @@ import {
   type HostQuery,
   type HostStatusReply,
 } from '../host/client/inspection.ts'
-import { garbled } from '../host/garbled.ts'
+import { malformedReply } from '../host/malformed-reply.ts'
 import type { Session } from '../host/session.ts'
-import type { Deployed, Facts, Generation, PathFact } from './facts.ts'
+import type { DeploymentRecord, HostFacts, HostGeneration, PathFact } from './facts.ts'
 import { toGuestFact } from './guest-facts.ts'
 import { describePendingChange } from './guest-options.ts'
-import { keysIn } from './key-pairs.ts'
+import { parseKeyPairRecords } from './key-pairs.ts'
 import { toPveFacts } from './pve-facts.ts'
 import { parseManifest, parseStateFile } from './state-files.ts'
-import { troublesIn } from './troubles.ts'
+import { describeHostProblems } from './host-problems.ts'
 
-export interface Questions extends HostQuery {
+export interface InspectionQuery extends HostQuery {
   /** The host's own VMID. A manifest with that VMID belongs to it, even under another name. */
   readonly vmid?: number
 }
 
-export const noQuestions: Questions = {}
+export const emptyInspectionQuery: InspectionQuery = {}
 
-export type Look = Pick<Facts, 'paths' | 'managed' | 'texts'>
+export type FileFacts = Pick<HostFacts, 'paths' | 'managed' | 'texts'>
 
 /** Returns the state of the files in `paths`, and the content of those in `texts`. */
-export async function lookAt(
+export async function inspectFiles(
   host: string,
   session: Session,
   paths: readonly string[],
   texts: readonly string[] = [],
-): Promise<Look> {
+): Promise<FileFacts> {
   return toFileFacts(host, await queryFileStatus(session, host, { paths, texts }))
 }
 
-export async function haOn(host: string, session: Session): Promise<Pick<Facts, 'host' | 'ha' | 'canDisarm'>> {
+export async function inspectHaState(
+  host: string,
+  session: Session,
+): Promise<Pick<HostFacts, 'host' | 'ha' | 'canDisarm'>> {
   const { ha, disarms } = await queryHaStatus(session, host)
   return { host, ha: ha.state, canDisarm: disarms !== undefined }
 }
 
-export async function inspect(host: string, session: Session, questions = noQuestions): Promise<Facts> {
-  const status = await queryHostStatus(session, host, questions)
+export async function inspectHost(host: string, session: Session, query = emptyInspectionQuery): Promise<HostFacts> {
+  const status = await queryHostStatus(session, host, query)
   const { manifest, deployed, pve } = status
   return {
     host,
@@ -50,8 +53,9 @@ export async function inspect(host: string, session: Session, questions = noQues
     clock: status.clock,
     fence: status.fence.number,
     lease: status.lease ?? null,
-    manifest: manifest === undefined ? null : parseManifest(host, manifest.json, questions.vmid),
-    deployed: deployed === undefined ? null : (parseStateFile(host, 'deployed', deployed.json) as Deployed | null),
+    manifest: manifest === undefined ? null : parseManifest(host, manifest.json, query.vmid),
+    deployed:
+      deployed === undefined ? null : (parseStateFile(host, 'deployed', deployed.json) as DeploymentRecord | null),
     generations: toGenerations(status),
     freeKib: status.free.kib,
     debian: status.debian?.version ?? '',
@@ -59,18 +63,18 @@ export async function inspect(host: string, session: Session, questions = noQues
     ha: status.ha.state,
     canDisarm: status.disarms !== undefined,
     pve: pve === undefined ? null : toPveFacts(pve),
-    troubles: troublesIn(status),
+    troubles: describeHostProblems(status),
     isBusy: status['task-running'] !== undefined,
     waiting: status.waits.map(describePendingChange),
     ...toFileFacts(host, status),
     missing: status.missing.map(({ path }) => path),
     serials: Object.fromEntries(status.serial.map(({ path, number }) => [path, number])),
-    keys: keysIn(host, status.key),
+    keys: parseKeyPairRecords(host, status.key),
     ...toOptionalFacts(status),
   }
 }
 
-function toOptionalFacts(status: HostStatusReply): Partial<Facts> {
+function toOptionalFacts(status: HostStatusReply): Partial<HostFacts> {
   const { failed, rearm, unavailable, held, guest, 'other-repository': repositoryFiles } = status
   return {
     ...(failed !== undefined && { failed: failed.json }),
@@ -86,15 +90,15 @@ function toOptionalFacts(status: HostStatusReply): Partial<Facts> {
   }
 }
 
-function toGenerations(status: HostStatusReply): readonly Generation[] {
+function toGenerations(status: HostStatusReply): readonly HostGeneration[] {
   return status.generation.map((generation) => {
-    const trouble = status.trouble.find((each) => each.generation === generation.name)
+    const trouble = status.trouble.find((record) => record.generation === generation.name)
     if (trouble === undefined) return generation
-    return { ...generation, trouble: { what: trouble.problem, isTriedAgain: trouble.next === 'again' } }
+    return { ...generation, trouble: { what: trouble.problem, willRetry: trouble.next === 'again' } }
   })
 }
 
-function toFileFacts(host: string, status: FileStatusReply): Look {
+function toFileFacts(host: string, status: FileStatusReply): FileFacts {
   return {
     managed: status.managed,
     paths: Object.fromEntries(status.path.map((record) => [record.path, toPathFact(host, record)])),
@@ -104,6 +108,6 @@ function toFileFacts(host: string, status: FileStatusReply): Look {
 
 function toPathFact(host: string, { path, content, mode, owner }: FileStatusReply['path'][number]): PathFact {
   if (content === 'absent' || content === 'other') return { kind: content }
-  if (mode === null || owner === null) throw garbled(host, `the mode or owner of ${path} is missing`)
+  if (mode === null || owner === null) throw malformedReply(host, `the mode or owner of ${path} is missing`)
   return { kind: 'file', content, mode, owner }
 }

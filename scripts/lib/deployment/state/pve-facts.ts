@@ -1,24 +1,27 @@
-/** What a node of Proxmox VE says of the cluster that it is in. */
+/** What a Proxmox VE node reports about its cluster. */
 import type { PerHost } from '../../../../renderers/renderer.ts'
 import type { HostStatusReply } from '../host/client/inspection.ts'
 
 export interface PveFacts {
-  /** Whether /etc/pve is there: without pve-cluster.service it is not. */
+  /** Whether /etc/pve is mounted, which requires pve-cluster.service. */
   readonly isMounted: boolean
-  /** The same on all members of one cluster, and on nobody else; null where the node is in none. */
+  /** An ID that all members of one cluster share and no other node has. Null for a standalone node. */
   readonly cluster: string | null
-  /** The nodes that its corosync.conf names. */
+  /** The nodes listed in its corosync.conf. */
   readonly nodes: readonly string[]
-  /** By node, how many guests its /etc/pve holds. */
+  /** The number of guests in its /etc/pve, by node. */
   readonly guests: PerHost<number>
-  /** SHA-256 of corosync.conf as it was when the last node had joined by quorate's doing; null where none ever did. */
+  /** SHA-256 of corosync.conf after quorate last joined a node. Null if quorate never did. */
   readonly formed: string | null
-  /** What became of the last "pvecm create" or "pvecm add" that quorate began there: its exit code, once it has ended. */
-  readonly move: Move
+  /**
+   * The status of the last "pvecm create" or "pvecm add" that quorate started on the node. Its exit code once it has
+   * finished.
+   */
+  readonly move: PvecmStatus
 }
 
-/** broken: it began, and nothing of it runs any more. */
-export type Move = 'none' | 'running' | 'broken' | number
+/** "broken" means that the command started but is no longer running and left no exit code. */
+export type PvecmStatus = 'none' | 'running' | 'broken' | number
 
 export function toPveFacts({ mount, guests, ...facts }: NonNullable<HostStatusReply['pve']>): PveFacts {
   return { ...facts, isMounted: mount === 'mounted', guests: Object.fromEntries(guests) }

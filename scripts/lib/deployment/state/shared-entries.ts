@@ -1,101 +1,125 @@
-/** Our entries in files that others write too: what they say on the hosts, and what such a file is with ours put into it. */
+/**
+ * Handles quorate's entries in files that other programs also write: reads them from the hosts and merges ours into the
+ * file.
+ */
 import { createHash } from 'node:crypto'
-import type { Own } from '../../../../renderers/renderer.ts'
-import { entriesIn, formatOf } from '../../bundle/entries/format.ts'
-import { isSameFile } from '../../bundle/guest-file.ts'
-import { agreeOn } from '../../bundle/entries/merge-entry.ts'
-import { merged, type Versions } from '../../bundle/entries/merged.ts'
+import type { EntryOwnership } from '../../../../renderers/renderer.ts'
+import { parseConfigEntries, sharedFileFormat } from '../../bundle/entries/format.ts'
+import { isSameFilePath } from '../../bundle/guest-config.ts'
+import { haveSameManagedFields } from '../../bundle/entries/merge-entry.ts'
+import { mergeSharedFile, type DeployedEntryVersions } from '../../bundle/entries/merge-file.ts'
 import type { Bundle, FileManifest } from '../../bundle/rendering.ts'
-import { sharing } from './stores.ts'
-import { fileIn } from './file-in.ts'
-import { lookAt } from './inspect.ts'
-import type { Facts, Managed } from './facts.ts'
+import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
+import { findFileManifest } from './bundle-lookup.ts'
+import { inspectFiles } from './inspect.ts'
+import type { HostFacts, ManagedFileStatus } from './facts.ts'
 import type { Session } from '../host/session.ts'
 
-/** A file as it stands on a host. */
-export interface Live {
-  /** One character per byte; empty where there is no file. */
+/** A shared file as it currently is on a host. */
+export interface LiveSharedFile {
+  /** One character per byte. Empty if the file does not exist. */
   readonly text: string
-  /** Entries that hosts were given there before. */
+  /** The names of the entries that were deployed to this file earlier. */
   readonly names: ReadonlySet<string>
-  /** What these entries said. */
-  readonly previous?: Versions
+  /** The deployed texts of those entries. */
+  readonly previous?: DeployedEntryVersions
 }
 
-export type SharedManifest = FileManifest & { readonly own: Own }
+export type SharedFileManifest = FileManifest & { readonly own: EntryOwnership }
 
-export function isSharedFile(file: FileManifest): file is SharedManifest {
+export function isSharedFile(file: FileManifest): file is SharedFileManifest {
   return file.own !== undefined
 }
 
-/** Whether nothing is to be written, or missed, as long as there is no such file. */
-export function waits(file: FileManifest | null): boolean {
+/** Whether the file is created by another program. Until it exists, it is neither written nor reported as missing. */
+export function waitsForFileCreation(file: FileManifest | null): boolean {
   return file?.own?.by === 'keys' && file.own.waits === true
 }
 
-/** The whole file as it should be. `leaves`: with none of our entries any more. */
-export function filledAmong(file: SharedManifest, live: Live, leaves: 'leaves' | null = null): Buffer {
-  const ours = leaves === null ? entriesOf(file) : new Map<string, string>()
-  const names = new Set([...live.names, ...(leaves === null ? namesOf(file) : entriesOf(file).keys())])
-  const previous = leaves === null ? live.previous : ownVersions(file, live)
-  return Buffer.from(merged(formatOf(file.own), live.text, names, ours, previous), 'latin1')
+/** Returns the desired content of the whole file. With `leaves`, our entries are removed instead. */
+export function desiredSharedContent(
+  file: SharedFileManifest,
+  live: LiveSharedFile,
+  leaves: 'leaves' | null = null,
+): Buffer {
+  const ours = leaves === null ? fileEntries(file) : new Map<string, string>()
+  const names = new Set([...live.names, ...(leaves === null ? affectedEntryNames(file) : fileEntries(file).keys())])
+  const previous = leaves === null ? live.previous : managedEntryVersions(file, live)
+  return Buffer.from(mergeSharedFile(sharedFileFormat(file.own), live.text, names, ours, previous), 'latin1')
 }
 
-export function liveOn(facts: ReadonlyMap<string, Facts>, host: string, file: FileManifest): Live {
+export function liveSharedFile(
+  facts: ReadonlyMap<string, HostFacts>,
+  host: string,
+  file: FileManifest,
+): LiveSharedFile {
   const { path, store, own } = file
   const goes = own?.by === 'keys' ? own.goes : undefined
-  const isOurs = (name: string) =>
-    goes === undefined || entriesOf(file).has(name) || goes.some((start) => name.startsWith(start))
-  const asked = store === 'pmxcfs' ? sharing(facts, host) : [facts.get(host)]
-  const written = asked.filter((fact) => fact?.managed.some((each) => isSameFile(each.path, path)))
-  const files = written.flatMap((fact) => filesOf(fact?.manifest, path))
-  const previous = versionsIn(files, isOurs)
+  const isManagedEntry = (name: string) =>
+    goes === undefined || fileEntries(file).has(name) || goes.some((prefix) => name.startsWith(prefix))
+  const hosts = store === 'pmxcfs' ? hostsSharingPmxcfs(facts, host) : [facts.get(host)]
+  const written = hosts.filter((fact) => fact?.managed.some((item) => isSameFilePath(item.path, path)))
+  const files = written.flatMap((fact) => findSharedFiles(fact?.manifest, path))
+  const previous = entryVersions(files, isManagedEntry)
   return { text: facts.get(host)?.texts[path] ?? '', names: new Set(previous.keys()), previous }
 }
 
-function versionsIn(files: readonly FileManifest[], isOurs: (name: string) => boolean = () => true): Versions {
+function entryVersions(
+  files: readonly FileManifest[],
+  isManagedEntry: (name: string) => boolean = () => true,
+): DeployedEntryVersions {
   const versions = new Map<string, readonly string[]>()
-  for (const [name, text] of files.flatMap((file) => [...entriesOf(file)]))
-    if (isOurs(name)) versions.set(name, [...new Set([...(versions.get(name) ?? []), text])])
+  for (const [name, text] of files.flatMap((file) => [...fileEntries(file)]))
+    if (isManagedEntry(name)) versions.set(name, [...new Set([...(versions.get(name) ?? []), text])])
   return versions
 }
 
-/** Our entries as they were deployed, and as `file` has them. */
-export function ownVersions(file: FileManifest, { previous = new Map() }: Pick<Live, 'previous'>): Versions {
-  const own = [...entriesOf(file)].map(([name, text]) => [name, [...(previous.get(name) ?? []), text]] as const)
-  return new Map([...previous, ...own])
+/** Our entries, both as deployed and as in `file`. */
+export function managedEntryVersions(
+  file: FileManifest,
+  { previous = new Map() }: Pick<LiveSharedFile, 'previous'>,
+): DeployedEntryVersions {
+  const current = [...fileEntries(file)].map(([name, text]) => [name, [...(previous.get(name) ?? []), text]] as const)
+  return new Map([...previous, ...current])
 }
 
-/** Of our entries, and of those that go when ours come. */
-export function namesOf(file: SharedManifest): readonly string[] {
-  return [...entriesOf(file).keys(), ...Object.keys(replacedBy(file.own))]
+/** The names of our entries and of those that ours replace. */
+export function affectedEntryNames(file: SharedFileManifest): readonly string[] {
+  return [...fileEntries(file).keys(), ...Object.keys(replacedSections(file.own))]
 }
 
-/** Entries that somebody else has put there under a name of ours, and in which a setting of ours differs; and those that ours would replace, and that say more. */
-export function claimedBy(file: SharedManifest, { text, names }: Live): readonly string[] {
+/**
+ * Returns the foreign entries that have one of our names but a different value for one of our settings, and those that
+ * ours would replace although they list additional items.
+ */
+export function conflictingEntries(file: SharedFileManifest, { text, names }: LiveSharedFile): readonly string[] {
   if (file.own.by === 'keys' && file.own.goes !== undefined) return []
-  const format = formatOf(file.own)
-  const [ours, there] = [entriesOf(file), entriesIn(format, text)]
-  const claimed = [...ours].flatMap(([name, wanted]) => {
-    const is = there.get(name)
-    return is === undefined || names.has(name) || agreeOn(format, is, wanted, [wanted]) ? [] : [name]
+  const format = sharedFileFormat(file.own)
+  const [ours, existing] = [fileEntries(file), parseConfigEntries(format, text)]
+  const conflicting = [...ours].flatMap(([name, wanted]) => {
+    const actual = existing.get(name)
+    return actual === undefined || names.has(name) || haveSameManagedFields(format, actual, wanted, [wanted])
+      ? []
+      : [name]
   })
-  const richer = Object.entries(replacedBy(file.own)).filter(([name, property]) => {
-    const said = new Set([...ours.values()].flatMap((section) => itemsOf(section, property)))
+  const wouldLoseItems = Object.entries(replacedSections(file.own)).filter(([name, property]) => {
+    const covered = new Set([...ours.values()].flatMap((section) => propertyItems(section, property)))
     return (
-      !ours.has(name) && !names.has(name) && itemsOf(there.get(name) ?? '', property).some((item) => !said.has(item))
+      !ours.has(name) &&
+      !names.has(name) &&
+      propertyItems(existing.get(name) ?? '', property).some((item) => !covered.has(item))
     )
   })
-  return [...claimed, ...richer.map(([name]) => name)]
+  return [...conflicting, ...wouldLoseItems.map(([name]) => name)]
 }
 
-function replacedBy(own: Own): Readonly<Record<string, string>> {
+function replacedSections(own: EntryOwnership): Readonly<Record<string, string>> {
   return own.by === 'sections' ? (own.replaces ?? {}) : {}
 }
 
-/** "\tresources vm:101,ct:102". */
-function itemsOf(section: string, property: string): readonly string[] {
-  const line = section.split('\n').find((each) => each.trim().split(/\s+/)[0] === property)
+/** Parses a list property such as "\tresources vm:101,ct:102". */
+function propertyItems(section: string, property: string): readonly string[] {
+  const line = section.split('\n').find((item) => item.trim().split(/\s+/)[0] === property)
   return (line ?? '')
     .trim()
     .slice(property.length)
@@ -103,65 +127,84 @@ function itemsOf(section: string, property: string): readonly string[] {
     .filter((item) => item !== '')
 }
 
-/** Whether two texts of the file agree on these entries. Of an entry in `ours`, only the settings that it has there count. */
-export function isSameAmong(own: Own, one: string, other: string, names: Iterable<string>, ours: Versions): boolean {
-  const format = formatOf(own)
-  const [a, b] = [entriesIn(format, one), entriesIn(format, other)]
+/**
+ * Whether two versions of the file agree on the named entries. For an entry in `ours`, only the settings listed there
+ * are compared.
+ */
+export function hasSameEntries(
+  own: EntryOwnership,
+  textA: string,
+  textB: string,
+  names: Iterable<string>,
+  ours: DeployedEntryVersions,
+): boolean {
+  const format = sharedFileFormat(own)
+  const [a, b] = [parseConfigEntries(format, textA), parseConfigEntries(format, textB)]
   return [...names].every((name) => {
     const [first, second] = [a.get(name), b.get(name)]
     if (first === undefined || second === undefined) return first === second
-    return agreeOn(format, first, second, ours.get(name) ?? [first, second])
+    return haveSameManagedFields(format, first, second, ours.get(name) ?? [first, second])
   })
 }
 
-/** Our entries, as a text of the file's own form. */
-export function ownText(file: SharedManifest): string {
-  return formatOf(file.own).print([...entriesOf(file)])
+/** Formats our entries in the file's own syntax. */
+export function formatManagedEntries(file: SharedFileManifest): string {
+  return sharedFileFormat(file.own).print([...fileEntries(file)])
 }
 
-/** Of a file's text the entries of these names; the value of what is called a password, a secret or a token is left out. */
-export function shownAmong(own: Own, text: string, names: ReadonlySet<string>): string {
-  const format = formatOf(own)
-  const shown = [...entriesIn(format, text)]
+/**
+ * Formats the named entries of `text`, and hides the value of any setting whose name contains "password", "secret" or
+ * "token".
+ */
+export function formatRedactedEntries(own: EntryOwnership, text: string, names: ReadonlySet<string>): string {
+  const format = sharedFileFormat(own)
+  const shown = [...parseConfigEntries(format, text)]
     .filter(([name]) => names.has(name))
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
   return format.print(shown).replaceAll(/^(\s*\S*(?:password|secret|token)\S*?:?[ \t]+)\S.*$/gim, '$1<not shown>')
 }
 
-export function sha256Of(bytes: Buffer): string {
+export function sha256Hex(bytes: Buffer): string {
   return createHash('sha256').update(bytes).digest('hex')
 }
 
 /**
- * The host only knows whether a file's bytes are those that it was given: others may have written theirs since. Where they are not, our entries are
- * looked at. What is on pmxcfs and in no manifest any more has gone by another host.
+ * The host compares only whole files, so it reports a shared file as edited when another program has changed its own
+ * entries. This marks such a file as intact if our entries are unchanged. It also drops pmxcfs files that are no longer
+ * in the manifest, because they were removed through another host.
  */
-export async function judged(session: Session, facts: Facts): Promise<Facts> {
+export async function recheckSharedFiles(session: Session, facts: HostFacts): Promise<HostFacts> {
   const { host, manifest } = facts
   if (manifest === null) return facts
-  const fileOf = ({ path }: Managed) => filesOf(manifest, path)[0]
-  const isGone = ({ path, store, intact }: Managed) => {
-    const file = fileIn(manifest, path)
-    return store === 'pmxcfs' && (file === null || (intact === 'missing' && waits(file)))
+  const sharedFile = ({ path }: ManagedFileStatus) => findSharedFiles(manifest, path)[0]
+  const isObsolete = ({ path, store, intact }: ManagedFileStatus) => {
+    const file = findFileManifest(manifest, path)
+    return store === 'pmxcfs' && (file === null || (intact === 'missing' && waitsForFileCreation(file)))
   }
-  const managed = facts.managed.filter((each) => !isGone(each))
-  const unread = managed.filter((each) => each.intact === 'edited' && fileOf(each) !== undefined)
-  const missing = unread.map(({ path }) => path).filter((path) => facts.texts[path] === undefined)
+  const managed = facts.managed.filter((item) => !isObsolete(item))
+  const edited = managed.filter((item) => item.intact === 'edited' && sharedFile(item) !== undefined)
+  const missing = edited.map(({ path }) => path).filter((path) => facts.texts[path] === undefined)
   const texts =
-    missing.length === 0 ? facts.texts : { ...facts.texts, ...(await lookAt(host, session, [], missing)).texts }
-  const isIntact = (each: Managed) => {
-    const file = fileOf(each)
-    if (file === undefined || each.intact !== 'edited') return false
-    return isSameAmong(file.own, texts[each.path] ?? '', ownText(file), entriesOf(file).keys(), versionsIn([file]))
+    missing.length === 0 ? facts.texts : { ...facts.texts, ...(await inspectFiles(host, session, [], missing)).texts }
+  const isIntact = (item: ManagedFileStatus) => {
+    const file = sharedFile(item)
+    if (file === undefined || item.intact !== 'edited') return false
+    return hasSameEntries(
+      file.own,
+      texts[item.path] ?? '',
+      formatManagedEntries(file),
+      fileEntries(file).keys(),
+      entryVersions([file]),
+    )
   }
-  return { ...facts, texts, managed: managed.map((each) => (isIntact(each) ? { ...each, intact: 'yes' } : each)) }
+  return { ...facts, texts, managed: managed.map((item) => (isIntact(item) ? { ...item, intact: 'yes' } : item)) }
 }
 
-function filesOf(bundle: Bundle | null | undefined, path: string): readonly SharedManifest[] {
-  const file = bundle === null || bundle === undefined ? null : fileIn(bundle, path)
+function findSharedFiles(bundle: Bundle | null | undefined, path: string): readonly SharedFileManifest[] {
+  const file = bundle === null || bundle === undefined ? null : findFileManifest(bundle, path)
   return file !== null && isSharedFile(file) ? [file] : []
 }
 
-function entriesOf({ entries = {} }: FileManifest): ReadonlyMap<string, string> {
+function fileEntries({ entries = {} }: FileManifest): ReadonlyMap<string, string> {
   return new Map(Object.entries(entries))
 }

@@ -1,97 +1,106 @@
-/** All hosts inspected at once, and whether a deployment may begin on what they say. */
+/** Inspects all hosts concurrently and decides whether a deployment may start. */
 import pLimit from 'p-limit'
 import type { Id } from '../../../../renderers/shared/model/lab.ts'
 import type { Bundle, Rendering } from '../../bundle/rendering.ts'
 import { FailureError, type Failure, nothingChanged } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { isSharedFile, judged } from './shared-entries.ts'
-import { AnsweredError } from '../ssh/answered.ts'
-import { withRenames } from './guest-edits.ts'
-import { noQuestions, inspect, type Questions } from './inspect.ts'
-import type { Facts } from './facts.ts'
+import { isSharedFile, recheckSharedFiles } from './shared-entries.ts'
+import { ReachableHostError } from '../ssh/reachable-host-error.ts'
+import { applyGuestRenames } from './guest-edits.ts'
+import { emptyInspectionQuery, inspectHost, type InspectionQuery } from './inspect.ts'
+import type { HostFacts } from './facts.ts'
 import { HostRefusal } from '../host/host-refusal.ts'
 import type { Session } from '../host/session.ts'
-import { lackedPackages, unmetNeeds } from './needs.ts'
-import { serialOf, type Serial } from './wanted.ts'
-import { HostKeyError, pinning } from '../ssh/unreached.ts'
+import { packagesToInstall, unmetNeeds } from './needs.ts'
+import { findFileSerial, type FileSerial } from './desired-file.ts'
+import { HostKeyError, pinHostKeysHint } from '../ssh/connect-errors.ts'
 
-export interface Survey {
-  readonly facts: ReadonlyMap<string, Facts>
-  /** Hosts that did not answer, with the reason. */
-  readonly away: ReadonlyMap<string, string>
-  /** Those of them that did answer, with what gets them back: nobody may take them for lost. */
-  readonly answered: ReadonlyMap<string, AnsweredError>
+export interface HostSurvey {
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** Hosts that could not be inspected, with the reason. */
+  readonly unreachable: ReadonlyMap<string, string>
+  /**
+   * The hosts in `unreachable` that did respond, with an error that says how to regain access. They must not be treated
+   * as lost.
+   */
+  readonly reachableErrors: ReadonlyMap<string, ReachableHostError>
 }
 
-/** Hosts that are asked, and connections that are opened, at the same time. */
-export const atOnce = 32
-/** Below this a generation might not fit. KiB. */
-const leastFree = 16 * 1024
+/** Limits both the hosts queried and the connections opened at the same time. */
+export const maxConcurrentHosts = 32
+/** With less free space, a generation might not fit. */
+const minFreeKib = 16 * 1024
 
-/** Hosts that get files, those of `holding`, which may have some, and the nodes: they hold the lease. Sorted. */
-export function hostsToAsk(target: Rendering, holding: readonly string[] = []): readonly string[] {
-  const held = new Set(holding)
+/**
+ * Returns, sorted, the hosts that get files, those in `previouslyManaged`, which may still have some, and all nodes,
+ * because they hold the lease.
+ */
+export function hostsToInspect(target: Rendering, previouslyManaged: readonly string[] = []): readonly string[] {
+  const previous = new Set(previouslyManaged)
   return Object.values(target.hosts)
     .filter(({ host, kind, parts, way }) => {
-      const isConcerned = kind === 'node' || parts.length > 0 || held.has(host)
-      return way.addresses.length > 0 && isConcerned
+      const isRelevant = kind === 'node' || parts.length > 0 || previous.has(host)
+      return way.addresses.length > 0 && isRelevant
     })
     .map(({ host }) => host)
     .toSorted()
 }
 
-export async function survey(session: Session, target: Rendering, hosts: readonly string[]): Promise<Survey> {
-  const limit = pLimit(atOnce)
-  const facts = new Map<string, Facts>()
-  const away = new Map<string, string>()
-  const answered = new Map<string, AnsweredError>()
+export async function surveyHosts(session: Session, target: Rendering, hosts: readonly string[]): Promise<HostSurvey> {
+  const limit = pLimit(maxConcurrentHosts)
+  const facts = new Map<string, HostFacts>()
+  const unreachable = new Map<string, string>()
+  const reachableErrors = new Map<string, ReachableHostError>()
   await Promise.all(
     hosts.map((host) =>
       limit(async () => {
         try {
-          facts.set(host, await judged(session, await inspect(host, session, questionsFor(target, host))))
+          facts.set(
+            host,
+            await recheckSharedFiles(session, await inspectHost(host, session, buildInspectionQuery(target, host))),
+          )
         } catch (error) {
           if (!(error instanceof FailureError) || error.exit === 5) throw error
-          away.set(host, error.failure.what)
-          if (error instanceof AnsweredError) answered.set(host, error)
+          unreachable.set(host, error.failure.what)
+          if (error instanceof ReachableHostError) reachableErrors.set(host, error)
         }
       }),
     ),
   )
   const inOrder = [...facts].toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return { facts: withRenames(new Map(inOrder), target), away, answered }
+  return { facts: applyGuestRenames(new Map(inOrder), target), unreachable, reachableErrors }
 }
 
-/** By path: the files that hold a number which may only rise. */
-export function serialPaths(target: Rendering): Readonly<Record<string, Serial>> {
-  const files = Object.values(target.hosts).flatMap(filesOf)
+/** The files that contain a serial number, which may only increase. */
+export function serialsByPath(target: Rendering): Readonly<Record<string, FileSerial>> {
+  const files = Object.values(target.hosts).flatMap(bundleFiles)
   return Object.fromEntries(
     files.flatMap((file) => {
-      const serial = serialOf(target.contents[file.content] ?? [])
+      const serial = findFileSerial(target.contents[file.content] ?? [])
       return serial === null ? [] : [[file.path, serial] as const]
     }),
   )
 }
 
-function questionsFor(target: Rendering, host: string): Questions {
+function buildInspectionQuery(target: Rendering, host: string): InspectionQuery {
   const bundle = target.hosts[host]
-  if (bundle === undefined) return noQuestions
-  const paths = new Set(filesOf(bundle).map(({ path }) => path))
-  const needs = bundle.parts.flatMap(({ needs: each }) => [
-    ...Object.values(each.packages),
-    ...each.directories,
-    ...Object.keys(each.byHand ?? {}),
+  if (bundle === undefined) return emptyInspectionQuery
+  const paths = new Set(bundleFiles(bundle).map(({ path }) => path))
+  const needs = bundle.parts.flatMap(({ needs: item }) => [
+    ...Object.values(item.packages),
+    ...item.directories,
+    ...Object.keys(item.byHand ?? {}),
   ])
-  const serials = Object.entries(serialPaths({ ...target, hosts: { [host]: bundle } }))
+  const serials = Object.entries(serialsByPath({ ...target, hosts: { [host]: bundle } }))
   return {
     paths: [...paths].toSorted(),
-    texts: filesOf(bundle)
+    texts: bundleFiles(bundle)
       .filter(isSharedFile)
       .map(({ path }) => path),
     needs: [...new Set(needs)].toSorted(),
     ...(target.packages === 'install' ? { packages: packagesByPath(bundle) } : {}),
     serials: serials.map(([path, { prefix }]) => ({ path, prefix })),
-    keys: madeKeysOf(target, bundle),
+    keys: hostGeneratedKeyIds(target, bundle),
     ...(bundle.way.guest === undefined ? {} : { vmid: bundle.way.guest.vmid }),
     ...(target.repositories?.[host] === undefined ? {} : { repository: target.repositories[host] }),
     ...(bundle.kind === 'node' && target.guests !== undefined
@@ -106,36 +115,39 @@ function packagesByPath({ parts }: Bundle): Readonly<Record<string, string>> {
   )
 }
 
-/** The key pairs that are made on the bundle's host. */
-function madeKeysOf({ secrets }: Rendering, bundle: Bundle): readonly Id[] {
-  const ids = new Set(filesOf(bundle).flatMap((file) => Object.keys(file.secrets)))
+function hostGeneratedKeyIds({ secrets }: Rendering, bundle: Bundle): readonly Id[] {
+  const ids = new Set(bundleFiles(bundle).flatMap((file) => Object.keys(file.secrets)))
   return [...ids].filter((id) => secrets[id]?.madeOn === bundle.host).toSorted()
 }
 
-function filesOf(bundle: Bundle) {
+function bundleFiles(bundle: Bundle) {
   return bundle.parts.flatMap(({ files }) => files)
 }
 
-/** Throws a FailureError with everything that forbids to begin, of all hosts at once. */
-export function refuseUnfit({ facts, away, answered }: Survey, target: Rendering, without: readonly string[]): void {
-  const gone = [...away].filter(([host]) => !without.includes(host)).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  const mute = gone.filter(([host]) => !answered.has(host)).map(([host]) => host)
-  if (gone.length > 0)
-    throw unfit(
+/** Throws a FailureError if any host is not ready for a deployment. The error covers all affected hosts at once. */
+export function refuseUnreadyHosts(
+  { facts, unreachable, reachableErrors }: HostSurvey,
+  target: Rendering,
+  without: readonly string[],
+): void {
+  const failed = [...unreachable].filter(([host]) => !without.includes(host)).toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const silent = failed.filter(([host]) => !reachableErrors.has(host)).map(([host]) => host)
+  if (failed.length > 0)
+    throw unreadyError(
       // A host that did answer has the more specific cause.
-      gone.flatMap(([host]) => answered.get(host) ?? [])[0]?.failure.code ?? 'host-unreachable',
-      gone.map(([host, what]) => ({ host, what })),
+      failed.flatMap(([host]) => reachableErrors.get(host) ?? [])[0]?.failure.code ?? 'host-unreachable',
+      failed.map(([host, what]) => ({ host, what })),
       [
-        ...waysOut(gone.flatMap(([host]) => answered.get(host) ?? [])),
-        ...(mute.length === 0 ? [] : [wayBack(mute, target)]),
+        ...reachableHostRemedies(failed.flatMap(([host]) => reachableErrors.get(host) ?? [])),
+        ...(silent.length === 0 ? [] : [unreachableHostRemedy(silent, target)]),
       ],
-      mute.length === 0
+      silent.length === 0
         ? ''
-        : `; --without ${mute.join(' ')} counts ${mute.length === 1 ? 'it' : 'them'} as lost, and goes on where that is safe`,
+        : `; --without ${silent.join(' ')} counts ${silent.length === 1 ? 'it' : 'them'} as lost, and goes on where that is safe`,
     )
   const waiting = [...facts.values()].filter(({ interfacesNew }) => interfacesNew).map(({ host }) => host)
   if (waiting.length > 0) {
-    throw unfit(
+    throw unreadyError(
       'network-change-pending',
       waiting.map((host) => ({
         host,
@@ -146,72 +158,77 @@ export function refuseUnfit({ facts, away, answered }: Survey, target: Rendering
       ],
     )
   }
-  // Where packages are about to come the rest may come with them.
+  // Skip hosts that are about to get packages, because those may provide the other missing paths.
   const missing = [...facts.values()]
-    .filter((each) => lackedPackages(each, target).length === 0)
-    .flatMap((each) => unmetNeeds(each, target.hosts[each.host]))
+    .filter((item) => packagesToInstall(item, target).length === 0)
+    .flatMap((item) => unmetNeeds(item, target.hosts[item.host]))
   if (missing.length > 0)
-    throw unfit(
+    throw unreadyError(
       'prerequisite-missing',
       missing,
       missing.map(({ next }) => next),
     )
-  const full = [...facts.values()].filter(({ freeKib }) => freeKib < leastFree)
+  const full = [...facts.values()].filter(({ freeKib }) => freeKib < minFreeKib)
   if (full.length > 0) {
-    throw unfit(
+    throw unreadyError(
       'host-disk-full',
       full.map(({ host, freeKib }) => ({ host, what: `${host} has ${freeKib} KiB left for /var/lib/quorate` })),
-      [`free ${leastFree} KiB there`],
+      [`free ${minFreeKib} KiB there`],
     )
   }
 }
 
-/** What gets hosts back that did answer. */
-function waysOut(errors: readonly AnsweredError[]): readonly string[] {
-  const unwilling = errors.filter((error) => error instanceof HostRefusal).map(({ failure }) => failure.where)
+/** How to regain access to hosts that responded with an error. */
+function reachableHostRemedies(errors: readonly ReachableHostError[]): readonly string[] {
+  const refusing = errors.filter((error) => error instanceof HostRefusal).map(({ failure }) => failure.where)
   const unpinned = errors.filter((error) => error instanceof HostKeyError)
   const others = errors.filter((error) => !(error instanceof HostRefusal || error instanceof HostKeyError))
   return [
-    ...(unwilling.length === 0 ? [] : [`fix what ${listed(unwilling)} ${unwilling.length === 1 ? 'says' : 'say'}`]),
-    ...(unpinned.length === 0 ? [] : [pinning]),
+    ...(refusing.length === 0 ? [] : [`fix what ${joinNames(refusing)} ${refusing.length === 1 ? 'says' : 'say'}`]),
+    ...(unpinned.length === 0 ? [] : [pinHostKeysHint]),
     ...others.map(({ failure }) => failure.next),
   ]
 }
 
-/** Of a guest that does not answer nobody here knows whether it is off, or was never made. */
-function wayBack(hosts: readonly string[], target: Rendering): string {
+/** An unreachable guest may be stopped or may never have been created, and the two cases look the same from here. */
+function unreachableHostRemedy(hosts: readonly string[], target: Rendering): string {
   const guests = hosts.filter((host) => target.hosts[host]?.kind === 'guest')
   const nodes = hosts.filter((host) => !guests.includes(host))
-  const ways = [
+  const remedies = [
     ...(nodes.length === 0
       ? []
-      : [`see that ${listed(nodes)} ${nodes.length === 1 ? 'is' : 'are'} on and can be reached`]),
+      : [`see that ${joinNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} on and can be reached`]),
     ...(guests.length === 0
       ? []
       : [
-          `start ${listed(guests)}, or create ${guests.length === 1 ? 'it' : 'what is missing'} first, with the address that the lab names`,
+          `start ${joinNames(guests)}, or create ${guests.length === 1 ? 'it' : 'what is missing'} first, with the address that the lab names`,
         ]),
   ]
-  return ways.join('; ')
+  return remedies.join('; ')
 }
 
-interface Unfit {
+interface HostProblem {
   readonly host: string
   readonly what: string
 }
 
-/** `ways`: what has to be done, before the same command is the next step; `instead`: what could be done instead. */
-function unfit(code: FailureCode, found: readonly Unfit[], ways: readonly string[], instead = ''): FailureError {
+/** `remedies` must be done before the command is run again. `alternative` is another way to proceed. */
+function unreadyError(
+  code: FailureCode,
+  problems: readonly HostProblem[],
+  remedies: readonly string[],
+  alternative = '',
+): FailureError {
   const failure: Failure = {
     code,
-    what: found.map(({ what }) => what).join('; '),
-    where: [...new Set(found.map(({ host }) => host))].join(', '),
+    what: problems.map(({ what }) => what).join('; '),
+    where: [...new Set(problems.map(({ host }) => host))].join(', '),
     now: nothingChanged,
-    next: `${[...new Set(ways)].join('; ')}; then deploy again${instead}`,
+    next: `${[...new Set(remedies)].join('; ')}; then deploy again${alternative}`,
   }
   return new FailureError(failure, 4)
 }
 
-function listed(hosts: readonly string[]): string {
+function joinNames(hosts: readonly string[]): string {
   return hosts.join(', ')
 }

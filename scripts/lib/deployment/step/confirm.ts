@@ -1,10 +1,13 @@
-/** The end of a step on one host: what it wrote stays. */
+/** Confirms a step on one host, which makes its changes permanent. */
 import { type GenerationRef, confirmGeneration } from '../host/client/generation.ts'
-import type { Tools } from './tools.ts'
+import type { StepContext } from './context.ts'
 
-/** Tells, too, where the bytes are kept that somebody else had written. Throws a FailureError where the host does not say that it is confirmed. */
-export async function confirm(
-  { session, report }: Pick<Tools, 'session' | 'report'>,
+/**
+ * Also reports where overwritten unmanaged files were saved. Throws a FailureError if the host does not acknowledge the
+ * confirmation.
+ */
+export async function confirmStepOnHost(
+  { session, report }: Pick<StepContext, 'session' | 'report'>,
   { host, generation }: GenerationRef,
 ): Promise<void> {
   for (const { path, savedAt } of await confirmGeneration(session, { host, generation }))

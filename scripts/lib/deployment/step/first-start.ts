@@ -1,17 +1,23 @@
-/** Units that came with a package of ours are off until their files are there: the step that brings these enables and starts them. Pure. */
-import type { Act } from '../../../../renderers/renderer.ts'
+/**
+ * Units of packages that quorate installed stay off until their files are deployed. The step that deploys those files
+ * enables and starts them. Pure.
+ */
+import type { HostAction } from '../../../../renderers/renderer.ts'
 
-/** The acts, where some of them are for units that were `heldBack`: such a unit cannot be reloaded, and nobody has enabled it yet. */
-export function withFirstStart(acts: readonly Act[], heldBack: readonly string[]): readonly Act[] {
-  return heldBack.reduce(startedOnce, acts)
+/** Adjusts the actions for the `heldBack` units, which cannot be reloaded and are not enabled yet. */
+export function startHeldBackUnits(acts: readonly HostAction[], heldBack: readonly string[]): readonly HostAction[] {
+  return heldBack.reduce(enableAndStartUnit, acts)
 }
 
-function startedOnce(acts: readonly Act[], unit: string): readonly Act[] {
-  const isFor = (act: Act, ...does: readonly string[]) => 'unit' in act && act.unit === unit && does.includes(act.do)
-  const at = acts.findIndex((act) => isFor(act, 'start', 'restart', 'reload'))
-  const first = acts[at]
+function enableAndStartUnit(acts: readonly HostAction[], unit: string): readonly HostAction[] {
+  const isUnitAction = (act: HostAction, ...actions: readonly string[]) =>
+    'unit' in act && act.unit === unit && actions.includes(act.do)
+  const index = acts.findIndex((act) => isUnitAction(act, 'start', 'restart', 'reload'))
+  const first = acts[index]
   if (first === undefined) return acts
-  const enable = acts.slice(0, at).some((act) => isFor(act, 'enable')) ? [] : [{ unit, do: 'enable' } as const]
-  const start = isFor(first, 'reload') ? ({ unit, do: 'start' } as const) : first
-  return [...acts.slice(0, at), ...enable, start, ...acts.slice(at + 1)]
+  const enable = acts.slice(0, index).some((act) => isUnitAction(act, 'enable'))
+    ? []
+    : [{ unit, do: 'enable' } as const]
+  const start = isUnitAction(first, 'reload') ? ({ unit, do: 'start' } as const) : first
+  return [...acts.slice(0, index), ...enable, start, ...acts.slice(index + 1)]
 }

@@ -1,140 +1,158 @@
-/** A step of a rollout, made ready to be carried out: the bytes, the expectations, the probes and the groups. */
+/** Prepares a rollout step for execution by collecting its file contents, preconditions, probes and groups. */
 import type { Id, Probe } from '../../../../renderers/renderer.ts'
 import type { Bundle } from '../../bundle/rendering.ts'
-import type { Joint } from '../../rollout/steps/joint.ts'
-import type { Write } from '../../rollout/rollout.ts'
-import { isSharedFile, liveOn, namesOf, ownVersions } from '../state/shared-entries.ts'
-import type { ReadBack } from '../cluster/config/read-back.ts'
-import { nodesOf } from '../cluster/read-only.ts'
-import type { SharedFile } from './files/shared-files.ts'
+import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
+import type { HostWrite } from '../../rollout/rollout.ts'
+import { isSharedFile, liveSharedFile, affectedEntryNames, managedEntryVersions } from '../state/shared-entries.ts'
+import type { PveReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
+import { nodesSharingPmxcfs } from '../proxmox-cluster/pmxcfs-read-only.ts'
+import type { SharedFileWrite } from './files/concurrent-writes.ts'
 import {
-  changedGuests,
+  findChangedGuests,
   readdressedMembers,
-  reconfiguredVms,
-  withoutMovedPeers,
+  findReconfiguredVms,
+  omitMovedPeerProbes,
   type ChangedGuest,
   type ReconfiguredVm,
 } from './changed-guests.ts'
-import { withCopies } from './files/copies.ts'
-import { viewOf, type GroupView } from '../groups/groups.ts'
+import { addLocalCopyStages } from './files/local-copies.ts'
+import { buildGroupView, type GroupView } from '../groups/group-health.ts'
 import { generationName } from './generation-name.ts'
-import { goneMembers, isOver } from './leaving.ts'
-import { ownView } from '../groups/host-health.ts'
-import { restartedView } from '../groups/restarted-guest.ts'
-import { bundleBetween } from '../state/held.ts'
-import { present } from './present.ts'
+import { findRemovedMembers, isGroupDissolved } from './removed-members.ts'
+import { buildHostHealthView } from '../groups/host-health.ts'
+import { buildRestartedGuestView } from '../groups/restarted-guest.ts'
+import { intermediateBundle } from '../state/deployed-rendering.ts'
+import { omitAbsentMembers } from './omit-absent-members.ts'
 import type { Session } from '../host/session.ts'
-import type { Stage, StagedFile } from '../host/client/stage.ts'
-import type { Checked } from './files/stage-step.ts'
-import { after, changedParts, type Course, worldOf } from './course.ts'
-import { stageOf, fileOf } from './files/staged-files.ts'
-import { partIn } from '../state/file-in.ts'
+import type { StageRequest, StagedFile } from '../host/client/stage.ts'
+import type { StagedValidation } from './files/stage-step.ts'
+import { withStepConfirmed, changedPartsByHost, type RolloutState, currentRolloutPosition } from './rollout-state.ts'
+import { buildHostStage, changedFileManifest } from './files/staged-files.ts'
+import { findPartManifest } from '../state/bundle-lookup.ts'
 
-/** A step with everything it needs, so that nothing has to be looked up on the way. */
-export interface Job {
-  readonly step: Joint
-  /** How many steps the rollout has. */
+/** A step with everything it needs, so that nothing has to be looked up while it runs. */
+export interface StepJob {
+  readonly step: MergedStep
+  /** The total number of steps in the rollout. */
   readonly steps: number
   readonly takingBack: boolean
-  /** One per host written to, those whose units are told last. */
-  readonly stages: readonly Stage[]
-  /** Where they are on their hosts already, and accepted there. */
-  readonly checked?: Checked
-  /** By host written to. */
+  /** One for each host written to. Hosts with unit actions come last. */
+  readonly stages: readonly StageRequest[]
+  /** Set if the files are already staged and validated on their hosts. */
+  readonly checked?: StagedValidation
+  /** The validation commands for each host written to. */
   readonly checks: Readonly<Record<string, readonly Probe[]>>
-  /** What each host written to is asked of itself. */
-  readonly own: readonly GroupView[]
-  readonly gate: readonly GroupView[]
-  readonly whole: readonly GroupView[]
-  /** Hosts that count as dead. */
+  /** The health checks of each host written to. */
+  readonly hostViews: readonly GroupView[]
+  readonly gateViews: readonly GroupView[]
+  readonly verifyViews: readonly GroupView[]
+  /** The hosts that are considered down. */
   readonly lost: ReadonlySet<string>
-  /** Hosts with a resource manager: whether it is armed is asked anew before the step. */
-  readonly managers: readonly string[]
-  /** What it writes below /etc/pve among the entries of others. */
-  readonly shared: readonly SharedFile[]
-  readonly readBacks: readonly (ReadBack & { readonly host: string })[]
-  /** Nodes that get what it writes below /etc/pve. */
+  /** The hosts with an HA resource manager. Whether HA is armed is checked again before the step. */
+  readonly haHosts: readonly string[]
+  /** The files in /etc/pve in which the step writes its entries alongside those of others. */
+  readonly shared: readonly SharedFileWrite[]
+  readonly readBacks: readonly (PveReadBackCheck & { readonly host: string })[]
+  /** The nodes that receive what the step writes to /etc/pve. */
   readonly nodes: readonly string[]
   readonly guests: readonly ChangedGuest[]
-  /** VMs that have to keep their SSH host keys, because their NICs change. */
+  /** The VMs whose SSH host keys must be preserved because their NICs change. */
   readonly reconfiguredVms: readonly ReconfiguredVm[]
 }
 
-/** `before`: how often the step was tried before. Throws a FailureError where a file is not as it was before. */
-export async function jobOf(session: Session, course: Course, step: Joint, before = 0): Promise<Job> {
-  const generation = generationName(session.fence, step.id, course.oldBytes !== null, before)
-  const lastActs = (write: Write) => (write.acts.length === 0 ? 0 : 1)
-  const writes = step.writes.filter(({ changes }) => changes.length > 0).toSorted((a, b) => lastActs(a) - lastActs(b))
-  const written = await Promise.all(writes.map((write) => stageOf(session, course, step, write, generation)))
-  const stages = await withCopies(session, course, written)
+/** Throws a FailureError if a file has changed since the rollout was planned. */
+export async function buildStepJob(
+  session: Session,
+  state: RolloutState,
+  step: MergedStep,
+  previousAttempts = 0,
+): Promise<StepJob> {
+  const generation = generationName(session.fence, step.id, state.rollbackSources !== null, previousAttempts)
+  const actionRank = (write: HostWrite) => (write.acts.length === 0 ? 0 : 1)
+  const writes = step.writes
+    .filter(({ changes }) => changes.length > 0)
+    .toSorted((a, b) => actionRank(a) - actionRank(b))
+  const written = await Promise.all(writes.map((write) => buildHostStage(session, state, step, write, generation)))
+  const stages = await addLocalCopyStages(session, state, written)
   const hosts = writes.map(({ host }) => host)
-  const partsOn = (host: string) => step.parts.flatMap((part) => partIn(course.target.hosts[host], part) ?? [])
-  const { lost } = course
-  const shared = writes.flatMap((write, index) => sharedIn(course, write, written[index] as Stage))
+  const hostParts = (host: string) =>
+    step.parts.flatMap((part) => findPartManifest(state.target.hosts[host], part) ?? [])
+  const { lost } = state
+  const shared = writes.flatMap((write, index) => listSharedFileWrites(state, write, written[index] as StageRequest))
   // The services of a guest that loses an address are probed in their own steps.
   const losesAddress = (host: string) =>
     step.readdresses?.some(({ guest, loses }) => guest === host && loses.length > 0)
   return {
     step,
-    steps: course.rollout.waves.flat().length,
-    takingBack: course.oldBytes !== null,
+    steps: state.rollout.waves.flat().length,
+    takingBack: state.rollbackSources !== null,
     stages,
-    checks: Object.fromEntries(hosts.map((host) => [host, partsOn(host).flatMap(({ check }) => check)])),
-    own: [
+    checks: Object.fromEntries(hosts.map((host) => [host, hostParts(host).flatMap(({ check }) => check)])),
+    hostViews: [
       ...writes.map(({ host, acts }) => {
-        const probes = partsOn(host).flatMap(({ probe }) => probe)
-        return ownView(host, probes, acts, isBare(course, host, step.parts))
+        const probes = hostParts(host).flatMap(({ probe }) => probe)
+        return buildHostHealthView(host, probes, acts, isFreshHost(state, host, step.parts))
       }),
       ...(step.restarts ?? []).map((guest) =>
-        restartedView(
+        buildRestartedGuestView(
           guest,
-          course.target.hosts[guest]?.way.guest?.tool ?? 'pct',
-          losesAddress(guest) === true ? null : heldBy(course, guest),
+          state.target.hosts[guest]?.way.guest?.tool ?? 'pct',
+          losesAddress(guest) === true ? null : currentHostBundle(state, guest),
         ),
       ),
     ],
-    gate: viewsOf(course, step.gate, (id) => [
+    gateViews: buildCurrentGroupViews(state, step.gate, (id) => [
       ...step.missing,
       ...readdressedMembers(step),
-      ...membersUnderRepair(course, hosts, id),
+      ...membersUnderRepair(state, hosts, id),
     ]),
-    whole: viewsOf(after(course, step), step.whole, (id) => (step.completes.includes(id) ? [] : step.missing)),
+    verifyViews: buildCurrentGroupViews(withStepConfirmed(state, step), step.whole, (id) =>
+      step.completes.includes(id) ? [] : step.missing,
+    ),
     lost,
-    managers: [...course.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),
+    haHosts: [...state.facts.values()].filter(({ ha }) => ha !== 'none').map(({ host }) => host),
     shared,
     readBacks: shared.flatMap(({ host, path }) =>
-      (course.readBacks ?? [])
+      (state.readBacks ?? [])
         .filter(({ file }) => path === `/etc/pve/${file}`)
         .slice(0, 1)
-        .map((each) => ({ ...each, host })),
+        .map((readBack) => ({ ...readBack, host })),
     ),
-    guests: changedGuests(course, step),
-    reconfiguredVms: reconfiguredVms(course, shared),
-    nodes: nodesOf(
-      course.facts,
+    guests: findChangedGuests(state, step),
+    reconfiguredVms: findReconfiguredVms(state, shared),
+    nodes: nodesSharingPmxcfs(
+      state.facts,
       written.filter(({ files }) => files.some(isWrittenForAll)).map(({ host }) => host),
     ),
   }
 }
 
-/** The groups as they are where the course stands, without members that are gone, and without those `missing`. */
-export function viewsOf(
-  course: Course,
+/**
+ * Builds views of the groups at the current point of the rollout, without removed members and without the `missing`
+ * ones.
+ */
+export function buildCurrentGroupViews(
+  state: RolloutState,
   ids: readonly Id[],
   missing: (group: Id) => readonly Id[],
 ): readonly GroupView[] {
-  const world = worldOf(course)
-  const gone = goneMembers(course)
-  const there = ids.flatMap((id) => viewOf(id, world) ?? []).filter((view) => !isOver(view, course, gone))
-  return there.map((view) =>
-    withoutMovedPeers(present(view, { missing: missing(view.group.id), gone, lost: course.lost }), course),
+  const position = currentRolloutPosition(state)
+  const gone = findRemovedMembers(state)
+  const views = ids
+    .flatMap((id) => buildGroupView(id, position) ?? [])
+    .filter((view) => !isGroupDissolved(view, state, gone))
+  return views.map((view) =>
+    omitMovedPeerProbes(omitAbsentMembers(view, { missing: missing(view.group.id), gone, lost: state.lost }), state),
   )
 }
 
-/** An update that stopped on a host may have left its daemons down. A step that only writes to that host may repair them, so they need not be healthy before. */
-function membersUnderRepair(course: Course, [host, ...others]: readonly string[], group: Id): readonly Id[] {
-  if (host === undefined || others.length > 0 || course.facts.get(host)?.isUpkeepOpen !== true) return []
-  const members = viewOf(group, worldOf(course))?.members ?? []
+/**
+ * An interrupted update may have left a host's daemons down. A step that writes only to that host may repair them, so
+ * they need not be healthy beforehand.
+ */
+function membersUnderRepair(state: RolloutState, [host, ...others]: readonly string[], group: Id): readonly Id[] {
+  if (host === undefined || others.length > 0 || state.facts.get(host)?.isUpkeepOpen !== true) return []
+  const members = buildGroupView(group, currentRolloutPosition(state))?.members ?? []
   return members.filter((member) => member.host === host).map(({ id }) => id)
 }
 
@@ -142,33 +160,40 @@ function isWrittenForAll({ store, op }: StagedFile): boolean {
   return store === 'pmxcfs' && (op === 'put' || op === 'remove')
 }
 
-/** What the host writes below /etc/pve among the entries of others. */
-function sharedIn(course: Course, { host, changes }: Write, { files }: Stage): readonly SharedFile[] {
+/** The files in /etc/pve in which the host writes its entries alongside those of others. */
+function listSharedFileWrites(
+  state: RolloutState,
+  { host, changes }: HostWrite,
+  { files }: StageRequest,
+): readonly SharedFileWrite[] {
   return changes.flatMap((change) => {
-    const file = fileOf(course, change)
+    const file = changedFileManifest(state, change)
     const staged = files.find(({ path }) => path === change.path)
     if (!isSharedFile(file) || file.store !== 'pmxcfs' || staged === undefined) return []
     const text = staged.op === 'put' && typeof staged.source !== 'string' ? staged.source.toString('latin1') : ''
-    const live = liveOn(course.facts, host, file)
-    const [names, ours] = [[...live.names, ...namesOf(file)], ownVersions(file, live)]
+    const live = liveSharedFile(state.facts, host, file)
+    const [names, ours] = [[...live.names, ...affectedEntryNames(file)], managedEntryVersions(file, live)]
     return [{ host, path: file.path, own: file.own, names, ours, before: staged.before ?? '', text }]
   })
 }
 
-/** What a host has of the rollout so far. */
-function heldBy({ before, target, rollout, done }: Course, host: string): Bundle | null {
-  const [old = null, young] = [before[host], target.hosts[host]]
-  if (young === undefined) return old
-  return bundleBetween(old, young, changedParts(rollout).get(host) ?? new Set(), done.get(host) ?? new Set())
+/** The host's bundle after the steps confirmed so far. */
+function currentHostBundle({ before, target, rollout, done }: RolloutState, host: string): Bundle | null {
+  const [old = null, next] = [before[host], target.hosts[host]]
+  if (next === undefined) return old
+  return intermediateBundle(old, next, changedPartsByHost(rollout).get(host) ?? new Set(), done.get(host) ?? new Set())
 }
 
-/** Nothing was ever deployed to the host, and nothing of the parts runs there: there is nothing to go back to. */
-function isBare({ before, assumed }: Course, host: string, parts: readonly string[]): boolean {
-  return before[host] === undefined && parts.every((part) => partIn(assumed[host], part) === undefined)
+/**
+ * Whether nothing was ever deployed to the host and none of the parts runs there, so that there is nothing to roll back
+ * to.
+ */
+function isFreshHost({ before, assumed }: RolloutState, host: string, parts: readonly string[]): boolean {
+  return before[host] === undefined && parts.every((part) => findPartManifest(assumed[host], part) === undefined)
 }
 
-/** Which steps it is, of how many. */
-export function numbersOf({ step: { ids }, steps }: Pick<Job, 'step' | 'steps'>) {
+/** The step's ids and the total number of steps, as reported in events. */
+export function stepEventNumbers({ step: { ids }, steps }: Pick<StepJob, 'step' | 'steps'>) {
   const [step = 0, ...also] = ids
   return { step, ...(also.length === 0 ? {} : { also }), steps }
 }

@@ -1,56 +1,57 @@
 /**
- * A step whose hosts change in turn, as old and new do not understand each other: the others are stopped while one changes, or get what it needs
- * before it does.
+ * Runs a lockstep step, whose hosts change in a fixed order because the old and new configurations are incompatible.
+ * The followers are either stopped while the leader changes, or receive what the leader needs beforehand.
  */
 import { FailureError } from '../../failure.ts'
-import type { Lockstep } from '../../rollout/rollout.ts'
-import { allOf } from '../all-of.ts'
-import { confirm } from './confirm.ts'
-import type { Stage } from '../host/client/stage.ts'
-import type { Job } from './job.ts'
-import type { Tools } from './tools.ts'
+import type { LockstepPlan } from '../../rollout/rollout.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { confirmStepOnHost } from './confirm.ts'
+import type { StageRequest } from '../host/client/stage.ts'
+import type { StepJob } from './job.ts'
+import type { StepContext } from './context.ts'
 import { activateGeneration, beginLockstep, prepareGeneration } from '../host/client/generation.ts'
 
-/** Who changes before the others or after them, and the others. What that one ends as decides for all. */
-export interface Turn {
-  readonly chief: Stage
-  readonly others: readonly Stage[]
+/** The leader changes before or after the followers, and its result decides the result for all. */
+export interface LockstepRoles {
+  readonly leader: StageRequest
+  readonly followers: readonly StageRequest[]
   readonly isLast: boolean
 }
 
-/** Where nothing is written on the host in charge, the last one decides. */
-export function turnOf({ stages }: Job, { inCharge, isLast = false }: Lockstep): Turn {
-  const chief = stages.find(({ host }) => host === inCharge) ?? stages.at(-1)
-  if (chief === undefined) throw new Error('a step that writes nothing has nobody who goes first')
-  return { chief, others: stages.filter((stage) => stage !== chief), isLast }
+/** If the step writes nothing to the active host, the last host is the leader. */
+export function assignLockstepRoles({ stages }: StepJob, { inCharge, isLast = false }: LockstepPlan): LockstepRoles {
+  const leader = stages.find(({ host }) => host === inCharge) ?? stages.at(-1)
+  if (leader === undefined) throw new Error('a step that writes nothing has nobody who goes first')
+  return { leader, followers: stages.filter((stage) => stage !== leader), isLast }
 }
 
-/** Throws where a connection breaks: what a host did is not known then, and nobody may go on. */
-export async function activateInTurn(
-  { session }: Tools,
-  { chief, others, isLast }: Turn,
+/** Throws if a connection breaks, because that host's state is then unknown and no other host may continue. */
+export async function activateLockstep(
+  { session }: StepContext,
+  { leader, followers, isLast }: LockstepRoles,
   seconds: number,
 ): Promise<void> {
-  const first = [chief, ...others].filter(({ inTurn }) => (inTurn?.first.length ?? 0) > 0)
-  await allOf(first, (stage) => beginLockstep(session, stage, { seconds }))
-  for (const stages of isLast ? [others, [chief]] : [[chief], others]) {
-    await allOf(stages, (stage) => activateGeneration(session, stage, { seconds }))
+  const withPreActions = [leader, ...followers].filter(({ inTurn }) => (inTurn?.first.length ?? 0) > 0)
+  await mapConcurrently(withPreActions, (stage) => beginLockstep(session, stage, { seconds }))
+  for (const stages of isLast ? [followers, [leader]] : [[leader], followers]) {
+    await mapConcurrently(stages, (stage) => activateGeneration(session, stage, { seconds }))
   }
 }
 
 /**
- * The others are prepared: they wait for what the chief does, and without its word their units are stopped. Its confirmation is the
- * step's: whoever comes after a run that was killed finds it or does not, and brings the others to the same.
+ * Prepares the followers first, so that they wait for the leader's result. Without that result their units are stopped.
+ * The leader's confirmation commits the step. After a killed run, the next run checks for it and brings the followers
+ * to the same state.
  */
-export async function confirmInTurn(tools: Tools, { chief, others }: Turn): Promise<void> {
-  const { session } = tools
-  await allOf(others, (stage) => prepareGeneration(session, stage))
-  await confirm(tools, chief)
-  await allOf(others, (stage) =>
-    confirm(tools, stage).catch((error: unknown) => {
+export async function confirmLockstep(context: StepContext, { leader, followers }: LockstepRoles): Promise<void> {
+  const { session } = context
+  await mapConcurrently(followers, (stage) => prepareGeneration(session, stage))
+  await confirmStepOnHost(context, leader)
+  await mapConcurrently(followers, (stage) =>
+    confirmStepOnHost(context, stage).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
-      session.renew(stage.host)
-      return confirm(tools, stage)
+      session.reconnect(stage.host)
+      return confirmStepOnHost(context, stage)
     }),
   )
 }

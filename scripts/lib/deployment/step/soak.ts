@@ -1,13 +1,13 @@
-/** Waits until groups are healthy, and then for as long as they have to stay so. */
-import { healthOf, whyUnhealthy, type GroupView } from '../groups/groups.ts'
+/** Waits until groups are healthy, and then verifies that they stay healthy for the soak time. */
+import { checkGroupHealth, describeUnhealthyGroup, type GroupView } from '../groups/group-health.ts'
 import type { Session } from '../host/session.ts'
-import type { Tools } from './tools.ts'
+import type { StepContext } from './context.ts'
 import type { FailureCode } from '../../failure-codes.ts'
 
-export interface Asked {
+export interface SoakRequest {
   readonly groups: readonly GroupView[]
   readonly lost: ReadonlySet<string>
-  /** When to give up, by the clock: milliseconds since 1970. */
+  /** The deadline on the run's clock, in milliseconds since the epoch. */
   readonly until: number
 }
 
@@ -21,97 +21,110 @@ export function describeRelapse(why: string): string {
   return `did not stay well: ${why}`
 }
 
-/** Between two looks, until all is well: most daemons are within a moment, and nobody has to wait longer for them. */
+/** The initial polling interval is short, because most daemons are healthy almost immediately. */
 const firstPauseMs = 250
 const pauseMs = 1000
-/** So long members may go on naming one that is away (measured: a node is out 7 s after its VPN was stopped). */
-const noticeMs = 10_000
-/** Between two looks during a soak: a ring that was left and joined again meanwhile has another id, however short it was. */
+/** How long members may still list a peer that is down. Measured: a node drops out 7 s after its VPN is stopped. */
+const failureDetectionMs = 10_000
+/**
+ * The polling interval during a soak. It can be long, because leaving and rejoining a ring changes the ring ID, however
+ * brief the outage.
+ */
 const soakPauseMs = 5000
 
 /**
- * Why it did not become well in time, or did not stay well; null where all is well.
- * A daemon is given its own `withinSeconds`; from the first time that all is well, the longest soak of the groups begins, and it begins anew
- * where what the members agree on changes, until `asked.until`.
+ * Returns why the groups did not become or stay healthy, or null on success. Daemons get the `withinSeconds` of their
+ * probes. The longest soak of the groups starts when everything is first healthy, and restarts whenever an agreed value
+ * changes, until `request.until`.
  */
-export async function settledOrNot(
-  { session, clock, soaks }: Omit<Tools, 'report'>,
-  asked: Asked,
+export async function waitForHealthAndSoak(
+  { session, clock, soaks }: Omit<StepContext, 'report'>,
+  request: SoakRequest,
 ): Promise<HealthFailure | null> {
-  const within = asked.groups.flatMap(({ members }) => members.flatMap(({ up }) => up))
-  const patience = Math.max(0, ...within.map((probe) => probe.withinSeconds)) * 1000
-  const latest = Math.min(asked.until, clock.now() + patience)
-  let state = await look(session, asked)
-  for (let pause = firstPauseMs; state.why !== null; pause = Math.min(2 * pause, clock.againMs ?? pauseMs)) {
-    if (clock.now() >= latest) return { code: 'group-unhealthy', why: state.why }
-    await clock.sleep(Math.min(pause, latest - clock.now()))
-    state = await look(session, asked)
+  const probes = request.groups.flatMap(({ members }) => members.flatMap(({ up }) => up))
+  const timeoutMs = Math.max(0, ...probes.map((probe) => probe.withinSeconds)) * 1000
+  const deadline = Math.min(request.until, clock.now() + timeoutMs)
+  let snapshot = await checkAllGroups(session, request)
+  for (
+    let pause = firstPauseMs;
+    snapshot.why !== null;
+    pause = Math.min(2 * pause, clock.maxPollIntervalMs ?? pauseMs)
+  ) {
+    if (clock.now() >= deadline) return { code: 'group-unhealthy', why: snapshot.why }
+    await clock.sleep(Math.min(pause, deadline - clock.now()))
+    snapshot = await checkAllGroups(session, request)
   }
   soaks?.()
-  const watched = asked.groups.filter((view) => !state.over.has(view))
-  const soak = Math.max(0, ...watched.map(({ group }) => group.soakSeconds)) * 1000
-  const first = clock.now()
-  let whole = first
-  let lastWell = first
-  let { common } = state
-  while (clock.now() < whole + soak) {
-    await clock.sleep(Math.min(clock.soakPauseMs ?? soakPauseMs, whole + soak - clock.now()))
-    state = await look(session, asked)
-    // It went since the last look. Where that may be the step's own doing, noticed late, a daemon has as long as if it had been noticed at once.
-    const patient = lastWell < first + noticeMs ? Math.max(latest, first + noticeMs) : lastWell
-    const noticed = clock.now()
-    while (state.why !== null) {
-      const paused = state.pausesSeconds === 0 ? 0 : noticed + state.pausesSeconds * 1000
-      if (clock.now() > Math.min(asked.until, Math.max(patient, paused)))
-        return { code: 'group-relapsed', why: describeRelapse(state.why) }
+  const watched = request.groups.filter((view) => !snapshot.over.has(view))
+  const soakMs = Math.max(0, ...watched.map(({ group }) => group.soakSeconds)) * 1000
+  const firstHealthyAt = clock.now()
+  let stableSince = firstHealthyAt
+  let lastHealthyAt = firstHealthyAt
+  let { common } = snapshot
+  while (clock.now() < stableSince + soakMs) {
+    await clock.sleep(Math.min(clock.soakPauseMs ?? soakPauseMs, stableSince + soakMs - clock.now()))
+    snapshot = await checkAllGroups(session, request)
+    // Handles a failure since the last check. If it may be a late effect of the step, the daemon gets as long to
+    // recover as if the failure had been noticed immediately.
+    const recoveryDeadline =
+      lastHealthyAt < firstHealthyAt + failureDetectionMs
+        ? Math.max(deadline, firstHealthyAt + failureDetectionMs)
+        : lastHealthyAt
+    const noticedAt = clock.now()
+    while (snapshot.why !== null) {
+      const pauseDeadline = snapshot.pausesSeconds === 0 ? 0 : noticedAt + snapshot.pausesSeconds * 1000
+      if (clock.now() > Math.min(request.until, Math.max(recoveryDeadline, pauseDeadline)))
+        return { code: 'group-relapsed', why: describeRelapse(snapshot.why) }
       await clock.sleep(pauseMs)
-      whole = clock.now()
-      state = await look(session, asked)
+      stableSince = clock.now()
+      snapshot = await checkAllGroups(session, request)
     }
-    lastWell = clock.now()
-    const changed = changedIn(common, state.common)
+    lastHealthyAt = clock.now()
+    const changed = findChangedValues(common, snapshot.common)
     if (changed.length === 0) continue
-    // Members may notice some seconds late that somebody was away, and form a new ring then: from there on they have to hold still.
-    if (clock.now() > asked.until)
+    // Members may notice an outage several seconds late and then form a new ring. The soak restarts from that point.
+    if (clock.now() > request.until)
       return {
         code: 'group-unstable',
-        why: `did not hold still: during the soak of ${soak / 1000} s ${changed.join(', ')} changed`,
+        why: `did not hold still: during the soak of ${soakMs / 1000} s ${changed.join(', ')} changed`,
       }
-    whole = clock.now()
-    common = state.common
+    stableSince = clock.now()
+    common = snapshot.common
   }
   return null
 }
 
-interface Look {
-  /** Why not all is well; null where it is. */
+interface HealthSnapshot {
+  /** Why something is unhealthy, or null if everything is healthy. */
   readonly why: string | null
-  /** For how long that may be so. */
+  /** How long that failure may be tolerated. */
   readonly pausesSeconds: number
-  /** By what has to hold still, in words: how it is. */
+  /** The agreed values that must stay stable, by description. */
   readonly common: ReadonlyMap<string, string>
-  /** Those of which nothing is left to be watched. */
+  /** The views that need no further monitoring. */
   readonly over: ReadonlySet<GroupView>
 }
 
-/** Everything is asked at the same moment, so that each host is called once. */
-async function look(session: Session, { groups, lost }: Asked): Promise<Look> {
-  const answers = await Promise.all(groups.map(async (view) => ({ view, health: await healthOf(view, session, lost) })))
-  const unwell = answers.flatMap(({ view, health }) => {
-    const why = whyUnhealthy(view, health, lost)
+/** Checks all groups concurrently, so that each host is called only once. */
+async function checkAllGroups(session: Session, { groups, lost }: SoakRequest): Promise<HealthSnapshot> {
+  const results = await Promise.all(
+    groups.map(async (view) => ({ view, health: await checkGroupHealth(view, session, lost) })),
+  )
+  const unhealthy = results.flatMap(({ view, health }) => {
+    const why = describeUnhealthyGroup(view, health, lost)
     return why === null ? [] : [{ why, pauses: health.pausesSeconds ?? 0 }]
   })
-  const reasons = unwell.map(({ why }) => why)
-  const pausesSeconds = Math.min(...unwell.map(({ pauses }) => pauses))
+  const reasons = unhealthy.map(({ why }) => why)
+  const pausesSeconds = Math.min(...unhealthy.map(({ pauses }) => pauses))
   const common = new Map(
-    answers.flatMap(({ view, health }) =>
+    results.flatMap(({ view, health }) =>
       [...health.common].map(([title, picked]) => [`${title} of ${view.group.id}`, picked] as const),
     ),
   )
-  const over = answers.flatMap(({ view, health }) => (view.isOver?.(health.common) === true ? [view] : []))
+  const over = results.flatMap(({ view, health }) => (view.isFinished?.(health.common) === true ? [view] : []))
   return { why: reasons.length === 0 ? null : reasons.join('; '), pausesSeconds, common, over: new Set(over) }
 }
 
-function changedIn(was: Look['common'], is: Look['common']): readonly string[] {
-  return [...is].flatMap(([what, picked]) => (was.get(what) === picked ? [] : [what]))
+function findChangedValues(previous: HealthSnapshot['common'], current: HealthSnapshot['common']): readonly string[] {
+  return [...current].flatMap(([title, picked]) => (previous.get(title) === picked ? [] : [title]))
 }

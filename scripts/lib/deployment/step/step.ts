@@ -1,226 +1,264 @@
-/** One step in its eight phases: staged, validated, gated, armed, activated, probed, confirmed; or taken back. */
-import type { Entry } from '../../bundle/entry.ts'
+/**
+ * Runs one step through its phases: staged, validated, gated, armed, activated, probed, and then confirmed or rolled
+ * back.
+ */
+import type { SshEndpoint } from '../../bundle/ssh-endpoint.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { allOf } from '../all-of.ts'
-import { readBack } from '../cluster/config/read-back.ts'
-import { preserveHostKeys, restartFailedUnits, stoppedGuests } from './changed-guests.ts'
-import { isDisturbance, overwritten } from './files/shared-files.ts'
-import { confirm } from './confirm.ts'
-import { confirmSeconds } from './deadline.ts'
-import { diagnosis, type Diagnosis } from '../groups/diagnosis.ts'
-import { timeFor, withHa, type HaWindow, type Time } from './ha/disarm-ha.ts'
-import type { Phase } from '../event.ts'
-import type { GroupView } from '../groups/groups.ts'
-import { activateInTurn, confirmInTurn, turnOf } from './lockstep.ts'
-import { passGate, UnhealthyError } from './quorum-gate.ts'
-import { armRevertTimers } from './revert-timer.ts'
-import { revertHosts } from './take-back.ts'
-import { revertInTurn } from './take-back-in-turn.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { verifyConfigThroughApi } from '../proxmox-cluster/config/api-read-back.ts'
+import { preserveHostKeys, restartFailedUnits, stoppedGuestNames } from './changed-guests.ts'
+import { isConcurrentWriteError, detectOverwrittenEntries } from './files/concurrent-writes.ts'
+import { confirmStepOnHost } from './confirm.ts'
+import { confirmReserveSeconds } from './deadline.ts'
+import { diagnoseFailures, type FailureDiagnosis } from '../groups/diagnosis.ts'
+import { resolveStepTiming, withHaDisarmWindow, type HaDisarmWindow, type StepTiming } from './proxmox-ha/disarm.ts'
+import type { StepPhase } from '../event.ts'
+import type { GroupView } from '../groups/group-health.ts'
+import { activateLockstep, confirmLockstep, assignLockstepRoles } from './lockstep.ts'
+import { checkStepGate, UnhealthyGroupError } from './quorum-gate.ts'
+import { armStepRollbackTimers } from './rollback-timers.ts'
+import { rollBackStepHosts } from './roll-back-step.ts'
+import { rollBackLockstep } from './roll-back-lockstep.ts'
 import { HostRefusal } from '../host/host-refusal.ts'
-import { describeRelapse, settledOrNot } from './soak.ts'
-import { checkStep, discardStep, stageStep } from './files/stage-step.ts'
-import { watch } from '../groups/watch.ts'
-import { doorsOf, shutDoors, type Doors } from './ways-in.ts'
-import type { Tools } from './tools.ts'
-import { type Job, numbersOf } from './job.ts'
-import type { StepEnd } from './step-end.ts'
+import { describeRelapse, waitForHealthAndSoak } from './soak.ts'
+import { validateStepFiles, discardStagedFiles, stageStepFiles } from './files/stage-step.ts'
+import { recordGroupHealth } from '../groups/record-health.ts'
+import { endpointsToVerify, unreachableEndpoints, type RequiredSshEndpoints } from './verify-ssh-access.ts'
+import type { StepContext } from './context.ts'
+import { type StepJob, stepEventNumbers } from './job.ts'
+import type { StepResult } from './step-result.ts'
 import { activateGeneration } from '../host/client/generation.ts'
 import { describePendingChange } from '../state/guest-options.ts'
 
-/** Carries a step out, or leaves no trace of it. Never throws for what a host does; for a defect of ours only once the step is undone. */
-export function carryOut(tools: Tools, job: Job): Promise<StepEnd> {
-  return withHa(tools, job, (ha) => throughAll(tools, job, ha))
+/**
+ * Applies a step completely or leaves no trace of it. Host failures never throw. An internal error is rethrown only
+ * after the step has been rolled back.
+ */
+export function executeStep(context: StepContext, job: StepJob): Promise<StepResult> {
+  return withHaDisarmWindow(context, job, (ha) => runPhases(context, job, ha))
 }
 
-async function throughAll(tools: Tools, job: Job, ha: HaWindow): Promise<StepEnd> {
-  const { session, clock } = tools
+async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<StepResult> {
+  const { session, clock } = context
   const { lockstep } = job.step
   const hosts = job.stages.map(({ host }) => host)
-  let ready: Ready
+  let ready: PreparedStep
   try {
-    ready = await prepare(tools, job, ha)
+    ready = await prepareStep(context, job, ha)
   } catch (error) {
-    return notStarted(tools, job, error)
+    return abortBeforeActivation(context, job, error)
   }
-  const { seconds, soak, doors } = ready
+  const { seconds, soak, endpoints } = ready
   const since = new Date(clock.now()).toISOString()
   const until = clock.now() + seconds * 1000
-  const undo = async (
+  const rollBack = async (
     code: FailureCode,
     why: string,
-    all: readonly string[] = [],
+    failures: readonly string[] = [],
     disturbed = false,
-  ): Promise<StepEnd> => {
-    tools.report({ kind: 'failed', ...numbersOf(job), hosts, why })
-    const back = lockstep === undefined ? revertHosts(tools, job, until) : revertInTurn(tools, job, lockstep, until)
-    const reverted = await back
-    for (const { host } of job.guests) session.renew(host)
-    return { kind: 'undone', code, why, faults: all, since, hosts: reverted, disturbed }
+  ): Promise<StepResult> => {
+    context.report({ kind: 'failed', ...stepEventNumbers(job), hosts, why })
+    const rollback =
+      lockstep === undefined ? rollBackStepHosts(context, job, until) : rollBackLockstep(context, job, lockstep, until)
+    const reverted = await rollback
+    for (const { host } of job.guests) session.reconnect(host)
+    return { kind: 'undone', code, why, faults: failures, since, hosts: reverted, disturbed }
   }
   try {
-    return await armed()
+    return await runArmedPhases()
   } catch (error) {
     const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
-    const end = await undo(
+    const result = await rollBack(
       error instanceof FailureError ? error.failure.code : 'internal-error',
       why,
       [],
-      isDisturbance(error),
+      isConcurrentWriteError(error),
     )
-    if (error instanceof FailureError) return end
+    if (error instanceof FailureError) return result
     throw error
   }
 
-  async function armed(): Promise<StepEnd> {
-    await armRevertTimers(tools, job, seconds)
-    tell(tools, job, 'armed', `${seconds} s`)
-    const { cut, stopped } = await activate(tools, job, seconds)
-    tell(
-      tools,
+  async function runArmedPhases(): Promise<StepResult> {
+    await armStepRollbackTimers(context, job, seconds)
+    reportPhase(context, job, 'armed', `${seconds} s`)
+    const { disconnected, stopped } = await activateStep(context, job, seconds)
+    reportPhase(
+      context,
       job,
       'activated',
-      cut.length === 0 ? told(job) : `${told(job)}; the connection to ${cut.join(', ')} broke meanwhile`,
+      disconnected.length === 0
+        ? describeActions(job)
+        : `${describeActions(job)}; the connection to ${disconnected.join(', ')} broke meanwhile`,
     )
-    // The old connections may outlive what would refuse a new one.
-    for (const host of job.step.affects) session.renew(host, opensOn(job, host))
+    // Reconnects, because existing connections may survive a change that blocks new ones.
+    for (const host of job.step.affects) session.reconnect(host, newEndpoints(job, host))
     const running = job.guests.filter(({ host }) => !stopped.includes(host))
-    for (const { host, opens } of running) session.renew(host, opens)
-    await allOf(running, (guest) => restartFailedUnits(session, guest))
-    const own = job.own.filter(({ group }) => !stopped.includes(group.id))
-    const asked = [settle(tools, { ...job, own }, until, soak), shutOut(tools, doors, until)]
+    for (const { host, opens } of running) session.reconnect(host, opens)
+    await mapConcurrently(running, (guest) => restartFailedUnits(session, guest))
+    const own = job.hostViews.filter(({ group }) => !stopped.includes(group.id))
+    const checks = [
+      verifyHealth(context, { ...job, hostViews: own }, until, soak),
+      detectLockout(context, endpoints, until),
+    ]
     const newAddresses = running.map(({ host, opens }) => ({ host, entries: opens }))
-    const unwell =
-      (await allOf(asked, (found) => found)).find((found) => found !== null) ??
-      (await shutOut(tools, newAddresses, until))
-    if (unwell !== null) return undo(unwell.code, unwell.text, unwell.faults)
-    const lost = await overwritten(session, job.shared)
-    if (lost !== null) return undo('concurrent-change', lost, [lost], true)
-    const refused = (await allOf(job.readBacks, (each) => readBack(session, each.host, each, clock.now()))).flat()
-    if (refused.length > 0) return undo('validation-failed', refused.join('; '), refused)
-    tell(tools, job, 'probed', job.whole.length === 0 ? 'probes ok' : `probes ok, ${namesOf(job.whole)} healthy`)
+    const problem =
+      (await mapConcurrently(checks, (found) => found)).find((found) => found !== null) ??
+      (await detectLockout(context, newAddresses, until))
+    if (problem !== null) return rollBack(problem.code, problem.text, problem.faults)
+    const overwriteProblem = await detectOverwrittenEntries(session, job.shared)
+    if (overwriteProblem !== null) return rollBack('concurrent-change', overwriteProblem, [overwriteProblem], true)
+    const rejections = (
+      await mapConcurrently(job.readBacks, (item) => verifyConfigThroughApi(session, item.host, item, clock.now()))
+    ).flat()
+    if (rejections.length > 0) return rollBack('validation-failed', rejections.join('; '), rejections)
+    reportPhase(
+      context,
+      job,
+      'probed',
+      job.verifyViews.length === 0 ? 'probes ok' : `probes ok, ${formatGroupNames(job.verifyViews)} healthy`,
+    )
     try {
-      if (lockstep !== undefined) await confirmInTurn(tools, turnOf(job, lockstep))
-      else for (const each of job.stages) await confirm(tools, each)
+      if (lockstep !== undefined) await confirmLockstep(context, assignLockstepRoles(job, lockstep))
+      else for (const item of job.stages) await confirmStepOnHost(context, item)
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
-      return undo(error.failure.code, `it could not be confirmed: ${error.failure.what}`)
+      return rollBack(error.failure.code, `it could not be confirmed: ${error.failure.what}`)
     }
-    tell(tools, job, 'confirmed', '')
+    reportPhase(context, job, 'confirmed', '')
     return { kind: 'confirmed', generation: job.stages[0]?.generation ?? '', shared: job.shared }
   }
 }
 
-interface StepFault extends Diagnosis {
+interface StepFault extends FailureDiagnosis {
   readonly code: FailureCode
 }
 
-/** Null where all became well in time, and stayed so for the soak. `until`: when the timers fire. */
-async function settle(tools: Tools, job: Job, until: number, soak: number): Promise<StepFault | null> {
-  const { own, whole: groups } = job
+/**
+ * Returns null if everything became healthy in time and stayed healthy for the soak. `until` is when the rollback
+ * timers fire.
+ */
+async function verifyHealth(
+  context: StepContext,
+  job: StepJob,
+  until: number,
+  soak: number,
+): Promise<StepFault | null> {
+  const { hostViews, verifyViews: groups } = job
   const written = new Set(job.stages.map(({ host }) => host))
-  const said = new Set<string>()
-  const watching = watch([...own, ...groups], ({ away }) => {
+  const reported = new Set<string>()
+  const recorder = recordGroupHealth([...hostViews, ...groups], ({ away }) => {
     for (const host of away.keys()) {
-      if (said.has(host) || !written.has(host)) continue
-      said.add(host)
-      const left = Math.max(0, Math.ceil((until - tools.clock.now()) / 1000))
-      const detail = `${host} is away; its own timer takes the step back in ${left} s unless it answers before`
-      tools.report({ kind: 'waiting', detail })
+      if (reported.has(host) || !written.has(host)) continue
+      reported.add(host)
+      const secondsLeft = Math.max(0, Math.ceil((until - context.clock.now()) / 1000))
+      const detail = `${host} is away; its own timer takes the step back in ${secondsLeft} s unless it answers before`
+      context.report({ kind: 'waiting', detail })
     }
   })
-  const latest = until - (soak + confirmSeconds) * 1000
-  const asked = { groups: watching.views, lost: job.lost, until: latest }
-  const unwell = await settledOrNot(tools, asked)
-  if (unwell === null) return null
-  const found = diagnosis(watching.last(own), watching.last(groups), job.lost)
-  const { code, why } = unwell
+  const deadline = until - (soak + confirmReserveSeconds) * 1000
+  const request = { groups: recorder.views, lost: job.lost, until: deadline }
+  const problem = await waitForHealthAndSoak(context, request)
+  if (problem === null) return null
+  const found = diagnoseFailures(recorder.lastResults(hostViews), recorder.lastResults(groups), job.lost)
+  const { code, why } = problem
   if (found === null) return { code, text: why, faults: [why] }
   return { ...found, code, text: code === 'group-relapsed' ? describeRelapse(found.text) : found.text }
 }
 
-/** Null where the deployer comes in by every way that it has to. */
-async function shutOut(tools: Tools, doors: Doors, until: number): Promise<StepFault | null> {
-  const faults = await shutDoors(tools, doors, until)
+/** Returns null if the deployer can log in at every required endpoint. */
+async function detectLockout(
+  context: StepContext,
+  endpoints: RequiredSshEndpoints,
+  until: number,
+): Promise<StepFault | null> {
+  const faults = await unreachableEndpoints(context, endpoints, until)
   return faults.length === 0 ? null : { code: 'ssh-lockout', text: faults.join('; '), faults }
 }
 
-/** Where the host lets the deployer in from this step on. */
-function opensOn({ step }: Job, host: string): readonly Entry[] {
-  return step.ways.flatMap((way) => (way.host === host ? way.opens : []))
+/** The SSH endpoints that this step opens on the host. */
+function newEndpoints({ step }: StepJob, host: string): readonly SshEndpoint[] {
+  return step.ways.flatMap((change) => (change.host === host ? change.opens : []))
 }
 
-interface Ready extends Time {
-  readonly doors: Doors
+interface PreparedStep extends StepTiming {
+  readonly endpoints: RequiredSshEndpoints
 }
 
-async function prepare(tools: Tools, job: Job, ha: HaWindow): Promise<Ready> {
-  const { session } = tools
-  if (job.checked === undefined) await stageStep(tools, job)
-  tell(tools, job, 'staged', files(job))
-  const { real } = job.checked ?? (await checkStep(tools, job))
+async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<PreparedStep> {
+  const { session } = context
+  if (job.checked === undefined) await stageStepFiles(context, job)
+  reportPhase(context, job, 'staged', formatFileCount(job))
+  const { real } = job.checked ?? (await validateStepFiles(context, job))
   const checks = Object.values(job.checks).flat()
   if (checks.length > 0) {
     const onCopy = real ? '' : ' (on a copy: mounts are denied there)'
-    tell(tools, job, 'validated', `${[...new Set(checks.map(({ title }) => title))].join(', ')}${onCopy}`)
+    reportPhase(context, job, 'validated', `${[...new Set(checks.map(({ title }) => title))].join(', ')}${onCopy}`)
   }
-  // Before the gate, whose facts have to be fresh: an address that does not answer takes its time.
-  const doors = await doorsOf(session, job.step)
-  await allOf(job.reconfiguredVms, (vm) => preserveHostKeys(session, vm))
-  await passGate(tools, job)
-  tell(tools, job, 'gated', job.gate.length === 0 ? 'no group is touched' : `${namesOf(job.gate)} ${how(job)}`)
-  const time = await timeFor(tools, job, ha)
-  // Until HA was disarmed a minute may have passed.
-  if (ha.isOpen()) await passGate(tools, job)
+  // Runs before the gate, because an unreachable address takes long to time out and the gate's results must be fresh.
+  const endpoints = await endpointsToVerify(session, job.step)
+  await mapConcurrently(job.reconfiguredVms, (vm) => preserveHostKeys(session, vm))
+  await checkStepGate(context, job)
+  reportPhase(
+    context,
+    job,
+    'gated',
+    job.gateViews.length === 0
+      ? 'no group is touched'
+      : `${formatGroupNames(job.gateViews)} ${describeGateHealth(job)}`,
+  )
+  const time = await resolveStepTiming(context, job, ha)
+  // Checks the gate again, because disarming HA may have taken a minute.
+  if (ha.isOpen()) await checkStepGate(context, job)
   ha.refuseLate()
-  return { ...time, doors }
+  return { ...time, endpoints }
 }
 
-function namesOf(views: readonly GroupView[]): string {
+function formatGroupNames(views: readonly GroupView[]): string {
   return views.map(({ group }) => group.id).join(', ')
 }
 
-function how({ step }: Job): string {
+function describeGateHealth({ step }: StepJob): string {
   return step.missing.length === 0 ? 'healthy' : `healthy but for ${step.missing.join(', ')}`
 }
 
-interface Activated {
-  /** Hosts whose connection broke: what they did, the probes will tell. */
-  readonly cut: readonly string[]
-  /** Guests that were to be restarted, and are switched off. */
+interface ActivationResult {
+  /** The hosts whose connection broke. The probes will show their state. */
+  readonly disconnected: readonly string[]
+  /** The guests that were due to be restarted but are powered off. */
   readonly stopped: readonly string[]
 }
 
-/** Hosts without acts first. */
-async function activate(tools: Tools, job: Job, seconds: number): Promise<Activated> {
-  const cut: string[] = []
+/** Activates the hosts without unit actions first. */
+async function activateStep(context: StepContext, job: StepJob, seconds: number): Promise<ActivationResult> {
+  const disconnected: string[] = []
   const stopped: string[] = []
   if (job.step.lockstep !== undefined) {
-    await activateInTurn(tools, turnOf(job, job.step.lockstep), seconds)
-    return { cut, stopped }
+    await activateLockstep(context, assignLockstepRoles(job, job.step.lockstep), seconds)
+    return { disconnected, stopped }
   }
   for (const { host, generation } of job.stages) {
     try {
-      const result = await activateGeneration(tools.session, { host, generation }, { seconds })
-      stopped.push(...stoppedGuests(job.guests, result.stoppedGuests))
-      // A guest that has just been started anew has all of it.
-      const waits = job.step.restarts === undefined ? result.pendingChanges.map(describePendingChange) : []
-      for (const detail of waits) tools.report({ kind: 'waiting', detail })
+      const result = await activateGeneration(context.session, { host, generation }, { seconds })
+      stopped.push(...stoppedGuestNames(job.guests, result.stoppedGuests))
+      // A guest that has just been restarted has no pending changes.
+      const pendingChanges = job.step.restarts === undefined ? result.pendingChanges.map(describePendingChange) : []
+      for (const detail of pendingChanges) context.report({ kind: 'waiting', detail })
     } catch (error) {
       if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error
-      cut.push(host)
+      disconnected.push(host)
     }
   }
-  return { cut, stopped }
+  return { disconnected, stopped }
 }
 
-async function notStarted(tools: Tools, job: Job, error: unknown): Promise<StepEnd> {
+async function abortBeforeActivation(context: StepContext, job: StepJob, error: unknown): Promise<StepResult> {
   const why = error instanceof FailureError ? error.failure.what : `quorate failed: ${String(error)}`
-  tools.report({ kind: 'failed', ...numbersOf(job), hosts: job.stages.map(({ host }) => host), why })
-  await discardStep(tools, job.stages)
+  context.report({ kind: 'failed', ...stepEventNumbers(job), hosts: job.stages.map(({ host }) => host), why })
+  await discardStagedFiles(context, job.stages)
   if (!(error instanceof FailureError)) throw error
-  const disturbed = isDisturbance(error)
-  const faults = error instanceof UnhealthyError ? error.faults : []
+  const disturbed = isConcurrentWriteError(error)
+  const faults = error instanceof UnhealthyGroupError ? error.faults : []
   return {
     kind: 'not-started',
     code: error.failure.code,
@@ -232,12 +270,12 @@ async function notStarted(tools: Tools, job: Job, error: unknown): Promise<StepE
   }
 }
 
-function tell(tools: Tools, job: Job, phase: Phase, detail: string): void {
+function reportPhase(context: StepContext, job: StepJob, phase: StepPhase, detail: string): void {
   const hosts = job.stages.map(({ host }) => host)
-  tools.report({ kind: 'phase', ...numbersOf(job), hosts, phase, detail, takingBack: job.takingBack })
+  context.report({ kind: 'phase', ...stepEventNumbers(job), hosts, phase, detail, takingBack: job.takingBack })
 }
 
-function files(job: Job): string {
+function formatFileCount(job: StepJob): string {
   const count = job.stages.reduce(
     (sum, { files: staged }) => sum + staged.filter(({ op }) => op !== 'keep' && op !== 'copy').length,
     0,
@@ -245,7 +283,7 @@ function files(job: Job): string {
   return `${count} ${count === 1 ? 'file' : 'files'}`
 }
 
-function told(job: Job): string {
+function describeActions(job: StepJob): string {
   const acts = job.stages
     .flatMap(({ acts: own, inTurn }) => [...(inTurn?.first ?? []), ...own])
     .map((act) => ('run' in act ? act.run.join(' ') : `${act.do} ${act.unit}`))

@@ -1,34 +1,43 @@
-/** Ceph's daemons connect to each other on demand, so the connections that exist now are not all that they need. Pure. */
-import type { Ports } from '../../../../renderers/renderer.ts'
-import type { Connection } from './connections.ts'
-import { containsPorts, isWithin, portRange } from './ranges.ts'
-import type { HostNetwork } from './read-network.ts'
+/**
+ * Predicts Ceph's connections. Its daemons connect to each other on demand, so they need more than the connections that
+ * exist now. Pure.
+ */
+import type { PortOrRange } from '../../../../renderers/renderer.ts'
+import type { InboundConnection } from './inbound-connections.ts'
+import { containsPorts, isWithinSubnet, toPortRange } from './address-and-port-ranges.ts'
+import type { HostNetworkState } from './read-network.ts'
 
-/** Monitors, then OSDs, managers and metadata servers (Ceph's "Network Configuration Reference"). */
-export const cephPorts: readonly Ports[] = [3300, 6789, [6800, 7568]]
+/**
+ * The ports of the monitors, then the range for OSDs, managers and metadata servers (Ceph's "Network Configuration
+ * Reference").
+ */
+export const cephPorts: readonly PortOrRange[] = [3300, 6789, [6800, 7568]]
 
-export function isCephConnection({ cephNetworks }: HostNetwork, { protocol, port }: Connection): boolean {
+export function isCephConnection({ cephNetworks }: HostNetworkState, { protocol, port }: InboundConnection): boolean {
   return cephNetworks !== null && protocol === 'tcp' && containsPorts(cephPorts, port)
 }
 
 /**
- * The connections that the other nodes will open to a node with /etc/pve/ceph.conf. `nodes`: the addresses of each of them, the management address first.
- * If no daemon listens yet, the first port of each range is used.
+ * Returns the connections that the other nodes will open to a node that has /etc/pve/ceph.conf. `nodes` lists the
+ * addresses of each other node, management address first. If no daemon listens yet, the first port of each range is
+ * used.
  */
 export function expectedCephConnections(
-  { cephNetworks, listeners, addresses }: HostNetwork,
+  { cephNetworks, listeners, addresses }: HostNetworkState,
   nodes: readonly (readonly string[])[],
-): readonly Connection[] {
+): readonly InboundConnection[] {
   if (cephNetworks === null) return []
   const peers = nodes.flatMap((ips) =>
-    cephNetworks.length === 0 ? ips.slice(0, 1) : ips.filter((ip) => cephNetworks.some((net) => isWithin(ip, net))),
+    cephNetworks.length === 0
+      ? ips.slice(0, 1)
+      : ips.filter((ip) => cephNetworks.some((net) => isWithinSubnet(ip, net))),
   )
   const open = listeners.filter(({ protocol, local }) => protocol === 'tcp' && containsPorts(cephPorts, local.port))
-  const ports = open.length > 0 ? open.map(({ local }) => local.port) : cephPorts.map((range) => portRange(range)[0])
+  const ports = open.length > 0 ? open.map(({ local }) => local.port) : cephPorts.map((range) => toPortRange(range)[0])
   return [...new Set(peers)]
     .filter((peer) => !addresses.some(({ ip }) => ip === peer))
     .flatMap((peer) => {
-      const local = addresses.find(({ subnet }) => isWithin(peer, subnet))?.ip ?? ''
-      return [...new Set(ports)].map((port): Connection => ({ protocol: 'tcp', peer, local, port }))
+      const local = addresses.find(({ subnet }) => isWithinSubnet(peer, subnet))?.ip ?? ''
+      return [...new Set(ports)].map((port): InboundConnection => ({ protocol: 'tcp', peer, local, port }))
     })
 }

@@ -1,101 +1,112 @@
-/** Looks for connections that a rollout's firewall steps would cut off at their next reconnect. */
+/** Finds connections that could not reconnect after a rollout's firewall steps. */
 import pLimit from 'p-limit'
 import type { Renderer } from '../../../../renderers/renderer.ts'
-import type { Write } from '../../rollout/rollout.ts'
-import { allOf } from '../all-of.ts'
-import { faultsOn } from '../host/probe.ts'
+import type { HostWrite } from '../../rollout/rollout.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { findProbeFailures } from '../host/probe.ts'
 import type { Session } from '../host/session.ts'
 import type { DeployRequest } from '../request.ts'
-import { atOnce } from '../state/survey.ts'
-import type { Course } from '../step/course.ts'
-import { addressBook } from './address-book.ts'
-import { closedConnections, type ClosingHost } from './closed-connections.ts'
-import { closedPortFindings, portsId } from './closed-port-findings.ts'
-import { filterChanges, type FilterChange } from './filter-changes.ts'
-import { isStricter } from './filter-rules.ts'
-import { noFindings, type Blocker, type Findings } from './findings.ts'
-import { readNetworks, type HostNetwork } from './read-network.ts'
+import { maxConcurrentHosts } from '../state/survey.ts'
+import type { RolloutState } from '../step/rollout-state.ts'
+import { buildAddressBook } from './address-book.ts'
+import { findClosedConnections, type PortClosingHost } from './closed-connections.ts'
+import { closedPortFindings, closedPortsOutageId } from './closed-port-findings.ts'
+import { findPacketFilterChanges, type PacketFilterChange } from './filter-changes.ts'
+import { isFilterStricter } from './filter-rules.ts'
+import { noTrafficFindings, type TrafficBlocker, type TrafficFindings } from './findings.ts'
+import { readHostNetworks, type HostNetworkState } from './read-network.ts'
 import { markRetiredPorts } from './retired-ports.ts'
 
 type Request = DeployRequest & { readonly session: Session }
 
-export interface PortCheck {
-  readonly findings: Findings
-  /** Asks the hosts again on which these writes of a step close ports. Asks nothing for any other step. */
-  repeat(writes: readonly Write[]): Promise<Findings>
+export interface ClosedPortCheck {
+  readonly findings: TrafficFindings
+  /** Repeats the check on the hosts where these writes of a step close ports. Queries no host for any other step. */
+  repeat(writes: readonly HostWrite[]): Promise<TrafficFindings>
 }
 
-/** Layers of VPNs and interfaces. */
+/** The rollout layers of VPNs and network interfaces. */
 const networkLayers: readonly number[] = [4, 6, 7]
 
-/** Asks no host unless the rollout changes a packet filter. */
-export async function checkClosedPorts(request: Request, course: Course): Promise<PortCheck> {
+/** Queries no host unless the rollout changes a packet filter. */
+export async function checkClosedPorts(request: Request, state: RolloutState): Promise<ClosedPortCheck> {
   const renderer = request.renderers.find(({ packetFilter }) => packetFilter !== undefined)
-  const closing = renderer === undefined ? [] : await closingHosts(request, course, filterChanges(course, renderer))
+  const closing =
+    renderer === undefined ? [] : await findClosingHosts(request, state, findPacketFilterChanges(state, renderer))
   if (renderer === undefined || closing.length === 0)
-    return { findings: noFindings, repeat: () => Promise.resolve(noFindings) }
-  const existing = [...course.facts.values()].filter(({ unmade }) => unmade !== true).map(({ host }) => host)
-  // The other hosts know their addresses and their UDP connections.
-  const first = await readNetworks(request.session, existing)
-  const context = { request, course, renderer }
+    return { findings: noTrafficFindings, repeat: () => Promise.resolve(noTrafficFindings) }
+  const existing = [...state.facts.values()].filter(({ unmade }) => unmade !== true).map(({ host }) => host)
+  // Query all hosts, because the others report their own addresses and their outgoing UDP connections.
+  const initial = await readHostNetworks(request.session, existing)
+  const context = { request, course: state, renderer }
   return {
-    findings: await findingsOf(context, closing, first.answers, first.unreadable),
+    findings: await buildFindings(context, closing, initial.answers, initial.unreadable),
     async repeat(writes) {
       const due = closing.filter((each) =>
         writes.some(
-          ({ host, changes }) => host === each.host && changes.some(({ part }) => part === closingPartOf(each)),
+          ({ host, changes }) => host === each.host && changes.some(({ part }) => part === portClosingPart(each)),
         ),
       )
-      if (due.length === 0) return noFindings
-      const fresh = await readNetworks(
+      if (due.length === 0) return noTrafficFindings
+      const fresh = await readHostNetworks(
         request.session,
         due.map(({ host }) => host),
       )
-      const kept = [...first.answers].filter(([host]) => !fresh.unreadable.has(host))
-      return findingsOf(context, due, new Map([...kept, ...fresh.answers]), fresh.unreadable)
+      const kept = [...initial.answers].filter(([host]) => !fresh.unreadable.has(host))
+      return buildFindings(context, due, new Map([...kept, ...fresh.answers]), fresh.unreadable)
     },
   }
 }
 
-async function closingHosts(
+async function findClosingHosts(
   request: Request,
-  course: Course,
-  changes: readonly FilterChange[],
-): Promise<readonly ClosingHost[]> {
-  const limit = pLimit(atOnce)
-  const networkSteps = course.rollout.waves.flat().filter(({ layer }) => networkLayers.includes(layer))
+  state: RolloutState,
+  changes: readonly PacketFilterChange[],
+): Promise<readonly PortClosingHost[]> {
+  const limit = pLimit(maxConcurrentHosts)
+  const networkSteps = state.rollout.waves.flat().filter(({ layer }) => networkLayers.includes(layer))
   const moving = new Set(networkSteps.flatMap(({ writes }) => writes.map(({ host }) => host)))
-  const all = await allOf(changes, async (change): Promise<ClosingHost> => {
+  const all = await mapConcurrently(changes, async (change): Promise<PortClosingHost> => {
     const { host, before } = change
-    const canAsk = before !== null && course.facts.has(host)
-    const isEnforced = canAsk && (await limit(faultsOn, host, request.session, [before.isEnforced])).length === 0
-    const ways = [course.before[host]?.way, course.target.hosts[host]?.way].flatMap((way) => way ?? [])
-    const sshPorts = ways.flatMap(({ port, otherPorts = [] }) => [port, ...otherPorts])
-    const deployerHosts = [...(request.own ?? []), ...ways.flatMap(({ via }) => via)]
+    const canProbe = before !== null && state.facts.has(host)
+    const isEnforced =
+      canProbe && (await limit(findProbeFailures, host, request.session, [before.isEnforced])).length === 0
+    const routes = [state.before[host]?.way, state.target.hosts[host]?.way].flatMap((way) => way ?? [])
+    const sshPorts = routes.flatMap(({ port, otherPorts = [] }) => [port, ...otherPorts])
+    const deployerHosts = [...(request.own ?? []), ...routes.flatMap(({ via }) => via)]
     return { ...change, isEnforced, movesAddresses: moving.has(host), sshPorts, deployerHosts }
   })
-  return all.filter(({ isEnforced, before, after }) => !isEnforced || isStricter(before?.rules ?? [], after.rules))
+  return all.filter(
+    ({ isEnforced, before, after }) => !isEnforced || isFilterStricter(before?.rules ?? [], after.rules),
+  )
 }
 
-/** A filter that is installed but stopped drops packets again after its first step. */
-function closingPartOf({ before, after, isEnforced, parts }: ClosingHost): string {
+/**
+ * Returns the part whose step closes ports. A filter that is installed but stopped starts dropping packets with its
+ * first step.
+ */
+function portClosingPart({ before, after, isEnforced, parts }: PortClosingHost): string {
   return before !== null && !isEnforced ? (parts[0] ?? after.closingPart) : after.closingPart
 }
 
-async function findingsOf(
-  { request, course, renderer }: { readonly request: Request; readonly course: Course; readonly renderer: Renderer },
-  closing: readonly ClosingHost[],
-  networks: ReadonlyMap<string, HostNetwork>,
+async function buildFindings(
+  {
+    request,
+    course: state,
+    renderer,
+  }: { readonly request: Request; readonly course: RolloutState; readonly renderer: Renderer },
+  closing: readonly PortClosingHost[],
+  networks: ReadonlyMap<string, HostNetworkState>,
   unreadable: ReadonlyMap<string, string>,
-): Promise<Findings> {
+): Promise<TrafficFindings> {
   const { target, acceptOutage } = request
-  const book = addressBook(target, networks)
-  const closed = closing.flatMap((host) => closedConnections(host, networks, book))
+  const book = buildAddressBook(target, networks)
+  const closed = closing.flatMap((host) => findClosedConnections(host, networks, book))
   const listed = (target.traffic?.flows ?? [])
     .filter(({ service }) => service === renderer.service)
     .map(({ title }) => title)
   const found = closedPortFindings(
-    await markRetiredPorts(request, course, renderer.service, closed),
+    await markRetiredPorts(request, state, renderer.service, closed),
     acceptOutage,
     (flows) => {
       if (renderer.flowSnippet === undefined)
@@ -104,16 +115,16 @@ async function findingsOf(
     },
   )
   const isBlocking = (host: string): boolean =>
-    closing.some((each) => each.host === host) && !acceptOutage.includes(portsId(host))
-  const blind = [...unreadable].map(([host, reason]): Blocker => ({
+    closing.some((each) => each.host === host) && !acceptOutage.includes(closedPortsOutageId(host))
+  const unchecked = [...unreadable].map(([host, reason]): TrafficBlocker => ({
     hosts: [host],
     what: `the connections of ${host} cannot be checked before ports are closed: ${reason}`,
     fix: `check that ${host} can be reached, and that "ss -Htuna" and "ip -o addr show" work there (package iproute2)`,
-    ids: isBlocking(host) ? [portsId(host)] : [],
+    ids: isBlocking(host) ? [closedPortsOutageId(host)] : [],
   }))
   return {
-    blockers: [...found.blockers, ...blind.filter(({ ids }) => ids.length > 0)],
-    warnings: [...found.warnings, ...blind.filter(({ ids }) => ids.length === 0).map(({ what }) => what)],
+    blockers: [...found.blockers, ...unchecked.filter(({ ids }) => ids.length > 0)],
+    warnings: [...found.warnings, ...unchecked.filter(({ ids }) => ids.length === 0).map(({ what }) => what)],
     snippets: found.snippets,
   }
 }

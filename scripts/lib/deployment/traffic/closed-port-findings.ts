@@ -1,12 +1,12 @@
-/** Closed connections as refusals, warnings and flows to add. Pure. */
+/** Turns closed connections into blockers, warnings and suggested flows. Pure. */
 import type { FlowSnippet, SuggestedFlow } from '../../../../renderers/renderer.ts'
-import { grouped } from '../../rollout/grouped.ts'
+import { groupByKey } from '../../rollout/group-by-key.ts'
 import { cephPorts } from './ceph.ts'
 import type { ClosedConnection } from './closed-connections.ts'
-import { shortList, type Blocker, type Findings } from './findings.ts'
+import { formatSortedShortList, type TrafficBlocker, type TrafficFindings } from './findings.ts'
 
-/** The value for --accept-outage that lets a host close ports that are in use. */
-export function portsId(host: string): string {
+/** Returns the --accept-outage value that lets a host close ports that are in use. */
+export function closedPortsOutageId(host: string): string {
   return `ports@${host}`
 }
 
@@ -14,40 +14,42 @@ export function closedPortFindings(
   closed: readonly ClosedConnection[],
   accepted: readonly string[],
   toSnippet: (flows: readonly SuggestedFlow[]) => FlowSnippet,
-): Findings {
+): TrafficFindings {
   const inLab = closed.filter(({ client, isIntended }) => client !== null && !isIntended)
-  const isAccepted = ({ host }: ClosedConnection): boolean => accepted.includes(portsId(host))
+  const isAccepted = ({ host }: ClosedConnection): boolean => accepted.includes(closedPortsOutageId(host))
   const blocking = inLab.filter((connection) => !isAccepted(connection))
   const intended = closed.filter(
     ({ client, isIntended, isEstablished }) => client !== null && isIntended && isEstablished,
   )
   const warnings = [
-    ...describe(inLab.filter(isAccepted)).map((text) => `${text} (accepted with --accept-outage)`),
-    ...describe(intended).map((text) => `${text}: the lab no longer has that flow, so they cannot reconnect`),
-    ...describe(closed.filter(({ client }) => client === null)).map(
+    ...describeConnections(inLab.filter(isAccepted)).map((text) => `${text} (accepted with --accept-outage)`),
+    ...describeConnections(intended).map(
+      (text) => `${text}: the lab no longer has that flow, so they cannot reconnect`,
+    ),
+    ...describeConnections(closed.filter(({ client }) => client === null)).map(
       (text) => `${text}: clients outside the lab cannot reconnect, unless you add a flow for them`,
     ),
   ]
   if (blocking.length === 0) return { blockers: [], warnings, snippets: [] }
   const { snippet, oneLine } = toSnippet(suggestFlows(blocking))
   const hosts = [...new Set(blocking.map(({ host }) => host))].toSorted()
-  const blocker: Blocker = {
+  const blocker: TrafficBlocker = {
     hosts,
-    what: `${describe(blocking).join('; ')}; open connections would continue, but the next reconnect would fail`,
+    what: `${describeConnections(blocking).join('; ')}; open connections would continue, but the next reconnect would fail`,
     fix: `add to the lab's ${snippet.file}: ${oneLine}`,
-    ids: hosts.map(portsId),
+    ids: hosts.map(closedPortsOutageId),
   }
   return { blockers: [blocker], warnings, snippets: [snippet] }
 }
 
-/** One sentence for each host and port; Ceph's ports share one. */
-function describe(closed: readonly ClosedConnection[]): readonly string[] {
-  return [...grouped(closed, (connection) => `${connection.host} ${flowName(connection)}`).values()].flatMap(
+/** Returns one sentence per host and port. All Ceph ports share one sentence. */
+function describeConnections(closed: readonly ClosedConnection[]): readonly string[] {
+  return [...groupByKey(closed, (connection) => `${connection.host} ${flowName(connection)}`).values()].flatMap(
     (group) => {
       const [first] = group
       if (first === undefined) return []
-      const ports = `${first.protocol.toUpperCase()} ${shortList(group.map(({ port }) => String(port)))}`
-      const clients = shortList(group.map(({ client, peer }) => client?.label ?? peer))
+      const ports = `${first.protocol.toUpperCase()} ${formatSortedShortList(group.map(({ port }) => String(port)))}`
+      const clients = formatSortedShortList(group.map(({ client, peer }) => client?.label ?? peer))
       const use = group.some(({ isEstablished }) => isEstablished) ? 'in use by' : 'needed by'
       return [
         `${first.host} closes ${ports}${first.isCeph ? ' (Ceph, see /etc/pve/ceph.conf)' : ''}, ${use} ${clients}`,
@@ -56,9 +58,9 @@ function describe(closed: readonly ClosedConnection[]): readonly string[] {
   )
 }
 
-/** A Ceph daemon may listen on another port of the range after its next start, so the flow has the whole range. */
+/** A Ceph flow gets the whole port range, because a daemon may listen on another port after its next start. */
 function suggestFlows(closed: readonly ClosedConnection[]): readonly SuggestedFlow[] {
-  return [...grouped(closed, flowName)].flatMap(([name, group]) => {
+  return [...groupByKey(closed, flowName)].flatMap(([name, group]) => {
     const [first] = group
     if (first === undefined) return []
     const from = [...new Set(group.flatMap(({ client }) => client?.sources ?? []))].toSorted()

@@ -1,17 +1,17 @@
-/** What the rules of a host's packet filter accept. Pure. */
-import type { AcceptRule, Ports } from '../../../../renderers/renderer.ts'
-import { containsPorts, isWithin } from './ranges.ts'
+/** Evaluates the accept rules of a host's packet filter. Pure. */
+import type { AcceptRule, PortOrRange } from '../../../../renderers/renderer.ts'
+import { containsPorts, isWithinSubnet } from './address-and-port-ranges.ts'
 
-export interface Inbound {
+export interface InboundTraffic {
   readonly protocol: string
-  /** An address or a subnet; null: anywhere. */
+  /** An address or a subnet. Null means any source. */
   readonly source: string | null
-  readonly ports: Ports
-  /** The interfaces that it may arrive on; null: not known, so that every interface matches. */
+  readonly ports: PortOrRange
+  /** The interfaces on which the traffic may arrive. Null if they are unknown; every interface then matches. */
   readonly interfaces: readonly string[] | null
 }
 
-export function matchingRules(rules: readonly AcceptRule[], inbound: Inbound): readonly AcceptRule[] {
+export function matchingAcceptRules(rules: readonly AcceptRule[], inbound: InboundTraffic): readonly AcceptRule[] {
   const { protocol, source, ports, interfaces } = inbound
   return rules.filter(
     (rule) =>
@@ -19,18 +19,20 @@ export function matchingRules(rules: readonly AcceptRule[], inbound: Inbound): r
       containsPorts(rule.ports, ports) &&
       (interfaces === null || interfaces.some((name) => matchesInterface(rule.interface, name))) &&
       (rule.from === null ||
-        (source !== null && (rule.from.includes(source) || rule.from.some((from) => isWithin(source, from))))),
+        (source !== null && (rule.from.includes(source) || rule.from.some((from) => isWithinSubnet(source, from))))),
   )
 }
 
 /** Whether `after` may drop something that `before` accepts. */
-export function isStricter(before: readonly AcceptRule[], after: readonly AcceptRule[]): boolean {
+export function isFilterStricter(before: readonly AcceptRule[], after: readonly AcceptRule[]): boolean {
   const unchanged = new Set(after.map((rule) => JSON.stringify(rule)))
   return before
     .filter((rule) => !unchanged.has(JSON.stringify(rule)))
     .some(({ protocol, from, ports: list, interface: name }) =>
       (from ?? [null]).some((source) =>
-        list.some((ports) => matchingRules(after, { protocol, source, ports, interfaces: [name ?? ''] }).length === 0),
+        list.some(
+          (ports) => matchingAcceptRules(after, { protocol, source, ports, interfaces: [name ?? ''] }).length === 0,
+        ),
       ),
     )
 }

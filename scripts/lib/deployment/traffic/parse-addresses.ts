@@ -1,23 +1,23 @@
-/** The output of `ip -o addr show`. */
-import { requiredOutput, UnreadableError } from './command-output.ts'
+/** Parses the output of `ip -o addr show`. */
+import { requiredCommandOutput, TrafficQueryError } from './command-output.ts'
 import type { NamedOutputs } from '../host/client/traffic.ts'
 
-export interface InterfaceAddress {
+export interface LiveInterfaceAddress {
   readonly interface: string
   readonly ip: string
   /** The directly connected subnet, as an address with its prefix. */
   readonly subnet: string
 }
 
-/** The addresses in a host's answer. Throws an UnreadableError if there are none. */
-export function parseAddresses(outputs: NamedOutputs): readonly InterfaceAddress[] {
-  const output = requiredOutput(outputs, 'addresses', '"ip -o addr show"')
+/** Throws a TrafficQueryError if the host's response contains no address. */
+export function parseInterfaceAddresses(outputs: NamedOutputs): readonly LiveInterfaceAddress[] {
+  const output = requiredCommandOutput(outputs, 'addresses', '"ip -o addr show"')
   const lines = output.matchAll(/^\d+: (\S+)\s+inet6? ([\da-f.:]+)(\/\d+)?(?: peer ([\da-f.:/]+))?/gm)
   const addresses = Array.from(lines, ([, name = '', ip = '', prefix = '', peer]) => ({
     interface: name,
     ip,
     subnet: peer ?? `${ip}${prefix}`,
   }))
-  if (addresses.length === 0) throw new UnreadableError('"ip -o addr show" lists no address')
+  if (addresses.length === 0) throw new TrafficQueryError('"ip -o addr show" lists no address')
   return addresses
 }

@@ -1,34 +1,42 @@
-/** Ports that a service of the lab stops using in this run. A host's first filter may close them. */
+/**
+ * Finds the ports that a service of the lab stops using in this run. A host's first packet filter is allowed to close
+ * them.
+ */
 import type { ServiceFlow } from '../../bundle/lab-traffic.ts'
 import type { DeployRequest } from '../request.ts'
-import type { Course } from '../step/course.ts'
+import type { RolloutState } from '../step/rollout-state.ts'
 import type { ClosedConnection } from './closed-connections.ts'
-import { earlierFlows, settingValues } from './earlier-lab.ts'
-import { containsPorts } from './ranges.ts'
+import { renderDeployedFlows, settingNumbersAndAddresses } from './deployed-flows.ts'
+import { containsPorts } from './address-and-port-ranges.ts'
 
-/** Marks the connections to such ports as intended. `filter`: the service of the packet filter. */
+/**
+ * Marks the closing of connections to such ports as intended. `filterService` is the service that provides the packet
+ * filter.
+ */
 export async function markRetiredPorts(
   request: Pick<DeployRequest, 'renderCommit'>,
-  course: Course,
-  filter: string,
+  state: RolloutState,
+  filterService: string,
   closed: readonly ClosedConnection[],
 ): Promise<readonly ClosedConnection[]> {
-  const steps = course.rollout.waves.flat().filter(({ service }) => service !== filter)
-  const changedOn = (host: string): readonly string[] =>
+  const steps = state.rollout.waves.flat().filter(({ service }) => service !== filterService)
+  const changedServices = (host: string): readonly string[] =>
     steps.filter(({ writes }) => writes.some((write) => write.host === host)).map(({ service }) => service)
-  const isOpenQuestion = ({ host, client, isIntended }: ClosedConnection): boolean =>
-    client !== null && !isIntended && changedOn(host).length > 0
-  if (!closed.some(isOpenQuestion)) return closed
-  const earlier = await earlierFlows(request, course)
+  const mayBeRetired = ({ host, client, isIntended }: ClosedConnection): boolean =>
+    client !== null && !isIntended && changedServices(host).length > 0
+  if (!closed.some(mayBeRetired)) return closed
+  const deployedFlows = await renderDeployedFlows(request, state)
   const isRetired = (connection: ClosedConnection, service: string): boolean => {
-    if (hasPort(course.target.traffic?.flows ?? [], service, connection)) return false
-    if (earlier !== null) return hasPort(earlier, service, connection)
+    if (hasPort(state.target.traffic?.flows ?? [], service, connection)) return false
+    if (deployedFlows !== null) return hasPort(deployedFlows, service, connection)
     const { host, port } = connection
-    const [before, after] = [course.before, course.target.hosts].map((hosts) => settingValues([hosts[host]], service))
+    const [before, after] = [state.before, state.target.hosts].map((hosts) =>
+      settingNumbersAndAddresses([hosts[host]], service),
+    )
     return before?.has(String(port)) === true && after?.has(String(port)) !== true
   }
   return closed.map((connection) =>
-    isOpenQuestion(connection) && changedOn(connection.host).some((service) => isRetired(connection, service))
+    mayBeRetired(connection) && changedServices(connection.host).some((service) => isRetired(connection, service))
       ? { ...connection, isIntended: true }
       : connection,
   )

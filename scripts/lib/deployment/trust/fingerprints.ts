@@ -1,47 +1,50 @@
-/** Fingerprints that a person confirmed, as they were given: HOST=FINGERPRINT, or lines of a file. */
+/** Parses the fingerprints that the user confirmed, given as HOST=FINGERPRINT arguments or in a file. */
 import { FailureError } from '../../failure.ts'
 
-/** By host, in the order in which they were given. */
-export type Confirmed = ReadonlyMap<string, readonly string[]>
+/** By host, in the order given. */
+export type ConfirmedFingerprints = ReadonlyMap<string, readonly string[]>
 
-/** What `ssh-keygen -lf` prints may be around it: "256 SHA256:… root@pve1 (ED25519)". */
-const sha256 = /(?<![\w/+])SHA256:[A-Za-z0-9+/]{43}(?![\w/+])/
-const md5 = /(?:[0-9a-f]{2}:){15}[0-9a-f]{2}/i
+/** Also matches within the full output of `ssh-keygen -lf`, such as "256 SHA256:… root@pve1 (ED25519)". */
+const sha256Pattern = /(?<![\w/+])SHA256:[A-Za-z0-9+/]{43}(?![\w/+])/
+const md5Pattern = /(?:[0-9a-f]{2}:){15}[0-9a-f]{2}/i
 
-/** The fingerprint in a text. Throws a FailureError (exit 2) where there is none. */
-export function fingerprintIn(text: string, where: string): string {
-  const found = sha256.exec(text)?.[0]
+/** Extracts the fingerprint from a text. Throws a FailureError (exit 2) if there is none. */
+export function parseFingerprint(text: string, where: string): string {
+  const found = sha256Pattern.exec(text)?.[0]
   if (found !== undefined) return found
-  const isMd5 = md5.test(text)
+  const isMd5 = md5Pattern.test(text)
   const what = isMd5 ? 'this is an MD5 fingerprint, which can be forged' : 'this is no fingerprint'
   const keygen = `ssh-keygen ${isMd5 ? '-E sha256 ' : ''}-lf /etc/ssh/ssh_host_ed25519_key.pub`
   const next = `copy what "${keygen}" prints on the host's own console: SHA256: and 43 characters`
   throw new FailureError({ code: 'usage', what, where, now: 'no host was contacted', next }, 2)
 }
 
-/** Each word is HOST or HOST=FINGERPRINT. Gives the hosts, and what was confirmed of them. */
-export function confirmedIn(words: readonly string[]): {
+/** Each argument is HOST or HOST=FINGERPRINT. Returns all named hosts and their fingerprints. */
+export function parseFingerprintArgs(args: readonly string[]): {
   readonly hosts: readonly string[]
-  readonly confirmed: Confirmed
+  readonly confirmed: ConfirmedFingerprints
 } {
-  const pairs = words.map((word) => /^([^=]*)(?:=(.*))?$/s.exec(word) ?? [word, word])
-  const given = pairs.flatMap(([word = '', host = '', text]) =>
-    text === undefined ? [] : [[host, fingerprintIn(text, word)] as const],
+  const pairs = args.map((arg) => /^([^=]*)(?:=(.*))?$/s.exec(arg) ?? [arg, arg])
+  const given = pairs.flatMap(([arg = '', host = '', text]) =>
+    text === undefined ? [] : [[host, parseFingerprint(text, arg)] as const],
   )
-  return { hosts: [...new Set(pairs.map(([, host = '']) => host))], confirmed: byHost(given) }
+  return { hosts: [...new Set(pairs.map(([, host = '']) => host))], confirmed: groupByHost(given) }
 }
 
-/** A line for each: HOST, then the fingerprint or all that ssh-keygen printed. Empty lines and those that begin with "#" are passed over. */
-export function confirmedInFile(text: string, file: string): Confirmed {
+/**
+ * Each line has a host name followed by a fingerprint or the full ssh-keygen output. Empty lines and lines that start
+ * with "#" are skipped.
+ */
+export function parseFingerprintFile(text: string, file: string): ConfirmedFingerprints {
   const lines = text.split(/\r?\n/).map((line, index) => ({ line: line.trim(), where: `${file}:${index + 1}` }))
-  return byHost(
+  return groupByHost(
     lines
       .filter(({ line }) => line !== '' && !line.startsWith('#'))
-      .map(({ line, where }) => [line.split(/[\s=]/)[0] ?? '', fingerprintIn(line, where)] as const),
+      .map(({ line, where }) => [line.split(/[\s=]/)[0] ?? '', parseFingerprint(line, where)] as const),
   )
 }
 
-function byHost(pairs: readonly (readonly [host: string, fingerprint: string])[]): Confirmed {
+function groupByHost(pairs: readonly (readonly [host: string, fingerprint: string])[]): ConfirmedFingerprints {
   const all = new Map<string, readonly string[]>()
   for (const [host, fingerprint] of pairs) all.set(host, [...new Set([...(all.get(host) ?? []), fingerprint])])
   return all

@@ -1,87 +1,97 @@
-/** What hosts show of themselves, against what is pinned for them. */
+/** Compares the keys that hosts present with the pinned ones. */
 import pLimit from 'p-limit'
-import { entriesOf } from '../../bundle/entry.ts'
-import type { Rendering, Way } from '../../bundle/rendering.ts'
+import { routeEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { Rendering, SshRoute } from '../../bundle/rendering.ts'
 import { FailureError } from '../../failure.ts'
-import { placeOf, type KnownHosts } from '../ssh/known-hosts.ts'
-import type { Pin } from './known-hosts-lines.ts'
-import type { Shown } from '../ssh/key-reader.ts'
+import { knownHostsName, type KnownHosts } from '../ssh/known-hosts.ts'
+import type { HostKeyPin } from './edit-known-hosts.ts'
+import type { KeyScanResult } from '../ssh/key-scan.ts'
 
-export interface HostKeys {
+export interface HostKeyComparison {
   readonly host: string
-  /** Everywhere that a deployer may come in by. */
-  readonly places: readonly Place[]
-  /** Keys that the host shows, and that nobody is to trust. */
+  /** All SSH endpoints of the host. */
+  readonly places: readonly EndpointKeys[]
+  /** Keys that the host presents although they are revoked. */
   readonly revoked: readonly Buffer[]
 }
 
-export interface Place {
-  /** As known_hosts names it. */
+export interface EndpointKeys {
+  /** The endpoint's name in known_hosts. */
   readonly name: string
   readonly shown: readonly Buffer[]
-  /** Why nobody answered there; null where somebody did. */
+  /** Why the endpoint did not respond, or null if it did. */
   readonly why: string | null
-  /** Those that are not revoked. */
+  /** The pinned keys, except revoked ones. */
   readonly pinned: readonly Buffer[]
 }
 
-/** pinned: deployers know it everywhere; new: not everywhere yet; changed: a key is pinned that it does not show; away: nobody answers. */
-export type Standing = 'pinned' | 'new' | 'changed' | 'away'
+/**
+ * pinned: every endpoint has a pin. new: some endpoints have none yet. changed: the host does not present a pinned key.
+ * away: the host is unreachable.
+ */
+export type PinStatus = 'pinned' | 'new' | 'changed' | 'away'
 
-/** Hosts asked at the same time. */
-const atOnce = 32
+const maxConcurrentScans = 32
 
-/** Asks the hosts, side by side, for their keys. That one does not answer is an answer, too. */
-export async function askForKeys(
+/** Scans the hosts concurrently. An unreachable host is reported in the result instead of causing an error. */
+export async function scanHostKeys(
   { hosts }: Rendering,
   names: readonly string[],
-  read: (host: string, way: Way) => Promise<readonly Shown[]>,
-): Promise<ReadonlyMap<string, readonly Shown[]>> {
-  const limit = pLimit(atOnce)
-  const ask = async (host: string, way: Way) =>
-    await read(host, way).catch((error: unknown) => {
+  scan: (host: string, way: SshRoute) => Promise<readonly KeyScanResult[]>,
+): Promise<ReadonlyMap<string, readonly KeyScanResult[]>> {
+  const limit = pLimit(maxConcurrentScans)
+  const scanHost = async (host: string, way: SshRoute) =>
+    await scan(host, way).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
-      return entriesOf(way).map((entry): Shown => ({ entry, keys: [], why: error.failure.what }))
+      return routeEndpoints(way).map((entry): KeyScanResult => ({ entry, keys: [], why: error.failure.what }))
     })
-  const asked = names.flatMap((name) => hosts[name] ?? [])
+  const bundles = names.flatMap((name) => hosts[name] ?? [])
   return new Map(
-    await Promise.all(asked.map(({ host, way }) => limit(async () => [host, await ask(host, way)] as const))),
+    await Promise.all(bundles.map(({ host, way }) => limit(async () => [host, await scanHost(host, way)] as const))),
   )
 }
 
-export function hostKeys(host: string, shown: readonly Shown[], known: KnownHosts): HostKeys {
-  const judged = shown.map(({ entry: { address, port }, keys, why }) => {
+export function compareHostKeys(host: string, scans: readonly KeyScanResult[], known: KnownHosts): HostKeyComparison {
+  const compared = scans.map(({ entry: { address, port }, keys, why }) => {
     const { keys: pinned, judge } = known.keysFor(address, port)
     const isRevoked = (key: Buffer) => judge(key) === 'revoked'
-    const place = { name: placeOf(address, port), shown: keys, why, pinned: pinned.filter((key) => !isRevoked(key)) }
+    const place = {
+      name: knownHostsName(address, port),
+      shown: keys,
+      why,
+      pinned: pinned.filter((key) => !isRevoked(key)),
+    }
     return { place, revoked: keys.filter(isRevoked) }
   })
-  return { host, places: judged.map(({ place }) => place), revoked: judged.flatMap(({ revoked }) => revoked) }
+  return { host, places: compared.map(({ place }) => place), revoked: compared.flatMap(({ revoked }) => revoked) }
 }
 
-/** Every key that the host shows, each once. */
-export function shownBy({ places }: Pick<HostKeys, 'places'>): readonly Buffer[] {
+/** The distinct keys that the host presents on any endpoint. */
+export function presentedKeys({ places }: Pick<HostKeyComparison, 'places'>): readonly Buffer[] {
   const all = places.flatMap(({ shown }) => shown)
   return all.filter((key, index) => all.findIndex((other) => other.equals(key)) === index)
 }
 
-/** Pins whose key the host does not show any more. A place where nobody answers is judged by the others. */
-export function outdated(keys: HostKeys): readonly Pin[] {
-  const anywhere = shownBy(keys)
-  if (anywhere.length === 0) return []
+/**
+ * Returns the pins whose key the host no longer presents. The pins of an unreachable endpoint are compared with the
+ * keys from the other endpoints.
+ */
+export function findOutdatedPins(keys: HostKeyComparison): readonly HostKeyPin[] {
+  const allPresented = presentedKeys(keys)
+  if (allPresented.length === 0) return []
   return keys.places.flatMap(({ name, shown, why, pinned }) =>
     pinned
-      .filter((key) => !includes(why === null ? shown : anywhere, key))
+      .filter((key) => !includesKey(why === null ? shown : allPresented, key))
       .map((key) => ({ host: keys.host, place: name, key })),
   )
 }
 
-export function standingOf(keys: HostKeys): Standing {
-  if (outdated(keys).length > 0) return 'changed'
+export function hostPinStatus(keys: HostKeyComparison): PinStatus {
+  if (findOutdatedPins(keys).length > 0) return 'changed'
   if (keys.places.every(({ why }) => why !== null)) return 'away'
   return keys.places.every(({ pinned }) => pinned.length > 0) ? 'pinned' : 'new'
 }
 
-export function includes(keys: readonly Buffer[], key: Buffer): boolean {
+export function includesKey(keys: readonly Buffer[], key: Buffer): boolean {
   return keys.some((other) => other.equals(key))
 }

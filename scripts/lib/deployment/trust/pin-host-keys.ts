@@ -1,38 +1,38 @@
-/** The pins as they are to be once everything that a person confirmed is in them. */
+/** Computes the new known_hosts from the fingerprints that the user confirmed. */
 import { FailureError } from '../../failure.ts'
-import { confirmedPins, type PinChange } from './confirmed-pins.ts'
-import { hostKeys } from './host-keys.ts'
-import { knownElsewhere } from './known-elsewhere.ts'
+import { planHostPins, type PinChange } from './confirmed-pins.ts'
+import { compareHostKeys } from './host-keys.ts'
+import { findAlreadyTrustedKeys } from './user-known-hosts.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
-import { withoutPins, withPins } from './known-hosts-lines.ts'
+import { removePins, addPins } from './edit-known-hosts.ts'
 import type { TrustRequest } from './trust-request.ts'
-import type { Shown } from '../ssh/key-reader.ts'
+import type { KeyScanResult } from '../ssh/key-scan.ts'
 
-export interface Trusted extends PinChange {
-  /** Of the whole known_hosts. */
+export interface KnownHostsUpdate extends PinChange {
+  /** The complete new known_hosts. */
   readonly text: string
 }
 
 /**
- * All that was asked for, or a FailureError and nothing: of three fingerprints from three consoles one that is wrong is reason enough to look at the
- * others again. `shown`: by host. `known`: what `text` says.
+ * Pins all requested keys, or throws a FailureError and pins none, because one wrong fingerprint is a reason to recheck
+ * the others. `scans` is keyed by host, and `known` is the parsed `text`.
  */
 export function pinHostKeys(
   { confirmed, from, replace }: TrustRequest,
-  shown: ReadonlyMap<string, readonly Shown[]>,
+  scans: ReadonlyMap<string, readonly KeyScanResult[]>,
   text: string,
   known: KnownHosts,
-): Trusted {
-  const changes = [...shown].flatMap(([host, keys]) => {
-    const fingerprints = confirmed.get(host) ?? (from === null ? [] : knownElsewhere(host, keys, from))
+): KnownHostsUpdate {
+  const changes = [...scans].flatMap(([host, keys]) => {
+    const fingerprints = confirmed.get(host) ?? (from === null ? [] : findAlreadyTrustedKeys(host, keys, from))
     return fingerprints.length === 0
       ? []
-      : [confirmedPins(hostKeys(host, keys, known), fingerprints, replace.includes(host))]
+      : [planHostPins(compareHostKeys(host, keys, known), fingerprints, replace.includes(host))]
   })
   const add = changes.flatMap((change) => change.add)
   const drop = changes.flatMap((change) => change.drop)
   try {
-    return { add, drop, text: withPins(withoutPins(text, drop), add) }
+    return { add, drop, text: addPins(removePins(text, drop), add) }
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error)
     const next = 'take that line out by hand, or have it name the other hosts one by one, and run again'

@@ -1,68 +1,73 @@
-/** Whose keys are to be looked at or pinned, from the words of a command line. */
+/** Determines from the command line which hosts' keys to show or pin. */
 import { readFile } from 'node:fs/promises'
 import type { Rendering } from '../../bundle/rendering.ts'
-import { wrongUsage } from '../../failure.ts'
-import { pinsIn } from './access.ts'
-import { confirmedIn, confirmedInFile, fingerprintIn, type Confirmed } from './fingerprints.ts'
+import { usageError } from '../../failure.ts'
+import { parseKnownHostsFile } from './access.ts'
+import {
+  parseFingerprintArgs,
+  parseFingerprintFile,
+  parseFingerprint,
+  type ConfirmedFingerprints,
+} from './fingerprints.ts'
 import type { KnownHosts } from '../ssh/known-hosts.ts'
 import { refuseUnknownHosts } from '../../bundle/unknown-hosts.ts'
-import { hostsToAsk } from '../state/survey.ts'
+import { hostsToInspect } from '../state/survey.ts'
 
-export interface TrustWords {
-  /** HOST or HOST=FINGERPRINT; none: every host that is deployed to. */
+export interface TrustArguments {
+  /** Each is HOST or HOST=FINGERPRINT. Empty means all hosts that are deployed to. */
   readonly words: readonly string[]
-  /** That of the one host that is named. */
+  /** The fingerprint of the single host in `words`. */
   readonly fingerprint?: string
-  /** A file with a host and its fingerprint on each line. */
+  /** The path of a file with a host and its fingerprint on each line. */
   readonly confirmed?: string
-  /** Somebody's own known_hosts. */
+  /** The path of the user's own known_hosts. */
   readonly from?: string
-  /** Hosts whose pinned keys may be forgotten for others. */
+  /** Hosts whose pinned keys may be replaced. */
   readonly replace: readonly string[]
 }
 
 export interface TrustRequest {
   readonly hosts: readonly string[]
-  readonly confirmed: Confirmed
+  readonly confirmed: ConfirmedFingerprints
   readonly from: { readonly known: KnownHosts; readonly file: string } | null
   readonly replace: readonly string[]
 }
 
-/** Throws a FailureError (exit 2) for words that do not go together. */
-export async function trustRequest(given: TrustWords, rendering: Rendering): Promise<TrustRequest> {
+/** Throws a FailureError (exit 2) for an invalid combination of arguments. */
+export async function parseTrustRequest(given: TrustArguments, rendering: Rendering): Promise<TrustRequest> {
   const { words, fingerprint, confirmed: list, from: file, replace } = given
-  const named = confirmedIn(words)
-  const listed = list === undefined ? new Map() : confirmedInFile(await textOf(list), list)
-  const single = fingerprint === undefined ? new Map() : singleOf(fingerprint, words)
-  const confirmed: Confirmed = new Map([...listed, ...named.confirmed, ...single])
-  const asked = [...new Set([...named.hosts, ...confirmed.keys()])]
-  refuseUnknownHosts(rendering, asked, 'quorate trust')
+  const named = parseFingerprintArgs(words)
+  const listed = list === undefined ? new Map() : parseFingerprintFile(await readTextFile(list), list)
+  const single = fingerprint === undefined ? new Map() : singleHostFingerprint(fingerprint, words)
+  const confirmed: ConfirmedFingerprints = new Map([...listed, ...named.confirmed, ...single])
+  const requested = [...new Set([...named.hosts, ...confirmed.keys()])]
+  refuseUnknownHosts(rendering, requested, 'quorate trust')
   refuseUnknownHosts(rendering, replace, '--replace')
-  const from = file === undefined ? null : { known: pinsIn(await textOf(file), file), file }
-  const bare = [...(confirmed.size === 0 ? [] : asked), ...replace].find((host) => !confirmed.has(host))
-  if (bare !== undefined && from === null)
-    throw wrongUsage(
+  const from = file === undefined ? null : { known: parseKnownHostsFile(await readTextFile(file), file), file }
+  const unconfirmed = [...(confirmed.size === 0 ? [] : requested), ...replace].find((host) => !confirmed.has(host))
+  if (unconfirmed !== undefined && from === null)
+    throw usageError(
       'usage',
-      `no fingerprint was given for ${bare}`,
-      bare,
-      `name it as ${bare}=SHA256:…, or leave ${bare} out`,
+      `no fingerprint was given for ${unconfirmed}`,
+      unconfirmed,
+      `name it as ${unconfirmed}=SHA256:…, or leave ${unconfirmed} out`,
     )
-  // Of a guest that a deployment makes its node tells the keys.
-  const pinned = hostsToAsk(rendering).filter((host) => rendering.hosts[host]?.way.guest === undefined)
-  return { hosts: asked.length > 0 ? asked : pinned, confirmed, from, replace }
+  // A guest that quorate creates needs no pin, because its node reports its keys.
+  const needingPins = hostsToInspect(rendering).filter((host) => rendering.hosts[host]?.way.guest === undefined)
+  return { hosts: requested.length > 0 ? requested : needingPins, confirmed, from, replace }
 }
 
-function singleOf(fingerprint: string, words: readonly string[]): Confirmed {
-  const [host] = words
-  if (host !== undefined && words.length === 1 && !host.includes('='))
-    return new Map([[host, [fingerprintIn(fingerprint, '--fingerprint')]]])
+function singleHostFingerprint(fingerprint: string, args: readonly string[]): ConfirmedFingerprints {
+  const [host] = args
+  if (host !== undefined && args.length === 1 && !host.includes('='))
+    return new Map([[host, [parseFingerprint(fingerprint, '--fingerprint')]]])
   const next = 'name that host alone; for several at once: quorate trust HOST=SHA256:… HOST=SHA256:…'
-  throw wrongUsage('usage', 'a fingerprint is that of one host', '--fingerprint', next)
+  throw usageError('usage', 'a fingerprint is that of one host', '--fingerprint', next)
 }
 
-async function textOf(file: string): Promise<string> {
+async function readTextFile(file: string): Promise<string> {
   return await readFile(file, 'latin1').catch((error: unknown) => {
-    const why = error instanceof Error ? error.message : String(error)
-    throw wrongUsage('file-unreadable', `the file cannot be read: ${why}`, file, 'name a file that you may read')
+    const reason = error instanceof Error ? error.message : String(error)
+    throw usageError('file-unreadable', `the file cannot be read: ${reason}`, file, 'name a file that you may read')
   })
 }

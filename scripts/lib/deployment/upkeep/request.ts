@@ -1,30 +1,33 @@
-/** What a run of updates is asked to do, and by what means. */
-import type { Group, Id, Lab, Program } from '../../../../renderers/renderer.ts'
+/** The options and dependencies of an upkeep run. */
+import type { Group, Id, Lab, UpgradableProgram } from '../../../../renderers/renderer.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import type { Workplace } from '../run/lease/locked.ts'
+import type { LockedContext } from '../run/lease/with-lock.ts'
 
-export interface UpkeepRequest extends Workplace {
+export interface UpkeepRequest extends LockedContext {
   readonly lab: Lab
   readonly target: Rendering
-  readonly programs: readonly Program[]
+  readonly programs: readonly UpgradableProgram[]
   readonly apply: boolean
-  /** Only these hosts have a turn; empty: all. */
+  /** The hosts to update. Empty means all hosts. */
   readonly only: readonly string[]
-  /** Hosts that count as lost. */
+  /** The hosts that are treated as down. */
   readonly without: readonly string[]
   readonly acceptOutage: readonly Id[]
-  /** Begins a new round, also where hosts still wait with the packages of the last. */
+  /** Starts a new round, even if some hosts have not yet installed the packages of the previous round. */
   readonly fresh: boolean
-  /** Nobody is watching. */
+  /** True if no person is supervising the run. */
   readonly unattended: boolean
   readonly postponeRestarts: boolean
   readonly powerSwitchTried: boolean
   readonly backupFirst: boolean
-  /** A kernel that did not boot gets another trial. */
+  /** Gives a kernel that failed to boot another trial boot. */
   readonly retryKernel?: boolean
-  /** Hosts that this run is at work on. */
+  /** The hosts that this run itself is running on. */
   readonly own: readonly string[]
-  /** Why the groups are not healthy but for these hosts, or do not stay so for their soak; null where they are. */
-  unhealthy(groups: readonly Group[], lost: readonly string[]): Promise<string | null>
-  tell(host: string, detail: string): void
+  /**
+   * Returns why the groups are unhealthy, ignoring the `lost` hosts, or why they do not stay healthy for their soak
+   * time. Null if they are healthy.
+   */
+  checkGroupHealth(groups: readonly Group[], lost: readonly string[]): Promise<string | null>
+  reportProgress(host: string, detail: string): void
 }

@@ -1,38 +1,41 @@
-/** A host's interface, as its way into a network. */
-import type { LinkFact, Spot } from '../../../../renderers/renderer.ts'
+/** A host's interface and the network that it connects to, as found during an import. */
+import type { InterfaceImportFact, HostFileLocation } from '../../../../renderers/renderer.ts'
 
-export interface Attachment {
+export interface ImportedAttachment {
   readonly host: string
   readonly network: string
   readonly carrier: string
-  /** The network's own interface, of one that a service carries; else null. */
+  /** The network's own interface if a service carries it (a VPN); otherwise null. */
   readonly interface: string | null
   readonly bridge: string | null
-  /** The physical one. */
+  /** The physical interface. */
   readonly port: string | null
-  /** With prefix. */
+  /** In CIDR notation. */
   readonly addresses: readonly string[]
   readonly gateways: readonly string[]
   readonly mtu: number | null
-  readonly at: Spot
+  readonly at: HostFileLocation
   readonly byDhcp?: true
-  /** The host was reached by an address of it. */
+  /** quorate connected to the host at one of these addresses. */
   readonly isReached?: true
 }
 
-/** One on a port, of a network that has no name yet. */
-export type PhysicalAttachment = Attachment & { readonly port: string; readonly carrier: 'physical' }
+/** An attachment on a physical port, whose network has not been named yet. */
+export type PhysicalAttachment = ImportedAttachment & { readonly port: string; readonly carrier: 'physical' }
 
-/** A bridge without a port has its own name for one. */
-export function physicalAttachment(host: string, link: LinkFact & { readonly at: Spot }): PhysicalAttachment {
+/** A bridge without a port uses its own name as the port. */
+export function createPhysicalAttachment(
+  host: string,
+  link: InterfaceImportFact & { readonly at: HostFileLocation },
+): PhysicalAttachment {
   const { interface: name, ports, addresses, gateways, mtu, at } = link
-  const place = { bridge: ports === null ? null : name, port: ports?.[0] ?? name }
+  const portAndBridge = { bridge: ports === null ? null : name, port: ports?.[0] ?? name }
   const attachment = {
     host,
     network: name,
     carrier: 'physical',
     interface: null,
-    ...place,
+    ...portAndBridge,
     addresses,
     gateways,
     mtu,

@@ -1,53 +1,67 @@
-/** Tells GitHub how a deployment ended. */
+/** Reports the result of a deployment to GitHub. */
 import { FailureError } from '../../failure.ts'
-import { findMarked } from './comment-marker.ts'
+import { findMarkedBodyIndex } from './comment-marker.ts'
 import {
-  closingText,
-  deploymentBody,
-  deploymentTitle,
-  labOf,
-  statusText,
-  waitingBody,
-} from './deployment-announcement.ts'
-import type { Surroundings } from './deployment-announcement.ts'
-import { endOf, isWell, type End, type Ending } from '../text/deployment-end.ts'
-import type { GitHub } from './github-api.ts'
-import { postComment } from './post-comment.ts'
-import { closeIssue, keepIssue, openIssue, type Issue, type IssueTarget } from './own-issue.ts'
-import { at, mergedPullRequest } from './pull-request.ts'
+  deploymentIssueClosingComment,
+  deploymentReportBody,
+  deploymentIssueTitle,
+  deploymentLabName,
+  commitStatusDescription,
+  blockedCommitCommentBody,
+} from './deployment-report.ts'
+import type { DeploymentReportContext } from './deployment-report.ts'
+import {
+  classifyDeployment,
+  isDeploymentSuccessful,
+  type DeploymentStatus,
+  type DeploymentExitInfo,
+} from '../text/deployment-status.ts'
+import type { GitHubClient } from './github-api.ts'
+import { createOrUpdateComment } from './post-comment.ts'
+import {
+  closeIssue,
+  createOrUpdateIssue,
+  findOpenIssue,
+  type GitHubIssue,
+  type TrackingIssueQuery,
+} from './tracking-issue.ts'
+import { getNestedProperty, findMergedPullRequest } from './pull-request.ts'
 
-/** Who tells whom. */
-export interface Audience {
-  readonly github: GitHub
+/** The repository to report to, and the account that reports. */
+export interface GitHubReportTarget {
+  readonly github: GitHubClient
   /** "owner/name". */
   readonly repository: string
-  /** Who wrote what is there already: the token's own login. */
+  /** The token's login, used to find its earlier issues and comments. */
   readonly author: string
 }
 
 /**
- * Does each thing that is due, also where another one fails, and gives what was done, a line each. Afterwards it throws the first FailureError.
- * The order is that of need: whoever reads the issue can act.
+ * Runs every reporting task even if one fails, logs a line for each, and then throws the first FailureError. The issue
+ * comes first, because it is what lets an operator act.
  */
 export async function announceDeployment(
-  ending: Ending,
-  around: Surroundings,
-  audience: Audience,
-  tell: (line: string) => void,
+  result: DeploymentExitInfo,
+  reportContext: DeploymentReportContext,
+  target: GitHubReportTarget,
+  log: (line: string) => void,
 ): Promise<void> {
-  const end = endOf(ending)
-  const { commit } = ending
+  const status = classifyDeployment(result)
+  const { commit } = result
   const tasks = [
-    () => (isWell(end) ? finish(ending, audience) : raise(ending, end, around, audience)),
-    ...(commit === null ? [] : [() => tellPullRequest(ending, end, commit, around, audience)]),
-    ...(commit === null ? [] : [() => setStatus(ending, end, commit, around, audience)]),
-    ...(commit === null ? [] : [() => recordDeployment(ending, end, commit, around, audience)]),
+    () =>
+      isDeploymentSuccessful(status)
+        ? closeDeploymentIssue(result, target)
+        : raiseDeploymentIssue(result, status, reportContext, target),
+    ...(commit === null ? [] : [() => commentOnPullRequest(result, status, commit, reportContext, target)]),
+    ...(commit === null ? [] : [() => setCommitStatus(result, status, commit, reportContext, target)]),
+    ...(commit === null ? [] : [() => recordDeployment(result, status, commit, reportContext, target)]),
   ]
   const failures: FailureError[] = []
   for (const task of tasks) {
     try {
       const line = await task()
-      if (line !== null) tell(line)
+      if (line !== null) log(line)
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
       failures.push(error)
@@ -56,91 +70,104 @@ export async function announceDeployment(
   if (failures[0] !== undefined) throw failures[0]
 }
 
-/** Every host is where it should be: what was open about it is over. */
-async function finish(ending: Ending, { github, repository, author }: Audience): Promise<string | null> {
-  const issue = await openIssue(github, targetOf(ending, repository, author))
+/** Closes the open issue, if any, after a successful deployment. */
+async function closeDeploymentIssue(
+  result: DeploymentExitInfo,
+  { github, repository, author }: GitHubReportTarget,
+): Promise<string | null> {
+  const issue = await findOpenIssue(github, issueTarget(result, repository, author))
   if (issue === null) return null
-  await closeIssue(github, repository, issue, closingText(ending))
+  await closeIssue(github, repository, issue, deploymentIssueClosingComment(result))
   return `issue ${issue.number} is closed`
 }
 
-/** One issue for all that is not over. A commit that waits for it is told in a comment there, so that what happened stays on top. */
-async function raise(
-  ending: Ending,
-  end: End,
-  around: Surroundings,
-  { github, repository, author }: Audience,
+/**
+ * All unresolved deployments share one issue. A blocked commit is reported in a comment there, so that the original
+ * failure stays at the top.
+ */
+async function raiseDeploymentIssue(
+  result: DeploymentExitInfo,
+  status: DeploymentStatus,
+  reportContext: DeploymentReportContext,
+  { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
-  const before = await openIssue(github, targetOf(ending, repository, author))
-  if (end.kind === 'held' && before !== null) return waitIn(before, ending, around, { github, repository, author })
-  const body = deploymentBody(ending, around, before?.body ?? null)
-  const { action, number } = await keepIssue(github, repository, before, { title: deploymentTitle(ending), body })
+  const before = await findOpenIssue(github, issueTarget(result, repository, author))
+  if (status.kind === 'held' && before !== null)
+    return commentOnBlockingIssue(before, result, reportContext, { github, repository, author })
+  const body = deploymentReportBody(result, reportContext, before?.body ?? null)
+  const { action, number } = await createOrUpdateIssue(github, repository, before, {
+    title: deploymentIssueTitle(result),
+    body,
+  })
   return `issue ${number} is ${action}`
 }
 
-async function waitIn(
-  { number }: Issue,
-  ending: Ending,
-  around: Surroundings,
-  { github, repository, author }: Audience,
+async function commentOnBlockingIssue(
+  { number }: GitHubIssue,
+  result: DeploymentExitInfo,
+  reportContext: DeploymentReportContext,
+  { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
-  const find = (bodies: readonly string[]) => findMarked(bodies, labOf(ending), 'waiting')
-  const bodyFor = (before: string | null) => waitingBody(ending, around, before)
-  const { action } = await postComment(github, { repository, number, author, find }, bodyFor)
+  const find = (bodies: readonly string[]) => findMarkedBodyIndex(bodies, deploymentLabName(result), 'waiting')
+  const buildBody = (before: string | null) => blockedCommitCommentBody(result, reportContext, before)
+  const { action } = await createOrUpdateComment(github, { repository, number, author, find }, buildBody)
   return `the comment on issue ${number} about waiting commits was ${action}`
 }
 
-/** Only what went wrong is worth a comment; one that says so is set right when all is well. */
-async function tellPullRequest(
-  ending: Ending,
-  end: End,
+/** Only a failure creates a comment. An existing comment is also updated after a success. */
+async function commentOnPullRequest(
+  result: DeploymentExitInfo,
+  status: DeploymentStatus,
   commit: string,
-  around: Surroundings,
-  { github, repository, author }: Audience,
+  reportContext: DeploymentReportContext,
+  { github, repository, author }: GitHubReportTarget,
 ): Promise<string | null> {
-  const number = await mergedPullRequest(commit, repository, github)
+  const number = await findMergedPullRequest(commit, repository, github)
   if (number === null) return null
-  const find = (bodies: readonly string[]) => findMarked(bodies, labOf(ending), 'deployment')
-  const bodyFor = (before: string | null) =>
-    before === null && isWell(end) ? null : deploymentBody(ending, around, before)
-  const { action } = await postComment(github, { repository, number, author, find }, bodyFor)
+  const find = (bodies: readonly string[]) => findMarkedBodyIndex(bodies, deploymentLabName(result), 'deployment')
+  const buildBody = (before: string | null) =>
+    before === null && isDeploymentSuccessful(status) ? null : deploymentReportBody(result, reportContext, before)
+  const { action } = await createOrUpdateComment(github, { repository, number, author, find }, buildBody)
   return action === 'unchanged' ? null : `the comment on pull request ${number} was ${action}`
 }
 
-async function setStatus(
-  ending: Ending,
-  end: End,
+async function setCommitStatus(
+  result: DeploymentExitInfo,
+  status: DeploymentStatus,
   commit: string,
-  { run }: Surroundings,
-  { github, repository }: Audience,
+  { run }: DeploymentReportContext,
+  { github, repository }: GitHubReportTarget,
 ): Promise<string> {
-  const state = isWell(end) ? 'success' : end.kind === 'unknown' ? 'error' : 'failure'
-  const context = environmentOf(ending)
+  const state = isDeploymentSuccessful(status) ? 'success' : status.kind === 'unknown' ? 'error' : 'failure'
+  const context = environmentName(result)
   const link = run === null ? {} : { target_url: run }
   await github.send('POST', `/repos/${repository}/statuses/${commit}`, {
     state,
     context,
-    description: statusText(end),
+    description: commitStatusDescription(status),
     ...link,
   })
   return `commit ${commit.slice(0, 7)} is marked: ${state}`
 }
 
-/** Of those that began. GitHub makes one of its own for the job's environment, at the commit of the workflow, which after a way back is another one. */
+/**
+ * Records only deployments that started. GitHub creates its own for the job's environment, but at the workflow's
+ * commit, which is not the deployed one after a rollback.
+ */
 async function recordDeployment(
-  ending: Ending,
-  end: End,
+  result: DeploymentExitInfo,
+  status: DeploymentStatus,
   commit: string,
-  { run }: Surroundings,
-  { github, repository }: Audience,
+  { run }: DeploymentReportContext,
+  { github, repository }: GitHubReportTarget,
 ): Promise<string | null> {
-  if (end.kind === 'held' || end.kind === 'busy' || end.kind === 'untouched') return null
-  const environment = environmentOf(ending)
-  const description = statusText(end)
+  if (status.kind === 'held' || status.kind === 'busy' || status.kind === 'untouched') return null
+  const environment = environmentName(result)
+  const description = commitStatusDescription(status)
   const listing = `/repos/${repository}/deployments`
-  // The commit is on the main branch already, and what has to be well for that is no matter here.
-  const asked = { ref: commit, environment, description, auto_merge: false, required_contexts: [] }
-  const id = at(await github.send('POST', listing, asked), 'id')
+  // The commit is already on the main branch, so skip auto-merge and the required status checks.
+  const request = { ref: commit, environment, description, auto_merge: false, required_contexts: [] }
+  const id = getNestedProperty(await github.send('POST', listing, request), 'id')
   if (!Number.isSafeInteger(id)) {
     const what = 'GitHub does not say which deployment it has made'
     throw new FailureError(
@@ -148,16 +175,16 @@ async function recordDeployment(
       4,
     )
   }
-  const state = isWell(end) ? 'success' : end.kind === 'unknown' ? 'error' : 'failure'
+  const state = isDeploymentSuccessful(status) ? 'success' : status.kind === 'unknown' ? 'error' : 'failure'
   const link = run === null ? {} : { log_url: run }
   await github.send('POST', `${listing}/${String(id)}/statuses`, { state, description, environment, ...link })
   return `deployment ${String(id)} of ${environment} is recorded: ${state}`
 }
 
-function environmentOf(ending: Ending): string {
-  return `quorate/${labOf(ending) ?? 'lab'}`.slice(0, 100)
+function environmentName(result: DeploymentExitInfo): string {
+  return `quorate/${deploymentLabName(result) ?? 'lab'}`.slice(0, 100)
 }
 
-function targetOf(ending: Ending, repository: string, author: string): IssueTarget {
-  return { repository, author, lab: labOf(ending), about: 'deployment' }
+function issueTarget(result: DeploymentExitInfo, repository: string, author: string): TrackingIssueQuery {
+  return { repository, author, lab: deploymentLabName(result), about: 'deployment' }
 }

@@ -1,58 +1,65 @@
-/** The first lines of a comment or an issue, which nobody sees: by these it is found again, and what the hosts would have got is known. */
+/**
+ * The hidden first lines of a comment or issue. They let quorate find it again, and record which host changes were
+ * reviewed.
+ */
 
-/** What the hosts got by the review before, and since which commit. */
-export interface Earlier {
-  /** SHA-256. */
+/** The host changes that the previous review showed, and the first commit that produced them. */
+export interface ReviewedState {
+  /** SHA-256 of the changes. */
   readonly state: string
-  /** The full hash. */
+  /** Full commit hash. */
   readonly since: string
 }
 
-/** What a comment or an issue is about; each is found by its own word. */
-export type About = 'review' | 'deployment' | 'waiting' | 'drift' | 'upkeep'
+/** The topic of a comment or issue. Each topic has its own marker. */
+export type MarkerTopic = 'review' | 'deployment' | 'waiting' | 'drift' | 'upkeep'
 
-/** A lab's name as its definition may have it: nothing that ends an HTML comment. */
-const name = /^[a-z][a-z0-9-]{0,31}$/
-
-/**
- * The first line of what a review becomes. A lab whose definition has errors has no name: then what it takes the place of (`before`) keeps
- * its own marker.
- */
-export function markerFor(lab: string | null, before: string | null, about: About = 'review'): string {
-  const known = before === null ? null : markerIn(before, about)
-  return lab === null && known !== null ? known : markerOf(lab, about)
-}
-
-function markerOf(lab: string | null, about: About): string {
-  return lab !== null && name.test(lab) ? `<!-- quorate ${about} of ${lab} -->` : `<!-- quorate ${about} -->`
-}
-
-/** The marker that a text begins with, of some lab or of none; null where it does not begin with one. */
-function markerIn(body: string, about: About): string | null {
-  const [, marker, word] = /^(<!-- quorate ([a-z]+)(?: of [a-z0-9-]+)? -->)\r?(?:\n|$)/.exec(body) ?? []
-  return marker !== undefined && word === about ? marker : null
-}
+/** A valid lab name, which cannot terminate an HTML comment. */
+const labNamePattern = /^[a-z][a-z0-9-]{0,31}$/
 
 /**
- * Which of these texts a lab's own takes the place of, by its index; −1: none. That of the same lab before one that was written while the
- * lab had no name; and a lab that has no name now takes the only one there is.
+ * Returns the first line of a comment or issue. A lab with errors in its definition has no name, so the marker of the
+ * replaced body (`before`) is kept.
  */
-export function findMarked(bodies: readonly string[], lab: string | null, about: About = 'review'): number {
-  const markers = bodies.map((body) => markerIn(body, about))
-  const own = markers.indexOf(markerOf(lab, about))
-  if (own !== -1) return own
-  if (lab !== null) return markers.indexOf(markerOf(null, about))
+export function commentMarker(lab: string | null, before: string | null, topic: MarkerTopic = 'review'): string {
+  const existing = before === null ? null : parseMarker(before, topic)
+  return lab === null && existing !== null ? existing : formatMarker(lab, topic)
+}
+
+function formatMarker(lab: string | null, topic: MarkerTopic): string {
+  return lab !== null && labNamePattern.test(lab) ? `<!-- quorate ${topic} of ${lab} -->` : `<!-- quorate ${topic} -->`
+}
+
+/** Returns the marker at the start of a body, with or without a lab name, or null if there is none for this topic. */
+function parseMarker(body: string, topic: MarkerTopic): string | null {
+  const [, marker, foundTopic] = /^(<!-- quorate ([a-z]+)(?: of [a-z0-9-]+)? -->)\r?(?:\n|$)/.exec(body) ?? []
+  return marker !== undefined && foundTopic === topic ? marker : null
+}
+
+/**
+ * Returns the index of the body to replace, or -1. A marker with the lab's name wins over one without a name. If the
+ * lab has no name now, a marked body matches as long as it is the only one.
+ */
+export function findMarkedBodyIndex(
+  bodies: readonly string[],
+  lab: string | null,
+  topic: MarkerTopic = 'review',
+): number {
+  const markers = bodies.map((body) => parseMarker(body, topic))
+  const exactMatch = markers.indexOf(formatMarker(lab, topic))
+  if (exactMatch !== -1) return exactMatch
+  if (lab !== null) return markers.indexOf(formatMarker(null, topic))
   const marked = markers.flatMap((marker, index) => (marker === null ? [] : [index]))
   return marked.length === 1 ? (marked[0] ?? -1) : -1
 }
 
-/** The second line. */
-export function stateLine({ state, since }: Earlier): string {
+/** Formats the second line of the comment. */
+export function formatReviewedState({ state, since }: ReviewedState): string {
   return `<!-- ${state} since ${since} -->`
 }
 
-/** What the second line says; null where there is none. */
-export function earlierIn(body: string): Earlier | null {
+/** Parses the second line of the comment. Returns null if it is absent. */
+export function parseReviewedState(body: string): ReviewedState | null {
   const [, state, since] = /^[^\n]*\n<!-- ([0-9a-f]{64}) since ([0-9a-f]{40,64}) -->/.exec(body) ?? []
   return state === undefined || since === undefined ? null : { state, since }
 }

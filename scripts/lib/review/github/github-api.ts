@@ -1,117 +1,133 @@
-/** GitHub's REST API, as far as comments, issues, statuses and deployments need it. The token goes into one header of requests to one origin, and nowhere else. */
+/**
+ * A minimal client for GitHub's REST API: comments, issues, statuses and deployments. The token is sent only in one
+ * header, and only to one origin.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { harmless } from '../../definition/shown.ts'
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import { FailureError } from '../../failure.ts'
 import type { FailureCode } from '../../failure-codes.ts'
-import { clipped } from '../markdown/markdown.ts'
+import { truncateWithCount } from '../markdown/markdown.ts'
 
-export interface GitHub {
-  /** The answer's JSON; undefined where the answer is one of these statuses. Other errors are FailureErrors (exit 4), also of the others. */
-  get(path: string, except?: number): Promise<unknown>
-  /** All items of a listing, page by page. */
+export interface GitHubClient {
+  /**
+   * Returns the response's JSON, or undefined if the status is `ignoredStatus`. All methods throw a FailureError (exit
+   * 4) on other errors.
+   */
+  get(path: string, ignoredStatus?: number): Promise<unknown>
+  /** Returns all items of a paginated list. */
   list(path: string): Promise<readonly unknown[]>
   send(method: 'POST' | 'PATCH', path: string, body: object): Promise<unknown>
 }
 
 const timeoutMs = 30_000
-/** With 100 on a page. */
-const mostPages = 100
-/** Seconds that a run waits in all when GitHub asks it to. A job that writes comments has ten minutes. */
-const longestWait = 5 * 60
+/** At 100 items per page. */
+const maxPages = 100
+/** Total time that a run waits for rate limits. A job that writes comments has ten minutes. */
+const maxWaitSeconds = 5 * 60
 
-interface Answer {
+interface ApiResponse {
   readonly status: number
   readonly json: unknown
-  /** The next page's address. */
+  /** URL of the next page. */
   readonly next: string | null
-  readonly isLimited: boolean
-  /** After how many seconds it may be asked again, where GitHub wants no more than a pause; null otherwise. */
+  readonly isRateLimited: boolean
+  /** Seconds to wait before retrying, if GitHub only asks for a pause. Otherwise null. */
   readonly retryAfter: number | null
 }
 
 /**
- * `url`: "https://api.github.com"; plain HTTP only on this machine. `pause` waits for milliseconds. Throws a FailureError (exit 2) for a URL or a token
- * that cannot be one.
+ * `url` is for example "https://api.github.com". Plain HTTP is allowed only on loopback. `pause` takes milliseconds.
+ * Throws a FailureError (exit 2) for an invalid URL or token.
  */
-export function openGitHub(url: string, token: string, pause: (ms: number) => Promise<unknown> = sleep): GitHub {
-  const origin = originOf(url)
+export function createGitHubClient(
+  url: string,
+  token: string,
+  pause: (ms: number) => Promise<unknown> = sleep,
+): GitHubClient {
+  const origin = requireSecureOrigin(url)
   if (!/^[\x21-\x7e]+$/.test(token))
-    throw unusable(
+    throw environmentError(
       'GITHUB_TOKEN is empty or not a token',
       'give the token of a workflow or of a person in GITHUB_TOKEN',
     )
-  const top = url.replace(/\/+$/, '')
+  const baseUrl = url.replace(/\/+$/, '')
   let waited = 0
-  const ask = async (method: string, address: string, body?: object): Promise<Answer> => {
-    const where = harmless(address.slice(top.length).replace(/\?.*$/, ''))
-    const secretless = (text: string) => clipped(harmless(text.replaceAll(token, '***')), 300)
-    const answer = await answerOf(method, address, token, body).catch((error: unknown) => {
-      const words = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : ''
-      // The error itself may hold the request: it is no cause for --debug to print.
-      throw failed(
+  const request = async (method: string, address: string, body?: object): Promise<ApiResponse> => {
+    const where = sanitizeForDisplay(address.slice(baseUrl.length).replace(/\?.*$/, ''))
+    const redact = (text: string) => truncateWithCount(sanitizeForDisplay(text.replaceAll(token, '***')), 300)
+    const response = await sendRequest(method, address, token, body).catch((error: unknown) => {
+      const message = error instanceof Error ? (error.cause instanceof Error ? error.cause.message : error.message) : ''
+      // Do not attach the error as the cause, because it may contain the request and --debug would print it.
+      throw apiError(
         'github-unreachable',
-        `GitHub does not answer ${method} ${where}: ${secretless(words)}`,
+        `GitHub does not answer ${method} ${where}: ${redact(message)}`,
         origin,
         'run it again',
       )
     })
-    if (answer.status >= 200 && answer.status < 300) return answer
-    // What it turned away it has not carried out, so nothing is sent twice.
-    if (answer.retryAfter !== null && waited + answer.retryAfter <= longestWait) {
-      waited += answer.retryAfter
-      await pause(answer.retryAfter * 1000)
-      return ask(method, address, body)
+    if (response.status >= 200 && response.status < 300) return response
+    // Retrying is safe, because GitHub did not execute the rejected request.
+    if (response.retryAfter !== null && waited + response.retryAfter <= maxWaitSeconds) {
+      waited += response.retryAfter
+      await pause(response.retryAfter * 1000)
+      return request(method, address, body)
     }
-    const what = `GitHub answers ${answer.status} to ${method} ${where}: ${secretless(messageIn(answer.json))}`
-    throw new StatusError(answer.status, failed('github-refused', what, origin, remedy(answer)))
+    const what = `GitHub answers ${response.status} to ${method} ${where}: ${redact(errorMessage(response.json))}`
+    throw new StatusError(response.status, apiError('github-refused', what, origin, suggestRemedy(response)))
   }
   const orFailure = (error: unknown): never => {
-    throw error instanceof StatusError ? error.failed : error
+    throw error instanceof StatusError ? error.failureError : error
   }
   return {
-    get: async (path, except) =>
-      await ask('GET', `${top}${path}`).then(
+    get: async (path, ignoredStatus) =>
+      await request('GET', `${baseUrl}${path}`).then(
         ({ json }) => json,
-        (error: unknown) => (error instanceof StatusError && error.status === except ? undefined : orFailure(error)),
+        (error: unknown) =>
+          error instanceof StatusError && error.status === ignoredStatus ? undefined : orFailure(error),
       ),
     list: async (path) => {
       const items: unknown[] = []
-      let next: string | null = `${top}${path}`
+      let next: string | null = `${baseUrl}${path}`
       for (let page = 0; next !== null; page += 1) {
-        if (page === mostPages)
-          throw failed(
+        if (page === maxPages)
+          throw apiError(
             'github-malformed-reply',
-            `GitHub lists more than ${mostPages} pages`,
+            `GitHub lists more than ${maxPages} pages`,
             origin,
             'delete old comments',
           )
-        // The token is for this origin only, wherever an answer points.
-        if (originOf(next) !== origin)
-          throw failed('github-malformed-reply', 'GitHub names a next page that is not its own', origin, 'run it again')
-        const answer: Answer = await ask('GET', next).catch(orFailure)
-        if (!Array.isArray(answer.json))
-          throw failed('github-malformed-reply', 'GitHub answers a listing with no list', origin, 'run it again')
-        items.push(...(answer.json as unknown[]))
-        next = answer.next
+        // Never send the token to another origin, even if a response points there.
+        if (requireSecureOrigin(next) !== origin)
+          throw apiError(
+            'github-malformed-reply',
+            'GitHub names a next page that is not its own',
+            origin,
+            'run it again',
+          )
+        const response: ApiResponse = await request('GET', next).catch(orFailure)
+        if (!Array.isArray(response.json))
+          throw apiError('github-malformed-reply', 'GitHub answers a listing with no list', origin, 'run it again')
+        items.push(...(response.json as unknown[]))
+        next = response.next
       }
       return items
     },
-    send: async (method, path, body) => (await ask(method, `${top}${path}`, body).catch(orFailure)).json,
+    send: async (method, path, body) => (await request(method, `${baseUrl}${path}`, body).catch(orFailure)).json,
   }
 }
 
 class StatusError extends Error {
   readonly status: number
-  readonly failed: FailureError
+  readonly failureError: FailureError
 
   constructor(status: number, error: FailureError) {
     super(error.message)
     this.status = status
-    this.failed = error
+    this.failureError = error
   }
 }
 
-async function answerOf(method: string, address: string, token: string, body?: object): Promise<Answer> {
+async function sendRequest(method: string, address: string, token: string, body?: object): Promise<ApiResponse> {
   const response = await fetch(address, {
     method,
     headers: {
@@ -126,29 +142,29 @@ async function answerOf(method: string, address: string, token: string, body?: o
     signal: AbortSignal.timeout(timeoutMs),
   })
   const text = await response.text()
-  const json = parsed(text)
+  const json = parseJsonOrText(text)
   return {
     status: response.status,
     json,
     next: /<([^>]+)>;\s*rel="next"/.exec(response.headers.get('link') ?? '')?.[1] ?? null,
-    isLimited: response.status === 429 || response.headers.get('x-ratelimit-remaining') === '0',
-    retryAfter: retryAfter(response, messageIn(json)),
+    isRateLimited: response.status === 429 || response.headers.get('x-ratelimit-remaining') === '0',
+    retryAfter: retryAfterSeconds(response, errorMessage(json)),
   }
 }
 
 /**
- * Too much at once is answered with 403 or 429, and the hour's requests may not be used up by then. GitHub says how long to wait, or wants a minute
- * (docs.github.com, "Rate limits for the REST API").
+ * A secondary rate limit gives 403 or 429 even if the hourly quota is not used up. GitHub either says how long to wait
+ * or expects one minute (docs.github.com, "Rate limits for the REST API").
  */
-function retryAfter({ status, headers }: Response, message: string): number | null {
+function retryAfterSeconds({ status, headers }: Response, message: string): number | null {
   if (status !== 403 && status !== 429) return null
   const seconds = headers.get('retry-after') ?? ''
-  // At least one: a pause of none would ask for ever.
+  // Wait at least one second, because a zero pause would retry forever.
   if (/^\d+$/.test(seconds)) return Math.max(1, Number(seconds))
   return headers.get('x-ratelimit-remaining') !== '0' && /secondary rate limit/i.test(message) ? 60 : null
 }
 
-function parsed(text: string): unknown {
+function parseJsonOrText(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
@@ -156,14 +172,14 @@ function parsed(text: string): unknown {
   }
 }
 
-function messageIn(json: unknown): string {
+function errorMessage(json: unknown): string {
   if (typeof json === 'object' && json !== null && 'message' in json) return String(json.message)
   return typeof json === 'string' && json !== '' ? json : 'without a reason'
 }
 
-function remedy({ status, isLimited, retryAfter: seconds }: Answer): string {
+function suggestRemedy({ status, isRateLimited, retryAfter: seconds }: ApiResponse): string {
   if (seconds !== null) return `GitHub wants a pause: run it again in ${Math.ceil(seconds / 60)} min`
-  if (isLimited) return 'the limit of requests is reached: run it again in an hour'
+  if (isRateLimited) return 'the limit of requests is reached: run it again in an hour'
   if (status === 401) return 'GITHUB_TOKEN is no longer valid: create another one'
   if (status === 403)
     return 'the token may not do that: the job needs the permission for it, such as "pull-requests: write"'
@@ -172,24 +188,24 @@ function remedy({ status, isLimited, retryAfter: seconds }: Answer): string {
   return status >= 500 ? 'run it again' : 'report it as a bug, with this text'
 }
 
-function originOf(url: string): string {
+function requireSecureOrigin(url: string): string {
   const { protocol, hostname, origin } = URL.canParse(url) ? new URL(url) : { protocol: '', hostname: '', origin: '' }
-  const isHere = ['localhost', '127.0.0.1', '[::1]'].includes(hostname)
-  if (protocol === 'https:' || (protocol === 'http:' && isHere)) return origin
-  throw unusable(
-    `GITHUB_API_URL is not the address of an API: ${JSON.stringify(harmless(url))}`,
+  const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname)
+  if (protocol === 'https:' || (protocol === 'http:' && isLoopback)) return origin
+  throw environmentError(
+    `GITHUB_API_URL is not the address of an API: ${JSON.stringify(sanitizeForDisplay(url))}`,
     'leave it out, or use the https address of your GitHub',
   )
 }
 
-function unusable(what: string, next: string): FailureError {
+function environmentError(what: string, next: string): FailureError {
   return new FailureError(
     { code: 'github-misconfigured', what, where: 'environment', now: 'nothing was sent', next },
     2,
   )
 }
 
-function failed(code: FailureCode, what: string, where: string, next: string): FailureError {
+function apiError(code: FailureCode, what: string, where: string, next: string): FailureError {
   return new FailureError(
     { code, what, where, now: 'what is there is as it was, unless this was about changing it', next },
     4,

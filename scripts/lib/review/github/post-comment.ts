@@ -1,12 +1,17 @@
-/** The one comment of a lab on a pull request or an issue: found by its marker and its author, written once, and updated in place. */
-import type { GitHub } from './github-api.ts'
-import { at } from './pull-request.ts'
+/**
+ * Maintains one comment per lab on a pull request or issue. It is found by its marker and author, and updated in place.
+ */
+import type { GitHubClient } from './github-api.ts'
+import { getNestedProperty } from './pull-request.ts'
 
-/** What became of it, and where it is. */
-export interface Posted {
+/** What was done with the comment, and its URL. */
+export interface PostedComment {
   readonly action: 'created' | 'updated' | 'unchanged'
   readonly url: string | null
-  /** Who GitHub says wrote it, where it was created: by another name it is not found again. */
+  /**
+   * For a new comment, the author that GitHub reports. If that differs from the expected author, the comment will not
+   * be found again.
+   */
   readonly author: string | null
 }
 
@@ -17,46 +22,52 @@ interface Comment {
   readonly url: string | null
 }
 
-/** Whose token it is. That of a workflow may not ask; its comments are github-actions[bot]'s. */
-export async function loginOf(github: GitHub): Promise<string> {
-  const login = at(await github.get('/user', 403), 'login')
+/** Returns the login that owns the token. A workflow's token may not query it, and comments as github-actions[bot]. */
+export async function fetchTokenLogin(github: GitHubClient): Promise<string> {
+  const login = getNestedProperty(await github.get('/user', 403), 'login')
   return typeof login === 'string' ? login : 'github-actions[bot]'
 }
 
 /**
- * `find`: which of one's own comments it is, by its index; −1: none. `bodyFor` makes the body from the one that it takes the place of; where they are the same, or
- * there is to be none (null), nothing is sent. Somebody else's comment is left alone, whatever it begins with.
+ * `find` returns the index of the comment to update among the author's own, or -1. `buildBody` gets the previous body.
+ * If it returns the same body or null, nothing is sent. Comments by other authors are never touched, even if they have
+ * the marker.
  */
-export async function postComment(
-  github: GitHub,
+export async function createOrUpdateComment(
+  github: GitHubClient,
   target: {
     readonly repository: string
     readonly number: number
     readonly author: string
     readonly find: (bodies: readonly string[]) => number
   },
-  bodyFor: (before: string | null) => string | null,
-): Promise<Posted> {
+  buildBody: (before: string | null) => string | null,
+): Promise<PostedComment> {
   const { repository, number, author, find } = target
   const listing = `/repos/${repository}/issues/${number}/comments`
-  const all = (await github.list(`${listing}?per_page=100`)).flatMap((each) => commentIn(each) ?? [])
-  const own = all.filter((comment) => comment.author === author)
-  const known = own[find(own.map(({ body }) => body))]
-  const body = bodyFor(known?.body ?? null)
-  if (body === null) return { action: 'unchanged', url: known?.url ?? null, author }
-  if (known === undefined) {
-    const made = commentIn(await github.send('POST', listing, { body }))
-    return { action: 'created', url: made?.url ?? null, author: made?.author ?? null }
+  const all = (await github.list(`${listing}?per_page=100`)).flatMap((item) => parseComment(item) ?? [])
+  const authored = all.filter((comment) => comment.author === author)
+  const existing = authored[find(authored.map(({ body }) => body))]
+  const body = buildBody(existing?.body ?? null)
+  if (body === null) return { action: 'unchanged', url: existing?.url ?? null, author }
+  if (existing === undefined) {
+    const created = parseComment(await github.send('POST', listing, { body }))
+    return { action: 'created', url: created?.url ?? null, author: created?.author ?? null }
   }
-  if (body.trimEnd() === known.body.trimEnd()) return { action: 'unchanged', url: known.url, author }
-  await github.send('PATCH', `/repos/${repository}/issues/comments/${known.id}`, { body })
-  return { action: 'updated', url: known.url, author }
+  if (body.trimEnd() === existing.body.trimEnd()) return { action: 'unchanged', url: existing.url, author }
+  await github.send('PATCH', `/repos/${repository}/issues/comments/${existing.id}`, { body })
+  return { action: 'updated', url: existing.url, author }
 }
 
-function commentIn(item: unknown): Comment | null {
-  const [id, body, author, url] = [at(item, 'id'), at(item, 'body'), at(item, 'user', 'login'), at(item, 'html_url')]
+function parseComment(item: unknown): Comment | null {
+  const [id, body, author, url] = [
+    getNestedProperty(item, 'id'),
+    getNestedProperty(item, 'body'),
+    getNestedProperty(item, 'user', 'login'),
+    getNestedProperty(item, 'html_url'),
+  ]
   if (!Number.isSafeInteger(id) || typeof body !== 'string' || typeof author !== 'string') return null
-  // GitHub may give the ends of lines back as a browser sends them.
+  // GitHub may return CRLF line endings, as a browser submits them.
   const text = body.replaceAll('\r\n', '\n')
   return { id: id as number, body: text, author, url: typeof url === 'string' ? url : null }
 }

@@ -1,62 +1,76 @@
-/** Which pull request a run is about. A run after a fork's asks GitHub which one stands at the commit: the fork's run may say anything. */
+/**
+ * Determines the pull request that a workflow run belongs to. After a fork's run, GitHub is queried by commit, because
+ * the fork's output is untrusted.
+ */
 import { FailureError } from '../../failure.ts'
-import type { GitHub } from './github-api.ts'
+import type { GitHubClient } from './github-api.ts'
 
 export interface PullRequest {
   readonly number: number
-  /** The full hash of the commit that it stands at. */
+  /** Full hash of the head commit. */
   readonly head: string
 }
 
-/** What the file of a workflow's event says. */
-export interface Event {
+/** The relevant fields of a workflow's event file. */
+export interface WorkflowEvent {
   /** "owner/name" of the repository that the workflow belongs to. */
   readonly repository: string | null
-  /** In a pull request's own run. */
+  /** Set in the pull request's own run. */
   readonly pullRequest: PullRequest | null
-  /** In a run that follows on a pull request's: that run. */
-  readonly after: Run | null
+  /** Set in a `workflow_run` that was triggered by a pull request's run. */
+  readonly triggeringRun: TriggeringRun | null
 }
 
-interface Run {
+interface TriggeringRun {
   readonly head: string
   readonly branch: string
-  /** "owner/name" of where the branch is: of the fork. */
-  readonly from: string
-  /** Where its artifacts can be seen. */
+  /** "owner/name" of the repository that has the branch, which may be a fork. */
+  readonly headRepository: string
+  /** URL of the page that lists the run's artifacts. */
   readonly url: string
 }
 
-/** Reads the event of `pull_request` or of `workflow_run`; of any other only the repository is known. */
-export function eventOf(document: unknown): Event {
-  const number = at(document, 'pull_request', 'number')
-  const head = hash(at(document, 'pull_request', 'head', 'sha'))
+/** Parses a `pull_request` or `workflow_run` event. For any other event, only the repository is set. */
+export function parseWorkflowEvent(document: unknown): WorkflowEvent {
+  const number = getNestedProperty(document, 'pull_request', 'number')
+  const head = asCommitHash(getNestedProperty(document, 'pull_request', 'head', 'sha'))
   return {
-    repository: textOf(at(document, 'repository', 'full_name')),
+    repository: nonEmptyString(getNestedProperty(document, 'repository', 'full_name')),
     pullRequest: Number.isSafeInteger(number) && head !== null ? { number: number as number, head } : null,
-    after: runOf(at(document, 'workflow_run')),
+    triggeringRun: parseTriggeringRun(getNestedProperty(document, 'workflow_run')),
   }
 }
 
-function runOf(run: unknown): Run | null {
-  const head = hash(at(run, 'head_sha'))
-  const branch = textOf(at(run, 'head_branch'))
-  const from = textOf(at(run, 'head_repository', 'full_name'))
-  const url = textOf(at(run, 'html_url'))
-  if (at(run, 'event') !== 'pull_request') return null
-  return head === null || branch === null || from === null || url === null ? null : { head, branch, from, url }
+function parseTriggeringRun(run: unknown): TriggeringRun | null {
+  const head = asCommitHash(getNestedProperty(run, 'head_sha'))
+  const branch = nonEmptyString(getNestedProperty(run, 'head_branch'))
+  const headRepository = nonEmptyString(getNestedProperty(run, 'head_repository', 'full_name'))
+  const url = nonEmptyString(getNestedProperty(run, 'html_url'))
+  if (getNestedProperty(run, 'event') !== 'pull_request') return null
+  return head === null || branch === null || headRepository === null || url === null
+    ? null
+    : { head, branch, headRepository, url }
 }
 
-/** The open pull request of a repository that stands at the run's commit; null where none does any more. A FailureError where several do. */
-export async function pullRequestAfter(run: Run, repository: string, github: GitHub): Promise<PullRequest | null> {
-  const owner = run.from.split('/')[0] ?? ''
-  const from = encodeURIComponent(`${owner}:${run.branch}`)
-  const all = await github.list(`/repos/${repository}/pulls?state=open&per_page=100&head=${from}`)
-  const there = all.filter(
-    (each) => at(each, 'head', 'sha') === run.head && at(each, 'head', 'repo', 'full_name') === run.from,
+/**
+ * Returns the open pull request whose head is the run's commit, or null if there is none any more. Throws a
+ * FailureError if there are several.
+ */
+export async function findPullRequestForRun(
+  run: TriggeringRun,
+  repository: string,
+  github: GitHubClient,
+): Promise<PullRequest | null> {
+  const owner = run.headRepository.split('/')[0] ?? ''
+  const headFilter = encodeURIComponent(`${owner}:${run.branch}`)
+  const all = await github.list(`/repos/${repository}/pulls?state=open&per_page=100&head=${headFilter}`)
+  const matching = all.filter(
+    (item) =>
+      getNestedProperty(item, 'head', 'sha') === run.head &&
+      getNestedProperty(item, 'head', 'repo', 'full_name') === run.headRepository,
   )
-  const numbers = there.flatMap((each) => {
-    const number = at(each, 'number')
+  const numbers = matching.flatMap((item) => {
+    const number = getNestedProperty(item, 'number')
     return Number.isSafeInteger(number) ? [number as number] : []
   })
   if (numbers.length > 1) {
@@ -70,9 +84,9 @@ export async function pullRequestAfter(run: Run, repository: string, github: Git
   return numbers[0] === undefined ? null : { number: numbers[0], head: run.head }
 }
 
-/** A pull request by its number. A FailureError where there is none. */
-export async function pullRequestAt(number: number, repository: string, github: GitHub): Promise<PullRequest> {
-  const head = hash(at(await github.get(`/repos/${repository}/pulls/${number}`), 'head', 'sha'))
+/** Throws a FailureError if the pull request does not exist. */
+export async function fetchPullRequest(number: number, repository: string, github: GitHubClient): Promise<PullRequest> {
+  const head = asCommitHash(getNestedProperty(await github.get(`/repos/${repository}/pulls/${number}`), 'head', 'sha'))
   if (head !== null) return { number, head }
   const what = `GitHub does not name the latest commit of pull request ${number}`
   throw new FailureError(
@@ -81,45 +95,60 @@ export async function pullRequestAt(number: number, repository: string, github: 
   )
 }
 
-/** The merged pull request that brought a commit (the full hash); null where none did. Of several, the one that was merged as this commit. */
-export async function mergedPullRequest(commit: string, repository: string, github: GitHub): Promise<number | null> {
+/**
+ * Returns the number of the merged pull request that contains the commit (a full hash), or null. If there are several,
+ * prefers the one with this merge commit.
+ */
+export async function findMergedPullRequest(
+  commit: string,
+  repository: string,
+  github: GitHubClient,
+): Promise<number | null> {
   const all = await github.list(`/repos/${repository}/commits/${commit}/pulls?per_page=100`)
-  const merged = all.flatMap((each) => {
-    const number = at(each, 'number')
-    const isMerged = typeof at(each, 'merged_at') === 'string' && Number.isSafeInteger(number)
-    return isMerged ? [{ number: number as number, isThis: at(each, 'merge_commit_sha') === commit }] : []
+  const merged = all.flatMap((item) => {
+    const number = getNestedProperty(item, 'number')
+    const isMerged = typeof getNestedProperty(item, 'merged_at') === 'string' && Number.isSafeInteger(number)
+    return isMerged
+      ? [{ number: number as number, isThis: getNestedProperty(item, 'merge_commit_sha') === commit }]
+      : []
   })
   return (merged.find(({ isThis }) => isThis) ?? merged[0])?.number ?? null
 }
 
-/** GitHub lists no more of them. */
-const mostFiles = 3000
+/** GitHub lists at most this many files of a pull request. */
+const maxListedFiles = 3000
 
-/** The paths that a pull request touches, old names of renamed files included, as GitHub knows them; `whole`: whether those are all. */
-export async function pathsOf(
+/**
+ * Lists the paths that a pull request changes according to GitHub, including the old names of renamed files. `whole` is
+ * false if the list may be truncated.
+ */
+export async function listPullRequestPaths(
   { number }: PullRequest,
   repository: string,
-  github: GitHub,
+  github: GitHubClient,
 ): Promise<{ readonly paths: readonly string[]; readonly whole: boolean }> {
   const files = await github.list(`/repos/${repository}/pulls/${number}/files?per_page=100`)
-  const names = files.flatMap((file) => [textOf(at(file, 'filename')), textOf(at(file, 'previous_filename'))])
-  return { paths: names.filter((name) => name !== null), whole: files.length < mostFiles }
+  const names = files.flatMap((file) => [
+    nonEmptyString(getNestedProperty(file, 'filename')),
+    nonEmptyString(getNestedProperty(file, 'previous_filename')),
+  ])
+  return { paths: names.filter((name) => name !== null), whole: files.length < maxListedFiles }
 }
 
-/** What is at the end of these keys; undefined where something on the way is no object. */
-export function at(value: unknown, ...keys: readonly string[]): unknown {
-  let here = value
+/** Returns undefined if a key is missing or an intermediate value is not an object. */
+export function getNestedProperty(value: unknown, ...keys: readonly string[]): unknown {
+  let current = value
   for (const key of keys) {
-    if (typeof here !== 'object' || here === null || !Object.hasOwn(here, key)) return undefined
-    here = (here as Readonly<Record<string, unknown>>)[key]
+    if (typeof current !== 'object' || current === null || !Object.hasOwn(current, key)) return undefined
+    current = (current as Readonly<Record<string, unknown>>)[key]
   }
-  return here
+  return current
 }
 
-function textOf(value: unknown): string | null {
+function nonEmptyString(value: unknown): string | null {
   return typeof value === 'string' && value !== '' ? value : null
 }
 
-function hash(value: unknown): string | null {
+function asCommitHash(value: unknown): string | null {
   return typeof value === 'string' && /^[0-9a-f]{40,64}$/.test(value) ? value : null
 }

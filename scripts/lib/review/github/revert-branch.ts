@@ -1,14 +1,27 @@
-/** The branch that takes back what a commit's deployment would have brought; .github/actions/deployed.sh makes it. */
-import { code } from '../markdown/markdown.ts'
+/** The branch that reverts a commit whose deployment failed. .github/actions/deployed.sh creates it. */
+import { markdownCodeSpan } from '../markdown/markdown.ts'
 
-/** conflicts: it is there, and does not merge by itself. refused: GitHub did not take it. none: there is nothing that could be taken back. */
-export const reverts = ['made', 'conflicts', 'refused', 'none'] as const
-export type Revert = (typeof reverts)[number]
+/**
+ * conflicts: the branch exists but does not merge cleanly. refused: GitHub rejected the push. none: there is nothing to
+ * revert.
+ */
+export const revertBranchStates = ['made', 'conflicts', 'refused', 'none'] as const
+export type RevertBranchState = (typeof revertBranchStates)[number]
 
-/** Markdown for a list. `commit`: the full hash; `repository`: "https://github.com/owner/name", which may be linked. */
-export function revertWords(commit: string, revert: Revert | null, repository: string | null): readonly string[] {
+/**
+ * Returns Markdown list items. `commit` is a full hash. `repository` is "https://github.com/owner/name", and must be
+ * safe to link.
+ */
+export function revertInstructions(
+  commit: string,
+  revert: RevertBranchState | null,
+  repository: string | null,
+): readonly string[] {
   const branch = `quorate/revert-${commit.slice(0, 12)}`
-  const name = repository === null ? code(branch) : `[${code(branch)}](${repository}/compare/${branch}?expand=1)`
+  const name =
+    repository === null
+      ? markdownCodeSpan(branch)
+      : `[${markdownCodeSpan(branch)}](${repository}/compare/${branch}?expand=1)`
   switch (revert) {
     case 'made':
       return [`back: open a pull request from ${name} and merge it; it has exactly the files that are deployed`]
@@ -18,7 +31,7 @@ export function revertWords(commit: string, revert: Revert | null, repository: s
       ]
     case 'refused':
       return [
-        `back: no branch could be prepared (GitHub takes none that touches a workflow); ${code(`git revert ${commit.slice(0, 7)}`)} makes one`,
+        `back: no branch could be prepared (GitHub takes none that touches a workflow); ${markdownCodeSpan(`git revert ${commit.slice(0, 7)}`)} makes one`,
       ]
     case 'none':
     case null:

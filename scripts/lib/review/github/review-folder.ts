@@ -1,41 +1,47 @@
-/** What a review left in a folder. Whoever opens a pull request decides what is in it, so nothing of it is believed that its contract does not promise. */
+/**
+ * Reads the JSON documents of a review. The pull request's author controls them, so each is validated against its
+ * schema and otherwise untrusted.
+ */
 import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { SinceDeployed } from '../../bundle/revisions/since-deployed.ts'
-import { harmless } from '../../definition/shown.ts'
+import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { Problem } from '../../definition/problem.ts'
 import { FailureError, type Failure } from '../../failure.ts'
-import type { Plan } from '../../rollout/rollout.ts'
+import type { RolloutPlan } from '../../rollout/rollout.ts'
 import type { RehearsalReport } from '../../twin/report.ts'
-import type { Review } from '../markdown/comment.ts'
-import { breachOf, type ContractName } from '../contract.ts'
-import { clipped } from '../markdown/markdown.ts'
+import type { PullRequestReview } from '../markdown/review-comment.ts'
+import { findSchemaViolation, type DocumentSchemaName } from '../validate-document.ts'
+import { truncateWithCount } from '../markdown/markdown.ts'
 import type { RequirementReport } from '../text/requirements-text.ts'
 
-/** Two thousand hosts make some ten. */
-const mostBytes = 64 * 1024 * 1024
+/** A lab of two thousand hosts produces about 10 MB. */
+const maxFileBytes = 64 * 1024 * 1024
 
-interface Problems {
+interface ProblemsDocument {
   readonly lab: string | null
   readonly problems: readonly Problem[]
   readonly requirements?: readonly RequirementReport[] | null
 }
 
-type Changes = Omit<NonNullable<Review['changes']>, 'base'> & {
+type ChangesDocument = Omit<NonNullable<PullRequestReview['changes']>, 'base'> & {
   readonly lab: string
   readonly code: readonly string[]
   readonly base: { readonly commit: string | null }
-  readonly sinceDeployed: SinceDeployed | null
+  readonly sinceDeployed: CommitsSinceDeployment | null
 }
 
-/** Reads problems.json, changes.json, rollout.json and rehearsal.json; what is missing or empty was not made. Throws a FailureError (exit 4). */
-export async function readReview(folder: string): Promise<Omit<Review, 'head' | 'artifact'>> {
+/**
+ * Reads problems.json, changes.json, rollout.json and rehearsal.json. A missing or empty file counts as not produced.
+ * Throws a FailureError (exit 4) for an invalid one.
+ */
+export async function readReviewFolder(folder: string): Promise<Omit<PullRequestReview, 'head' | 'artifact'>> {
   const [problems, changes, plan, rehearsal] = await Promise.all([
-    read<Problems>(folder, 'problems'),
-    read<Changes>(folder, 'changes'),
-    read<Plan>(folder, 'rollout'),
-    read<RehearsalReport>(folder, 'rehearsal'),
+    readDocument<ProblemsDocument>(folder, 'problems'),
+    readDocument<ChangesDocument>(folder, 'changes'),
+    readDocument<RolloutPlan>(folder, 'rollout'),
+    readDocument<RehearsalReport>(folder, 'rehearsal'),
   ])
   return {
     lab: problems?.lab ?? changes?.lab ?? null,
@@ -48,44 +54,45 @@ export async function readReview(folder: string): Promise<Omit<Review, 'head' | 
   }
 }
 
-async function read<Document>(folder: string, name: ContractName): Promise<Document | null> {
+async function readDocument<Document>(folder: string, name: DocumentSchemaName): Promise<Document | null> {
   const file = join(folder, `${name}.json`)
-  const text = await textOf(file)
+  const text = await readRegularFile(file)
   if (text === null || text === '') return null
   let document: unknown
   try {
     document = JSON.parse(text)
   } catch (error) {
-    throw refused(file, 'it is not JSON', error)
+    throw unreadableError(file, 'it is not JSON', error)
   }
-  const breach = breachOf(name, document)
-  if (breach !== null) throw refused(file, clipped(harmless(breach), 300))
+  const violation = findSchemaViolation(name, document)
+  if (violation !== null) throw unreadableError(file, truncateWithCount(sanitizeForDisplay(violation), 300))
   return document as Document
 }
 
-/** A link in the folder could lead to any file of the machine, which the comment would show. */
-async function textOf(file: string): Promise<string | null> {
+/** Refuses symbolic links, because a link could expose any file of the machine in the comment. */
+async function readRegularFile(file: string): Promise<string | null> {
   const handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK).catch(
     (error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return null
-      throw refused(file, error.code === 'ELOOP' ? 'it is a symbolic link' : error.message, error)
+      throw unreadableError(file, error.code === 'ELOOP' ? 'it is a symbolic link' : error.message, error)
     },
   )
   if (handle === null) return null
   try {
     const stat = await handle.stat()
-    if (!stat.isFile()) throw refused(file, 'it is not a file')
-    if (stat.size > mostBytes) throw refused(file, `it has ${stat.size} bytes, and ${mostBytes} at most are read`)
+    if (!stat.isFile()) throw unreadableError(file, 'it is not a file')
+    if (stat.size > maxFileBytes)
+      throw unreadableError(file, `it has ${stat.size} bytes, and ${maxFileBytes} at most are read`)
     return await handle.readFile('utf8')
   } finally {
     await handle.close()
   }
 }
 
-function refused(file: string, why: string, cause?: unknown): FailureError {
+function unreadableError(file: string, reason: string, cause?: unknown): FailureError {
   const failure: Failure = {
     code: 'malformed-document',
-    what: `the review cannot be read: ${why}`,
+    what: `the review cannot be read: ${reason}`,
     where: file,
     now: 'nothing was sent',
     next: 'the log of the run that wrote it says why; check, diff, plan and rehearse write it with --json',

@@ -1,34 +1,40 @@
-/** Changes for a pull request or a job summary. Nothing in a file can leave its fence, mention anybody or become HTML. */
+/**
+ * Formats changes for a pull request or job summary. File contents cannot escape their code block, mention a user or
+ * become HTML.
+ */
 import type { FileDiff } from '../../bundle/diff.ts'
-import { changesSummary, fileSummary, withoutLines } from '../changes-summary.ts'
-import { code, fence, sentence } from './markdown.ts'
-import { visible } from '../visible.ts'
+import { summarizeChanges, summarizeFileDiff, describeOmittedDiff } from '../changes-summary.ts'
+import { markdownCodeSpan, markdownCodeBlock, safeMarkdownText } from './markdown.ts'
+import { escapeInvisibleChars } from '../escape-invisible.ts'
 
-/** Lines of a difference that are shown without a click. */
-const mostOpenLines = 40
+/** Longer diffs are collapsed. */
+const maxUnfoldedLines = 40
 
-/** GitHub-flavoured Markdown, each difference once under its hosts; ends with a newline. "no changes" where there are none. */
+/** GitHub-flavoured Markdown, ending with a newline. Shows each diff once under its hosts, or "no changes". */
 export function changesMarkdown(diffs: readonly FileDiff[]): string {
-  return `${[...diffs.map(fileMarkdown), changesSummary(diffs)].join('\n\n')}\n`
+  return `${[...diffs.map(fileMarkdown), summarizeChanges(diffs)].join('\n\n')}\n`
 }
 
 function fileMarkdown(diff: FileDiff): string {
-  return [fileHead(diff), linesMarkdown(diff)].filter((block) => block !== '').join('\n\n')
+  return [diffHeaderMarkdown(diff), diffHunksMarkdown(diff)].filter((block) => block !== '').join('\n\n')
 }
 
-/** Which file on which hosts, and what differs besides its lines. `beside` is Markdown that stands after the hosts and after the part. */
-export function fileHead(diff: FileDiff, beside = { hosts: '', part: '' }): string {
-  const hosts = `${diff.hosts.map((host) => `**${code(host)}**`).join(' · ')}${beside.hosts}`
-  const head = `${hosts} &nbsp; ${code(diff.path)} ${fileSummary(diff)} (${code(diff.part)})${beside.part}`
-  return [head, ...diff.notes.map((note) => `⚠️ ${sentence(note, 400)}`)].join('\n\n')
+/**
+ * Shows the hosts, the path, and any changes other than content. `suffixes` holds Markdown to append after the hosts
+ * and after the part.
+ */
+export function diffHeaderMarkdown(diff: FileDiff, suffixes = { hosts: '', part: '' }): string {
+  const hosts = `${diff.hosts.map((host) => `**${markdownCodeSpan(host)}**`).join(' · ')}${suffixes.hosts}`
+  const head = `${hosts} &nbsp; ${markdownCodeSpan(diff.path)} ${summarizeFileDiff(diff)} (${markdownCodeSpan(diff.part)})${suffixes.part}`
+  return [head, ...diff.notes.map((note) => `⚠️ ${safeMarkdownText(note, 400)}`)].join('\n\n')
 }
 
-/** The lines of a difference in a fence, or why there are none; empty where only something besides the text differs. */
-export function linesMarkdown(diff: FileDiff): string {
-  if (diff.hunks === null) return withoutLines(diff)
+/** Returns the diff in a code block, or the reason why it cannot be shown. Empty if the content is unchanged. */
+export function diffHunksMarkdown(diff: FileDiff): string {
+  if (diff.hunks === null) return describeOmittedDiff(diff)
   if (diff.hunks === '') return ''
-  const lines = diff.hunks.split('\n').slice(0, -1).map(visible)
-  const fenced = fence('diff', lines)
-  if (lines.length <= mostOpenLines) return fenced
+  const lines = diff.hunks.split('\n').slice(0, -1).map(escapeInvisibleChars)
+  const fenced = markdownCodeBlock('diff', lines)
+  if (lines.length <= maxUnfoldedLines) return fenced
   return `<details><summary>${lines.length} lines</summary>\n\n${fenced}\n\n</details>`
 }

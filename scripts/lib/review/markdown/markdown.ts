@@ -1,60 +1,68 @@
 /**
- * Text that anybody may have written, in GitHub-flavoured Markdown: it cannot leave its place or become HTML, and it calls nobody: what is in a
- * code span or a fence GitHub reads for no mention, reference or address. An entity in plain words would not do: GitHub looks at what is drawn.
+ * Embeds untrusted text in GitHub-flavoured Markdown, so that it cannot break out, become HTML or mention a user.
+ * GitHub ignores mentions, references and URLs in code spans and code blocks. HTML entities would not be enough,
+ * because GitHub scans the rendered text.
  */
-import { visible } from '../visible.ts'
+import { escapeInvisibleChars } from '../escape-invisible.ts'
 
-/** A code span; its fence is longer than any run of back-ticks inside. */
-export function code(text: string): string {
-  const seen = visible(text).replaceAll('|', '∣')
-  // Two back-ticks with nothing in between would open a span.
-  if (seen.trim() === '') return '` `'
-  const ticks = '`'.repeat(longestRun(seen) + 1)
-  return seen.startsWith('`') || seen.endsWith('`') ? `${ticks} ${seen} ${ticks}` : `${ticks}${seen}${ticks}`
+/** The delimiter is longer than any run of backticks in the text. */
+export function markdownCodeSpan(text: string): string {
+  const escaped = escapeInvisibleChars(text).replaceAll('|', '∣')
+  // Two adjacent backticks would open a span instead of forming an empty one.
+  if (escaped.trim() === '') return '` `'
+  const ticks = '`'.repeat(longestBacktickRun(escaped) + 1)
+  return escaped.startsWith('`') || escaped.endsWith('`')
+    ? `${ticks} ${escaped} ${ticks}`
+    : `${ticks}${escaped}${ticks}`
 }
 
-/** A code span of at most so many characters; the rest is counted. */
-export function shortCode(text: string, most: number): string {
-  return code(clipped(visible(text), most))
+/** Truncates the text to `maxChars`, and says how many characters were omitted. */
+export function truncatedCodeSpan(text: string, maxChars: number): string {
+  return markdownCodeSpan(truncateWithCount(escapeInvisibleChars(text), maxChars))
 }
 
 /**
- * A sentence of quorate's own of at most so many characters: in plain words where nothing in it means anything to GitHub, else as a code span. Never for
- * what strangers write: it would look as if quorate had said it.
+ * Formats one of quorate's own sentences, truncated to `maxChars`. It stays plain text unless GitHub would interpret
+ * part of it, in which case it becomes a code span. Never use it for untrusted text, which would look like quorate's
+ * own words.
  */
-export function sentence(text: string, most: number): string {
-  const short = clipped(visible(text), most)
-  return harmless.test(short) && !readByGitHub.test(short) ? short : code(short)
+export function safeMarkdownText(text: string, maxChars: number): string {
+  const truncated = truncateWithCount(escapeInvisibleChars(text), maxChars)
+  return plainTextPattern.test(truncated) && !gitHubSyntaxPattern.test(truncated)
+    ? truncated
+    : markdownCodeSpan(truncated)
 }
 
-const harmless = /^[\p{Script=Latin}\d"(][\p{Script=Latin}\d ,.;:'"()→≤–…·%/-]*$/u
-/** Addresses, smileys, commits, issues, and what would begin a list. */
-const readByGitHub = /www\.|:\/\/|:[\w-]+:|\b[0-9a-f]{7,40}\b|\bgh-\d|^\d+[.)](?: |$)/i
+const plainTextPattern = /^[\p{Script=Latin}\d"(][\p{Script=Latin}\d ,.;:'"()→≤–…·%/-]*$/u
+/** URLs, emoji codes, commit hashes, issue references and list markers. */
+const gitHubSyntaxPattern = /www\.|:\/\/|:[\w-]+:|\b[0-9a-f]{7,40}\b|\bgh-\d|^\d+[.)](?: |$)/i
 
-/** A code block; its fence is longer than any run of back-ticks inside. */
-export function fence(language: string, lines: readonly string[]): string {
-  const ticks = '`'.repeat(Math.max(3, longestRun(lines.join('\n')) + 1))
+/** The fence is longer than any run of backticks in the lines. */
+export function markdownCodeBlock(language: string, lines: readonly string[]): string {
+  const ticks = '`'.repeat(Math.max(3, longestBacktickRun(lines.join('\n')) + 1))
   return [`${ticks}${language}`, ...lines, ticks].join('\n')
 }
 
-/** A table; a cell holds no "|" but in what code() made of it. */
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+/** Cells must not contain "|". markdownCodeSpan() replaces it with a lookalike. */
+export function markdownTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 }
 
-/** The beginning, at most so many characters long and no character halved, and how many more there are. */
-export function clipped(text: string, most: number): string {
-  if (text.length <= most) return text
-  const start = text.slice(0, most).replace(/[\uD800-\uDBFF]$/, '')
-  return `${start}… and ${grouped(text.length - start.length)} more characters`
+/**
+ * Keeps at most `maxChars` characters without splitting a surrogate pair, and appends the number of omitted characters.
+ */
+export function truncateWithCount(text: string, maxChars: number): string {
+  if (text.length <= maxChars) return text
+  const start = text.slice(0, maxChars).replace(/[\uD800-\uDBFF]$/, '')
+  return `${start}… and ${formatThousands(text.length - start.length)} more characters`
 }
 
-/** "1,980" */
-export function grouped(count: number): string {
+/** For example "1,980". */
+export function formatThousands(count: number): string {
   return String(count).replaceAll(/\B(?=(\d{3})+$)/g, ',')
 }
 
-function longestRun(text: string): number {
+function longestBacktickRun(text: string): number {
   let longest = 0
   for (const [run] of text.matchAll(/`+/g)) longest = Math.max(longest, run.length)
   return longest

@@ -1,15 +1,24 @@
-/** How a deployment ended, in Markdown: which host is in which state, and what to do next. Whatever comes from outside stands in code spans. */
-import type { HostOutcome, Outcome, StepOutcome } from '../../deployment/outcome.ts'
-import { blocksWithin, fenceWithin, fitting, noteRoom, rest } from './fitting.ts'
-import { shortCode, table } from './markdown.ts'
-import { editText } from '../text/edit-text.ts'
-import { packagesSentence } from '../text/packages-text.ts'
-import { snippetsText } from '../text/snippets-text.ts'
-import { commitList } from '../text/since-deployed-text.ts'
-import { plural } from '../../plural.ts'
+/**
+ * Formats a deployment's outcome as Markdown: the state of each host, and what to do next. All untrusted text goes into
+ * code spans.
+ */
+import type { HostOutcome, DeployOutcome, StepOutcome } from '../../deployment/outcome.ts'
+import {
+  joinBlocksWithinLimit,
+  truncatedCodeBlock,
+  countFittingBlocks,
+  omissionNoteChars,
+  formatOmissionNote,
+} from './size-limits.ts'
+import { truncatedCodeSpan, markdownTable } from './markdown.ts'
+import { formatManualEdit } from '../text/manual-edit-text.ts'
+import { describeHostPackages } from '../text/packages-text.ts'
+import { formatPasteableSnippets } from '../text/snippets-text.ts'
+import { formatCommitList } from '../text/deployed-commit-text.ts'
+import { pluralize } from '../../plural.ts'
 
-/** What each section may take at most: together they stay below what GitHub takes as a comment. */
-const rooms = {
+/** Together, these stay below GitHub's size limit for a comment. */
+const maxSectionChars = {
   failure: 6000,
   carries: 3000,
   warnings: 2000,
@@ -21,40 +30,56 @@ const rooms = {
   packages: 3000,
 }
 
-/** The sections, each a block: what happened and what to do, the hosts, the steps, where to read on. `place`: where the rest is. */
-export function outcomeBlocks(outcome: Outcome, place: string): readonly string[] {
+/**
+ * Returns one block per section, such as the failure and its remedy, the hosts, the steps and the logs. `artifactHint`
+ * says where omitted content is.
+ */
+export function outcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint: string): readonly string[] {
   const { held, logs = [], edits = [], packages = [], warnings = [], snippets = [], steps } = outcome
   const blocks = [
-    failureBlock(outcome, place),
-    warnings.length === 0 ? '' : `Warnings:\n\n${fenceWithin('', warnings.join('\n'), rooms.warnings, place)}`,
-    snippets.length === 0 ? '' : fenceWithin('', snippetsText(snippets).trim(), rooms.snippets, place),
-    held === undefined ? '' : carriesBlock(held.carries, place),
-    hostsBlock(outcome, place),
-    stepsBlock(steps, place),
-    packagesBlock(packages, place),
-    logs.length === 0 ? '' : `What the services said:\n\n${fenceWithin('', logs.join('\n'), rooms.logs, place)}`,
-    edits.length === 0 ? '' : fenceWithin('', edits.map(editText).join('').trimStart(), rooms.edits, place),
+    failureBlock(outcome, artifactHint),
+    warnings.length === 0
+      ? ''
+      : `Warnings:\n\n${truncatedCodeBlock('', warnings.join('\n'), maxSectionChars.warnings, artifactHint)}`,
+    snippets.length === 0
+      ? ''
+      : truncatedCodeBlock('', formatPasteableSnippets(snippets).trim(), maxSectionChars.snippets, artifactHint),
+    held === undefined ? '' : carriedCommitsBlock(held.carries, artifactHint),
+    hostsBlock(outcome, artifactHint),
+    stepsBlock(steps, artifactHint),
+    packagesBlock(packages, artifactHint),
+    logs.length === 0
+      ? ''
+      : `What the services said:\n\n${truncatedCodeBlock('', logs.join('\n'), maxSectionChars.logs, artifactHint)}`,
+    edits.length === 0
+      ? ''
+      : truncatedCodeBlock('', edits.map(formatManualEdit).join('').trimStart(), maxSectionChars.edits, artifactHint),
   ]
   return blocks.filter((block) => block !== '')
 }
 
-function failureBlock({ failure }: Outcome, place: string): string {
+function failureBlock({ failure }: DeployOutcome, artifactHint: string): string {
   if (failure === null) return ''
   const { what, where, now, next } = failure
   const lines = Object.entries({ why: what, where, now, next }).map(
-    ([name, text]) => `- **${name}** ${shortCode(text, 1200)}`,
+    ([name, text]) => `- **${name}** ${truncatedCodeSpan(text, 1200)}`,
   )
-  return blocksWithin(lines, rooms.failure, (from) => rest(lines.length - from, 'line', place), '\n')
+  return joinBlocksWithinLimit(
+    lines,
+    maxSectionChars.failure,
+    (from) => formatOmissionNote(lines.length - from, 'line', artifactHint),
+    '\n',
+  )
 }
 
-function carriesBlock(carries: NonNullable<Outcome['held']>['carries'], place: string): string {
+function carriedCommitsBlock(carries: NonNullable<DeployOutcome['held']>['carries'], artifactHint: string): string {
   if (carries.length === 0) return ''
-  const head = `It would also deploy ${plural(carries.length, 'commit')}:`
-  return `${head}\n\n${fenceWithin('', commitList(carries), rooms.carries, place)}`
+  const head = `It would also deploy ${pluralize(carries.length, 'commit')}:`
+  return `${head}\n\n${truncatedCodeBlock('', formatCommitList(carries), maxSectionChars.carries, artifactHint)}`
 }
 
-/** Those that need somebody first, so that these are not what is folded away. */
-const states = [
+/** Display order. States that need an operator come first, so that they are never truncated. */
+const hostStateLabels = [
   '❌ not known: a person has to look',
   '⚠️ partly updated',
   '↩️ as before: taken back',
@@ -64,19 +89,19 @@ const states = [
   '✅ up to date',
 ] as const
 
-/** In which state a host is, in quorate's own words. */
-export function stateOf(
+/** Returns a fixed label, which contains no untrusted text. */
+export function hostOutcomeLabel(
   { outcome, notBegun, behind }: HostOutcome,
   steps: readonly StepOutcome[],
-): (typeof states)[number] {
-  const isWhole = notBegun === undefined && behind !== true
+): (typeof hostStateLabels)[number] {
+  const isComplete = notBegun === undefined && behind !== true
   switch (outcome) {
     case 'applied':
-      return isWhole ? '✅ updated' : '⚠️ partly updated'
+      return isComplete ? '✅ updated' : '⚠️ partly updated'
     case 'reverted':
       return '↩️ as before: taken back'
     case 'unchanged':
-      return isWhole ? '✅ up to date' : '⚪ as before: not updated'
+      return isComplete ? '✅ up to date' : '⚪ as before: not updated'
     case 'unknown':
       return steps.every((step) => step.outcome === 'not-started')
         ? '⚪ not asked: nothing was written'
@@ -84,21 +109,27 @@ export function stateOf(
   }
 }
 
-function hostsBlock({ hosts, steps }: Outcome, place: string): string {
-  const entries = Object.entries(hosts).map(([name, host]) => ({ name, host, state: stateOf(host, steps) }))
-  const sorted = entries.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state))
-  const rows = sorted.map(({ name, host, state }) => [shortCode(name, 80), state, shortCode(host.detail, 300)])
-  return tableWithin(['host', 'state', 'what is known'], rows, rooms.hosts, 'host', place)
+function hostsBlock({ hosts, steps }: DeployOutcome, artifactHint: string): string {
+  const entries = Object.entries(hosts).map(([name, host]) => ({ name, host, state: hostOutcomeLabel(host, steps) }))
+  const sorted = entries.toSorted((a, b) => hostStateLabels.indexOf(a.state) - hostStateLabels.indexOf(b.state))
+  const rows = sorted.map(({ name, host, state }) => [
+    truncatedCodeSpan(name, 80),
+    state,
+    truncatedCodeSpan(host.detail, 300),
+  ])
+  return truncatedMarkdownTable(['host', 'state', 'what is known'], rows, maxSectionChars.hosts, 'host', artifactHint)
 }
 
-function packagesBlock(packages: NonNullable<Outcome['packages']>, place: string): string {
-  const lines = packages.map((each) => `- ${shortCode(each.host, 80)} ${shortCode(packagesSentence(each), 600)}`)
+function packagesBlock(packages: NonNullable<DeployOutcome['packages']>, artifactHint: string): string {
+  const lines = packages.map(
+    (entry) => `- ${truncatedCodeSpan(entry.host, 80)} ${truncatedCodeSpan(describeHostPackages(entry), 600)}`,
+  )
   if (lines.length === 0) return ''
-  const left = (from: number) => rest(lines.length - from, 'host', place)
-  return `Packages:\n\n${blocksWithin(lines, rooms.packages, left, '\n')}`
+  const describeOmitted = (from: number) => formatOmissionNote(lines.length - from, 'host', artifactHint)
+  return `Packages:\n\n${joinBlocksWithinLimit(lines, maxSectionChars.packages, describeOmitted, '\n')}`
 }
 
-const ends: Readonly<Record<StepOutcome['outcome'], string>> = {
+const stepOutcomeLabels: Readonly<Record<StepOutcome['outcome'], string>> = {
   confirmed: 'done',
   reverted: 'taken back',
   unknown: '❌ not known',
@@ -106,32 +137,32 @@ const ends: Readonly<Record<StepOutcome['outcome'], string>> = {
   'nothing-to-do': 'nothing to do',
 }
 
-function stepsBlock(steps: readonly StepOutcome[], place: string): string {
+function stepsBlock(steps: readonly StepOutcome[], artifactHint: string): string {
   if (steps.length === 0) return ''
-  const counts = Object.entries(ends).flatMap(([end, words]) => {
-    const count = steps.filter(({ outcome }) => outcome === end).length
-    return count === 0 ? [] : [`${count} ${words}`]
+  const counts = Object.entries(stepOutcomeLabels).flatMap(([kind, label]) => {
+    const count = steps.filter(({ outcome }) => outcome === kind).length
+    return count === 0 ? [] : [`${count} ${label}`]
   })
   const rows = steps.map(({ id, outcome, detail, faults = [], ha }) => [
     String(id),
-    `${ends[outcome]}${ha === 'disarmed' ? ', ❌ HA is still disarmed' : ''}`,
-    [detail, ...faults.slice(0, 5)].map((text) => shortCode(text, 300)).join('<br>'),
+    `${stepOutcomeLabels[outcome]}${ha === 'disarmed' ? ', ❌ HA is still disarmed' : ''}`,
+    [detail, ...faults.slice(0, 5)].map((text) => truncatedCodeSpan(text, 300)).join('<br>'),
   ])
-  const all = tableWithin(['step', 'end', 'why'], rows, rooms.steps, 'step', place)
-  return `<details><summary>${plural(steps.length, 'step')}: ${counts.join(', ')}</summary>\n\n${all}\n\n</details>`
+  const all = truncatedMarkdownTable(['step', 'end', 'why'], rows, maxSectionChars.steps, 'step', artifactHint)
+  return `<details><summary>${pluralize(steps.length, 'step')}: ${counts.join(', ')}</summary>\n\n${all}\n\n</details>`
 }
 
-/** As many rows, from the front, as fit. */
-export function tableWithin(
+/** Shows as many leading rows as fit into `maxChars`. */
+export function truncatedMarkdownTable(
   head: readonly string[],
   rows: readonly (readonly string[])[],
-  room: number,
+  maxChars: number,
   noun: string,
-  place: string,
+  artifactHint: string,
 ): string {
   if (rows.length === 0) return ''
   const lengths = rows.map((row) => row.join(' | ') + ' '.repeat(4))
-  const count = fitting(lengths, room - noteRoom, 1)
-  const shown = table(head, rows.slice(0, count))
-  return count === rows.length ? shown : `${shown}\n\n${rest(rows.length - count, noun, place)}`
+  const count = countFittingBlocks(lengths, maxChars - omissionNoteChars, 1)
+  const shown = markdownTable(head, rows.slice(0, count))
+  return count === rows.length ? shown : `${shown}\n\n${formatOmissionNote(rows.length - count, noun, artifactHint)}`
 }

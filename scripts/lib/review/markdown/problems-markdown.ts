@@ -1,18 +1,20 @@
-/** Problems in the definition for a pull request; each is on its line as an annotation, too. */
+/** Lists the lab's problems in a pull request comment. Each also appears as an annotation on its line. */
 import type { Problem } from '../../definition/problem.ts'
-import { blocksWithin, rest } from './fitting.ts'
-import { shortCode } from './markdown.ts'
+import { joinBlocksWithinLimit, formatOmissionNote } from './size-limits.ts'
+import { truncatedCodeSpan } from './markdown.ts'
 
-/** Errors first. At most `room` characters; empty where there are none. */
-export function problemsWithin(problems: readonly Problem[], room: number, place: string): string {
+/** Errors come first. At most `maxChars` characters, and empty if there are no problems. */
+export function labProblemsSection(problems: readonly Problem[], maxChars: number, artifactHint: string): string {
   const head = '#### Problems\n\n'
   const ordered = problems.toSorted((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'))
-  const left = (from: number) => rest(ordered.length - from, 'problem', place)
-  return problems.length === 0 ? '' : `${head}${blocksWithin(ordered.map(line), room - head.length, left, '\n')}`
+  const describeOmitted = (from: number) => formatOmissionNote(ordered.length - from, 'problem', artifactHint)
+  return problems.length === 0
+    ? ''
+    : `${head}${joinBlocksWithinLimit(ordered.map(formatProblem), maxChars - head.length, describeOmitted, '\n')}`
 }
 
-function line({ severity, rule, file, line: number, message, help }: Problem): string {
-  const sign = severity === 'error' ? '❌' : '⚠️'
-  const where = shortCode(`${file}:${number}`, 200)
-  return `- ${sign} ${where} ${shortCode(message, 400)} (${shortCode(rule, 80)})<br>help: ${shortCode(help, 400)}`
+function formatProblem({ severity, rule, file, line: number, message, help }: Problem): string {
+  const icon = severity === 'error' ? '❌' : '⚠️'
+  const where = truncatedCodeSpan(`${file}:${number}`, 200)
+  return `- ${icon} ${where} ${truncatedCodeSpan(message, 400)} (${truncatedCodeSpan(rule, 80)})<br>help: ${truncatedCodeSpan(help, 400)}`
 }

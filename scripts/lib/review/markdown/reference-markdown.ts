@@ -1,7 +1,7 @@
-/** docs/services.md: the reference of the lab's files and services, from the schema. */
-import type { Explanation } from '../../definition/schema/explanation.ts'
-import { presence } from '../text/explanation-text.ts'
-import { table } from './markdown.ts'
+/** Generates docs/services.md, the reference for the lab's files and services, from the schema. */
+import type { SchemaKeyDoc } from '../../definition/schema/key-docs.ts'
+import { formatDefaultOrRequired } from '../text/explanation-text.ts'
+import { markdownTable } from './markdown.ts'
 
 const intro = `# Files and services of a lab
 
@@ -10,43 +10,46 @@ written by \`npm run schema\` from the schemas in \`renderers/\`: change the tex
 
 In the tables, NAME is a name that you choose. \`required\` means: wherever the key above it is used. A key with neither is optional.`
 
-/** The whole page. `topics`: what there is, with all keys. */
-export function referenceMarkdown(topics: readonly Explanation[]): string {
+/** Returns the whole page. `topics` are all files and services, with their keys. */
+export function serviceReferenceMarkdown(topics: readonly SchemaKeyDoc[]): string {
   const contents = topics.map(({ key, file, description }) => [
     `[${key}](#${key})`,
     `\`lab/${file}\``,
-    first(description),
+    firstSentence(description),
   ])
-  return `${[intro, table(['name', 'file', 'what it is'], contents), ...topics.map(section)].join('\n\n')}\n`
+  return `${[intro, markdownTable(['name', 'file', 'what it is'], contents), ...topics.map(section)].join('\n\n')}\n`
 }
 
-function section(topic: Explanation): string {
+function section(topic: SchemaKeyDoc): string {
   const { key, file, description, example } = topic
-  const rows = rowsOf(topic).map((each) => [
-    `\`${each.key.slice(key.length + 1)}\``,
-    each.type,
-    inCell(presence(each)),
-    inCell(each.description === '' ? each.title : each.description),
+  const rows = flattenKeys(topic).map((entry) => [
+    `\`${entry.key.slice(key.length + 1)}\``,
+    entry.type,
+    escapeCell(formatDefaultOrRequired(entry)),
+    escapeCell(entry.description === '' ? entry.title : entry.description),
   ])
   const shown = example === null ? [] : [`\`\`\`yaml\n# lab/${file}\n${example}\`\`\``]
-  return [`## ${key}`, inText(description), ...shown, table(['key', 'type', 'default', 'what it means'], rows)].join(
-    '\n\n',
-  )
+  return [
+    `## ${key}`,
+    escapeText(description),
+    ...shown,
+    markdownTable(['key', 'type', 'default', 'what it means'], rows),
+  ].join('\n\n')
 }
 
-function rowsOf({ keys }: Explanation): readonly Explanation[] {
-  return keys.flatMap((key) => [key, ...rowsOf(key)])
+function flattenKeys({ keys }: SchemaKeyDoc): readonly SchemaKeyDoc[] {
+  return keys.flatMap((key) => [key, ...flattenKeys(key)])
 }
 
-function first(text: string): string {
-  return inCell(/^.*?[^.]\.(?= |$)/.exec(text)?.[0] ?? text)
+function firstSentence(text: string): string {
+  return escapeCell(/^.*?[^.]\.(?= |$)/.exec(text)?.[0] ?? text)
 }
 
-function inCell(text: string): string {
-  return inText(text).replaceAll('|', String.raw`\|`)
+function escapeCell(text: string): string {
+  return escapeText(text).replaceAll('|', String.raw`\|`)
 }
 
-/** What Markdown would take for HTML or emphasis; it takes no "_" inside of a word for that. */
-function inText(text: string): string {
+/** Escapes what Markdown would read as HTML or emphasis. An "_" inside a word needs no escape. */
+function escapeText(text: string): string {
   return text.replaceAll(/[\\<*]/g, String.raw`\$&`)
 }

@@ -1,25 +1,32 @@
-/** What a rehearsal found, for a pull request or a job summary. */
-import { shown, type MeasuredOffer, type MeasuredStep, type RehearsalReport } from '../../twin/report.ts'
-import { code, sentence, table } from './markdown.ts'
-import { faultLines, faultTitle, ranOn, verdict } from '../text/rehearsal-text.ts'
+/** Formats a rehearsal report for a pull request or job summary. */
+import { formatOutageSeconds, type MeasuredOffer, type MeasuredStep, type RehearsalReport } from '../../twin/report.ts'
+import { markdownCodeSpan, safeMarkdownText, markdownTable } from './markdown.ts'
+import {
+  describeFaultImpact,
+  formatInjectedFaultTitle,
+  describeNodeImage,
+  formatRehearsalVerdict,
+} from '../text/rehearsal-text.ts'
 
-/** GitHub-flavoured Markdown: the verdict, what is against the rollout, and the figures; ends with a newline. */
+/** GitHub-flavoured Markdown with the verdict, the violations and the measurements, ending with a newline. */
 export function rehearsalMarkdown(report: RehearsalReport): string {
-  return `${rehearsalBlocks(report).join('\n\n')}\n`
+  return `${rehearsalMarkdownBlocks(report).join('\n\n')}\n`
 }
 
-/** The same, block by block, the verdict first. */
-export function rehearsalBlocks(report: RehearsalReport): readonly string[] {
+/** Returns the report as separate blocks, the verdict first. */
+export function rehearsalMarkdownBlocks(report: RehearsalReport): readonly string[] {
   const { well, steps, offers, faults, violations, standIns, notRehearsed } = report
   const blocks = [
-    `${well ? '✅' : '❌'} **${sentence(verdict(report), 800)}**`,
-    list('Problems', violations),
-    tableOf(['step', 'host', 'part', 'when', 'predicted', 'measured'], steps.map(stepRow)),
-    tableOf(['what users noticed', 'asked', 'lost', 'longest outage'], offers.map(offerRow)),
-    ...faults.map((fault) => list(sentence(faultTitle(fault), 200), faultLines(fault))),
-    list('Ran on', ranOn(report)),
-    list('Simulated by a stand-in', standIns),
-    list('Not rehearsed', notRehearsed),
+    `${well ? '✅' : '❌'} **${safeMarkdownText(formatRehearsalVerdict(report), 800)}**`,
+    titledList('Problems', violations),
+    tableOrEmpty(['step', 'host', 'part', 'when', 'predicted', 'measured'], steps.map(stepRow)),
+    tableOrEmpty(['what users noticed', 'asked', 'lost', 'longest outage'], offers.map(offerRow)),
+    ...faults.map((fault) =>
+      titledList(safeMarkdownText(formatInjectedFaultTitle(fault), 200), describeFaultImpact(fault)),
+    ),
+    titledList('Ran on', describeNodeImage(report)),
+    titledList('Simulated by a stand-in', standIns),
+    titledList('Not rehearsed', notRehearsed),
   ]
   return blocks.filter((block) => block !== '')
 }
@@ -28,22 +35,31 @@ function stepRow({ id, hosts, part, from, to, predicted, measured }: MeasuredSte
   const { interrupts, maxSeconds } = predicted
   return [
     String(id),
-    hosts.map(code).join(' '),
-    code(part),
-    `${shown(from)}–${shown(to)} s`,
-    interrupts.length === 0 ? '–' : `${interrupts.map(code).join(', ')} ≤ ${maxSeconds} s`,
-    measured.length === 0 ? '–' : measured.map((each) => `${code(each.id)} ${shown(each.seconds)} s`).join(', '),
+    hosts.map(markdownCodeSpan).join(' '),
+    markdownCodeSpan(part),
+    `${formatOutageSeconds(from)}–${formatOutageSeconds(to)} s`,
+    interrupts.length === 0 ? '–' : `${interrupts.map(markdownCodeSpan).join(', ')} ≤ ${maxSeconds} s`,
+    measured.length === 0
+      ? '–'
+      : measured.map((entry) => `${markdownCodeSpan(entry.id)} ${formatOutageSeconds(entry.seconds)} s`).join(', '),
   ]
 }
 
 function offerRow({ title, asked, lost, longestSeconds }: MeasuredOffer): readonly string[] {
-  return [code(title), String(asked), String(lost), longestSeconds === 0 ? '–' : `${shown(longestSeconds)} s`]
+  return [
+    markdownCodeSpan(title),
+    String(asked),
+    String(lost),
+    longestSeconds === 0 ? '–' : `${formatOutageSeconds(longestSeconds)} s`,
+  ]
 }
 
-function list(title: string, lines: readonly string[]): string {
-  return lines.length === 0 ? '' : [`**${title}**`, '', ...lines.map((line) => `- ${sentence(line, 800)}`)].join('\n')
+function titledList(title: string, lines: readonly string[]): string {
+  return lines.length === 0
+    ? ''
+    : [`**${title}**`, '', ...lines.map((line) => `- ${safeMarkdownText(line, 800)}`)].join('\n')
 }
 
-function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return rows.length === 0 ? '' : table(head, rows)
+function tableOrEmpty(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  return rows.length === 0 ? '' : markdownTable(head, rows)
 }

@@ -1,16 +1,28 @@
-/** The lab's requirements for a pull request, in one line. */
-import { blocksWithin, rest } from './fitting.ts'
-import { shortCode } from './markdown.ts'
-import { mustsText, type RequirementReport } from '../text/requirements-text.ts'
+/** Summarizes the lab's requirements in one line of a pull request comment. */
+import { joinBlocksWithinLimit, formatOmissionNote } from './size-limits.ts'
+import { truncatedCodeSpan } from './markdown.ts'
+import { formatMustsMet, type RequirementReport } from '../text/requirements-text.ts'
 
-/** How many musts hold, and what is not as it was wanted; why stands among the problems. At most `room` characters; empty where there are none. */
-export function requirementsWithin(all: readonly RequirementReport[], room: number, place: string): string {
-  if (all.length === 0) return ''
-  const broken = all.filter(({ priority, kept }) => !kept && priority !== 'could')
-  const blocks = [`**Requirements** ${mustsText(all)}`, ...broken.map(one)]
-  return blocksWithin(blocks, room, (from) => rest(blocks.length - from, 'requirement', place), ' · ')
+/**
+ * Shows how many "must" requirements hold, and lists the unmet ones. The reasons appear under the problems. At most
+ * `maxChars` characters, and empty if there are no requirements.
+ */
+export function requirementsSection(
+  reports: readonly RequirementReport[],
+  maxChars: number,
+  artifactHint: string,
+): string {
+  if (reports.length === 0) return ''
+  const unmet = reports.filter(({ priority, kept }) => !kept && priority !== 'could')
+  const blocks = [`**Requirements** ${formatMustsMet(reports)}`, ...unmet.map(formatUnmet)]
+  return joinBlocksWithinLimit(
+    blocks,
+    maxChars,
+    (from) => formatOmissionNote(blocks.length - from, 'requirement', artifactHint),
+    ' · ',
+  )
 }
 
-function one({ priority, text }: RequirementReport): string {
-  return `${priority === 'must' ? '❌' : '⚠️'} ${priority === 'wont' ? "won't" : priority}: ${shortCode(text, 200)}`
+function formatUnmet({ priority, text }: RequirementReport): string {
+  return `${priority === 'must' ? '❌' : '⚠️'} ${priority === 'wont' ? "won't" : priority}: ${truncatedCodeSpan(text, 200)}`
 }

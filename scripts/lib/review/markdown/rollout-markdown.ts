@@ -1,73 +1,86 @@
-/** A rollout for a pull request: a short list of steps, and folded below it the table, the reasons for the order, and a diagram. */
-import type { Plan, Rollout } from '../../rollout/rollout.ts'
-import { blocksWithin, listWithin, noteRoom, rest } from './fitting.ts'
-import { sentence, shortCode, table } from './markdown.ts'
-import { refusalText } from '../text/refusal-text.ts'
-import { rolloutMermaid } from './rollout-mermaid.ts'
-import { type Lines, noBreak } from '../rollout-rows.ts'
-import { fold, stepsMarkdown } from './summary-markdown.ts'
-import { closing, manualSteps, rolloutCounts, rolloutTable } from '../text/rollout-text.ts'
+/**
+ * Formats a rollout for a pull request: a short list of steps, then a collapsed section with the table, the reasons for
+ * the order, and a diagram.
+ */
+import type { RolloutPlan, Rollout } from '../../rollout/rollout.ts'
+import { joinBlocksWithinLimit, truncatedBulletList, omissionNoteChars, formatOmissionNote } from './size-limits.ts'
+import { safeMarkdownText, truncatedCodeSpan, markdownTable } from './markdown.ts'
+import { formatRolloutRefusals } from '../text/refusal-text.ts'
+import { rolloutMermaidDiagram } from './rollout-mermaid.ts'
+import { type LineCountLookup, nonBreakingSpace } from '../rollout-rows.ts'
+import { collapsibleSection, stepSummaryMarkdown } from './summary-markdown.ts'
+import { formatRolloutNotes, formatManualSteps, formatRolloutCounts, buildStepTable } from '../text/rollout-text.ts'
 
-/** A larger diagram nobody can read, and GitHub draws none of more than 50,000 characters. */
-const mostOfDiagram = 4000
-const mostOfClosing = 4000
-/** Quorums that have a column of their own. */
-const mostQuorums = 3
-const fixedHeads = 6
-const mostInCell = 6
-/** Paths and commands. */
+/** A larger diagram is unreadable. GitHub's own limit is 50,000 characters. */
+const maxDiagramChars = 4000
+const maxNotesChars = 4000
+/** The number of quorums that get their own column. */
+const maxQuorumColumns = 3
+const fixedColumnCount = 6
+const maxCellLines = 6
+/** The columns with paths and commands. */
 const codeColumns = [2, 3]
 
-/** At most `room` characters, which are 10,000 or more; empty where nothing is to be rolled out. `place`: where the whole plan is, in Markdown. */
-export function rolloutMarkdown(plan: Plan, lines: Lines, room: number, place: string): string {
+/**
+ * At most `maxChars` characters, which must be 10,000 or more. Empty if there is nothing to roll out. `artifactHint` is
+ * Markdown that says where the full plan is.
+ */
+export function rolloutMarkdown(
+  plan: RolloutPlan,
+  lines: LineCountLookup,
+  maxChars: number,
+  artifactHint: string,
+): string {
   if (plan.kind === 'refused')
-    return `#### No safe rollout\n\n${listWithin(refusalText(plan.refusals), room - 50, place)}`
+    return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
   const { rollout } = plan
-  const byHand = listWithin(manualSteps(rollout), mostOfClosing, place)
-  if (rollout.waves.length === 0) return byHand === '' ? '' : `#### By hand\n\n${byHand}`
-  const head = `#### Steps\n\n${stepsMarkdown(rollout)}${byHand === '' ? '' : `\n${byHand}`}`
-  const reasons = listWithin(closing({ ...rollout, byHand: [] }), mostOfClosing / 2, place)
-  const below = `${reasons}\n\n${diagram(rollout, place)}`
-  const steps = stepTable(rollout, lines, Math.max(3000, room - head.length - below.length - 300), place)
-  const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${rolloutCounts(rollout)}`
-  return `${head}\n\n${fold(title, `${steps}\n\n${below}`)}`
+  const manualList = truncatedBulletList(formatManualSteps(rollout), maxNotesChars, artifactHint)
+  if (rollout.waves.length === 0) return manualList === '' ? '' : `#### By hand\n\n${manualList}`
+  const head = `#### Steps\n\n${stepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
+  const reasons = truncatedBulletList(formatRolloutNotes({ ...rollout, byHand: [] }), maxNotesChars / 2, artifactHint)
+  const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
+  const steps = stepTable(rollout, lines, Math.max(3000, maxChars - head.length - below.length - 300), artifactHint)
+  const title = `Rollout ${rollout.digest.replaceAll(/[^0-9a-f]/g, '').slice(0, 8)}: ${formatRolloutCounts(rollout)}`
+  return `${head}\n\n${collapsibleSection(title, `${steps}\n\n${below}`)}`
 }
 
-function stepTable(rollout: Rollout, lines: Lines, room: number, place: string): string {
-  const { heads, rows } = rolloutTable(rollout, lines)
-  const columns = fixedHeads + mostQuorums
-  const shown = heads.slice(0, columns).map((head, index) => (index < fixedHeads ? head : sentence(head, 80)))
-  const [title = '', rule = '', ...body] = table(
+function stepTable(rollout: Rollout, lines: LineCountLookup, maxChars: number, artifactHint: string): string {
+  const { heads, rows } = buildStepTable(rollout, lines)
+  const columns = fixedColumnCount + maxQuorumColumns
+  const shown = heads
+    .slice(0, columns)
+    .map((head, index) => (index < fixedColumnCount ? head : safeMarkdownText(head, 80)))
+  const [title = '', rule = '', ...body] = markdownTable(
     shown,
-    rows.map((row) => row.slice(0, columns).map(cell)),
+    rows.map((row) => row.slice(0, columns).map(formatCell)),
   ).split('\n')
-  const more = heads.length > columns ? `\n\n${rest(heads.length - columns, 'quorum', place)}` : ''
+  const more = heads.length > columns ? `\n\n${formatOmissionNote(heads.length - columns, 'quorum', artifactHint)}` : ''
   const steps = rollout.waves.flat().length
   const top = `${title}\n${rule}`
-  const left = (from: number) => {
-    const rowsLeft = rows.length - (from - 1)
-    return rest(rowsLeft, 'row', `${steps} steps in all ${place}`)
+  const describeOmitted = (from: number) => {
+    const omittedRows = rows.length - (from - 1)
+    return formatOmissionNote(omittedRows, 'row', `${steps} steps in all ${artifactHint}`)
   }
-  return `${blocksWithin([top, ...body], room - noteRoom, left, '\n')}${more}`
+  return `${joinBlocksWithinLimit([top, ...body], maxChars - omissionNoteChars, describeOmitted, '\n')}${more}`
 }
 
-/** Numbers of steps and votes, and times, are quorate's own words, the rest is anybody's. */
-function cell(texts: readonly string[], column: number): string {
-  const own = column === 0 || column >= fixedHeads - 1
-  const shown = texts.slice(0, mostInCell).map((text) => {
-    const plain = text.replaceAll(noBreak, ' ')
-    if (own || plain === '–') return plain
-    return codeColumns.includes(column) ? shortCode(plain, 160) : sentence(plain, 160)
+/** Step numbers, votes and times come from quorate. All other columns are untrusted and get escaped. */
+function formatCell(texts: readonly string[], column: number): string {
+  const isTrusted = column === 0 || column >= fixedColumnCount - 1
+  const shown = texts.slice(0, maxCellLines).map((text) => {
+    const plain = text.replaceAll(nonBreakingSpace, ' ')
+    if (isTrusted || plain === '–') return plain
+    return codeColumns.includes(column) ? truncatedCodeSpan(plain, 160) : safeMarkdownText(plain, 160)
   })
-  const more = texts.length > mostInCell ? [`and ${texts.length - mostInCell} more`] : []
+  const more = texts.length > maxCellLines ? [`and ${texts.length - maxCellLines} more`] : []
   return [...shown, ...more].join('<br>')
 }
 
-function diagram(rollout: Rollout, place: string): string {
-  const text = rolloutMermaid(rollout)
+function diagramSection(rollout: Rollout, artifactHint: string): string {
+  const text = rolloutMermaidDiagram(rollout)
   const inside =
-    text.length > mostOfDiagram
-      ? `too many steps to be drawn here: ${place}`
+    text.length > maxDiagramChars
+      ? `too many steps to be drawn here: ${artifactHint}`
       : ['```mermaid', `${text}\`\`\``].join('\n')
   return `<details><summary>As a diagram</summary>\n\n${inside}\n\n</details>`
 }

@@ -1,42 +1,45 @@
-/** A rollout as a Mermaid flowchart, which GitHub draws: one box per wave, from left to right. */
+/** Draws a rollout as a Mermaid flowchart for GitHub, with one box per wave from left to right. */
 import type { Rollout, Step } from '../../rollout/rollout.ts'
-import { mermaidText } from './mermaid-text.ts'
-import { hostList, type Row, rolloutRows } from '../rollout-rows.ts'
+import { escapeMermaid } from './escape-mermaid.ts'
+import { formatHostList, type RolloutRow, buildRolloutRows } from '../rollout-rows.ts'
 
-/** Of more boxes in a row nobody can read the words: GitHub makes them as small as it takes for the page. Then they go downwards. */
-const mostInRow = 4
+/**
+ * With more waves the chart runs top to bottom, because GitHub scales it to the page width and the text would be
+ * unreadable.
+ */
+const maxHorizontalWaves = 4
 
-/** The text ends with a newline and holds no fence. */
-export function rolloutMermaid(rollout: Rollout): string {
-  const rows = rolloutRows(rollout, () => null)
+/** Returns the source without a code fence, ending with a newline. */
+export function rolloutMermaidDiagram(rollout: Rollout): string {
+  const rows = buildRolloutRows(rollout, () => null)
   const waves = rollout.waves.map((_, index) => index + 1)
   const boxes = waves.map((wave) =>
-    box(
+    waveSubgraph(
       wave,
       rows.filter((row) => row.wave === wave),
     ),
   )
   const arrows = waves.slice(1).map((wave) => `  w${wave - 1} --> w${wave}`)
-  return `${[`flowchart ${waves.length > mostInRow ? 'TB' : 'LR'}`, ...boxes, ...arrows].join('\n')}\n`
+  return `${[`flowchart ${waves.length > maxHorizontalWaves ? 'TB' : 'LR'}`, ...boxes, ...arrows].join('\n')}\n`
 }
 
-function box(wave: number, rows: readonly Row[]): string {
+function waveSubgraph(wave: number, rows: readonly RolloutRow[]): string {
   const nodes = rows.map((row) => `    s${row.steps[0]?.id}["${label(row)}"]`)
   return [`  subgraph w${wave}["wave ${wave}"]`, ...nodes, '  end'].join('\n')
 }
 
-function label(row: Row): string {
+function label(row: RolloutRow): string {
   const first = row.steps[0]
   const ids = row.steps.length === 1 ? `${first?.id}` : `${first?.id} and ${row.steps.length - 1} more`
   const lines = [
-    `${ids}: ${row.part} on ${hostList(row.hosts)}`,
+    `${ids}: ${row.part} on ${formatHostList(row.hosts)}`,
     ...row.acts.slice(0, 3),
-    ...(first ? losses(first) : []),
+    ...(first ? voteLossLines(first) : []),
   ]
-  return lines.map(mermaidText).join('<br/>')
+  return lines.map(escapeMermaid).join('<br/>')
 }
 
-function losses(step: Step): readonly string[] {
-  const taken = step.groups.filter((margin) => margin.kind === 'quorum' && margin.during < margin.before)
-  return taken.map((margin) => `${margin.group} ${margin.before} → ${margin.during}, needs ${margin.needs}`)
+function voteLossLines(step: Step): readonly string[] {
+  const reduced = step.groups.filter((margin) => margin.kind === 'quorum' && margin.during < margin.before)
+  return reduced.map((margin) => `${margin.group} ${margin.before} → ${margin.during}, needs ${margin.needs}`)
 }

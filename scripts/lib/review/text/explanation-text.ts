@@ -1,60 +1,60 @@
-/** The reference of the lab's files and services, for a terminal. */
-import type { Explanation } from '../../definition/schema/explanation.ts'
-import { textTable } from './text-table.ts'
+/** Formats the reference for the lab's files and services for a terminal. */
+import type { SchemaKeyDoc } from '../../definition/schema/key-docs.ts'
+import { formatTextTable } from './text-table.ts'
 
-/** What there is, a line for each. `columns`: width to fit, in characters. */
-export function topicsText(topics: readonly Explanation[], columns: number): string {
+/** Lists all topics, one per line. `columns` is the available width in characters. */
+export function formatExplainTopics(topics: readonly SchemaKeyDoc[], columns: number): string {
   const rows = topics.map(({ key, file, description }) => [[key], [file], [firstSentence(description)]])
-  return `${textTable(['name', 'file in the lab', 'what it is'], rows, columns)}
+  return `${formatTextTable(['name', 'file in the lab', 'what it is'], rows, columns)}
 More about one:  quorate explain haproxy
 `
 }
 
-/** One file, service or key: what it is, an example, and the keys directly below it. */
-export function explanationText(explanation: Explanation, columns: number): string {
+/** Shows one file, service or key with its description, an example and its direct sub-keys. */
+export function formatExplanation(explanation: SchemaKeyDoc, columns: number): string {
   const { key, file, title, description, example, keys } = explanation
   const parts = [
     `${key}: ${title}, in ${file}\n`,
-    paragraph(`${description}${key.includes('.') ? ` (${kind(explanation)})` : ''}`, columns),
-    ...(example === null ? [] : [`Example:\n${indented(example)}`]),
-    ...(keys.length === 0 ? [] : [keysText(explanation, columns)]),
+    wrapParagraph(`${description}${key.includes('.') ? ` (${formatTypeAndDefault(explanation)})` : ''}`, columns),
+    ...(example === null ? [] : [`Example:\n${indent(example)}`]),
+    ...(keys.length === 0 ? [] : [formatKeys(explanation, columns)]),
   ]
   return parts.join('\n')
 }
 
-function keysText({ key, keys }: Explanation, columns: number): string {
-  const rows = keys.map((each) => [
-    [each.key.slice(key.length + 1)],
-    [each.type],
-    [presence(each)],
-    [each.description === '' ? each.title : each.description],
+function formatKeys({ key, keys }: SchemaKeyDoc, columns: number): string {
+  const rows = keys.map((entry) => [
+    [entry.key.slice(key.length + 1)],
+    [entry.type],
+    [formatDefaultOrRequired(entry)],
+    [entry.description === '' ? entry.title : entry.description],
   ])
-  const deeper = keys.find((each) => each.keys.length > 0)
+  const deeper = keys.find((entry) => entry.keys.length > 0)
   const more =
     deeper === undefined ? '' : `\nMore about a key:  quorate explain ${deeper.key.replaceAll('.NAME', '')}\n`
-  return `${textTable(['key', 'type', 'default', 'what it means'], rows, columns)}${more}`
+  return `${formatTextTable(['key', 'type', 'default', 'what it means'], rows, columns)}${more}`
 }
 
-/** What counts where the key is left out. */
-export function presence({ required, default: usual }: Explanation): string {
-  return required ? 'required' : (usual ?? '–')
+/** Says what applies if the key is omitted. */
+export function formatDefaultOrRequired({ required, default: defaultValue }: SchemaKeyDoc): string {
+  return required ? 'required' : (defaultValue ?? '–')
 }
 
-function kind(explanation: Explanation): string {
-  const { type, required, default: usual } = explanation
+function formatTypeAndDefault(explanation: SchemaKeyDoc): string {
+  const { type, required, default: defaultValue } = explanation
   if (required) return `${type}; required`
-  return usual === null ? type : `${type}; default: ${usual}`
+  return defaultValue === null ? type : `${type}; default: ${defaultValue}`
 }
 
 function firstSentence(text: string): string {
   return /^.*?[^.](?=\.(?: |$))/.exec(text)?.[0] ?? text
 }
 
-function indented(text: string): string {
+function indent(text: string): string {
   return text.replaceAll(/^(?=.)/gm, '  ')
 }
 
-/** Wrapped like a table's only cell. */
-function paragraph(text: string, columns: number): string {
-  return textTable([text], [], columns).replaceAll(/^ /gm, '')
+/** Wraps the text by formatting it as a table with a single cell. */
+function wrapParagraph(text: string, columns: number): string {
+  return formatTextTable([text], [], columns).replaceAll(/^ /gm, '')
 }

@@ -1,20 +1,20 @@
-/** The hosts' keys, as a document and for a person who is to compare them. */
-import { harmless } from '../../definition/shown.ts'
+/** Formats SSH host keys as JSON, and as text for a user who has to verify them. */
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import {
-  outdated,
-  includes,
-  shownBy,
-  standingOf,
-  type HostKeys,
-  type Standing,
+  findOutdatedPins,
+  includesKey,
+  presentedKeys,
+  hostPinStatus,
+  type HostKeyComparison,
+  type PinStatus,
 } from '../../deployment/trust/host-keys.ts'
-import { fingerprintOf, typeOf } from '../../deployment/ssh/known-hosts.ts'
-import type { Pin } from '../../deployment/trust/known-hosts-lines.ts'
+import { sshKeyFingerprint, sshKeyType } from '../../deployment/ssh/known-hosts.ts'
+import type { HostKeyPin } from '../../deployment/trust/edit-known-hosts.ts'
 import type { PinChange } from '../../deployment/trust/confirmed-pins.ts'
 
-/** What --json prints. */
-export function trustDocument(lab: string, keys: readonly HostKeys[], { add, drop }: PinChange) {
-  const hosts = keys.map((each) => [each.host, hostDocument(each)] as const)
+/** Builds the --json output of `quorate trust`. */
+export function buildTrustDocument(lab: string, keys: readonly HostKeyComparison[], { add, drop }: PinChange) {
+  const hosts = keys.map((entry) => [entry.host, hostDocument(entry)] as const)
   return {
     format: 1,
     lab,
@@ -26,37 +26,37 @@ export function trustDocument(lab: string, keys: readonly HostKeys[], { add, dro
 
 type HostDocument = ReturnType<typeof hostDocument>
 
-function hostDocument(host: HostKeys) {
+function hostDocument(host: HostKeyComparison) {
   return {
-    standing: standingOf(host),
+    standing: hostPinStatus(host),
     places: host.places.map(({ name, why }) => ({ place: name, why })),
-    keys: shownBy(host).map((key) => ({
-      type: typeOf(key),
-      fingerprint: fingerprintOf(key),
-      places: host.places.filter(({ shown }) => includes(shown, key)).map(({ name }) => name),
-      isPinned: host.places.every(({ pinned }) => includes(pinned, key)),
-      isRevoked: includes(host.revoked, key),
+    keys: presentedKeys(host).map((key) => ({
+      type: sshKeyType(key),
+      fingerprint: sshKeyFingerprint(key),
+      places: host.places.filter(({ shown }) => includesKey(shown, key)).map(({ name }) => name),
+      isPinned: host.places.every(({ pinned }) => includesKey(pinned, key)),
+      isRevoked: includesKey(host.revoked, key),
     })),
-    outdated: outdated(host).map(pinDocument),
+    outdated: findOutdatedPins(host).map(pinDocument),
   }
 }
 
-function pinDocument({ host, place, key }: Pin) {
-  return { host, place, type: typeOf(key), fingerprint: fingerprintOf(key) }
+function pinDocument({ host, place, key }: HostKeyPin) {
+  return { host, place, type: sshKeyType(key), fingerprint: sshKeyFingerprint(key) }
 }
 
-/** The document for a terminal: a line per key, and what to do where somebody has to look. */
-export function trustText({ hosts, added, removed }: ReturnType<typeof trustDocument>): string {
+/** Shows one line per key, with instructions if a key still has to be verified. */
+export function formatHostKeyReport({ hosts, added, removed }: ReturnType<typeof buildTrustDocument>): string {
   const all = Object.entries(hosts)
-  const done = [
+  const changes = [
     ...removed.map(({ host, place, fingerprint }) => `removed: ${fingerprint} of ${host} (${place})`),
     ...added.map(({ host, place, fingerprint }) => `pinned: ${fingerprint} of ${host} (${place})`),
   ]
-  const lines = [...done, ...all.flatMap(([host, state]) => hostLines(host, state)), ...advice(all)]
-  return `${lines.map(harmless).join('\n')}\n`
+  const lines = [...changes, ...all.flatMap(([host, state]) => hostLines(host, state)), ...verificationAdvice(all)]
+  return `${lines.map(sanitizeForDisplay).join('\n')}\n`
 }
 
-const standings: Readonly<Record<Standing, string>> = {
+const statusLabels: Readonly<Record<PinStatus, string>> = {
   pinned: 'pinned',
   new: 'not pinned',
   changed:
@@ -65,14 +65,14 @@ const standings: Readonly<Record<Standing, string>> = {
 }
 
 function hostLines(host: string, { standing, places, keys, outdated: old }: HostDocument): readonly string[] {
-  const answering = places.filter(({ why }) => why === null)
+  const reachable = places.filter(({ why }) => why === null)
   const width = Math.max(0, ...[...keys, ...old].map(({ type }) => type.length))
   const keyLines = keys.map(({ type, fingerprint, places: at, isPinned, isRevoked }) => {
-    const only = at.length === answering.length ? '' : `  at ${at.join(', ')} only`
+    const only = at.length === reachable.length ? '' : `  at ${at.join(', ')} only`
     return `  ${type.padEnd(width)}  ${fingerprint}${only}${isRevoked ? '  REVOKED' : isPinned ? '  pinned' : ''}`
   })
   return [
-    `${host} (${places.map(({ place }) => place).join(', ')})  ${standings[standing]}`,
+    `${host} (${places.map(({ place }) => place).join(', ')})  ${statusLabels[standing]}`,
     ...keyLines,
     ...old.map(
       ({ type, fingerprint, place }) => `  ${type.padEnd(width)}  ${fingerprint}  pinned for ${place}, and not shown`,
@@ -81,13 +81,15 @@ function hostLines(host: string, { standing, places, keys, outdated: old }: Host
   ]
 }
 
-function advice(hosts: readonly (readonly [string, HostDocument])[]): readonly string[] {
-  const open = hosts.filter(([, { standing }]) => standing === 'new' || standing === 'changed').map(([host]) => host)
-  const [first] = open
+function verificationAdvice(hosts: readonly (readonly [string, HostDocument])[]): readonly string[] {
+  const unverified = hosts
+    .filter(([, { standing }]) => standing === 'new' || standing === 'changed')
+    .map(([host]) => host)
+  const [first] = unverified
   if (first === undefined) return []
   return [
     '',
-    `Only the hosts' own consoles show whether these are their keys. On the console of ${open.join(', ')} (your provider's web page, not SSH), run`,
+    `Only the hosts' own consoles show whether these are their keys. On the console of ${unverified.join(', ')} (your provider's web page, not SSH), run`,
     '  ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub',
     `If it prints the same fingerprint as above, pin it: quorate trust ${first}=SHA256:…`,
   ]

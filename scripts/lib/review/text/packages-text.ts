@@ -1,20 +1,20 @@
-/** What hosts lack for their services, and what a run has installed there, for a terminal. */
+/** Formats the packages that hosts are missing, and those that a run installed, for a terminal. */
 import type { PackagesOutcome } from '../../deployment/outcome.ts'
-import { visible } from '../visible.ts'
+import { escapeInvisibleChars } from '../escape-invisible.ts'
 
-/** A line per host below an empty line and a heading; empty where there is none. */
-export function packagesText(all: readonly PackagesOutcome[]): string {
-  if (all.length === 0) return ''
-  const width = Math.max(...all.map(({ host }) => host.length))
-  return `\npackages:\n${all.map((each) => `  ${each.host.padEnd(width)}  ${packagesSentence(each)}\n`).join('')}`
+/** Returns a blank line, a heading and one line per host. Empty if there are none. */
+export function formatPackageOutcomes(outcomes: readonly PackagesOutcome[]): string {
+  if (outcomes.length === 0) return ''
+  const width = Math.max(...outcomes.map(({ host }) => host.length))
+  return `\npackages:\n${outcomes.map((entry) => `  ${entry.host.padEnd(width)}  ${describeHostPackages(entry)}\n`).join('')}`
 }
 
-/** "lacks tinc: --apply installs it before the first step" */
-export function packagesSentence({ state, packages, off = [] }: PackagesOutcome): string {
-  const names = packages.map(visible).join(', ')
+/** For example "lacks tinc: --apply installs it before the first step". */
+export function describeHostPackages({ state, packages, off = [] }: PackagesOutcome): string {
+  const names = packages.map(escapeInvisibleChars).join(', ')
   if (state === 'lacking')
     return `lacks ${names}: --apply installs ${packages.length === 1 ? 'it' : 'them'} before the first step`
-  const units = off.map(visible).join(', ')
+  const units = off.map(escapeInvisibleChars).join(', ')
   const are = off.length === 1 ? 'is' : 'are'
   const rest = off.length === 0 ? '' : `; ${units} ${are} stopped and disabled, for no file of the lab is there`
   return `${names === '' ? 'an earlier installation was finished' : `${names} installed`}${rest}`

@@ -1,31 +1,31 @@
-/** Why there is no rollout, as a person reads it in a terminal. */
-import { harmless } from '../../definition/shown.ts'
-import { acceptedTogether } from '../../rollout/refusal.ts'
-import type { Refusal } from '../../rollout/rollout.ts'
-import { hostList } from '../rollout-rows.ts'
+/** Explains why a rollout is refused, for a terminal. */
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import { acceptAllOutagesHint } from '../../rollout/refusals.ts'
+import type { PlanRefusal } from '../../rollout/rollout.ts'
+import { formatHostList } from '../rollout-rows.ts'
 
-/** The same reason on several hosts is said once. The text ends with a newline. */
-export function refusalText(refusals: readonly Refusal[]): string {
-  const kinds = new Map<string, readonly Refusal[]>()
+/** A reason that applies to several hosts is shown once. Ends with a newline. */
+export function formatRolloutRefusals(refusals: readonly PlanRefusal[]): string {
+  const groups = new Map<string, readonly PlanRefusal[]>()
   for (const refusal of refusals) {
     const key = JSON.stringify([refusal.service, refusal.part, refusal.group])
-    kinds.set(key, [...(kinds.get(key) ?? []), refusal])
+    groups.set(key, [...(groups.get(key) ?? []), refusal])
   }
-  const together = acceptedTogether(refusals)
-  const last = together === null ? [] : [`${harmless(together)}\n`]
-  return [...[...kinds.values()].map(oneRefusal), ...last].join('\n')
+  const combinedHint = acceptAllOutagesHint(refusals)
+  const last = combinedHint === null ? [] : [`${sanitizeForDisplay(combinedHint)}\n`]
+  return [...[...groups.values()].map(formatRefusalGroup), ...last].join('\n')
 }
 
-function oneRefusal(refusals: readonly Refusal[]): string {
+function formatRefusalGroup(refusals: readonly PlanRefusal[]): string {
   const [first, ...others] = refusals
   if (first === undefined) return ''
   const hosts = [...new Set(others.map((refusal) => refusal.host))].filter((host) => host !== first.host)
-  const also = hosts.length > 0 ? [`  the same on ${hostList(hosts)}, in any order`] : []
-  const [way, ...ways] = first.waysOut.map((text) => harmless(text))
+  const also = hosts.length > 0 ? [`  the same on ${formatHostList(hosts)}, in any order`] : []
+  const [firstRemedy, ...otherRemedies] = first.waysOut.map((text) => sanitizeForDisplay(text))
   return `${[
-    `not safe: ${harmless(first.why)}`,
+    `not safe: ${sanitizeForDisplay(first.why)}`,
     ...also,
-    `  ways out: ${way ?? 'none is known'}`,
-    ...ways.map((text) => `        or: ${text}`),
+    `  ways out: ${firstRemedy ?? 'none is known'}`,
+    ...otherRemedies.map((text) => `        or: ${text}`),
   ].join('\n')}\n`
 }

@@ -1,39 +1,46 @@
-/** What a rehearsal found, for a person. */
-import { shown, type MeasuredFault, type RehearsalReport } from '../../twin/report.ts'
-import { textTable } from './text-table.ts'
+/** Formats a rehearsal report for a terminal. */
+import { formatOutageSeconds, type MeasuredFault, type RehearsalReport } from '../../twin/report.ts'
+import { formatTextTable } from './text-table.ts'
 
-/** The whole report. `columns`: width to fit. */
-export function rehearsalText(report: RehearsalReport, columns: number): string {
+/** `columns` is the available width in characters. */
+export function formatRehearsalReport(report: RehearsalReport, columns: number): string {
   const { steps, offers, faults, violations, standIns, notRehearsed } = report
   const list = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? '' : `\n${title}\n${lines.map((line) => `  ${line}\n`).join('')}`
   return [
-    `${verdict(report)}\n`,
+    `${formatRehearsalVerdict(report)}\n`,
     steps.length === 0 ? '' : `\n${stepTable(report, columns)}`,
     list(
       'what users noticed',
       offers.map(
         ({ title, asked, lost, longestSeconds }) =>
-          `${title}: ${lost} of ${asked} lost${longestSeconds === 0 ? '' : `, longest outage ${shown(longestSeconds)} s`}`,
+          `${title}: ${lost} of ${asked} lost${longestSeconds === 0 ? '' : `, longest outage ${formatOutageSeconds(longestSeconds)} s`}`,
       ),
     ),
-    ...faults.map((fault) => list(faultTitle(fault), faultLines(fault))),
+    ...faults.map((fault) => list(formatInjectedFaultTitle(fault), describeFaultImpact(fault))),
     list('problems', violations),
-    list('ran on', ranOn(report)),
+    list('ran on', describeNodeImage(report)),
     list('simulated by a stand-in', standIns),
     list('not rehearsed', notRehearsed),
   ].join('')
 }
 
-/** One line: what was rehearsed, and what it cost. */
-export function verdict({ machines, seconds, groups, offers, well, violations }: RehearsalReport): string {
+/** Says in one line what was rehearsed and what impact it had. */
+export function formatRehearsalVerdict({
+  machines,
+  seconds,
+  groups,
+  offers,
+  well,
+  violations,
+}: RehearsalReport): string {
   const quorums = groups.filter(({ kind }) => kind === 'quorum')
   const votes = quorums.map(({ id, fewest, all }) => `${id} votes never below ${fewest} of ${all}`)
   const lost = offers
     .filter((offer) => offer.lost > 0)
-    .map((offer) => `${offer.title} away for ${shown(offer.longestSeconds)} s`)
+    .map((offer) => `${offer.title} away for ${formatOutageSeconds(offer.longestSeconds)} s`)
   const cost = [...votes, ...(lost.length === 0 ? ['users noticed nothing'] : lost)]
-  const where = `${machines.nodes} nodes and ${machines.guests} ${machines.guests === 1 ? 'guest' : 'guests'} in ${minutes(seconds.total)}`
+  const where = `${machines.nodes} nodes and ${machines.guests} ${machines.guests === 1 ? 'guest' : 'guests'} in ${formatMinutesAndSeconds(seconds.total)}`
   return well
     ? `rehearsed on ${where}: ${cost.join(' · ')}`
     : `the rehearsal on ${where} found ${violations.length} ${violations.length === 1 ? 'problem' : 'problems'} with this rollout`
@@ -44,18 +51,18 @@ function stepTable({ steps }: RehearsalReport, columns: number): string {
     [String(id)],
     hosts,
     [part],
-    [`${shown(from)}–${shown(to)} s`],
+    [`${formatOutageSeconds(from)}–${formatOutageSeconds(to)} s`],
     predicted.interrupts.length === 0 ? ['–'] : [`${predicted.interrupts.join(', ')} ≤ ${predicted.maxSeconds} s`],
-    measured.length === 0 ? ['–'] : measured.map((each) => `${each.id} ${shown(each.seconds)} s`),
+    measured.length === 0 ? ['–'] : measured.map((entry) => `${entry.id} ${formatOutageSeconds(entry.seconds)} s`),
   ])
-  return textTable(['step', 'host', 'part', 'when', 'predicted', 'measured'], rows, columns)
+  return formatTextTable(['step', 'host', 'part', 'when', 'predicted', 'measured'], rows, columns)
 }
 
-export function faultTitle({ name, host, when }: MeasuredFault): string {
+export function formatInjectedFaultTitle({ name, host, when }: MeasuredFault): string {
   return `${name}${host === null ? '' : ` (${host})`}, ${when}`
 }
 
-export function faultLines({
+export function describeFaultImpact({
   rollout,
   away,
   fewest,
@@ -64,21 +71,25 @@ export function faultLines({
 }: MeasuredFault): readonly string[] {
   return [
     ...(rollout === null ? [] : [`the rollout ${rollout}`]),
-    ...away.map(({ id, seconds, open }) => `${id} away for ${shown(seconds)} s${open ? ', and not back' : ''}`),
+    ...away.map(
+      ({ id, seconds, open }) => `${id} away for ${formatOutageSeconds(seconds)} s${open ? ', and not back' : ''}`,
+    ),
     ...fewest.map(({ group, fewest: number }) => {
-      const expected = predicted.find((each) => each.group === group)
+      const expected = predicted.find((entry) => entry.group === group)
       return `${group}: ${number} at the lowest${expected === undefined ? '' : `, predicted ${expected.left}`}`
     }),
-    wholeAfterSeconds === null ? 'not complete again' : `complete again ${shown(wholeAfterSeconds)} s after the repair`,
+    wholeAfterSeconds === null
+      ? 'not complete again'
+      : `complete again ${formatOutageSeconds(wholeAfterSeconds)} s after the repair`,
   ]
 }
 
-function minutes(seconds: number): string {
+function formatMinutesAndSeconds(seconds: number): string {
   return seconds < 60 ? `${Math.round(seconds)} s` : `${Math.floor(seconds / 60)} min ${Math.round(seconds % 60)} s`
 }
 
-/** Empty without a node image: the list of what was simulated names the test doubles then. */
-export function ranOn({ nodeImage }: RehearsalReport): readonly string[] {
+/** Empty without a node image, because the list of simulated components then names the test doubles. */
+export function describeNodeImage({ nodeImage }: RehearsalReport): readonly string[] {
   if (nodeImage === undefined) return []
   return [`the real Proxmox VE${nodeImage.version === null ? '' : ` ${nodeImage.version}`}, from ${nodeImage.path}`]
 }

@@ -1,22 +1,25 @@
-/** What a new server takes over, and what becomes of the old one's guests, for a terminal and as a document. */
-import { harmless } from '../../definition/shown.ts'
-import type { Replaced } from '../../deployment/replace.ts'
-import type { Rescued } from '../../deployment/cluster/rescue.ts'
-import type { Exit } from '../../failure.ts'
+/**
+ * Formats the result of `quorate replace` as text and as JSON: what the new server takes over, and what happens to the
+ * old one's guests.
+ */
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import type { ReplacementPlan } from '../../deployment/replace-node.ts'
+import type { GuestRescue } from '../../deployment/proxmox-cluster/rescue-guests.ts'
+import type { ExitCode } from '../../failure.ts'
 
-/** What --json prints. `deployment`: how the deployment ended that followed; null where nothing was to be changed. */
-export function replacementDocument(
+/** Builds the --json output. `deployment` is the exit code of the subsequent deployment, or null for a dry run. */
+export function nodeReplacementDocument(
   lab: string,
-  { vacancy, guests, silent, without }: Replaced,
-  deployment: Exit | null,
+  { vacancy, guests, queryErrors, without }: ReplacementPlan,
+  deployment: ExitCode | null,
 ) {
-  const { node, place, living } = vacancy
+  const { node, place, onlineNodes } = vacancy
   return {
     format: 1,
     lab,
     node,
     place,
-    living,
+    living: onlineNodes,
     without,
     deployment,
     guests: guests.map((guest) => ({
@@ -26,13 +29,13 @@ export function replacementDocument(
       disks: guest.fate.kind,
       definition: `/etc/pve/${deployment === null ? guest.from : guest.to}`,
       backup: guest.backup?.volume ?? null,
-      next: nextFor(guest, node),
+      next: recoveryInstructions(guest, node),
     })),
-    silent,
+    silent: queryErrors,
   } as const
 }
 
-export function replacementText(document: ReturnType<typeof replacementDocument>): string {
+export function formatNodeReplacement(document: ReturnType<typeof nodeReplacementDocument>): string {
   const { node, place, living, without, guests, silent, deployment } = document
   const others = living.join(', ')
   const steps = {
@@ -45,14 +48,14 @@ export function replacementText(document: ReturnType<typeof replacementDocument>
   }[place]
   const plan =
     deployment === null ? [...steps, ...(without.length === 0 ? [] : [`it does without ${without.join(', ')}`])] : []
-  const fates = guests.map(
+  const guestLines = guests.map(
     ({ id, kind, name, definition, next }) =>
       `  ${kind} ${id}${name === '' ? '' : ` ${name}`}: ${next} (${definition})`,
   )
   return `${[
     ...plan,
     ...(guests.length === 0 ? [`the old ${node} had no guests that are missing`] : [`guests of the old ${node}:`]),
-    ...fates,
+    ...guestLines,
     ...(silent.length === 0 ? [] : [`there may be more backups: ${silent.join('; ')}`]),
     ...(deployment === null
       ? [
@@ -65,12 +68,12 @@ export function replacementText(document: ReturnType<typeof replacementDocument>
           `${node} is not up to date yet: do what is said above, then run quorate replace ${node} again: it goes on from there`,
         ]),
   ]
-    .map(harmless)
+    .map(sanitizeForDisplay)
     .join('\n')}\n`
 }
 
-/** What a person does to have it again; words from hosts among it have a safe alphabet. */
-function nextFor({ id, kind, fate, backup, to }: Rescued, node: string): string {
+/** Tells the user how to recover a guest. The values that come from hosts are restricted to safe characters. */
+function recoveryInstructions({ id, kind, fate, backup, to }: GuestRescue, node: string): string {
   const program = kind === 'lxc' ? 'pct' : 'qm'
   if (fate.kind === 'whole') return `its disks are not on the old server; on ${node}: ${program} start ${id}`
   if (fate.kind === 'copied') return `${fate.node} has a copy of its disks; on ${fate.node}: ${program} start ${id}`

@@ -1,35 +1,43 @@
-/** What became of a lab's requirements, for a terminal. */
-import { doubt, type Finding } from '../../../../renderers/renderer.ts'
-import type { Evaluated } from '../../analysis/evaluate.ts'
+/** Formats the status of a lab's requirements for a terminal. */
+import { warningFinding, type Finding } from '../../../../renderers/renderer.ts'
+import type { EvaluatedRequirement } from '../../analysis/evaluate-requirements.ts'
 import type { Problem } from '../../definition/problem.ts'
 
-/** One requirement as `check --json` prints it. */
-export interface RequirementReport extends Pick<Evaluated, 'priority' | 'text' | 'check' | 'kept' | 'found'> {
+/** One requirement in the output of `check --json`. */
+export interface RequirementReport extends Pick<
+  EvaluatedRequirement,
+  'priority' | 'text' | 'check' | 'kept' | 'found'
+> {
   readonly file: string
   readonly line: number
 }
 
-/** Each with the line of the lab that asks for it. */
-export function requirementReports(
-  evaluated: readonly Evaluated[],
+/** Adds the file and line where each requirement is declared. */
+export function buildRequirementReports(
+  evaluated: readonly EvaluatedRequirement[],
   located: (finding: Finding) => Problem,
 ): readonly RequirementReport[] {
   return evaluated.map(({ priority, text, check, kept, found, at }) => {
-    const { file, line } = located(doubt('requirement', at, found, ''))
+    const { file, line } = located(warningFinding('requirement', at, found, ''))
     return { priority, text, check, kept, found, file, line }
   })
 }
 
-/** How many musts hold, and what is not there and need not be; "" where there are no requirements. What is against the others is among the problems. */
-export function requirementsText(all: readonly RequirementReport[]): string {
-  if (all.length === 0) return ''
-  const open = all.filter(({ priority, kept }) => priority === 'could' && !kept)
-  const lines = open.map(({ text, found }) => `  could be, and is not: ${text.replace(/\.$/, '')} (${found})\n`)
-  return `requirements: ${mustsText(all)}\n${lines.join('')}`
+/**
+ * Shows how many "must" requirements are met, and lists the unmet "could" requirements. Other violations are reported
+ * as problems. Empty if there are no requirements.
+ */
+export function formatRequirementsStatus(reports: readonly RequirementReport[]): string {
+  if (reports.length === 0) return ''
+  const unmetOptional = reports.filter(({ priority, kept }) => priority === 'could' && !kept)
+  const lines = unmetOptional.map(
+    ({ text, found }) => `  could be, and is not: ${text.replace(/\.$/, '')} (${found})\n`,
+  )
+  return `requirements: ${formatMustsMet(reports)}\n${lines.join('')}`
 }
 
-/** "6 of 6 musts hold" */
-export function mustsText(all: readonly RequirementReport[]): string {
-  const musts = all.filter(({ priority }) => priority === 'must')
+/** For example "6 of 6 musts are met". */
+export function formatMustsMet(reports: readonly RequirementReport[]): string {
+  const musts = reports.filter(({ priority }) => priority === 'must')
   return `${musts.filter(({ kept }) => kept).length} of ${musts.length} musts are met`
 }

@@ -1,8 +1,11 @@
-import type { Snippet } from '../../../../renderers/renderer.ts'
-import { harmless } from '../../definition/shown.ts'
+import type { ConfigSnippet } from '../../../../renderers/renderer.ts'
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
 
-/** Lines to paste, each block under the name of its file. They keep their own indentation, so that they can be copied as they are. */
-export function snippetsText(snippets: readonly Snippet[]): string {
+/**
+ * Shows lines to paste, each block under the name of its file. They keep their original indentation, so that they can
+ * be copied unchanged.
+ */
+export function formatPasteableSnippets(snippets: readonly ConfigSnippet[]): string {
   const blocks = snippets.flatMap(({ file, position, lines }) => [`Add to ${file}, ${position}:`, '', ...lines, ''])
-  return blocks.length === 0 ? '' : ['', ...blocks].map((line) => `${harmless(line)}\n`).join('')
+  return blocks.length === 0 ? '' : ['', ...blocks].map((line) => `${sanitizeForDisplay(line)}\n`).join('')
 }

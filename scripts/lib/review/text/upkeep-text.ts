@@ -1,43 +1,51 @@
-/** What is pending on the hosts, or what came of it, for a terminal. */
-import { harmless } from '../../definition/shown.ts'
-import type { Update } from '../../deployment/upkeep/pending.ts'
-import type { Turn } from '../../deployment/upkeep/plan.ts'
-import type { UpkeepOutcome } from '../../deployment/upkeep/upkeep.ts'
-import { plural } from '../../plural.ts'
+/** Formats the hosts' pending updates, or the result of applying them, for a terminal. */
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import type { PackageUpdate } from '../../deployment/upkeep/pending-updates.ts'
+import type { HostUpdatePlan } from '../../deployment/upkeep/plan-updates.ts'
+import type { UpkeepOutcome } from '../../deployment/upkeep/rolling-update.ts'
+import { pluralize } from '../../plural.ts'
 
-export function upkeepText({ hosts, failure }: UpkeepOutcome): string {
+export function formatUpkeepOutcome({ hosts, failure }: UpkeepOutcome): string {
   const width = Math.max(0, ...hosts.map(({ host }) => host.length))
-  const shown = new Map<string, string>()
-  const lines = hosts.flatMap((turn) => {
-    const packages = packageLines(turn)
-    const same = packages.length > 1 ? shown.get(packages.join('\n')) : undefined
-    shown.set(packages.join('\n'), same ?? turn.host)
-    const details = [...(same === undefined ? packages : [`the same packages as ${same}`]), ...remarksOn(turn)]
-    return [`${turn.host.padEnd(width)}  ${headOf(turn)}`, ...details.map((line) => `${' '.repeat(width)}    ${line}`)]
+  const firstHostByPackages = new Map<string, string>()
+  const lines = hosts.flatMap((update) => {
+    const packages = formatPackageUpdates(update)
+    const sameAsHost = packages.length > 1 ? firstHostByPackages.get(packages.join('\n')) : undefined
+    firstHostByPackages.set(packages.join('\n'), sameAsHost ?? update.host)
+    const details = [
+      ...(sameAsHost === undefined ? packages : [`the same packages as ${sameAsHost}`]),
+      ...formatHostUpdateNotes(update),
+    ]
+    return [
+      `${update.host.padEnd(width)}  ${summarizeHostUpdate(update)}`,
+      ...details.map((line) => `${' '.repeat(width)}    ${line}`),
+    ]
   })
   const due = hosts.filter(({ state }) => state === 'pending' || state === 'unfinished')
-  const all = minutes(due.reduce((sum, { seconds }) => sum + seconds, 0))
+  const totalTime = formatMinutes(due.reduce((sum, { seconds }) => sum + seconds, 0))
   const end =
     due.length === 0 || failure !== null
       ? []
-      : [`--apply updates ${plural(due.length, 'host')} in this order, in ${all}`]
-  return [...lines, ...end, ''].map(harmless).join('\n')
+      : [`--apply updates ${pluralize(due.length, 'host')} in this order, in ${totalTime}`]
+  return [...lines, ...end, ''].map(sanitizeForDisplay).join('\n')
 }
 
-export function headOf({ state, packages, seconds, held = [] }: Turn): string {
-  const security = packages.filter((each) => each.security).length
-  const count = packages.length === 0 ? [] : [`${plural(packages.length, 'package')}, ${security} for security`]
+export function summarizeHostUpdate({ state, packages, seconds, held = [] }: HostUpdatePlan): string {
+  const security = packages.filter((update) => update.security).length
+  const count = packages.length === 0 ? [] : [`${pluralize(packages.length, 'package')}, ${security} for security`]
   const except =
     held.length === 0 || !['up-to-date', 'updated'].includes(state)
       ? ''
-      : `, except for ${plural(held.length, 'package')}`
-  return [`${state.replaceAll('-', ' ')}${except}`, ...count, ...(state === 'pending' ? [minutes(seconds)] : [])].join(
-    ' · ',
-  )
+      : `, except for ${pluralize(held.length, 'package')}`
+  return [
+    `${state.replaceAll('-', ' ')}${except}`,
+    ...count,
+    ...(state === 'pending' ? [formatMinutes(seconds)] : []),
+  ].join(' · ')
 }
 
-export function packageLines({ packages, removed, held = [] }: Turn): readonly string[] {
-  const describe = ({ name, from, to, security }: Update) =>
+export function formatPackageUpdates({ packages, removed, held = [] }: HostUpdatePlan): readonly string[] {
+  const describe = ({ name, from, to, security }: PackageUpdate) =>
     `${name} ${from ?? 'new'} → ${to}${security ? ' (security)' : ''}`
   return [
     ...packages.map(describe),
@@ -48,20 +56,27 @@ export function packageLines({ packages, removed, held = [] }: Turn): readonly s
   ]
 }
 
-export function remarksOn({ state, restart, groups, notes, keptConfigs = [], failedKernel }: Turn): readonly string[] {
-  const thinned = state === 'pending' ? groups.filter(({ before, during }) => during < before) : []
-  const away = thinned.map(({ group, before, during, needs }) =>
+export function formatHostUpdateNotes({
+  state,
+  restart,
+  groups,
+  notes,
+  keptConfigs = [],
+  failedKernel,
+}: HostUpdatePlan): readonly string[] {
+  const reducedGroups = state === 'pending' ? groups.filter(({ before, during }) => during < before) : []
+  const interruptions = reducedGroups.map(({ group, before, during, needs }) =>
     needs === 0 ? group : `${group} ${before} → ${during}, needs ${needs}`,
   )
   return [
     ...(restart.length === 0 ? [] : [`needs a restart: ${restart.join('; ')}`]),
-    ...(away.length === 0 ? [] : [`interrupts ${away.join(' · ')}`]),
+    ...(interruptions.length === 0 ? [] : [`interrupts ${interruptions.join(' · ')}`]),
     ...(failedKernel === undefined ? [] : [`the kernel ${failedKernel} did not boot: --retry-kernel tries it again`]),
     ...keptConfigs.map((path) => `dpkg kept ${path.replace(/\.\w+-dist$/, '')}; the package's new version is ${path}`),
     ...notes,
   ]
 }
 
-function minutes(seconds: number): string {
+function formatMinutes(seconds: number): string {
   return `about ${Math.ceil(seconds / 60)} min`
 }

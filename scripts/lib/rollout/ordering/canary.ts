@@ -1,37 +1,47 @@
-/** What could lock the deployer out of several hosts goes to one of them first, alone. */
-import { grouped } from '../grouped.ts'
-import { alone, type Claims } from '../safety/claims.ts'
-import type { Draft } from '../steps/draft.ts'
-import type { WayIn } from '../safety/management-path.ts'
+/** A change that could lock quorate out of several hosts is applied to one of them first, the canary. */
+import { groupByKey } from '../group-by-key.ts'
+import { exclusiveClaimMode, type StepClaims } from '../safety/claims.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { SshAccessChange } from '../safety/ssh-access.ts'
 
-/** Of the same part on several hosts, the step that goes first, by each of the others. `inOrder`: all steps. */
-export function canaries(
-  inOrder: readonly Draft[],
-  ways: ReadonlyMap<Draft, readonly WayIn[]>,
-): ReadonlyMap<Draft, Draft> {
-  const touching = inOrder.filter((draft) => (ways.get(draft)?.length ?? 0) > 0)
-  const parts = [...grouped(touching, ({ service, part }) => JSON.stringify([service, part])).values()]
-  return new Map(parts.flatMap(([first, ...others]) => others.map((other) => [other, first as Draft] as const)))
+/**
+ * Maps each step that affects SSH access to the first such step of the same part, its canary. `ordered` has all steps.
+ */
+export function findCanarySteps(
+  ordered: readonly DraftStep[],
+  accessChanges: ReadonlyMap<DraftStep, readonly SshAccessChange[]>,
+): ReadonlyMap<DraftStep, DraftStep> {
+  const touching = ordered.filter((draft) => (accessChanges.get(draft)?.length ?? 0) > 0)
+  const parts = [...groupByKey(touching, ({ service, part }) => JSON.stringify([service, part])).values()]
+  return new Map(parts.flatMap(([first, ...others]) => others.map((other) => [other, first as DraftStep] as const)))
 }
 
-/** What keeps the others of a part waiting for its canary; among themselves they go side by side. */
-export function canaryClaims(draft: Draft, behind: ReadonlyMap<Draft, Draft>): Claims {
+/** Makes the other steps of a part wait for its canary. They may then run in parallel. */
+export function canaryClaims(draft: DraftStep, canaryByStep: ReadonlyMap<DraftStep, DraftStep>): StepClaims {
   const key = `way in, ${draft.part}`
-  if (behind.has(draft)) return new Map([[key, 'after the canary']])
-  return new Map([...behind.values()].includes(draft) ? [[key, alone]] : [])
+  if (canaryByStep.has(draft)) return new Map([[key, 'after the canary']])
+  return new Map([...canaryByStep.values()].includes(draft) ? [[key, exclusiveClaimMode]] : [])
 }
 
-/** Who touches a node's way in waits for those who touch a guest's that lies behind it, and they for it: either would be taken for the other's fault. */
-export function passageClaims(ways: readonly WayIn[], viaOf: (host: string) => readonly string[]): Claims {
-  const behind = ways.flatMap(({ host }) => viaOf(host).map((node) => [`way through ${node}`, 'behind it'] as const))
-  return new Map([...behind, ...ways.map(({ host }) => [`way through ${host}`, alone] as const)])
+/**
+ * Keeps changes to a node's SSH access apart from those to a guest reached through that node, because a failure of one
+ * would be blamed on the other.
+ */
+export function jumpHostClaims(
+  accessChanges: readonly SshAccessChange[],
+  jumpHostsFor: (host: string) => readonly string[],
+): StepClaims {
+  const routed = accessChanges.flatMap(({ host }) =>
+    jumpHostsFor(host).map((node) => [`way through ${node}`, 'behind it'] as const),
+  )
+  return new Map([...routed, ...accessChanges.map(({ host }) => [`way through ${host}`, exclusiveClaimMode] as const)])
 }
 
-/** In words for a person, with the step that the others wait for. */
-export function canaryReason(draft: Draft, behind: ReadonlyMap<Draft, Draft>): readonly string[] {
-  const waiting = [...behind].filter(([, first]) => first === draft)
+/** The human-readable reason that is shown with a canary step. */
+export function canaryReason(draft: DraftStep, canaryByStep: ReadonlyMap<DraftStep, DraftStep>): readonly string[] {
+  const waiting = [...canaryByStep].filter(([, first]) => first === draft)
   if (waiting.length === 0) return []
-  const hosts = (drafts: readonly Draft[]) => drafts.flatMap(({ writes }) => writes.map(({ host }) => host))
+  const hosts = (drafts: readonly DraftStep[]) => drafts.flatMap(({ writes }) => writes.map(({ host }) => host))
   const others = hosts(waiting.map(([other]) => other))
   const rest = others.length > 3 ? `${others.length} other hosts` : others.join(', ')
   const are = others.length === 1 ? 'is' : 'are'

@@ -1,30 +1,35 @@
-/** Hosts that can disturb each other: what is in different cells goes side by side. */
-import { byCodeUnits } from '../../bundle/canonical.ts'
-import { connected } from '../connected.ts'
-import { hostOf } from '../safety/interruption.ts'
-import { isNewGroup, type World } from '../world.ts'
+/** Groups hosts that can affect each other into cells. Steps in different cells may run in parallel. */
+import { compareCodeUnits } from '../../bundle/canonical.ts'
+import { findConnectedComponents } from '../connected-components.ts'
+import { extractHostFromId } from '../safety/interruption.ts'
+import { isNewGroup, type PlannerModel } from '../planner-model.ts'
 
-export interface Cells {
-  /** The cell of a host, named after its first host; the host itself where it has to do with nobody. */
-  of(host: string): string
-  /** Hosts with a member in a group that has something to lose: one that was there before, not one that this rollout brings. */
-  readonly grouped: ReadonlySet<string>
+export interface HostCells {
+  /** The name of the host's cell, which is that of the cell's first host. An unconnected host is its own cell. */
+  findCell(host: string): string
+  /** Hosts with a member in a group that has a minimum and existed before this rollout. */
+  readonly criticalHosts: ReadonlySet<string>
 }
 
-/** Connected over groups that have something to lose, and over what members need from other hosts. `together`: hosts that are connected besides. */
-export function cells(world: World, together: readonly (readonly string[])[] = []): Cells {
-  const providers = new Map(world.members.flatMap((member) => member.provides.map((id) => [id, member.host] as const)))
-  const groups = [world.before, world.after].flatMap((side) => [...side.groups.values()])
-  const promising = groups.filter((group) => group.minimum > 0)
-  const seatsIn = (some: typeof groups) => some.map(({ members }) => members.map(({ host }) => host))
-  const needed = world.members.map(({ host, needs }) => [
+/**
+ * Hosts are connected by groups that have a minimum and by their members' dependencies on other hosts. `extraLinks`
+ * connects further hosts.
+ */
+export function computeHostCells(model: PlannerModel, extraLinks: readonly (readonly string[])[] = []): HostCells {
+  const providers = new Map(model.members.flatMap((member) => member.provides.map((id) => [id, member.host] as const)))
+  const groups = [model.before, model.after].flatMap((side) => [...side.groups.values()])
+  const withMinimum = groups.filter((group) => group.minimum > 0)
+  const memberHosts = (subset: typeof groups) => subset.map(({ members }) => members.map(({ host }) => host))
+  const needed = model.members.map(({ host, needs }) => [
     host,
-    ...needs.flat().flatMap((id) => [providers.get(id) ?? '', hostOf(id)]),
+    ...needs.flat().flatMap((id) => [providers.get(id) ?? '', extractHostFromId(id)]),
   ])
-  const all = [...seatsIn(promising), ...needed, ...together].map((hosts) => hosts.filter((host) => host !== ''))
-  const hosts = [...new Set(all.flat())].toSorted(byCodeUnits)
+  const all = [...memberHosts(withMinimum), ...needed, ...extraLinks].map((hosts) =>
+    hosts.filter((host) => host !== ''),
+  )
+  const hosts = [...new Set(all.flat())].toSorted(compareCodeUnits)
   return {
-    of: connected(hosts, all),
-    grouped: new Set(seatsIn(promising.filter(({ id }) => !isNewGroup(world, id))).flat()),
+    findCell: findConnectedComponents(hosts, all),
+    criticalHosts: new Set(memberHosts(withMinimum.filter(({ id }) => !isNewGroup(model, id))).flat()),
   }
 }

@@ -1,25 +1,28 @@
-/** Steps in order → waves: each goes into the first wave after everything that it clashes with. */
-import { alone, type Claims } from '../safety/claims.ts'
+/** Packs ordered steps into waves. Each step goes into the first wave after all steps that it conflicts with. */
+import { exclusiveClaimMode, type StepClaims } from '../safety/claims.ts'
 
-/** The wave of each step, from 0, in the order given. No step could stand earlier, so no two neighbouring waves could be one. */
-export function packIntoWaves(steps: readonly Claims[]): readonly number[] {
+/**
+ * Returns each step's wave, counted from 0, in input order. Every step is as early as possible, so no two adjacent
+ * waves could be merged.
+ */
+export function packIntoWaves(steps: readonly StepClaims[]): readonly number[] {
   const latest = new Map<string, Map<string, number>>()
   return steps.map((claims) => {
-    const after = [...claims].flatMap(([key, company]) => clashing(latest.get(key), company))
-    const wave = after.reduce((most, each) => Math.max(most, each), -1) + 1
-    for (const [key, company] of claims) {
-      const known = latest.get(key) ?? new Map<string, number>()
-      known.set(company, Math.max(known.get(company) ?? 0, wave))
-      latest.set(key, known)
+    const after = [...claims].flatMap(([key, mode]) => conflictingWaves(latest.get(key), mode))
+    const wave = after.reduce((max, earlier) => Math.max(max, earlier), -1) + 1
+    for (const [key, mode] of claims) {
+      const waveByMode = latest.get(key) ?? new Map<string, number>()
+      waveByMode.set(mode, Math.max(waveByMode.get(mode) ?? 0, wave))
+      latest.set(key, waveByMode)
     }
     return wave
   })
 }
 
-/** The latest wave, by company, of steps that a claim clashes with. */
-function clashing(known: ReadonlyMap<string, number> | undefined, company: string): readonly number[] {
-  if (known === undefined) return []
-  return [...known]
-    .filter(([other]) => company === alone || other === alone || other !== company)
+/** The latest wave of each claim mode that conflicts with `mode`. */
+function conflictingWaves(waveByMode: ReadonlyMap<string, number> | undefined, mode: string): readonly number[] {
+  if (waveByMode === undefined) return []
+  return [...waveByMode]
+    .filter(([other]) => mode === exclusiveClaimMode || other === exclusiveClaimMode || other !== mode)
     .map(([, wave]) => wave)
 }

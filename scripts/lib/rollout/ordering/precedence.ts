@@ -1,171 +1,217 @@
-/** Which step should come before which other one, and which has to. */
+/** Defines which steps should, and which must, come before others. */
 import type { Id } from '../../../../renderers/renderer.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
-import { announced } from './announced.ts'
-import { costOf } from '../safety/cost.ts'
-import type { Draft } from '../steps/draft.ts'
-import { grouped } from '../grouped.ts'
-import { inCharge } from '../safety/in-charge.ts'
-import { foundations } from '../steps/new-guests.ts'
-import { needsAddress, readdressedIn, refersToAddress } from './readdressed.ts'
-import { restarted } from '../steps/restarts.ts'
-import type { World } from '../world.ts'
+import { findNewVipSteps } from './new-virtual-ips.ts'
+import { stepRiskRank } from '../safety/step-risk.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import { groupByKey } from '../group-by-key.ts'
+import { findPoolMasters } from '../safety/pool-masters.ts'
+import { createGuestPrerequisiteLookup } from '../steps/new-guests.ts'
+import { needsNewGuestAddress, findGuestReaddressSteps, refersToNewGuestAddress } from './guest-address-changes.ts'
+import { restartedGuestNames } from '../steps/guest-restarts.ts'
+import type { PlannerModel } from '../planner-model.ts'
 
-/** All steps of one part that come or stay, or all that leave. */
-export interface Class {
-  readonly drafts: readonly Draft[]
+/** All steps of one part that add or change it, or all that remove it. */
+export interface PartStepBatch {
+  readonly drafts: readonly DraftStep[]
   readonly name: string
-  /** What it costs at the worst. */
+  /** The highest risk layer among the steps. */
   readonly layer: number
   readonly leaves: boolean
 }
 
-export interface Precedence {
-  readonly classes: readonly Class[]
+export interface StepPrecedence {
+  readonly batches: readonly PartStepBatch[]
   /**
-   * Whether a part has to wait for another one: what is new comes before its users, and what leaves after them; a member that leaves is stopped
-   * before the others no longer count it, and is not counted any more before it is cut off.
+   * Whether `batch` has to wait for `other`. A new part comes before its users, and a removed part after them. A
+   * departing member is stopped before its peers drop it from their configuration, and is dropped before its network is
+   * cut.
    */
-  waits(each: Class, other: Class): boolean
-  /** The same of two single steps. */
-  stands(draft: Draft, other: Draft): boolean
-  /** The order of two steps of one class; 0 where it makes no difference. */
-  compare(a: Draft, b: Draft): number
+  waitsFor(batch: PartStepBatch, other: PartStepBatch): boolean
+  /** The same test for two single steps. */
+  dependsOn(draft: DraftStep, other: DraftStep): boolean
+  /** Compares two steps of one batch; 0 if their order does not matter. */
+  compare(a: DraftStep, b: DraftStep): number
 }
 
-/** `last`: hosts that come last in their part. */
-export function precedenceOf(world: World, drafts: readonly Draft[], last: readonly string[]): Precedence {
-  const foundation = foundations(world)
-  const found = new Map(drafts.map((draft) => [draft, foundation(draft)]))
-  const under = (draft: Draft) => found.get(draft) ?? new Set<Id>()
-  const byPart = grouped(drafts, (draft) =>
-    canonicalJson([draft.service, draft.part, draft.kind === 'removed', under(draft).size > 0]),
+/** `last` lists the hosts that come last within each part. */
+export function buildStepPrecedence(
+  model: PlannerModel,
+  drafts: readonly DraftStep[],
+  last: readonly string[],
+): StepPrecedence {
+  const findPrerequisites = createGuestPrerequisiteLookup(model)
+  const prerequisitesByStep = new Map(drafts.map((draft) => [draft, findPrerequisites(draft)]))
+  const prerequisites = (draft: DraftStep) => prerequisitesByStep.get(draft) ?? new Set<Id>()
+  const byPart = groupByKey(drafts, (draft) =>
+    canonicalJson([draft.service, draft.part, draft.kind === 'removed', prerequisites(draft).size > 0]),
   )
-  const classes = [...byPart.values()].map((own) => classOf(world, own))
-  const readdressed = readdressedIn(world, drafts)
-  const isRestartedBy = readied(drafts)
-  const isReadiedBy = (steps: readonly Draft[], others: readonly Draft[]) =>
-    isRestartedBy(steps, others) || needsAddress(readdressed, steps, others)
-  const brought = broughtIn(world)
+  const batches = [...byPart.values()].map((ownMembers) => createBatch(model, ownMembers))
+  const readdressed = findGuestReaddressSteps(model, drafts)
+  const needsRestart = restartDependency(drafts)
+  const needsGuestChange = (steps: readonly DraftStep[], others: readonly DraftStep[]) =>
+    needsRestart(steps, others) || needsNewGuestAddress(readdressed, steps, others)
+  const newDependents = newDependentsLookup(model)
   const carried = new Map(
-    drafts.map((draft) => [draft, draft.kind === 'changed' ? brought(draft) : carriedBy(world, draft)]),
+    drafts.map((draft) => [draft, draft.kind === 'changed' ? newDependents(draft) : dependentMembers(model, draft)]),
   )
-  const bears = (draft: Draft, other: Draft) =>
-    under(other).size > 0 &&
-    [...under(other)].some((id) => draft.own.includes(id) || carried.get(draft)?.has(id) === true)
-  const stands = (draft: Draft, other: Draft) => {
-    if (bears(other, draft)) return true
-    if (draft === other || isBefore(draft, other) || bears(draft, other) || isReadiedBy([other], [draft])) return false
-    if (isBefore(other, draft) || isReadiedBy([draft], [other])) return true
+  const isPrerequisite = (draft: DraftStep, other: DraftStep) =>
+    prerequisites(other).size > 0 &&
+    [...prerequisites(other)].some((id) => draft.own.includes(id) || carried.get(draft)?.has(id) === true)
+  const dependsOn = (draft: DraftStep, other: DraftStep) => {
+    if (isPrerequisite(other, draft)) return true
+    if (
+      draft === other ||
+      isForcedEarlier(draft, other) ||
+      isPrerequisite(draft, other) ||
+      needsGuestChange([other], [draft])
+    )
+      return false
+    if (isForcedEarlier(other, draft) || needsGuestChange([draft], [other])) return true
     if (draft.kind === 'removed') return uses(other, carried.get(draft))
     return other.kind !== 'removed' && uses(draft, carried.get(other))
   }
-  const all = new Map(
-    classes.map((each) => [each, new Set(each.drafts.flatMap((draft) => [...(carried.get(draft) ?? [])]))]),
+  const batchDependents = new Map(
+    batches.map((batch) => [batch, new Set(batch.drafts.flatMap((draft) => [...(carried.get(draft) ?? [])]))]),
   )
-  const bids = farewells(world, classes)
-  const sent = announced(world, drafts)
-  const isSent = (each: Class, other: Class) =>
-    sent.some(
-      ({ naming, holding }) =>
-        each.drafts.some((draft) => naming.has(draft)) && other.drafts.some((draft) => holding.has(draft)),
+  const cutsOffMember = removalDependency(model, batches)
+  const newVips = findNewVipSteps(model, drafts)
+  const refersToNewVip = (batch: PartStepBatch, other: PartStepBatch) =>
+    newVips.some(
+      ({ referring, providing }) =>
+        batch.drafts.some((draft) => referring.has(draft)) && other.drafts.some((draft) => providing.has(draft)),
     )
-  const grounds = new Map(classes.map((each) => [each, new Set(each.drafts.flatMap((draft) => [...under(draft)]))]))
-  const made = new Map(classes.map((each) => [each, new Set(each.drafts.flatMap(({ own }) => own))]))
-  const bearsAny = (each: Class, other: Class) =>
-    [...(grounds.get(other) ?? [])].some((id) => made.get(each)?.has(id) === true || all.get(each)?.has(id) === true)
-  const waits = (each: Class, other: Class) => {
-    if (bearsAny(other, each)) return true
-    if (each === other || isBefore(each, other) || bearsAny(each, other)) return false
-    if (isReadiedBy(other.drafts, each.drafts)) return false
-    if (isBefore(other, each) || isReadiedBy(each.drafts, other.drafts) || bids(each, other) || isSent(each, other))
+  const batchPrerequisites = new Map(
+    batches.map((batch) => [batch, new Set(batch.drafts.flatMap((draft) => [...prerequisites(draft)]))]),
+  )
+  const batchMembers = new Map(
+    batches.map((batch) => [batch, new Set(batch.drafts.flatMap(({ own: ownMembers }) => ownMembers))]),
+  )
+  const hasPrerequisite = (batch: PartStepBatch, other: PartStepBatch) =>
+    [...(batchPrerequisites.get(other) ?? [])].some(
+      (id) => batchMembers.get(batch)?.has(id) === true || batchDependents.get(batch)?.has(id) === true,
+    )
+  const waitsFor = (batch: PartStepBatch, other: PartStepBatch) => {
+    if (hasPrerequisite(other, batch)) return true
+    if (batch === other || isForcedEarlier(batch, other) || hasPrerequisite(batch, other)) return false
+    if (needsGuestChange(other.drafts, batch.drafts)) return false
+    if (
+      isForcedEarlier(other, batch) ||
+      needsGuestChange(batch.drafts, other.drafts) ||
+      cutsOffMember(batch, other) ||
+      refersToNewVip(batch, other)
+    )
       return true
-    if (refersToAddress(readdressed, each.drafts, other.drafts)) return true
-    const [user, carrier] = each.leaves ? [other, each] : [each, other]
-    if (each.leaves && !other.leaves && each.name === other.name) return !bids(other, each)
-    return (each.leaves || !other.leaves) && user.drafts.some((draft) => uses(draft, all.get(carrier)))
+    if (refersToNewGuestAddress(readdressed, batch.drafts, other.drafts)) return true
+    const [user, carrier] = batch.leaves ? [other, batch] : [batch, other]
+    if (batch.leaves && !other.leaves && batch.name === other.name) return !cutsOffMember(other, batch)
+    return (batch.leaves || !other.leaves) && user.drafts.some((draft) => uses(draft, batchDependents.get(carrier)))
   }
-  const keys = keysOf(world, drafts, last)
-  const compare = (a: Draft, b: Draft) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
-  return { classes, waits, stands, compare }
+  const keys = sortKeys(model, drafts, last)
+  const compare = (a: DraftStep, b: DraftStep) => compareKeys(keys.get(a) ?? [], keys.get(b) ?? [])
+  return { batches, waitsFor, dependsOn, compare }
 }
 
-/** Whether some of the steps write on a guest that others start anew: what it gets by that, more memory or a feature, its services may need. */
-function readied(drafts: readonly Draft[]): (steps: readonly Draft[], others: readonly Draft[]) => boolean {
-  const starts = new Map(
-    drafts.map((draft) => [draft, restarted(draft.restarts)] as const).filter(([, { length }]) => length > 0),
+/**
+ * Tests whether any of `steps` writes to a guest that `others` restart. The guest's services may need what the restart
+ * applies, such as more memory or a feature.
+ */
+function restartDependency(
+  drafts: readonly DraftStep[],
+): (steps: readonly DraftStep[], others: readonly DraftStep[]) => boolean {
+  const restartedByStep = new Map(
+    drafts.map((draft) => [draft, restartedGuestNames(draft.restarts)] as const).filter(([, { length }]) => length > 0),
   )
-  if (starts.size === 0) return () => false
+  if (restartedByStep.size === 0) return () => false
   return (steps, others) => {
-    const guests = new Set(others.flatMap((other) => starts.get(other) ?? []))
+    const guests = new Set(others.flatMap((other) => restartedByStep.get(other) ?? []))
     return guests.size > 0 && steps.some(({ writes }) => writes.some(({ host }) => guests.has(host)))
   }
 }
 
-/** What only lets more in goes before all else, and what shuts out after it, whoever needs whom. */
-function isBefore(a: Pick<Class, 'layer'>, b: Pick<Class, 'layer'>): boolean {
+/**
+ * Layer 0, which only opens access, precedes everything, and layer 9, which restricts access, follows everything,
+ * regardless of dependencies.
+ */
+function isForcedEarlier(a: Pick<PartStepBatch, 'layer'>, b: Pick<PartStepBatch, 'layer'>): boolean {
   return a.layer !== b.layer && (a.layer === 0 || b.layer === 9)
 }
 
 /**
- * Whether a class takes a leaving member away from another host than its own, and the other one makes that member: to a maker itself only the
- * one that takes it off its host is prior.
+ * Tests whether `batch` cuts off a departing member from another host while `other` defines that member. If `batch`
+ * also defines the member, it waits only for the batch that removes the member from its host.
  */
-function farewells(world: World, classes: readonly Class[]): (each: Class, other: Class) => boolean {
-  const stay = new Set([...world.after.groups.values()].flatMap(({ members }) => members.map(({ id }) => id)))
-  const leaving = world.members.filter(({ id }) => !stay.has(id))
-  // Where several hosts move together, what goes on the member's own host goes by that host's doing.
-  const isCutBy = ({ away, writes, move }: Draft, { id, host }: World['members'][number]) =>
-    away.has(id) && writes.some((write) => write.host !== host) && move?.effects[host] === undefined
-  const cutBy = (draft: Draft) => leaving.filter((member) => isCutBy(draft, member)).map(({ id }) => id)
-  const made = new Map(classes.map((each) => [each, new Set(each.drafts.flatMap(({ own }) => own))]))
-  const cut = new Map(classes.map((each) => [each, each.leaves ? [] : each.drafts.flatMap(cutBy)]))
-  return (each, other) =>
-    (cut.get(each) ?? []).some(
-      (id) => made.get(other)?.has(id) === true && (other.leaves || made.get(each)?.has(id) !== true),
+function removalDependency(
+  model: PlannerModel,
+  batches: readonly PartStepBatch[],
+): (batch: PartStepBatch, other: PartStepBatch) => boolean {
+  const kept = new Set([...model.after.groups.values()].flatMap(({ members }) => members.map(({ id }) => id)))
+  const leaving = model.members.filter(({ id }) => !kept.has(id))
+  // In a lockstep change that includes the member's host, the interruption is attributed to that host.
+  const isCutOff = ({ away: down, writes, move }: DraftStep, { id, host }: PlannerModel['members'][number]) =>
+    down.has(id) && writes.some((write) => write.host !== host) && move?.effects[host] === undefined
+  const membersCutOff = (draft: DraftStep) => leaving.filter((member) => isCutOff(draft, member)).map(({ id }) => id)
+  const batchMembers = new Map(
+    batches.map((batch) => [batch, new Set(batch.drafts.flatMap(({ own: ownMembers }) => ownMembers))]),
+  )
+  const cut = new Map(batches.map((batch) => [batch, batch.leaves ? [] : batch.drafts.flatMap(membersCutOff)]))
+  return (batch, other) =>
+    (cut.get(batch) ?? []).some(
+      (id) => batchMembers.get(other)?.has(id) === true && (other.leaves || batchMembers.get(batch)?.has(id) !== true),
     )
 }
 
-function classOf(world: World, drafts: readonly Draft[]): Class {
+function createBatch(model: PlannerModel, drafts: readonly DraftStep[]): PartStepBatch {
   const [first] = drafts
-  const layer = Math.max(...drafts.map((draft) => costOf(world, draft)))
+  const layer = Math.max(...drafts.map((draft) => stepRiskRank(model, draft)))
   return { drafts, name: `${first?.service} ${first?.part}`, layer, leaves: first?.kind === 'removed' }
 }
 
-/** Members that come to stand on what a step brings that only changes: a VPN, new or not, on a new bridge. */
-function broughtIn(world: World): (draft: Draft) => ReadonlySet<Id> {
-  const membersIn = ({ groups }: World['before']) => [...groups.values()].flatMap(({ members }) => members)
-  const providedBy = (side: World['before']) =>
-    new Map(membersIn(side).map(({ id, provides }) => [id, provides] as const))
-  const [before, after] = [providedBy(world.before), providedBy(world.after)]
-  return ({ own }) => {
-    const young = own.flatMap((id) => {
+/**
+ * The members that will depend on something a changed part newly provides, such as a new or existing VPN on a new
+ * bridge.
+ */
+function newDependentsLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
+  const sideMembers = ({ groups }: PlannerModel['before']) => [...groups.values()].flatMap(({ members }) => members)
+  const providedIds = (side: PlannerModel['before']) =>
+    new Map(sideMembers(side).map(({ id, provides }) => [id, provides] as const))
+  const [before, after] = [providedIds(model.before), providedIds(model.after)]
+  return ({ own: ownMembers }) => {
+    const newlyProvided = ownMembers.flatMap((id) => {
       const old = before.get(id)
-      return old === undefined ? [] : (after.get(id) ?? []).filter((each) => !old.includes(each))
+      return old === undefined ? [] : (after.get(id) ?? []).filter((providedId) => !old.includes(providedId))
     })
-    if (young.length === 0) return new Set()
-    const onThem = membersIn(world.after).filter(({ needs }) => needs.flat().some((need) => young.includes(need)))
-    const come = [...world.interruption(young, 'doubtful')].filter((id) => !world.before.inPlace.has(id))
-    return new Set([...come, ...onThem.map(({ id }) => id)])
+    if (newlyProvided.length === 0) return new Set()
+    const directDependents = sideMembers(model.after).filter(({ needs }) =>
+      needs.flat().some((need) => newlyProvided.includes(need)),
+    )
+    const newDependents = [...model.interruption(newlyProvided, 'doubtful')].filter(
+      (id) => !model.before.deployed.has(id),
+    )
+    return new Set([...newDependents, ...directDependents.map(({ id }) => id)])
   }
 }
 
-/** What stands on members that come or go with the step, which themselves stand on nothing of their own. */
-function carriedBy(world: World, draft: Draft): ReadonlySet<Id> {
-  const own = new Set(draft.own)
-  return new Set([...world.interruption(draft.own, 'doubtful')].filter((id) => !own.has(id)))
+/** The members that depend on those which the step adds or removes, excluding the step's own. */
+function dependentMembers(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
+  const ownMembers = new Set(draft.own)
+  return new Set([...model.interruption(draft.own, 'doubtful')].filter((id) => !ownMembers.has(id)))
 }
 
-function uses(user: Draft, carried: ReadonlySet<Id> | undefined): boolean {
+function uses(user: DraftStep, carried: ReadonlySet<Id> | undefined): boolean {
   return user.own.some((id) => carried?.has(id))
 }
 
-type Key = readonly number[]
+type SortKey = readonly number[]
 
-function keysOf(world: World, drafts: readonly Draft[], last: readonly string[]): ReadonlyMap<Draft, Key> {
-  const groups = [world.before, world.after].flatMap((side) => [...side.groups.values()])
+function sortKeys(
+  model: PlannerModel,
+  drafts: readonly DraftStep[],
+  last: readonly string[],
+): ReadonlyMap<DraftStep, SortKey> {
+  const groups = [model.before, model.after].flatMap((side) => [...side.groups.values()])
   const ranks = new Map(groups.flatMap((group) => group.members.map((member, index) => [member.id, index] as const)))
-  const masters = [...inCharge(world).keys()]
+  const masters = [...findPoolMasters(model).keys()]
   const kinds = { new: 0, changed: 1, removed: 2 }
   return new Map(
     drafts.map((draft) => {
@@ -177,7 +223,7 @@ function keysOf(world: World, drafts: readonly Draft[], last: readonly string[])
   )
 }
 
-function compareKeys(a: Key, b: Key): number {
-  const at = a.findIndex((each, index) => each !== b[index])
+function compareKeys(a: SortKey, b: SortKey): number {
+  const at = a.findIndex((value, index) => value !== b[index])
   return at === -1 ? 0 : (a[at] as number) - (b[at] as number)
 }

@@ -1,45 +1,57 @@
-/** Steps that have to keep their order. Those of different strands have nothing to do with each other, whatever wave they are in. */
-import { alone, type Claims, joins } from '../safety/claims.ts'
-import { connected } from '../connected.ts'
-import { grouped } from '../grouped.ts'
+/**
+ * A strand is a sequence of steps that must keep their order. Steps of different strands are independent, whichever
+ * waves they are in.
+ */
+import { exclusiveClaimMode, type StepClaims, joinGroupClaimMode } from '../safety/claims.ts'
+import { findConnectedComponents } from '../connected-components.ts'
+import { groupByKey } from '../group-by-key.ts'
 import type { Rollout, Step } from '../rollout.ts'
 
 /** The waves of one strand, in order. */
-export type Strand = Rollout['waves']
+export type StepStrand = Rollout['waves']
 
 /**
- * Puts steps into one strand that clash, that ask for the same group whether it is healthy, or that are connected so over others. `claims`: of every step, in
- * the order of the waves.
+ * Steps belong to one strand if they conflict, write to the same host or probe the same group, directly or through
+ * other steps. `claims` has each step's claims, in wave order.
  */
-export function strandsOf(waves: Rollout['waves'], claims: readonly Claims[]): readonly Strand[] {
+export function splitIntoIndependentStrands(
+  waves: Rollout['waves'],
+  claims: readonly StepClaims[],
+): readonly StepStrand[] {
   const steps = waves.flat()
-  const first = connected(steps, [...clashing(steps, claims), ...askingTheSame(steps), ...onOneHost(steps)])
-  const byStrand = grouped(
+  const first = findConnectedComponents(steps, [
+    ...conflictingSteps(steps, claims),
+    ...stepsSharingGroup(steps),
+    ...stepsSharingHost(steps),
+  ])
+  const byStrand = groupByKey(
     waves.flatMap((wave) => wave.map((step) => ({ wave, step }))),
     ({ step }) => first(step),
   )
-  return [...byStrand.values()].map((own) =>
-    [...grouped(own, ({ wave }) => wave).values()].map((wave) => wave.map(({ step }) => step)),
+  return [...byStrand.values()].map((entries) =>
+    [...groupByKey(entries, ({ wave }) => wave).values()].map((wave) => wave.map(({ step }) => step)),
   )
 }
 
-/** By what is claimed: all who claim it, where two of them cannot go together, or are one thing. */
-function clashing(steps: readonly Step[], claims: readonly Claims[]): readonly (readonly Step[])[] {
+/** For each resource, all steps that claim it, if any two conflict or they join the same new group. */
+function conflictingSteps(steps: readonly Step[], claims: readonly StepClaims[]): readonly (readonly Step[])[] {
   const all = steps.flatMap((step, index) =>
-    [...(claims[index] ?? [])].map(([key, company]) => ({ step, key, company })),
+    [...(claims[index] ?? [])].map(([key, mode]) => ({ step, key, company: mode })),
   )
-  const byKey = [...grouped(all, ({ key }) => key).values()]
-  const isClash = (own: Readonly<typeof all>) =>
-    new Set(own.map(({ company }) => company)).size > 1 || own[0]?.company === alone || own[0]?.company === joins
-  return byKey.filter(isClash).map((own) => own.map(({ step }) => step))
+  const byKey = [...groupByKey(all, ({ key }) => key).values()]
+  const isConflict = (entries: Readonly<typeof all>) =>
+    new Set(entries.map(({ company: mode }) => mode)).size > 1 ||
+    entries[0]?.company === exclusiveClaimMode ||
+    entries[0]?.company === joinGroupClaimMode
+  return byKey.filter(isConflict).map((entries) => entries.map(({ step }) => step))
 }
 
-function onOneHost(steps: readonly Step[]): readonly (readonly Step[])[] {
+function stepsSharingHost(steps: readonly Step[]): readonly (readonly Step[])[] {
   const written = steps.flatMap((step) => step.writes.map(({ host }) => ({ step, host })))
-  return [...grouped(written, ({ host }) => host).values()].map((own) => own.map(({ step }) => step))
+  return [...groupByKey(written, ({ host }) => host).values()].map((entries) => entries.map(({ step }) => step))
 }
 
-function askingTheSame(steps: readonly Step[]): readonly (readonly Step[])[] {
-  const asked = steps.flatMap((step) => [...new Set([...step.gate, ...step.whole])].map((group) => ({ step, group })))
-  return [...grouped(asked, ({ group }) => group).values()].map((own) => own.map(({ step }) => step))
+function stepsSharingGroup(steps: readonly Step[]): readonly (readonly Step[])[] {
+  const probed = steps.flatMap((step) => [...new Set([...step.gate, ...step.whole])].map((group) => ({ step, group })))
+  return [...groupByKey(probed, ({ group }) => group).values()].map((entries) => entries.map(({ step }) => step))
 }

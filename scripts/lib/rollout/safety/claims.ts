@@ -1,93 +1,101 @@
-/** What a step claims for itself while it lasts; steps whose claims clash are never in one wave. */
+/** A claim is a lock that a step holds on a resource. Steps with conflicting claims are never in the same wave. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { byCodeUnits } from '../../bundle/canonical.ts'
-import type { Cells } from '../ordering/cells.ts'
-import { costOf, newcomersOf } from './cost.ts'
-import type { Draft } from '../steps/draft.ts'
-import { lacks } from './interruption.ts'
-import { isNewGroup, type World } from '../world.ts'
+import { compareCodeUnits } from '../../bundle/canonical.ts'
+import type { HostCells } from '../ordering/cells.ts'
+import { stepRiskRank, newGroupMemberKind } from './step-risk.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import { lacksDependency } from './interruption.ts'
+import { isNewGroup, type PlannerModel } from '../planner-model.ts'
 
 /**
- * By what is claimed: `alone`, or the kind of company that is welcome. Two steps clash when both claim something that one of them wants
- * alone, or that they want in different company.
+ * Maps each resource to a claim mode. Two steps conflict if they claim the same resource in different modes, or if
+ * either mode is `exclusiveClaimMode`.
  */
-export type Claims = ReadonlyMap<string, string>
+export type StepClaims = ReadonlyMap<string, string>
 
-export const alone = ''
-/** Side by side, and yet one thing: whoever comes last is asked for all. */
-export const joins = 'joins'
+export const exclusiveClaimMode = ''
+/** Steps with this mode run in parallel but are verified together: the last one to finish checks the whole group. */
+export const joinGroupClaimMode = 'joins'
 
 /**
- * The hosts it writes on or takes members from; the groups it touches; the members it weakens (two steps could otherwise take one way
- * each from a member that has two); what its own members carry, against the steps that make those; and its place in the
- * cell: one layer at a time, and from the VPN on (layer 4) one step at a time where a group has something to lose. What only lets more in, and
- * what shuts out, goes with nothing else, whatever the cell: who comes to a host may be of any other. `company`: what it shares its host, and what it
- * takes from there, with. `under`: what has to be in place before the step's guest is made.
+ * A step claims:
+ * - the hosts that it writes to or on which it interrupts members, and the groups that it affects
+ * - the members that it weakens, so that two steps cannot each cut one of a member's two paths
+ * - the members that depend on its own, to exclude the steps that define them
+ * - its cell, which runs one layer at a time and, from layer 4 (VPN) on, one step at a time if a group is at risk
+ * Steps that only open or only restrict access never run with other steps, even in other cells, because a host's
+ * clients may be in any cell.
+ * `mode` is the step's merge key. `prerequisites` must be deployed before the step's guest is created.
  */
-export function claimsOf(
-  world: World,
-  cellsOfHosts: Cells,
-  draft: Draft,
-  company: string,
-  under: ReadonlySet<Id>,
-): Claims {
-  const hosts = hostsOf(world, draft, draft.away)
-  const claims = new Map([...under].map((member) => [`member ${member}`, 'a guest is made']))
-  for (const member of world.interruption(draft.own, 'doubtful')) claims.set(`member ${member}`, 'carried')
-  for (const member of draft.own) claims.set(`member ${member}`, company)
-  for (const host of hosts) claims.set(`host ${host}`, company)
-  for (const group of touchedGroups(world, draft, true))
-    if (!isNewGroup(world, group)) claims.set(`group ${group}`, company)
-  for (const member of world.near.members(draft.away))
-    if (world.before.inPlace.has(member.id) && isTouched(member, draft)) claims.set(`way ${member.id}`, company)
-  const [cost, newcomers] = [costOf(world, draft), newcomersOf(world, draft)]
-  const risky = draft.layer >= 4 && hosts.some((host) => cellsOfHosts.grouped.has(host))
+export function computeStepClaims(
+  model: PlannerModel,
+  cellMap: HostCells,
+  draft: DraftStep,
+  mode: string,
+  prerequisites: ReadonlySet<Id>,
+): StepClaims {
+  const hosts = stepAffectedHosts(model, draft, draft.away)
+  const claims = new Map([...prerequisites].map((member) => [`member ${member}`, 'a guest is made']))
+  for (const member of model.interruption(draft.own, 'doubtful')) claims.set(`member ${member}`, 'carried')
+  for (const member of draft.own) claims.set(`member ${member}`, mode)
+  for (const host of hosts) claims.set(`host ${host}`, mode)
+  for (const group of groupsAffectedByStep(model, draft, true))
+    if (!isNewGroup(model, group)) claims.set(`group ${group}`, mode)
+  for (const member of model.index.members(draft.away))
+    if (model.before.deployed.has(member.id) && isAffected(member, draft)) claims.set(`way ${member.id}`, mode)
+  const [cost, newcomers] = [stepRiskRank(model, draft), newGroupMemberKind(model, draft)]
+  const risky = draft.layer >= 4 && hosts.some((host) => cellMap.criticalHosts.has(host))
   for (const host of hosts) {
-    const cell = cellsOfHosts.of(host)
-    claims.set(`cell ${cell}`, risky ? alone : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)
+    const cell = cellMap.findCell(host)
+    claims.set(`cell ${cell}`, risky ? exclusiveClaimMode : cost < 1 ? 'interrupts nothing' : `layer ${cost}`)
     if (newcomers !== null) claims.set(`newcomers of ${cell}`, newcomers)
   }
   claims.set('who comes in', [0, 9].includes(draft.layer) ? String(draft.layer) : 'stays')
-  if (draft.unlike !== null) claims.set(`service ${draft.service}`, alone)
+  if (draft.unlike !== null) claims.set(`service ${draft.service}`, exclusiveClaimMode)
   return claims
 }
 
-/** Hosts written to, and those of members in `away`. Sorted. */
-export function hostsOf(world: World, draft: Draft, away: ReadonlySet<Id>): readonly string[] {
-  const members = [...world.near.members(away)].filter((member) => away.has(member.id))
+/** The hosts that the step writes to, and those of the members in `down`. Sorted. */
+export function stepAffectedHosts(model: PlannerModel, draft: DraftStep, down: ReadonlySet<Id>): readonly string[] {
+  const members = [...model.index.members(down)].filter((member) => down.has(member.id))
   const hosts = [...draft.writes.map((write) => write.host), ...members.map((member) => member.host)]
-  return [...new Set(hosts)].filter((host) => host !== '').toSorted(byCodeUnits)
+  return [...new Set(hosts)].filter((host) => host !== '').toSorted(compareCodeUnits)
 }
 
 /**
- * Groups of which the step changes a member's own files, takes a member away or weakens one, and those of the other ways that what it weakens
- * is left with; sorted. `protecting`: leave out those that promise nothing (minimum 0) and are merely carried.
+ * The groups with a member that the step changes, interrupts or weakens, and the groups that provide a weakened
+ * member's remaining paths. Sorted.
+ * `onlyWithMinimum` omits groups with a minimum of 0 that are affected only indirectly.
  */
-export function touchedGroups(world: World, draft: Draft, protecting: boolean): readonly Id[] {
+export function groupsAffectedByStep(model: PlannerModel, draft: DraftStep, onlyWithMinimum: boolean): readonly Id[] {
   if (draft.own.length === 0 && draft.away.size === 0) return []
-  const own = new Set(draft.own)
-  const leaned = leanedOn(world, draft)
-  const seats = [...world.near.seats([...own, ...draft.away, ...leaned])]
-  const touched = seats.filter(
+  const ownMembers = new Set(draft.own)
+  const fallbacks = fallbackProviders(model, draft)
+  const memberships = [...model.index.memberships([...ownMembers, ...draft.away, ...fallbacks])]
+  const touched = memberships.filter(
     ({ group, member }) =>
-      own.has(member.id) ||
-      (!(protecting && group.minimum === 0) && (isTouched(member, draft) || leaned.has(member.id))),
+      ownMembers.has(member.id) ||
+      (!(onlyWithMinimum && group.minimum === 0) && (isAffected(member, draft) || fallbacks.has(member.id))),
   )
-  return [...new Set(touched.map(({ group }) => group.id))].toSorted(byCodeUnits)
+  return [...new Set(touched.map(({ group }) => group.id))].toSorted(compareCodeUnits)
 }
 
-/** Members that provide what is left to those that the step takes one of several ways from. */
-function leanedOn(world: World, draft: Draft): ReadonlySet<Id> {
-  const touched = [...world.near.members(draft.away)].filter((member) => isTouched(member, draft))
+/** The members that provide the remaining paths of members from which the step takes one of several. */
+function fallbackProviders(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
+  const touched = [...model.index.members(draft.away)].filter((member) => isAffected(member, draft))
   const weakened = touched.filter((member) => !draft.away.has(member.id))
-  const split = weakened.flatMap(({ needs }) => needs.filter((ways) => ways.some((id) => draft.away.has(id))))
-  const left = new Set(split.flat().filter((id) => !draft.away.has(id)))
-  const providers = [...world.near.members(left)].filter(({ provides }) => provides.some((id) => left.has(id)))
+  const partlyCut = weakened.flatMap(({ needs }) =>
+    needs.filter((alternatives) => alternatives.some((id) => draft.away.has(id))),
+  )
+  const remaining = new Set(partlyCut.flat().filter((id) => !draft.away.has(id)))
+  const providers = [...model.index.members(remaining)].filter(({ provides }) =>
+    provides.some((id) => remaining.has(id)),
+  )
   return new Set(providers.map(({ id }) => id).filter((id) => !draft.away.has(id)))
 }
 
-/** Most steps take nothing away, and are asked for each of two thousand members. */
-function isTouched(member: World['members'][number], draft: Draft): boolean {
+/** Returns early, because most steps interrupt nothing and this runs for each of up to two thousand members. */
+function isAffected(member: PlannerModel['members'][number], draft: DraftStep): boolean {
   if (draft.away.size === 0) return false
-  return draft.away.has(member.id) || lacks(member, draft.away, 'doubtful')
+  return draft.away.has(member.id) || lacksDependency(member, draft.away, 'doubtful')
 }

@@ -1,85 +1,99 @@
-/** What is away while some things are interrupted: the one model of who carries whom. */
-import type { Id, Member } from '../../../../renderers/renderer.ts'
-import { grouped } from '../grouped.ts'
+/** The single dependency model, which works out what else is down while some members or networks are interrupted. */
+import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
+import { groupByKey } from '../group-by-key.ts'
 
-/** lost: what is surely away. doubtful: also what has lost one of several ways to what it needs. */
-export type Reading = 'lost' | 'doubtful'
+/** lost: only what is certainly down. doubtful: also what has lost one of several paths to a dependency. */
+export type InterruptionMode = 'lost' | 'doubtful'
 
-/** Everything that is away once `start` is away, `start` included. */
-export type Interruption = (start: Iterable<Id>, reading?: Reading) => ReadonlySet<Id>
+/** Returns everything that is down if `start` is down, including `start`. */
+export type InterruptionModel = (start: Iterable<Id>, mode?: InterruptionMode) => ReadonlySet<Id>
 
 /**
- * The model over these members. A member is away when, of something it needs, no alternative is left; it takes all that it
- * provides with it. An id that nobody provides is always there, unless it is in `start`. Several definitions of one member may
- * be passed: what holds for any of them counts. It is a least fixed point: members that need each other stay until
- * something else takes one of them away. What a member needs only while others are there is looked at when it is known who is.
+ * A member is down if one of its dependencies has no alternative left, and everything that it provides is then down
+ * too. An id that no member provides is always up, unless it is in `start`. If a member has several definitions, all of
+ * them apply.
+ * The result is the least fixed point, so members that depend on each other stay up until something else takes one
+ * down. Conditional dependencies (`needsWhile`) are evaluated last, once it is known which members are up.
  */
-export function interruptionAmong(members: readonly Member[]): Interruption {
-  const definitions = grouped(members, (member) => member.id)
+export function createInterruptionModel(members: readonly GroupMember[]): InterruptionModel {
+  const definitions = groupByKey(members, (member) => member.id)
   const uses = members.flatMap((member) => [...new Set(member.needs.flat())].map((id) => ({ id, member })))
-  const needers = grouped(uses, (use) => use.id)
+  const dependents = groupByKey(uses, (use) => use.id)
   const conditional = members.filter(({ needsWhile }) => needsWhile !== undefined)
-  return (start, reading = 'lost') => {
-    const away = new Set<Id>()
-    spread([...start], away, reading)
-    const cut = conditional.filter((member) => !away.has(member.id) && lacksWhile(member, away, reading))
-    spread(
+  return (start, mode = 'lost') => {
+    const down = new Set<Id>()
+    propagate([...start], down, mode)
+    const cut = conditional.filter((member) => !down.has(member.id) && lacksConditionalDependency(member, down, mode))
+    propagate(
       cut.map(({ id }) => id),
-      away,
-      reading,
+      down,
+      mode,
     )
-    return away
+    return down
   }
 
-  function spread(queue: Id[], away: Set<Id>, reading: Reading): void {
+  function propagate(queue: Id[], down: Set<Id>, mode: InterruptionMode): void {
     for (let id = queue.pop(); id !== undefined; id = queue.pop()) {
-      if (away.has(id)) continue
-      away.add(id)
+      if (down.has(id)) continue
+      down.add(id)
       for (const member of definitions.get(id) ?? []) queue.push(...member.provides)
-      for (const { member } of needers.get(id) ?? []) if (lacks(member, away, reading)) queue.push(member.id)
+      for (const { member } of dependents.get(id) ?? []) if (lacksDependency(member, down, mode)) queue.push(member.id)
     }
   }
 }
 
-/** Whether a member that is there has no way left (lost), or one way less (doubtful), to the one that needs it. */
-function lacksWhile({ needsWhile = {} }: Member, away: ReadonlySet<Id>, reading: Reading): boolean {
-  return Object.entries(needsWhile).some(([other, ways]) => {
-    if (reading === 'doubtful') return ways.some((id) => away.has(id))
-    return !away.has(other) && ways.every((id) => away.has(id))
+/** Whether this member has no path left to a peer that is up (lost), or has lost any path to a peer (doubtful). */
+function lacksConditionalDependency(
+  { needsWhile = {} }: GroupMember,
+  down: ReadonlySet<Id>,
+  mode: InterruptionMode,
+): boolean {
+  return Object.entries(needsWhile).some(([other, alternatives]) => {
+    if (mode === 'doubtful') return alternatives.some((id) => down.has(id))
+    return !down.has(other) && alternatives.every((id) => down.has(id))
   })
 }
 
-/** The same where `gone` is away for good: it takes its part in what else falls, and is not interrupted any more itself. */
-export function withoutLost(interruption: Interruption, gone: ReadonlySet<Id>): Interruption {
-  if (gone.size === 0) return interruption
-  return (start, reading = 'lost') => {
-    const away = interruption(reading === 'lost' ? [...gone, ...start] : start, reading)
-    return new Set([...away].filter((id) => !gone.has(id)))
+/**
+ * Wraps a model for the case that `lostIds` are permanently down. They contribute to what else goes down, but are not
+ * reported as interrupted.
+ */
+export function excludeLostIds(interruption: InterruptionModel, lostIds: ReadonlySet<Id>): InterruptionModel {
+  if (lostIds.size === 0) return interruption
+  return (start, mode = 'lost') => {
+    const down = interruption(mode === 'lost' ? [...lostIds, ...start] : start, mode)
+    return new Set([...down].filter((id) => !lostIds.has(id)))
   }
 }
 
-/** Whether, of something the member needs, no alternative is left (lost) or at least one is away (doubtful; also of what it needs while others are there). */
-export function lacks(member: Member, away: ReadonlySet<Id>, reading: Reading): boolean {
-  if (reading === 'doubtful' && lacksWhile(member, away, reading)) return true
-  return member.needs.some((ways) => {
-    if (reading === 'doubtful') return ways.some((id) => away.has(id))
-    return ways.length > 0 && ways.every((id) => away.has(id))
+/**
+ * Whether one of the member's dependencies has lost all its alternatives (lost) or at least one (doubtful). The
+ * doubtful mode includes conditional dependencies.
+ */
+export function lacksDependency(member: GroupMember, down: ReadonlySet<Id>, mode: InterruptionMode): boolean {
+  if (mode === 'doubtful' && lacksConditionalDependency(member, down, mode)) return true
+  return member.needs.some((alternatives) => {
+    if (mode === 'doubtful') return alternatives.some((id) => down.has(id))
+    return alternatives.length > 0 && alternatives.every((id) => down.has(id))
   })
 }
 
-/** By host, what goes at once when it dies: whatever stands on it, is provided by it, or is an id of its own that somebody needs. */
-export function hostLosses(members: readonly Member[]): ReadonlyMap<string, ReadonlySet<Id>> {
+/**
+ * For each host, the ids that go down directly when it fails: its members, what they provide, and the ids on that host
+ * that any member needs.
+ */
+export function indexIdsByHost(members: readonly GroupMember[]): ReadonlyMap<string, ReadonlySet<Id>> {
   const losses = new Map<string, Set<Id>>()
   const add = (host: string, id: Id) => losses.set(host, (losses.get(host) ?? new Set()).add(id))
   for (const member of members) {
     for (const id of [member.id, ...member.provides]) add(member.host, id)
-    for (const id of member.needs.flat()) add(hostOf(id), id)
+    for (const id of member.needs.flat()) add(extractHostFromId(id), id)
   }
   return losses
 }
 
-/** The host in an id, "pve1" in "net:cluster@pve1"; empty where it names none. */
-export function hostOf(id: Id): string {
+/** Returns "pve1" for "net:cluster@pve1", and an empty string if the id names no host. */
+export function extractHostFromId(id: Id): string {
   const at = id.lastIndexOf('@')
   return at === -1 ? '' : id.slice(at + 1)
 }

@@ -1,103 +1,118 @@
-/** How far a rollout is: who is in place, and what is demanded of a group meanwhile. */
+/** The state at one point of a rollout: which members are deployed, and what each group requires. */
 import type { Group, Id } from '../../../../renderers/renderer.ts'
-import type { Draft } from '../steps/draft.ts'
-import type { World } from '../world.ts'
-import { movedGuests, staleMembers } from './stale-members.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { PlannerModel } from '../planner-model.ts'
+import { guestsWithChangedAddress, findStaleMembers } from './stale-members.ts'
 
-export interface Progress {
-  /** Whether the member is in place before the step: one that comes is when all its steps are done, one that leaves until its first. */
-  isThere(id: Id): boolean
-  /** Members that the group had before and that are not there: gone with a lost host, not in place yet, or set up for an old address before or after `draft`. */
-  missing(group: Id, draft: Draft): readonly Id[]
+export interface PlannedProgress {
   /**
-   * What the group has and needs while `draft` is carried out. All of it has to hold. Until the last of its steps nobody can ask a member that the
-   * old definition does not have: it cannot be up before its peers know it. So it does not count before.
+   * Whether the member is deployed before the step. A new member counts once all its steps are done, and a departing
+   * one until its first step.
    */
-  demands(group: Id, draft: Draft): readonly Demand[]
+  isDeployed(id: Id): boolean
+  /**
+   * The group's old members that are unavailable: on a lost host, not yet deployed, or configured for an old address
+   * before or after `draft`.
+   */
+  missing(group: Id, draft: DraftStep): readonly Id[]
+  /**
+   * What the group has and needs while `draft` runs. Every returned demand must be met. New members do not count before
+   * the group's last step, because they cannot be up until their peers know them.
+   */
+  demands(group: Id, draft: DraftStep): readonly GroupDemand[]
 }
 
-export interface Demand {
-  /** Votes (pool: members) in place by member id, before the step. */
-  readonly standing: ReadonlyMap<Id, number>
+export interface GroupDemand {
+  /** The votes of each member that is deployed before the step. In a pool, each member counts as 1. */
+  readonly available: ReadonlyMap<Id, number>
   readonly needs: number
-  /** Votes or members that the definition has in all. */
+  /** The total votes or members in the definition. */
   readonly total: number
 }
 
-/** `done`: steps of earlier waves; `all`: those and what is still to come. */
-export function progress(world: World, all: readonly Draft[], done: ReadonlySet<Draft>): Progress {
-  const begun = new Set([...done].flatMap((draft) => draft.own))
-  const open = new Set(all.flatMap((draft) => (done.has(draft) ? [] : draft.own)))
-  const moved = movedGuests(world, all)
-  const toCome = moved.size === 0 ? [] : all.filter((draft) => !done.has(draft))
-  const stale = staleMembers(world, moved, toCome)
-  const isThere = (id: Id) => {
-    if (world.gone.has(id)) return false
+/** `done` has the steps of earlier waves, and `all` has every step. */
+export function computePlannedProgress(
+  model: PlannerModel,
+  all: readonly DraftStep[],
+  done: ReadonlySet<DraftStep>,
+): PlannedProgress {
+  const started = new Set([...done].flatMap((draft) => draft.own))
+  const pending = new Set(all.flatMap((draft) => (done.has(draft) ? [] : draft.own)))
+  const moved = guestsWithChangedAddress(model, all)
+  const pendingSteps = moved.size === 0 ? [] : all.filter((draft) => !done.has(draft))
+  const stale = findStaleMembers(model, moved, pendingSteps)
+  const isDeployed = (id: Id) => {
+    if (model.lostIds.has(id)) return false
     if (stale.has(id)) return false
-    const [was, willBe] = [world.before.inPlace.has(id), world.after.inPlace.has(id)]
+    const [was, willBe] = [model.before.deployed.has(id), model.after.deployed.has(id)]
     if (was && willBe) return true
-    return was ? open.has(id) && !begun.has(id) : willBe && begun.has(id) && !open.has(id)
+    return was ? pending.has(id) && !started.has(id) : willBe && started.has(id) && !pending.has(id)
   }
   return {
-    isThere,
+    isDeployed,
     missing: (group, draft) => {
-      const others = toCome.filter((other) => other !== draft)
-      const staleAfter = staleMembers(world, moved, others)
-      return (world.before.groups.get(group)?.members ?? [])
+      const others = pendingSteps.filter((other) => other !== draft)
+      const staleAfter = findStaleMembers(model, moved, others)
+      return (model.before.groups.get(group)?.members ?? [])
         .map(({ id }) => id)
         .filter(
           (id) =>
-            world.gone.has(id) ||
+            model.lostIds.has(id) ||
             stale.has(id) ||
             staleAfter.has(id) ||
-            (!world.before.inPlace.has(id) && !isThere(id)),
+            (!model.before.deployed.has(id) && !isDeployed(id)),
         )
     },
     demands: (group, draft) => {
-      const [before, after] = [world.before.groups.get(group), world.after.groups.get(group)]
+      const [before, after] = [model.before.groups.get(group), model.after.groups.get(group)]
       const ids = [before, after].flatMap((side) => side?.members.map(({ id }) => id) ?? [])
-      const isFresh = !ids.some((id) => begun.has(id))
-      const own = draft.own.filter((id) => ids.includes(id))
-      if (isFresh && own.length === 0) return [demand(before, isThere)]
-      if (!ids.some((id) => open.has(id))) return [demand(after, isThere)]
+      const isUntouched = !ids.some((id) => started.has(id))
+      const ownMembers = draft.own.filter((id) => ids.includes(id))
+      if (isUntouched && ownMembers.length === 0) return [groupDemand(before, isDeployed)]
+      if (!ids.some((id) => pending.has(id))) return [groupDemand(after, isDeployed)]
       const known = new Set(before?.members.map(({ id }) => id))
-      const isAsked = (id: Id) => isThere(id) && known.has(id)
-      const both = [demand(before, isAsked), demand(after, isAsked)] as const
+      const isCounted = (id: Id) => isDeployed(id) && known.has(id)
+      const both = [groupDemand(before, isCounted), groupDemand(after, isCounted)] as const
       if ((before ?? after)?.kind === 'quorum') return both
-      const leaves = own.some((id) => world.before.inPlace.has(id) && !world.after.inPlace.has(id))
-      return [between(both, (isFresh && !leaves) || world.missed.has(group))]
+      const leaves = ownMembers.some((id) => model.before.deployed.has(id) && !model.after.deployed.has(id))
+      return [transitionalPoolDemand(both, (isUntouched && !leaves) || model.dangling.has(group))]
     },
   }
 }
 
-/** The group worked before the rollout, and before hosts were lost: only then is there something to lose. */
-export function isEstablished(world: World, group: Id): boolean {
-  const before = world.before.groups.get(group)
+/**
+ * Whether the group worked before the rollout and before any hosts were lost. Only such a group can suffer an outage.
+ */
+export function isEstablishedGroup(model: PlannerModel, group: Id): boolean {
+  const before = model.before.groups.get(group)
   if (before === undefined) return false
-  const { standing, needs } = demand(before, (id) => world.before.inPlace.has(id))
-  return standing.size > 0 && sum(standing) >= needs
+  const { available, needs } = groupDemand(before, (id) => model.before.deployed.has(id))
+  return available.size > 0 && sum(available) >= needs
 }
 
-function demand(group: Group | undefined, isThere: (id: Id) => boolean): Demand {
+function groupDemand(group: Group | undefined, isDeployed: (id: Id) => boolean): GroupDemand {
   const weights = (group?.members ?? []).map(({ id, votes }) => [id, group?.kind === 'quorum' ? votes : 1] as const)
-  const standing = new Map(weights.filter(([id]) => isThere(id)))
-  return { standing, needs: group?.minimum ?? 0, total: sum(new Map(weights)) }
+  const available = new Map(weights.filter(([id]) => isDeployed(id)))
+  return { available, needs: group?.minimum ?? 0, total: sum(new Map(weights)) }
 }
 
 /**
- * While a pool turns from one definition into the other: its minimum is a promise, and the smaller one is kept until the last step. Nobody may
- * count on that before anything has changed, but where a member leaves with the very first step, that is the change. `isKept`: nor may anybody where
- * the pool ends and is missed.
+ * While a pool moves from one definition to another, the smaller minimum applies until the last step. With
+ * `keepsOldMinimum` the old one applies. That is the case before anything has changed, unless the first step itself
+ * removes a member, and for a removed pool whose addresses are still referred to.
  */
-function between([old, young]: readonly [Demand, Demand], isKept: boolean): Demand {
-  const standing = new Map([...young.standing, ...old.standing])
+function transitionalPoolDemand(
+  [old, next]: readonly [GroupDemand, GroupDemand],
+  keepsOldMinimum: boolean,
+): GroupDemand {
+  const available = new Map([...next.available, ...old.available])
   return {
-    standing,
-    needs: isKept ? old.needs : Math.min(old.needs, young.needs),
-    total: Math.max(old.total, young.total),
+    available,
+    needs: keepsOldMinimum ? old.needs : Math.min(old.needs, next.needs),
+    total: Math.max(old.total, next.total),
   }
 }
 
 function sum(weights: ReadonlyMap<Id, number>): number {
-  return [...weights.values()].reduce((total, each) => total + each, 0)
+  return [...weights.values()].reduce((total, weight) => total + weight, 0)
 }

@@ -1,66 +1,88 @@
-/** Changes put together to steps, not yet in an order. */
-import type { AddressChange, Effect, Id, Layer, Move, Restart } from '../../../../renderers/renderer.ts'
-import { byCodeUnits, canonicalJson } from '../../bundle/canonical.ts'
-import type { Change } from '../../bundle/change.ts'
+/** Groups changes into draft steps, which are not yet ordered. */
+import type {
+  GuestAddressChange,
+  HostEffect,
+  Id,
+  RolloutLayer,
+  LockstepMove,
+  GuestRestart,
+} from '../../../../renderers/renderer.ts'
+import { compareCodeUnits, canonicalJson } from '../../bundle/canonical.ts'
+import type { FileChange } from '../../bundle/file-change.ts'
 import type { PartManifest } from '../../bundle/rendering.ts'
-import { mergedActs } from './acts.ts'
-import type { Order } from '../planner-options.ts'
-import { grouped } from '../grouped.ts'
-import { restarted, restartsIn, sparing, standingOn } from './restarts.ts'
-import type { Write } from '../rollout.ts'
-import { fileOf, isLeft, manifestOf, type Share, sharesOf, type Told } from './share.ts'
-import { membersOf, type World } from '../world.ts'
+import { mergeUnitActions } from './merge-unit-actions.ts'
+import type { PlannerOptions } from '../planner-options.ts'
+import { groupByKey } from '../group-by-key.ts'
+import { restartedGuestNames, collectGuestRestarts, applyRestartPolicy, idsOnGuests } from './guest-restarts.ts'
+import type { HostWrite } from '../rollout.ts'
+import {
+  requireFileManifest,
+  keepsAllFiles,
+  requirePartManifest,
+  type HostPartChange,
+  splitChangesByHost,
+  type EffectOverrides,
+} from './host-changes.ts'
+import { partMemberIds, type PlannerModel } from '../planner-model.ts'
 
-export interface Draft {
+export interface DraftStep {
   readonly service: string
   readonly part: string
-  readonly layer: Layer
+  readonly layer: RolloutLayer
   readonly reach: PartManifest['reach']
-  /** Whether the part comes to its hosts, stays or leaves them. */
-  readonly kind: Share['kind']
-  readonly writes: readonly Write[]
-  /** Members that the written parts make, of both sides. */
+  /** Whether the part is added to, changed on or removed from its hosts. */
+  readonly kind: HostPartChange['kind']
+  readonly writes: readonly HostWrite[]
+  /** The members that the written parts define, on either side. */
   readonly own: readonly Id[]
-  /** Everything that is away meanwhile, carried members included, of both sides. */
+  /** Everything that is down during the step, including dependent members, on either side. */
   readonly away: ReadonlySet<Id>
   readonly maxSeconds: number
-  /** Why nobody can tell how its old files get on with its new ones, so that no second host of the service changes meanwhile; null where that is known. */
+  /**
+   * Why it is unknown whether the old and new files are compatible, in which case the service changes one host at a
+   * time. Null if that is known.
+   */
   readonly unlike: string | null
-  /** Its hosts change in turn; null where it does not matter who is first. */
-  readonly move: Move | null
-  /** What is done before it, in words; null where nothing is. */
+  /** The lockstep sequence of the step's hosts; null if their order does not matter. */
+  readonly move: LockstepMove | null
+  /** A description of what is done before the step; null if nothing is. */
   readonly first: string | null
-  /** Guests that are started anew by it, or would have to be. */
-  readonly restarts: readonly Restart[]
-  /** Guests whose addresses it changes. */
-  readonly readdresses: readonly AddressChange[]
+  /** Guests that the step restarts, or whose restart is postponed. */
+  readonly restarts: readonly GuestRestart[]
+  /** Guests whose addresses the step changes. */
+  readonly readdresses: readonly GuestAddressChange[]
 }
 
-/** The drafts of one service's changes: one per host and part, or one where a part reaches the whole cluster or several hosts move together. */
-export function drafts(
-  world: World,
-  changes: readonly Change[],
+/**
+ * Drafts the steps for one service's changes: one per host and part, or a single one for a cluster-wide part or a
+ * lockstep change.
+ */
+export function draftServiceSteps(
+  model: PlannerModel,
+  changes: readonly FileChange[],
   last: readonly string[],
-  told: Told,
-  unlike: string | null,
+  overrides: EffectOverrides,
+  unknownTransition: string | null,
   {
     moves = [],
     stores = {},
     first = null,
     spared = false,
-  }: Partial<Pick<Common, 'stores' | 'first' | 'spared'>> & { readonly moves?: readonly Move[] } = {},
-): readonly Draft[] {
-  const parts = grouped(changes, (change) => {
-    const reach = manifestOf(world, change.host, change.part).reach
-    const hosts = reach === 'cluster' ? '' : (moveOf(moves, change)?.inCharge ?? change.host)
+  }: Partial<Pick<ServiceStepOptions, 'stores' | 'first' | 'spared'>> & {
+    readonly moves?: readonly LockstepMove[]
+  } = {},
+): readonly DraftStep[] {
+  const parts = groupByKey(changes, (change) => {
+    const reach = requirePartManifest(model, change.host, change.part).reach
+    const hosts = reach === 'cluster' ? '' : (findLockstepMove(moves, change)?.inCharge ?? change.host)
     return canonicalJson([change.service, change.part, hosts])
   })
   const changed = new Set(changes.map((change) => change.part))
-  const carriers = new Set([...changed].filter((part) => carriesQuorum(world, part)))
-  return [...parts.values()].map((own) => {
-    const move = moveOf(moves, own[0] as Change)
-    return draftOf(world, own, last, move === null ? told : toldIn(move), {
-      unlike,
+  const carriers = new Set([...changed].filter((part) => carriesQuorum(model, part)))
+  return [...parts.values()].map((partChanges) => {
+    const move = findLockstepMove(moves, partChanges[0] as FileChange)
+    return buildDraft(model, partChanges, last, move === null ? overrides : lockstepEffects(move), {
+      unknownTransition,
       carriers,
       move,
       stores,
@@ -70,62 +92,68 @@ export function drafts(
   })
 }
 
-function moveOf(moves: readonly Move[], { host, part }: Change): Move | null {
+function findLockstepMove(moves: readonly LockstepMove[], { host, part }: FileChange): LockstepMove | null {
   return moves.find((move) => move.part === part && Object.hasOwn(move.effects, host)) ?? null
 }
 
-function toldIn({ part, effects }: Move): Told {
+function lockstepEffects({ part, effects }: LockstepMove): EffectOverrides {
   return Object.fromEntries(Object.entries(effects).map(([host, effect]) => [host, { [part]: effect }]))
 }
 
-/** What holds for all steps of a service. `carriers`: its parts that carry a quorum, on whichever host. */
-interface Common {
-  readonly unlike: string | null
+/** Options for all steps of a service. `carriers` are its parts that carry a quorum on any host. */
+interface ServiceStepOptions {
+  readonly unknownTransition: string | null
   readonly carriers: ReadonlySet<string>
-  readonly move: Move | null
-  readonly stores: Stores
+  readonly move: LockstepMove | null
+  readonly stores: PmxcfsByHost
   readonly first: string | null
-  /** No guest is started anew now. */
+  /** Whether all guest restarts are postponed. */
   readonly spared: boolean
 }
 
-/** By host: whose /etc/pve it has (see Order). */
-type Stores = NonNullable<Order['stores']>
+/** Identifies each host's /etc/pve (see PlannerOptions). */
+type PmxcfsByHost = NonNullable<PlannerOptions['stores']>
 
-function draftOf(
-  world: World,
-  changes: readonly Change[],
+function buildDraft(
+  model: PlannerModel,
+  changes: readonly FileChange[],
   last: readonly string[],
-  told: Told,
-  { unlike, carriers, move, stores, first, spared }: Common,
-): Draft {
-  const { service, part, host } = changes[0] as Change
-  const all = sharesOf(world, changes, last, told).map((share) => sparing(share, spared))
-  const shares = chiefFirst(all, move)
-  const restarts = restartsIn(shares)
-  const readdresses = shares.flatMap(({ effects }) => effects.flatMap((effect) => effect.readdresses ?? []))
+  overrides: EffectOverrides,
+  { unknownTransition, carriers, move, stores, first, spared }: ServiceStepOptions,
+): DraftStep {
+  const { service, part, host } = changes[0] as FileChange
+  const all = splitChangesByHost(model, changes, last, overrides).map((hostChange) =>
+    applyRestartPolicy(hostChange, spared),
+  )
+  const hostChanges = masterFirst(all, move)
+  const restarts = collectGuestRestarts(hostChanges)
+  const readdresses = hostChanges.flatMap(({ effects }) => effects.flatMap((effect) => effect.readdresses ?? []))
   const cutOff = [
-    ...restarted(restarts),
+    ...restartedGuestNames(restarts),
     ...readdresses.flatMap(({ guest, loses }) => (loses.length > 0 ? [guest] : [])),
   ]
-  const own = [...new Set(shares.flatMap((share) => membersOf(world, share.host, part)))].toSorted(byCodeUnits)
-  const leaving = shares.flatMap((share) =>
-    share.kind === 'removed' && !isLeft(share.changes) ? membersOf(world, share.host, part) : [],
+  const ownMembers = [
+    ...new Set(hostChanges.flatMap((hostChange) => partMemberIds(model, hostChange.host, part))),
+  ].toSorted(compareCodeUnits)
+  const leaving = hostChanges.flatMap((hostChange) =>
+    hostChange.kind === 'removed' && !keepsAllFiles(hostChange.changes)
+      ? partMemberIds(model, hostChange.host, part)
+      : [],
   )
-  const interrupts = shares.flatMap((share) => share.effects.flatMap((effect) => effect.interrupts))
-  const kinds = new Set(shares.map((share) => share.kind))
-  const manifest = manifestOf(world, host, part)
+  const interrupts = hostChanges.flatMap((hostChange) => hostChange.effects.flatMap((effect) => effect.interrupts))
+  const kinds = new Set(hostChanges.map((hostChange) => hostChange.kind))
+  const manifest = requirePartManifest(model, host, part)
   return {
     service,
     part,
     layer: manifest.layer === 4 && carriers.has(part) ? 6 : manifest.layer,
     reach: manifest.reach,
-    kind: kinds.size === 1 ? (shares[0] as Share).kind : 'changed',
-    writes: manifest.reach === 'cluster' ? clusterWrites(world, shares, stores) : shares.map(writeOf),
-    own,
-    away: world.interruption([...interrupts, ...leaving, ...standingOn(world, cutOff)]),
-    maxSeconds: Math.max(...shares.map((share) => seconds(share.effects))),
-    unlike,
+    kind: kinds.size === 1 ? (hostChanges[0] as HostPartChange).kind : 'changed',
+    writes: manifest.reach === 'cluster' ? clusterWrites(model, hostChanges, stores) : hostChanges.map(toHostWrite),
+    own: ownMembers,
+    away: model.interruption([...interrupts, ...leaving, ...idsOnGuests(model, cutOff)]),
+    maxSeconds: Math.max(...hostChanges.map((hostChange) => totalInterruptionSeconds(hostChange.effects))),
+    unlike: unknownTransition,
     move,
     first: manifest.reach === 'cluster' ? first : null,
     restarts,
@@ -133,56 +161,67 @@ function draftOf(
   }
 }
 
-function chiefFirst(shares: readonly Share[], move: Move | null): readonly Share[] {
-  const isChief = ({ host }: Share) => host === move?.inCharge
-  return [...shares.filter(isChief), ...shares.filter((share) => !isChief(share))]
+function masterFirst(hostChanges: readonly HostPartChange[], move: LockstepMove | null): readonly HostPartChange[] {
+  const isMaster = ({ host }: HostPartChange) => host === move?.inCharge
+  return [...hostChanges.filter(isMaster), ...hostChanges.filter((hostChange) => !isMaster(hostChange))]
 }
 
-function writeOf(share: Share): Write {
-  return { host: share.host, changes: share.changes, acts: mergedActs(share.effects.map((effect) => effect.acts)) }
+function toHostWrite(hostChange: HostPartChange): HostWrite {
+  return {
+    host: hostChange.host,
+    changes: hostChange.changes,
+    acts: mergeUnitActions(hostChange.effects.map((effect) => effect.acts)),
+  }
 }
 
 /**
- * The first host that keeps the part writes what all share, and is told; one that has it already goes before those it comes to, where nothing runs
- * yet. The others write what is on their own disks.
+ * The first host that keeps the part writes the shared files and runs the actions. A host that already has the part is
+ * preferred to a new one, on which nothing runs yet. The other hosts write only their local files.
  */
-function clusterWrites(world: World, shares: readonly Share[], stores: Stores): readonly Write[] {
-  const first = shares.find(({ kind }) => kind === 'changed') ?? shares.find(({ kind }) => kind === 'new') ?? shares[0]
+function clusterWrites(
+  model: PlannerModel,
+  hostChanges: readonly HostPartChange[],
+  stores: PmxcfsByHost,
+): readonly HostWrite[] {
+  const first =
+    hostChanges.find(({ kind }) => kind === 'changed') ??
+    hostChanges.find(({ kind }) => kind === 'new') ??
+    hostChanges[0]
   const taken = new Set<string>()
-  return [first as Share, ...shares.filter((share) => share !== first)].map((share) => {
-    const changes = share.changes.filter((change) => {
-      if (fileOf(world, change).store === 'disk') return true
-      const file = `${stores[share.host] ?? ''} ${change.path}`
-      if (taken.has(file) || (change.kind === 'removed' && isShared(world, change, stores))) return false
+  return [first as HostPartChange, ...hostChanges.filter((hostChange) => hostChange !== first)].map((hostChange) => {
+    const changes = hostChange.changes.filter((change) => {
+      if (requireFileManifest(model, change).store === 'disk') return true
+      const file = `${stores[hostChange.host] ?? ''} ${change.path}`
+      if (taken.has(file) || (change.kind === 'removed' && isShared(model, change, stores))) return false
       taken.add(file)
       return true
     })
-    const told = share === first || share.personal ? share.effects : []
-    return writeOf({ ...share, changes, effects: told })
+    const effects = hostChange === first || hostChange.isHostSpecific ? hostChange.effects : []
+    return toHostWrite({ ...hostChange, changes, effects })
   })
 }
 
-/** Whether somebody still has the file that a host which leaves must not take away from all. */
-function isShared(world: World, { host, path }: Change, stores: Stores): boolean {
-  const bundles = Object.values(world.after.rendering.hosts).filter((bundle) => stores[bundle.host] === stores[host])
+/** Whether another host still needs the shared file, in which case a departing host must not delete it. */
+function isShared(model: PlannerModel, { host, path }: FileChange, stores: PmxcfsByHost): boolean {
+  const bundles = Object.values(model.after.rendering.hosts).filter((bundle) => stores[bundle.host] === stores[host])
   return bundles.some((bundle) => bundle.parts.some((part) => part.files.some((file) => file.path === path)))
 }
 
-/** Units are told one after another, so different effects add up; equal ones are one. */
-function seconds(effects: readonly Effect[]): number {
+/** Actions run one after another, so the durations of different effects add up. Identical effects count once. */
+function totalInterruptionSeconds(effects: readonly HostEffect[]): number {
   const longest = new Map<string, number>()
   for (const effect of new Set(effects)) {
     const acts = canonicalJson(effect.acts)
     longest.set(acts, Math.max(longest.get(acts) ?? 0, effect.maxSeconds))
   }
-  return [...longest.values()].reduce((sum, each) => sum + each, 0)
+  return [...longest.values()].reduce((sum, value) => sum + value, 0)
 }
 
-/** Whether a quorum hangs on members that the part makes. */
-function carriesQuorum(world: World, part: string): boolean {
-  const hosts = new Set(world.members.map((member) => member.host))
-  const reached = world.interruption([...hosts].flatMap((host) => membersOf(world, host, part)))
-  return [world.before, world.after].some((side) =>
+/** Whether a quorum depends on members that the part defines. */
+function carriesQuorum(model: PlannerModel, part: string): boolean {
+  const hosts = new Set(model.members.map((member) => member.host))
+  const reached = model.interruption([...hosts].flatMap((host) => partMemberIds(model, host, part)))
+  return [model.before, model.after].some((side) =>
     [...side.groups.values()].some(
       (group) => group.kind === 'quorum' && group.members.some((member) => reached.has(member.id)),
     ),

@@ -1,51 +1,61 @@
-/** Guests that the rollout brings, and that a deployment makes when their first step comes. */
-import type { Id, NewGuest, PerHost } from '../../../../renderers/renderer.ts'
-import type { Change } from '../../bundle/change.ts'
+/** Handles the guests that a rollout adds. A deployment creates each one just before its first step. */
+import type { Id, GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
+import type { FileChange } from '../../bundle/file-change.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import type { Draft } from './draft.ts'
-import type { Write } from '../rollout.ts'
-import type { World } from '../world.ts'
+import type { DraftStep } from './draft.ts'
+import type { HostWrite } from '../rollout.ts'
+import type { PlannerModel } from '../planner-model.ts'
 
-/** Those that hold nothing yet, by name. Whether one exists already only its cluster knows. */
-export function newGuestsIn(before: Rendering, { guests = {} }: Rendering): PerHost<NewGuest> {
+/** The guests to which nothing has been deployed yet, by name. Only the cluster knows whether one already exists. */
+export function findNewGuests(before: Rendering, { guests = {} }: Rendering): PerHost<GuestCreationPlan> {
   return Object.fromEntries(Object.entries(guests).filter(([name]) => !Object.hasOwn(before.hosts, name)))
 }
 
-/** Whether a change is about the definition of one of these guests, which comes into being with it. */
-export function isOfNewGuest({ path, kind }: Change, guests: PerHost<Pick<NewGuest, 'vmid'>>): boolean {
+/**
+ * Whether a change adds the Proxmox VE configuration file of one of these guests. That file is created with the guest.
+ */
+export function isNewGuestConfig(
+  { path, kind }: FileChange,
+  guests: PerHost<Pick<GuestCreationPlan, 'vmid'>>,
+): boolean {
   const [, vmid] = /^\/etc\/pve\/nodes\/[^/]+\/(?:lxc|qemu-server)\/(\d+)\.conf$/.exec(path) ?? []
   return kind === 'new' && Object.values(guests).some((guest) => String(guest.vmid) === vmid)
 }
 
-/** Of these guests those that have to exist before something is written: on them, or in a file that names them. */
-export function madeFor(guests: PerHost<NewGuest>): (writes: readonly Write[]) => readonly string[] {
-  const named = new Map<string, string[]>()
+/**
+ * Returns a function that lists which of these guests must exist before some writes, because the writes are on the
+ * guest or to a file that refers to it.
+ */
+export function createRequiredGuestLookup(
+  guests: PerHost<GuestCreationPlan>,
+): (writes: readonly HostWrite[]) => readonly string[] {
+  const guestsByFile = new Map<string, string[]>()
   for (const [name, { namedIn = [] }] of Object.entries(guests))
-    for (const file of namedIn) named.set(file, [...(named.get(file) ?? []), name])
+    for (const file of namedIn) guestsByFile.set(file, [...(guestsByFile.get(file) ?? []), name])
   return (writes) => {
     const written = writes.map(({ host }) => host).filter((host) => Object.hasOwn(guests, host))
-    if (named.size === 0) return written
-    const others = writes.flatMap(({ changes }) => changes.flatMap(({ path }) => named.get(path) ?? []))
+    if (guestsByFile.size === 0) return written
+    const others = writes.flatMap(({ changes }) => changes.flatMap(({ path }) => guestsByFile.get(path) ?? []))
     return [...new Set([...written, ...others])]
   }
 }
 
 /**
- * What has to be in place before a guest can be made: its places on the node's networks, and what it needs besides. By step: empty for one that
- * writes on no such guest.
+ * Returns a function that gives what must be deployed before a step's new guests can be created: their attachments to
+ * the node's networks and their other dependencies. The set is empty for a step that needs no new guest.
  */
-export function foundations({ before, after }: World): (draft: Draft) => ReadonlySet<Id> {
-  const young = newGuestsIn(before.rendering, after.rendering)
-  const known = new Map(
-    Object.entries(young).map(([name, { needs }]) => {
-      const places = after.groups.get(`guest@${name}`)?.members.map(({ id }) => id) ?? []
-      return [name, new Set([...places, ...needs])] as const
+export function createGuestPrerequisiteLookup({ before, after }: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
+  const newGuests = findNewGuests(before.rendering, after.rendering)
+  const prerequisites = new Map(
+    Object.entries(newGuests).map(([name, { needs }]) => {
+      const attachments = after.groups.get(`guest@${name}`)?.members.map(({ id }) => id) ?? []
+      return [name, new Set([...attachments, ...needs])] as const
     }),
   )
-  const wanted = madeFor(young)
+  const requiredGuests = createRequiredGuestLookup(newGuests)
   return ({ writes }) => {
-    const [first = none, ...more] = wanted(writes).flatMap((guest) => known.get(guest) ?? [])
-    return more.length === 0 ? first : new Set([first, ...more].flatMap((each) => [...each]))
+    const [first = none, ...more] = requiredGuests(writes).flatMap((guest) => prerequisites.get(guest) ?? [])
+    return more.length === 0 ? first : new Set([first, ...more].flatMap((ids) => [...ids]))
   }
 }
 

@@ -1,43 +1,45 @@
 /** Adds to each write of a rollout what a rollback has to restore on its host, and what it cannot. */
 import {
-  inferredRollback,
+  inferRollbackScope,
   type ChangedFile,
   type Json,
   type Renderer,
-  type Rollback,
+  type RollbackScope,
 } from '../../../../renderers/renderer.ts'
-import type { Change } from '../../bundle/change.ts'
+import type { FileChange } from '../../bundle/file-change.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import type { Step, Write } from '../rollout.ts'
+import type { Step, HostWrite } from '../rollout.ts'
 
 type Sides = { readonly before: Rendering; readonly after: Rendering }
 
-export function withRollbacks(
+export function addRollbackInfo(
   waves: readonly (readonly Step[])[],
   sides: Sides,
   renderers: readonly Renderer[],
 ): readonly (readonly Step[])[] {
   const byService = new Map(renderers.map((renderer) => [renderer.service, renderer]))
-  const annotate = ({ service, layer }: Step, write: Write): Write => {
+  const annotate = ({ service, layer }: Step, write: HostWrite): HostWrite => {
     const renderer = byService.get(service)
     const activation = {
       layer,
       acts: write.acts,
       files: write.changes.map((change) => changedFile(change, sides.after)),
-      before: settingsOf(sides.before, write.host, renderer),
-      after: settingsOf(sides.after, write.host, renderer),
+      before: hostSettings(sides.before, write.host, renderer),
+      after: hostSettings(sides.after, write.host, renderer),
     }
-    return { ...write, ...mergeRollbacks([renderer?.rollback?.(activation) ?? inferredRollback(activation)]) }
+    return { ...write, ...mergeRollbacks([renderer?.rollback?.(activation) ?? inferRollbackScope(activation)]) }
   }
-  return waves.map((wave) => wave.map((step) => ({ ...step, writes: step.writes.map((each) => annotate(step, each)) })))
+  return waves.map((wave) => wave.map((step) => ({ ...step, writes: step.writes.map((item) => annotate(step, item)) })))
 }
 
-/** The `rollback` of a write that does all of these. Empty lists are left out, and so is an empty whole. */
-export function mergeRollbacks(all: readonly Rollback[]): Pick<Write, 'rollback'> {
-  const state = [...new Set(all.flatMap((each) => each.state ?? []))].toSorted()
-  const created = all.flatMap((each) => each.created ?? [])
-  const irreversible = [...new Set(all.flatMap((each) => each.irreversible ?? []))]
-  const rollback: Rollback = {
+/**
+ * Merges rollbacks into the `rollback` field of one write. Omits empty lists, and the field itself if nothing remains.
+ */
+export function mergeRollbacks(all: readonly RollbackScope[]): Pick<HostWrite, 'rollback'> {
+  const state = [...new Set(all.flatMap((item) => item.state ?? []))].toSorted()
+  const created = all.flatMap((item) => item.created ?? [])
+  const irreversible = [...new Set(all.flatMap((item) => item.irreversible ?? []))]
+  const rollback: RollbackScope = {
     ...(state.length === 0 ? {} : { state }),
     ...(created.length === 0 ? {} : { created }),
     ...(all.some(({ rerun }) => rerun === true) ? { rerun: true } : {}),
@@ -46,17 +48,17 @@ export function mergeRollbacks(all: readonly Rollback[]): Pick<Write, 'rollback'
   return Object.keys(rollback).length === 0 ? {} : { rollback }
 }
 
-/** What a rollback of these steps cannot undo, each once. */
-export function irreversibleIn(steps: readonly Pick<Step, 'writes'>[]): readonly string[] {
+/** Lists what a rollback of these steps cannot undo, without duplicates. */
+export function listIrreversibleChanges(steps: readonly Pick<Step, 'writes'>[]): readonly string[] {
   return [...new Set(steps.flatMap(({ writes }) => writes.flatMap(({ rollback }) => rollback?.irreversible ?? [])))]
 }
 
-function changedFile({ path, kind, contentAfter }: Change, { contents }: Rendering): ChangedFile {
+function changedFile({ path, kind, contentAfter }: FileChange, { contents }: Rendering): ChangedFile {
   const text = () => (contents[contentAfter ?? ''] ?? []).filter((piece) => typeof piece === 'string').join('')
   return { path, kind, text }
 }
 
-function settingsOf({ hosts }: Rendering, host: string, renderer: Renderer | undefined): Json | null {
+function hostSettings({ hosts }: Rendering, host: string, renderer: Renderer | undefined): Json | null {
   const service = hosts[host]?.services[renderer?.service ?? '']
   return service !== undefined && service.version === renderer?.version ? service.settings : null
 }

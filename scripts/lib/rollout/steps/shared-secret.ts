@@ -1,68 +1,73 @@
-/** A secret that several hosts share cannot change on one of them after the other: meanwhile they would not understand each other. */
-import type { Id, Move } from '../../../../renderers/renderer.ts'
-import { byCodeUnits } from '../../bundle/canonical.ts'
+/**
+ * A secret that several hosts share cannot be changed one host at a time, because hosts with different values cannot
+ * communicate.
+ */
+import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
+import { compareCodeUnits } from '../../bundle/canonical.ts'
 import type { Rendering } from '../../bundle/rendering.ts'
-import { noWay } from '../refusal.ts'
-import type { Refusal } from '../rollout.ts'
+import { unsafeChangeRefusal } from '../refusals.ts'
+import type { PlanRefusal } from '../rollout.ts'
 
-interface Holder {
+interface SecretUse {
   readonly host: string
   readonly part: string
   readonly fingerprint: string
 }
 
 /**
- * Why a service's changed secret is refused: it stood in files of several hosts, or does now (a VRRP password, the two halves of a VPN's key),
- * and not all of them are in one of the `moves`. Null where no such secret changed.
+ * Refuses a changed secret that several hosts use before or after the change, such as a VRRP password or the two halves
+ * of a VPN key, unless one of the lockstep `moves` covers them all. Returns null if there is no such secret.
  */
-export function sharedSecret(
+export function findSharedSecretRefusal(
   before: Rendering,
   after: Rendering,
   service: string,
-  moves: readonly Move[] = [],
-): Refusal | null {
-  for (const { id, first, all } of changesOf(before, after, service)) {
-    // It is shown to clients, each of which meets one host; hosts do not speak to each other by it.
+  moves: readonly LockstepMove[] = [],
+): PlanRefusal | null {
+  for (const { id, first, all } of findChangedSecrets(before, after, service)) {
+    // A certificate is presented to clients, each of which talks to one host. The hosts do not use it with each other.
     if (after.secrets[id]?.kind === 'certificate-and-key') continue
     const hosts = [...new Set(all.map(({ host }) => host))]
-    const isMoved = moves.some((move) =>
+    const isLockstep = moves.some((move) =>
       all.every(({ host, part }) => part === move.part && Object.hasOwn(move.effects, host)),
     )
-    if (hosts.length > 1 && !isMoved) return refusal(service, id, first, hosts)
+    if (hosts.length > 1 && !isLockstep) return sharedSecretRefusal(service, id, first, hosts)
   }
   return null
 }
 
-/** The secrets of a service that have another ciphertext now on a host that had them. */
-export function changedSecrets(before: Rendering, after: Rendering, service: string): ReadonlySet<Id> {
-  return new Set(changesOf(before, after, service).map(({ id }) => id))
+/** The service's secrets whose ciphertext changed on a host that already had them. */
+export function changedSecretIds(before: Rendering, after: Rendering, service: string): ReadonlySet<Id> {
+  return new Set(findChangedSecrets(before, after, service).map(({ id }) => id))
 }
 
 interface ChangedSecret {
   readonly id: Id
-  /** One of those for whom it changed. */
-  readonly first: Holder
-  /** Everybody who had it or has it now. */
-  readonly all: readonly Holder[]
+  /** One use in which the secret changed. */
+  readonly first: SecretUse
+  /** All uses, before and after. */
+  readonly all: readonly SecretUse[]
 }
 
-/** Sorted by id. A ciphertext that changed counts as a value that changed: without a key nobody can tell. */
-function changesOf(before: Rendering, after: Rendering, service: string): readonly ChangedSecret[] {
-  const old = holders(before, service)
-  const young = holders(after, service)
-  return [...young.keys()].toSorted(byCodeUnits).flatMap((id) => {
-    const [was = [], is = []] = [old.get(id), young.get(id)]
-    const first = is.find(({ host, fingerprint }) =>
-      was.some((one) => one.host === host && one.fingerprint !== fingerprint),
+/**
+ * Sorted by id. A changed ciphertext counts as a changed value, because the two cannot be told apart without the key.
+ */
+function findChangedSecrets(before: Rendering, after: Rendering, service: string): readonly ChangedSecret[] {
+  const old = secretUses(before, service)
+  const next = secretUses(after, service)
+  return [...next.keys()].toSorted(compareCodeUnits).flatMap((id) => {
+    const [oldUses = [], newUses = []] = [old.get(id), next.get(id)]
+    const first = newUses.find(({ host, fingerprint }) =>
+      oldUses.some((use) => use.host === host && use.fingerprint !== fingerprint),
     )
-    return first === undefined ? [] : [{ id, first, all: [...was, ...is] }]
+    return first === undefined ? [] : [{ id, first, all: [...oldUses, ...newUses] }]
   })
 }
 
-function holders(rendering: Rendering, service: string): ReadonlyMap<Id, readonly Holder[]> {
-  const found = new Map<Id, Holder[]>()
+function secretUses(rendering: Rendering, service: string): ReadonlyMap<Id, readonly SecretUse[]> {
+  const found = new Map<Id, SecretUse[]>()
   for (const { host, parts } of Object.values(rendering.hosts)) {
-    for (const part of parts.filter((each) => each.service === service)) {
+    for (const part of parts.filter((candidate) => candidate.service === service)) {
       for (const [id, fingerprint] of part.files.flatMap((file) => Object.entries(file.secrets))) {
         found.set(id, [...(found.get(id) ?? []), { host, part: part.id, fingerprint }])
       }
@@ -71,9 +76,14 @@ function holders(rendering: Rendering, service: string): ReadonlyMap<Id, readonl
   return found
 }
 
-function refusal(service: string, id: Id, { host, part }: Holder, hosts: readonly string[]): Refusal {
-  const names = hosts.toSorted(byCodeUnits).join(', ')
+function sharedSecretRefusal(
+  service: string,
+  id: Id,
+  { host, part }: SecretUse,
+  hosts: readonly string[],
+): PlanRefusal {
+  const names = hosts.toSorted(compareCodeUnits).join(', ')
   const why = `the secret ${id} changed, and ${names} share it: hosts with the old value and hosts with the new one do not understand each other`
   const manual = `If it was only encrypted again, put the old ciphertext back. To change it, accept that ${service} is interrupted: put the new value on ${names} by hand, restart ${service} on all of them at once, then run: quorate deploy --adopt`
-  return noWay(service, part, host, why, manual)
+  return unsafeChangeRefusal(service, part, host, why, manual)
 }

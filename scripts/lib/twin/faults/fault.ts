@@ -1,14 +1,14 @@
-/** What goes wrong in a rehearsal on purpose, and when. */
-import type { Phase } from '../../deployment/event.ts'
+/** Defines the faults that a rehearsal can inject, and when they occur. */
+import type { StepPhase } from '../../deployment/event.ts'
 import { FailureError } from '../../failure.ts'
-import { endsIn, lineFaults, ofLine } from './line-fault.ts'
-import type { UnitFault } from './unit-fault.ts'
+import { parseLinkEnds, linkFaultNames, isLinkFault } from './link-fault.ts'
+import type { UnitFaultName } from './unit-fault.ts'
 
-export const faultNames = [
+export const rehearsalFaultNames = [
   'config-refused',
   'deployer-killed',
   'disk-full',
-  ...lineFaults,
+  ...linkFaultNames,
   'node-frozen',
   'node-killed',
   'node-rebooted',
@@ -24,68 +24,77 @@ const phases = [
   'activated',
   'probed',
   'confirmed',
-] as const satisfies readonly Phase[]
+] as const satisfies readonly StepPhase[]
 
-/** Those in which a unit must not have been told anything yet when the fault is laid: arming and telling are one after the other. */
-const beforeUnits = ['staged', 'validated', 'gated'] as const satisfies readonly Phase[]
+/**
+ * The phases in which a unit fault can still be set up. Later is too late, because unit actions run directly after
+ * arming.
+ */
+const phasesBeforeArming = ['staged', 'validated', 'gated'] as const satisfies readonly StepPhase[]
 
-export interface Fault {
-  readonly name: (typeof faultNames)[number]
-  /** Null: the host that the step writes on first. Of a line: "pve1-pve2". */
+export interface RehearsalFault {
+  readonly name: (typeof rehearsalFaultNames)[number]
+  /** Null means the first host that the step writes to. For a link fault, names both ends, as in "pve1-pve2". */
   readonly host: string | null
-  /** The nodes at both ends of a line. Absent where something else goes wrong. */
+  /** The nodes at the two ends of the link. Absent for other faults. */
   readonly ends?: readonly [string, string]
-  /** 0: after the rollout, with nothing else going on. */
+  /** 0 means after the rollout, while nothing else is running. */
   readonly step: number
-  readonly phase: Phase
+  readonly phase: StepPhase
 }
 
 /**
- * "NAME", "NAME:HOST", "NAME@STEP", "NAME:HOST@STEP.PHASE". Without a step: the first; without a phase: once it is armed, or for a fault of
- * a unit once it is gated. A line breaks after the rollout, unless a step is named.
+ * Parses "NAME", "NAME:HOST", "NAME@STEP" or "NAME:HOST@STEP.PHASE". The default is the first step, or after the
+ * rollout for link faults. The default phase is "armed", or "gated" for unit faults.
  */
-export function readFault(text: string, nodes: readonly string[]): Fault {
+export function parseFaultOption(text: string, nodes: readonly string[]): RehearsalFault {
   const [, name = '', host, step, phase] = /^([a-z-]+)(?::([^@]+))?(?:@(\d+)(?:\.([a-z]+))?)?$/.exec(text) ?? []
-  const known = faultNames.find((each) => each === name)
-  if (known === undefined)
-    throw wrong(text, `there is no fault "${name || text}"`, `name one of: ${faultNames.join(', ')}`)
-  const when = phases.find((each) => each === (phase ?? (ofUnit(known) ? 'gated' : 'armed')))
-  if (when === undefined) throw wrong(text, `a step has no phase "${phase}"`, `name one of: ${phases.join(', ')}`)
-  if (ofUnit(known) && !beforeUnits.some((each) => each === when)) {
-    const why = `${known} has to be set up before the step is armed, and "${when}" is too late`
-    throw wrong(text, why, `name one of: ${beforeUnits.join(', ')}`)
+  const faultName = rehearsalFaultNames.find((candidate) => candidate === name)
+  if (faultName === undefined)
+    throw invalidFaultFailure(
+      text,
+      `there is no fault "${name || text}"`,
+      `name one of: ${rehearsalFaultNames.join(', ')}`,
+    )
+  const when = phases.find((candidate) => candidate === (phase ?? (isUnitFault(faultName) ? 'gated' : 'armed')))
+  if (when === undefined)
+    throw invalidFaultFailure(text, `a step has no phase "${phase}"`, `name one of: ${phases.join(', ')}`)
+  if (isUnitFault(faultName) && !phasesBeforeArming.some((candidate) => candidate === when)) {
+    const reason = `${faultName} has to be set up before the step is armed, and "${when}" is too late`
+    throw invalidFaultFailure(text, reason, `name one of: ${phasesBeforeArming.join(', ')}`)
   }
-  if (ofLine(known)) {
-    const ends = endsIn(host ?? '', nodes)
+  if (isLinkFault(faultName)) {
+    const ends = parseLinkEnds(host ?? '', nodes)
     if (ends === null) {
-      const why = host === undefined ? `${known} needs the line's two nodes` : `"${host}" does not name two nodes`
-      throw wrong(text, why, `write  ${known}:NODE-NODE  with two of: ${nodes.join(', ')}`)
+      const reason =
+        host === undefined ? `${faultName} needs the line's two nodes` : `"${host}" does not name two nodes`
+      throw invalidFaultFailure(text, reason, `write  ${faultName}:NODE-NODE  with two of: ${nodes.join(', ')}`)
     }
-    return { name: known, host: ends.join('-'), ends, step: Number(step ?? 0), phase: when }
+    return { name: faultName, host: ends.join('-'), ends, step: Number(step ?? 0), phase: when }
   }
   if (host !== undefined && !nodes.includes(host))
-    throw wrong(text, `"${host}" is not a node`, `name one of: ${nodes.join(', ')}`)
-  return { name: known, host: host ?? null, step: Number(step ?? 1), phase: when }
+    throw invalidFaultFailure(text, `"${host}" is not a node`, `name one of: ${nodes.join(', ')}`)
+  return { name: faultName, host: host ?? null, step: Number(step ?? 1), phase: when }
 }
 
-/** Whether it goes wrong with the unit that a step tells. */
-export function ofUnit(name: Fault['name']): name is UnitFault {
+/** Whether the fault targets the unit that a step starts, reloads or restarts. */
+export function isUnitFault(name: RehearsalFault['name']): name is UnitFaultName {
   return name === 'config-refused' || name === 'unit-dies'
 }
 
-/** "node-killed of pve1 at step 1, armed". */
-export function faultText(fault: Fault): string {
-  return `${fault.name}${fault.host === null ? '' : ` of ${fault.host}`} ${faultTime(fault)}`
+/** Returns text such as "node-killed of pve1 at step 1, armed". */
+export function describeRehearsalFault(fault: RehearsalFault): string {
+  return `${fault.name}${fault.host === null ? '' : ` of ${fault.host}`} ${describeFaultTiming(fault)}`
 }
 
-/** "at step 1, armed". */
-export function faultTime({ step, phase }: Pick<Fault, 'step' | 'phase'>): string {
+/** Returns text such as "at step 1, armed". */
+export function describeFaultTiming({ step, phase }: Pick<RehearsalFault, 'step' | 'phase'>): string {
   return step === 0 ? 'after the rollout' : `at step ${step}, ${phase}`
 }
 
-function wrong(text: string, why: string, next: string): FailureError {
+function invalidFaultFailure(text: string, reason: string, next: string): FailureError {
   return new FailureError(
-    { code: 'usage', what: `${why} (${text})`, where: '--fault', now: 'nothing was built', next },
+    { code: 'usage', what: `${reason} (${text})`, where: '--fault', now: 'nothing was built', next },
     2,
   )
 }

@@ -1,127 +1,138 @@
-/** Where the packages of a twin's machines come from: the sources that this machine's own apt has, for the release that the lab's hosts run. */
+/**
+ * Chooses the package sources for a twin's images: this machine's apt sources, adapted to the release that the lab's
+ * hosts run.
+ */
 import { access, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { unsaidRelease, type Release } from '../../../../renderers/shared/model/lab.ts'
-import { byCodeUnits } from '../../bundle/canonical.ts'
+import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
+import { compareCodeUnits } from '../../bundle/canonical.ts'
 import { FailureError } from '../../failure.ts'
 
-export interface AptSources {
-  /** "trixie". */
+export interface ImageAptSources {
+  /** A release name such as "trixie". */
   readonly suite: string
-  /** As mmdebstrap takes them: paths of files, or lines of sources.list(5). */
+  /** In the form that mmdebstrap accepts: file paths, or sources.list(5) lines. */
   readonly sources: readonly string[]
 }
 
-const codenames: Readonly<Record<Release, string>> = { 12: 'bookworm', 13: 'trixie' }
+const codenames: Readonly<Record<DebianRelease, string>> = { 12: 'bookworm', 13: 'trixie' }
 
-/** Debian 12's key signs the archive of 13 as well. */
+/** The Debian 12 key also signs the Debian 13 archive. */
 const keyring = 'usr/share/keyrings/debian-archive-keyring.gpg'
 
 /**
- * `debian`: what the lab says; where it says nothing, a machine with Ubuntu has Ubuntu's own packages. `root`: this machine's "/".
- * Throws a FailureError where nothing here knows Debian's archive by its key.
+ * `debian` is the release set in the lab. If it is undefined, an Ubuntu machine uses its own packages. `root` is this
+ * machine's root directory. Throws a FailureError if Debian's archive keyring is needed but missing.
  */
-export async function aptSources(debian: Release | undefined, root = '/'): Promise<AptSources> {
-  const { isDebian, codename: own } = await system(root)
-  const suite = debian === undefined && !isDebian ? own : codenames[debian ?? unsaidRelease]
-  const files = await sourceFiles(root)
-  if (suite === own) return { suite, sources: files.map(({ path }) => path) }
-  if (!isDebian) return { suite, sources: await debiansOwn(suite, root) }
-  const lines = files.flatMap(({ path, text }) => (path.endsWith('.sources') ? stanzas(text) : oneLiners(text)))
-  const moved = lines.flatMap((line) => elsewhere(line, own, suite))
-  return { suite, sources: moved.length > 0 ? moved : await debiansOwn(suite, root) }
+export async function resolveImageAptSources(debian: DebianRelease | undefined, root = '/'): Promise<ImageAptSources> {
+  const { isDebian, codename: localSuite } = await readOsRelease(root)
+  const suite = debian === undefined && !isDebian ? localSuite : codenames[debian ?? defaultDebianRelease]
+  const files = await readSourceFiles(root)
+  if (suite === localSuite) return { suite, sources: files.map(({ path }) => path) }
+  if (!isDebian) return { suite, sources: await officialDebianSources(suite, root) }
+  const lines = files.flatMap(({ path, text }) =>
+    path.endsWith('.sources') ? parseDeb822(text) : parseSourcesList(text),
+  )
+  const retargeted = lines.flatMap((line) => retargetSource(line, localSuite, suite))
+  return { suite, sources: retargeted.length > 0 ? retargeted : await officialDebianSources(suite, root) }
 }
 
-interface Source {
-  /** Words between the brackets. */
+interface AptSource {
+  /** The options between the square brackets. */
   readonly options: readonly string[]
   readonly uri: string
   readonly suite: string
   readonly components: readonly string[]
 }
 
-/** The same of another release; nothing for what is not Debian's own: others name their releases as they like, and may have none. */
-function elsewhere({ options, uri, suite, components }: Source, from: string, to: string): readonly string[] {
+/**
+ * Rewrites a Debian source for another release. Drops third-party sources, because they name their releases differently
+ * and may not support this one.
+ */
+function retargetSource({ options, uri, suite, components }: AptSource, from: string, to: string): readonly string[] {
   const part = suite.slice(from.length)
-  const isDebians =
+  const isOfficial =
     suite.startsWith(from) &&
     ['', '-updates', '-security'].includes(part) &&
     components.includes('main') &&
     !options.some((option) => option.startsWith('signed-by=') && !option.includes('debian-archive'))
-  if (!isDebians) return []
+  if (!isOfficial) return []
   const bracketed = options.length === 0 ? [] : [`[${options.join(' ')}]`]
   return [['deb', ...bracketed, uri, `${to}${part}`, ...components].join(' ')]
 }
 
-/** For a machine whose apt knows no Debian. */
-async function debiansOwn(suite: string, root: string): Promise<readonly string[]> {
+/** The fallback for a machine that has no Debian sources. */
+async function officialDebianSources(suite: string, root: string): Promise<readonly string[]> {
   const key = join(root, keyring)
-  if (!(await isThere(key))) throw noKey(suite, key)
+  if (!(await exists(key))) throw missingKeyringFailure(suite, key)
   const from = (folder: string, name: string) => `deb [signed-by=${key}] http://deb.debian.org/${folder} ${name} main`
   return [from('debian', suite), from('debian', `${suite}-updates`), from('debian-security', `${suite}-security`)]
 }
 
-async function isThere(path: string): Promise<boolean> {
+async function exists(path: string): Promise<boolean> {
   return await access(path).then(
     () => true,
     () => false,
   )
 }
 
-function oneLiners(text: string): readonly Source[] {
+function parseSourcesList(text: string): readonly AptSource[] {
   return [...text.matchAll(/^\s*deb\s+(?:\[([^\]]*)\]\s*)?(\S+)\s+(\S+)([^#\n]*)/gm)].map(
     ([, options = '', uri = '', suite = '', components = '']) => ({
-      options: words(options),
+      options: splitWords(options),
       uri,
       suite,
-      components: words(components),
+      components: splitWords(components),
     }),
   )
 }
 
-/** Options that a line can say too: deb822 writes them as fields. */
-const asOptions: Readonly<Record<string, string>> = { 'signed-by': 'signed-by', trusted: 'trusted' }
+/** The deb822 fields that have an equivalent option in the one-line format. */
+const optionByField: Readonly<Record<string, string>> = { 'signed-by': 'signed-by', trusted: 'trusted' }
 
-function stanzas(text: string): readonly Source[] {
+function parseDeb822(text: string): readonly AptSource[] {
   const blocks = text.replaceAll(/^#.*\n/gm, '').split(/\n\s*\n/)
   return blocks.flatMap((block) => {
     const fields = new Map(
       [...block.matchAll(/^([A-Za-z-]+):(.*(?:\n[ \t].*)*)/gm)].map(([, name = '', value = '']) => [
         name.toLowerCase(),
-        words(value),
+        splitWords(value),
       ]),
     )
-    const of = (name: string) => fields.get(name) ?? []
-    if (!of('types').includes('deb') || of('enabled')[0] === 'no') return []
-    const options = Object.entries(asOptions).flatMap(([field, option]) =>
-      of(field).length === 0 ? [] : [`${option}=${of(field).join(',')}`],
+    const fieldValues = (name: string) => fields.get(name) ?? []
+    if (!fieldValues('types').includes('deb') || fieldValues('enabled')[0] === 'no') return []
+    const options = Object.entries(optionByField).flatMap(([field, option]) =>
+      fieldValues(field).length === 0 ? [] : [`${option}=${fieldValues(field).join(',')}`],
     )
-    return of('uris').flatMap((uri) =>
-      of('suites').map((suite) => ({ options, uri, suite, components: of('components') })),
+    return fieldValues('uris').flatMap((uri) =>
+      fieldValues('suites').map((suite) => ({ options, uri, suite, components: fieldValues('components') })),
     )
   })
 }
 
-function words(text: string): readonly string[] {
+function splitWords(text: string): readonly string[] {
   return text.split(/\s+/).filter((word) => word !== '')
 }
 
-async function system(root: string): Promise<{ readonly isDebian: boolean; readonly codename: string }> {
+async function readOsRelease(root: string): Promise<{ readonly isDebian: boolean; readonly codename: string }> {
   const text = await readFile(join(root, 'etc/os-release'), 'utf8')
   return { isDebian: /^ID=debian$/m.test(text), codename: /^VERSION_CODENAME=(\S+)$/m.exec(text)?.[1] ?? 'stable' }
 }
 
-async function sourceFiles(root: string): Promise<readonly { readonly path: string; readonly text: string }[]> {
+async function readSourceFiles(root: string): Promise<readonly { readonly path: string; readonly text: string }[]> {
   const folder = join(root, 'etc/apt/sources.list.d')
   const names = await readdir(folder).catch(() => [])
-  const paths = [join(root, 'etc/apt/sources.list'), ...names.toSorted(byCodeUnits).map((name) => join(folder, name))]
+  const paths = [
+    join(root, 'etc/apt/sources.list'),
+    ...names.toSorted(compareCodeUnits).map((name) => join(folder, name)),
+  ]
   const read = paths
     .filter((path) => /\.(list|sources)$/.test(path))
     .map(async (path) => ({ path, text: await readFile(path, 'utf8').catch(() => null) }))
   return (await Promise.all(read)).flatMap(({ path, text }) => (text === null ? [] : [{ path, text }]))
 }
 
-function noKey(suite: string, key: string): FailureError {
+function missingKeyringFailure(suite: string, key: string): FailureError {
   return new FailureError(
     {
       code: 'sandbox-unavailable',

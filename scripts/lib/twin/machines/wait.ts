@@ -2,40 +2,42 @@
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { FailureError } from '../../failure.ts'
-import type { Machine } from './machine.ts'
+import type { TwinMachine } from './machine.ts'
 
-/** sshd starts long before the daemons of Proxmox VE. */
-export async function untilBooted(machine: Machine, ms: number): Promise<void> {
-  await untilTrue(`the end of the boot of ${machine.name}`, ms, async () => {
+/** Waits for systemd to finish booting, because sshd starts long before the Proxmox VE daemons. */
+export async function waitForMachineBoot(machine: TwinMachine, ms: number): Promise<void> {
+  await waitForTwinCondition(`the end of the boot of ${machine.name}`, ms, async () => {
     const { stdout } = await machine.exec(['timeout', '5', 'systemctl', 'is-system-running', '--wait'])
     return /^(running|degraded)/.test(stdout)
   })
 }
 
-export async function untilSshAnswers(
+export async function waitForSshBanner(
   name: string,
   addresses: readonly string[],
   port: number,
   ms: number,
 ): Promise<void> {
-  const tryOne = (address: string) =>
+  const tryAddress = (address: string) =>
     new Promise<boolean>((resolve) => {
       const socket = connect({ host: address, port, timeout: 1000 })
-      const end = (well: boolean) => {
+      const end = (ok: boolean) => {
         socket.destroy()
-        resolve(well)
+        resolve(ok)
       }
       socket.once('data', () => end(true))
       socket.once('error', () => end(false))
       socket.once('timeout', () => end(false))
     })
-  await untilTrue(`sshd of ${name}`, ms, async () => (await Promise.all(addresses.map(tryOne))).includes(true))
+  await waitForTwinCondition(`sshd of ${name}`, ms, async () =>
+    (await Promise.all(addresses.map(tryAddress))).includes(true),
+  )
 }
 
-export async function untilTrue(what: string, ms: number, ask: () => Promise<boolean>): Promise<void> {
-  const until = performance.now() + ms
-  while (!(await ask())) {
-    if (performance.now() > until) {
+export async function waitForTwinCondition(what: string, ms: number, check: () => Promise<boolean>): Promise<void> {
+  const deadline = performance.now() + ms
+  while (!(await check())) {
+    if (performance.now() > deadline) {
       throw new FailureError(
         {
           code: 'rehearsal-setup-failed',

@@ -1,13 +1,13 @@
-/** A container that the real pct runs on one of the nodes, as a machine that a rehearsal can look into. */
+/** Wraps a container that the real pct runs on a node, so that a rehearsal can inspect it like any other machine. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { run } from '../command.ts'
-import type { Machine } from '../machines/machine.ts'
+import { runProcess } from '../run-process.ts'
+import type { TwinMachine } from '../machines/machine.ts'
 
-/** `nodes`: those that may run it, because HA moves it. It has no power switch of its own. */
-export function containerOn(nodes: readonly Machine[], name: string, vmid: number): Machine {
-  const findInit = () => nodes.map((node) => initOn(node, vmid)).find((pid) => pid !== null) ?? null
-  const enter = () => {
+/** `nodes` are all nodes that may run the container, because HA can move it. Power operations are not supported. */
+export function containerAsMachine(nodes: readonly TwinMachine[], name: string, vmid: number): TwinMachine {
+  const findInit = () => nodes.map((node) => findContainerInitPid(node, vmid)).find((pid) => pid !== null) ?? null
+  const nsenterPrefix = () => {
     const pid = findInit()
     if (pid === null) throw new Error(`the container ${name} is off`)
     return ['nsenter', '--target', String(pid), '--all', '--wd=/', '--']
@@ -24,11 +24,11 @@ export function containerOn(nodes: readonly Machine[], name: string, vmid: numbe
     get pid() {
       return findInit()
     },
-    enter,
+    nsenterPrefix,
     exec: async (argv, input) =>
       findInit() === null
         ? { exit: 255, stdout: '', stderr: `the container ${name} is off` }
-        : await run([...enter(), 'env', '-i', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...argv], input),
+        : await runProcess([...nsenterPrefix(), 'env', '-i', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...argv], input),
     boot: unsupported,
     powerOff: unsupported,
     freeze: unsupported,
@@ -38,8 +38,11 @@ export function containerOn(nodes: readonly Machine[], name: string, vmid: numbe
   }
 }
 
-/** The container's systemd; null if it does not run on this node. The kernel translates the PIDs in cgroup.procs for the reader. */
-export function initOn({ pid }: Pick<Machine, 'pid'>, vmid: number): number | null {
+/**
+ * Returns the PID of the container's systemd, or null if the container is not running on this node. The kernel
+ * translates the PIDs in cgroup.procs into the reader's namespace.
+ */
+export function findContainerInitPid({ pid }: Pick<TwinMachine, 'pid'>, vmid: number): number | null {
   if (pid === null) return null
   try {
     const procs = readFileSync(join(`/proc/${pid}/root/sys/fs/cgroup/lxc`, String(vmid), 'ns/init.scope/cgroup.procs'))

@@ -1,69 +1,80 @@
-/** Whether every group of a lab is healthy, asked on the machines themselves. */
+/** Checks the health of a lab's groups by running probes directly on the twin's machines. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Group } from '../../../../renderers/renderer.ts'
-import { pick } from '../../deployment/groups/groups.ts'
-import { fault, type Answered } from '../../deployment/host/probe-fault.ts'
-import type { Machine } from '../machines/machine.ts'
+import { extractAgreementValue } from '../../deployment/groups/group-health.ts'
+import { describeProbeFailure, type CommandResult } from '../../deployment/host/probe-failure.ts'
+import type { TwinMachine } from '../machines/machine.ts'
 
-type Asked = Pick<Machine, 'name' | 'on' | 'exec'>
+type ProbedMachine = Pick<TwinMachine, 'name' | 'on' | 'exec'>
 
-/** The groups that are not healthy, each with all that is wrong. */
-async function unwellIn(
+/** Returns the unhealthy groups, each with all its failures. */
+async function findUnhealthyGroups(
   groups: readonly Group[],
-  machine: (host: string) => Asked,
-): Promise<readonly { readonly group: Group; readonly faults: readonly string[] }[]> {
+  machine: (host: string) => ProbedMachine,
+): Promise<readonly { readonly group: Group; readonly failures: readonly string[] }[]> {
   const hosts = [...new Set(groups.flatMap(({ members }) => members.map(({ host }) => host)))]
-  const answers = new Map(
-    await Promise.all(hosts.map(async (host) => [host, await answersOf(groups, machine(host))] as const)),
+  const results = new Map(
+    await Promise.all(hosts.map(async (host) => [host, await runProbes(groups, machine(host))] as const)),
   )
   return groups.flatMap((group) => {
     const members = group.members.flatMap(({ host, up }) =>
-      up.flatMap((probe) => fault(probe, answers.get(host)?.get(probe.run.join('\n')) ?? nothing) ?? []),
+      up.flatMap(
+        (probe) => describeProbeFailure(probe, results.get(host)?.get(probe.run.join('\n')) ?? machineOffResult) ?? [],
+      ),
     )
-    const split = group.agree.flatMap((agreement) => {
+    const disagreements = group.agree.flatMap((agreement) => {
       const key = agreement.run.join('\n')
-      const picks = group.members.map(({ host }) => pick(agreement, answers.get(host)?.get(key) ?? nothing))
-      const well =
+      const picks = group.members.map(({ host }) =>
+        extractAgreementValue(agreement, results.get(host)?.get(key) ?? machineOffResult),
+      )
+      const agrees =
         agreement.across === 'one'
           ? picks.filter((picked) => picked !== '').length === 1
           : picks.every((picked) => picked !== '' && picked === picks[0])
-      return well ? [] : [`${agreement.title}: ${picks.join(', ')}`]
+      return agrees ? [] : [`${agreement.title}: ${picks.join(', ')}`]
     })
-    const faults = [...members, ...split]
-    return faults.length === 0 ? [] : [{ group, faults }]
+    const failures = [...members, ...disagreements]
+    return failures.length === 0 ? [] : [{ group, failures }]
   })
 }
 
-/** Waits until all are healthy at the same look; what was not well at the last one, or null. */
-export async function untilHealthy(
+/**
+ * Waits until all groups are healthy at the same time and returns null. After `ms`, returns the failures from the last
+ * check.
+ */
+export async function waitForTwinGroups(
   groups: readonly Group[],
-  machine: (host: string) => Asked,
+  machine: (host: string) => ProbedMachine,
   ms: number,
 ): Promise<string | null> {
-  const until = performance.now() + ms
+  const deadline = performance.now() + ms
   for (;;) {
-    const unwell = await unwellIn(groups, machine)
-    const [first] = unwell
+    const unhealthy = await findUnhealthyGroups(groups, machine)
+    const [first] = unhealthy
     if (first === undefined) return null
-    if (performance.now() > until) return unwell.flatMap(({ faults }) => faults).join('; ')
-    // To ask all of them again and again would take the processor from the machines that are waited for.
+    if (performance.now() > deadline) return unhealthy.flatMap(({ failures }) => failures).join('; ')
+    // Poll only the first unhealthy group, because polling all would take CPU time from the machines that are
+    // recovering.
     do await sleep(250)
-    while (performance.now() <= until && (await unwellIn([first.group], machine)).length > 0)
+    while (performance.now() <= deadline && (await findUnhealthyGroups([first.group], machine)).length > 0)
   }
 }
 
-const nothing: Answered = { exit: 255, stdout: '', stderr: 'the machine is off' }
+const machineOffResult: CommandResult = { exit: 255, stdout: '', stderr: 'the machine is off' }
 
-async function answersOf(groups: readonly Group[], machine: Asked): Promise<ReadonlyMap<string, Answered>> {
-  const own = groups.flatMap((group) => {
-    const mine = group.members.filter(({ host }) => host === machine.name)
-    return mine.flatMap(({ up }) => [...up.map(({ run }) => run), ...group.agree.map(({ run }) => run)])
+async function runProbes(
+  groups: readonly Group[],
+  machine: ProbedMachine,
+): Promise<ReadonlyMap<string, CommandResult>> {
+  const commands = groups.flatMap((group) => {
+    const localMembers = group.members.filter(({ host }) => host === machine.name)
+    return localMembers.flatMap(({ up }) => [...up.map(({ run }) => run), ...group.agree.map(({ run }) => run)])
   })
-  const runs = new Map(own.map((run) => [run.join('\n'), run]))
-  const answers = [...runs].map(async ([key, run]) => {
-    if (!machine.on) return [key, nothing] as const
+  const runs = new Map(commands.map((run) => [run.join('\n'), run]))
+  const results = [...runs].map(async ([key, run]) => {
+    if (!machine.on) return [key, machineOffResult] as const
     const { exit, stdout, stderr } = await machine.exec(['timeout', '10', ...run])
     return [key, { exit: exit ?? 255, stdout, stderr }] as const
   })
-  return new Map(await Promise.all(answers))
+  return new Map(await Promise.all(results))
 }

@@ -1,69 +1,75 @@
-/** Asks a machine from inside whether its members are well and what they agree on, whatever the network does. */
+/**
+ * Samples member health and agreement values from inside a machine, so that network faults do not affect the sampling.
+ */
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import type { Agreement, Group, Member, Probe } from '../../../../renderers/renderer.ts'
-import { pick } from '../../deployment/groups/groups.ts'
-import { fault, type Answered } from '../../deployment/host/probe-fault.ts'
-import type { Machine } from '../machines/machine.ts'
+import type { AgreementCheck, Group, GroupMember, Probe } from '../../../../renderers/renderer.ts'
+import { extractAgreementValue } from '../../deployment/groups/group-health.ts'
+import { describeProbeFailure, type CommandResult } from '../../deployment/host/probe-failure.ts'
+import type { TwinMachine } from '../machines/machine.ts'
 import script from './host-sampler.sh'
-import type { Sample, Series } from './series.ts'
+import type { AvailabilitySample, AvailabilitySeries } from './series.ts'
 
-/** What one machine is asked. */
-export interface HostQuestions {
+/** The probes and agreements to sample on one machine. */
+export interface HostSamplingPlan {
   readonly host: string
   readonly members: readonly { readonly id: string; readonly probes: readonly Probe[] }[]
-  readonly agreements: readonly { readonly group: string; readonly agreement: Agreement }[]
+  readonly agreements: readonly { readonly group: string; readonly agreement: AgreementCheck }[]
 }
 
-/** What one member said of an agreement, over time. */
-export interface Said {
+/** The values that one member reported for an agreement over time. */
+export interface AgreementHistory {
   readonly group: string
   readonly title: string
-  readonly across: Agreement['across']
+  readonly across: AgreementCheck['across']
   readonly host: string
-  readonly words: readonly { readonly at: number; readonly picked: string }[]
+  readonly readings: readonly { readonly at: number; readonly picked: string }[]
 }
 
-export interface HostAnswers {
-  readonly series: readonly Series[]
-  readonly said: readonly Said[]
+export interface HostSamples {
+  readonly series: readonly AvailabilitySeries[]
+  readonly agreementHistories: readonly AgreementHistory[]
 }
 
-export interface HostSampling {
-  stop(): Promise<HostAnswers>
+export interface HostSampler {
+  stop(): Promise<HostSamples>
 }
 
-/** timeout(1): the command had to be ended. */
-const timedOut = 124
+/** The exit code of timeout(1) if the command timed out. */
+const timeoutExitCode = 124
 
-/** About the time of one round: half a second of rest, and the questions. Milliseconds. */
-const roundMs = 700
+/** The approximate length of one sampling cycle: a half-second pause plus the probes. */
+const cycleMs = 700
 
-/** By host: its members with the probes that depend on nobody else. A member that has none is not asked. */
-export function questionsFor(groups: readonly Group[]): readonly HostQuestions[] {
+/**
+ * Lists, for each host, its members with the probes that do not depend on peers. Members without any probe are skipped.
+ */
+export function planHostSampling(groups: readonly Group[]): readonly HostSamplingPlan[] {
   const members = groups.flatMap((group) => group.members.map((member) => ({ group, member })))
   const hosts = [...new Set(members.map(({ member }) => member.host))].filter((host) => host !== '')
   return hosts.flatMap((host) => {
-    const own = members.filter(({ member }) => member.host === host && member.up.length > 0)
-    if (own.length === 0) return []
+    const hostMembers = members.filter(({ member }) => member.host === host && member.up.length > 0)
+    if (hostMembers.length === 0) return []
     return [
       {
         host,
-        members: own.map(({ member }) => ({ id: member.id, probes: alone(member) })),
-        agreements: own.flatMap(({ group }) => group.agree.map((agreement) => ({ group: group.id, agreement }))),
+        members: hostMembers.map(({ member }) => ({ id: member.id, probes: localProbes(member) })),
+        agreements: hostMembers.flatMap(({ group }) =>
+          group.agree.map((agreement) => ({ group: group.id, agreement })),
+        ),
       },
     ]
   })
 }
 
-function alone({ up }: Member): readonly Probe[] {
+function localProbes({ up }: GroupMember): readonly Probe[] {
   return up.filter(({ peers }) => peers === undefined)
 }
 
-/** Asks until it is stopped or the machine ends. */
-export function startHostSampler(machine: Machine, questions: HostQuestions): HostSampling {
-  const calls = callsOf(questions)
-  const [program = '', ...args]: readonly string[] = [...machine.enter(), '/bin/sh', '-c', script.text]
+/** Samples until it is stopped or the machine goes down. */
+export function startHostSampler(machine: TwinMachine, plan: HostSamplingPlan): HostSampler {
+  const calls = batchCalls(plan)
+  const [program = '', ...args]: readonly string[] = [...machine.nsenterPrefix(), '/bin/sh', '-c', script.text]
   const offset = Date.now() - uptimeMs()
   const child = spawn(program, args, {
     stdio: ['pipe', 'pipe', 'ignore'],
@@ -73,105 +79,116 @@ export function startHostSampler(machine: Machine, questions: HostQuestions): Ho
   child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
   child.stdin.on('error', () => child.stdin.destroy())
   child.stdin.end(`${calls.map(({ run }) => run.join('\u001f')).join('\n')}\n`)
-  const gone = new Promise<void>((resolve) => {
+  const exited = new Promise<void>((resolve) => {
     child.once('exit', () => resolve())
     child.once('error', () => resolve())
   })
-  // A machine that shuts down stops all processes for a moment. nsenter then stops itself, and the machine would wait for it for ever.
-  const waking = setInterval(() => child.kill('SIGCONT'), 1000).unref()
-  void gone.then(() => clearInterval(waking))
+  // A machine that shuts down briefly stops all processes. nsenter then stops itself too, and would block the shutdown
+  // forever without SIGCONT.
+  const resumeTimer = setInterval(() => child.kill('SIGCONT'), 1000).unref()
+  void exited.then(() => clearInterval(resumeTimer))
   return {
     async stop() {
       child.kill('SIGKILL')
-      await gone
-      // What runs inside is a child of what was killed, and ends when nobody listens any more.
+      await exited
+      // The script inside the machine survives the kill, and exits when its output is closed.
       child.stdout.destroy()
-      return answersOf(Buffer.concat(output).toString(), questions, offset)
+      return parseHostSamplerOutput(Buffer.concat(output).toString(), plan, offset)
     },
   }
 }
 
-/** One call of a program, and the questions that it answers: one, or whether each of several units is active. */
-interface Call {
+/**
+ * One program call and the probe commands that it covers. `systemctl is-active` probes are batched into a single call.
+ */
+interface SamplerCall {
   readonly run: readonly string[]
-  readonly answers: readonly string[]
+  readonly commandKeys: readonly string[]
 }
 
-function callsOf({ members, agreements }: HostQuestions): readonly Call[] {
+function batchCalls({ members, agreements }: HostSamplingPlan): readonly SamplerCall[] {
   const all = [
     ...members.flatMap(({ probes }) => probes.map(({ run }) => run)),
     ...agreements.map(({ agreement }) => agreement.run),
   ]
-  const runs = [...new Map(all.map((run) => [keyOf(run), run])).values()]
-  const units = runs.filter((run) => run.length === 3 && keyOf(run.slice(0, 2)) === isActive)
-  const others = runs.filter((run) => !units.includes(run)).map((run) => ({ run, answers: [keyOf(run)] }))
+  const runs = [...new Map(all.map((run) => [commandKey(run), run])).values()]
+  const units = runs.filter((run) => run.length === 3 && commandKey(run.slice(0, 2)) === isActiveKey)
+  const others = runs.filter((run) => !units.includes(run)).map((run) => ({ run, commandKeys: [commandKey(run)] }))
   if (units.length === 0) return others
-  const run = [...isActive.split(between), ...units.flatMap(([, , unit]) => unit ?? [])]
-  return [{ run, answers: units.map(keyOf) }, ...others]
+  const run = [...isActiveKey.split(separator), ...units.flatMap(([, , unit]) => unit ?? [])]
+  return [{ run, commandKeys: units.map(commandKey) }, ...others]
 }
 
-const between = '\u001f'
-const isActive = `systemctl${between}is-active`
+const separator = '\u001f'
+const isActiveKey = `systemctl${separator}is-active`
 
-function keyOf(run: readonly string[]): string {
-  return run.join(between)
+function commandKey(run: readonly string[]): string {
+  return run.join(separator)
 }
 
-/** What each question would have got by itself. */
-function answered({ answers }: Call, exit: number, lines: readonly string[]): readonly (readonly [string, Answered])[] {
-  if (answers.length === 1 || exit === timedOut)
-    return answers.map((key) => [key, { exit, stdout: lines.join('\n'), stderr: '' }])
-  // systemctl(1): a line for each unit; 3 for one that is not active.
-  return answers.map((key, index) => {
+/** Splits a call's output into the result that each command would have had on its own. */
+function splitResults(
+  { commandKeys }: SamplerCall,
+  exit: number,
+  lines: readonly string[],
+): readonly (readonly [string, CommandResult])[] {
+  if (commandKeys.length === 1 || exit === timeoutExitCode)
+    return commandKeys.map((key) => [key, { exit, stdout: lines.join('\n'), stderr: '' }])
+  // Per systemctl(1), there is one line per unit, and the exit code for an inactive unit is 3.
+  return commandKeys.map((key, index) => {
     const stdout = lines[index] ?? ''
     return [key, { exit: /^(?:active|reloading)$/.test(stdout) ? 0 : 3, stdout, stderr: '' }]
   })
 }
 
-/** What the sampler printed, as series. `offset`: the moment at which the machine's clock read 0, in milliseconds since 1970. */
-export function answersOf(text: string, questions: HostQuestions, offset: number): HostAnswers {
-  const calls = callsOf(questions)
-  const latest = new Map<string, Answered>()
-  const samples = new Map<string, Sample[]>()
-  const words = questions.agreements.map((): { at: number; picked: string }[] => [])
-  // The last answer may have been cut off.
+/**
+ * Converts the sampler's output to series. `offset` is the time at which the machine's uptime was 0, in milliseconds
+ * since the epoch.
+ */
+export function parseHostSamplerOutput(text: string, plan: HostSamplingPlan, offset: number): HostSamples {
+  const calls = batchCalls(plan)
+  const latest = new Map<string, CommandResult>()
+  const samples = new Map<string, AvailabilitySample[]>()
+  const readings = plan.agreements.map((): { at: number; picked: string }[] => [])
+  // Skip the last block, because it may be truncated.
   for (const block of text.split('\u001e').slice(1, -1)) {
     const [head = '', ...rest] = block.split('\n')
     const [up, index, exit] = head.split(' ')
     const at = offset + Number(up) * 1000
     const call = calls[Number(index)]
     if (call === undefined) continue
-    for (const [key, answer] of answered(call, Number(exit), rest)) {
-      latest.set(key, answer)
-      for (const [number, { agreement }] of questions.agreements.entries())
-        if (keyOf(agreement.run) === key) words[number]?.push({ at, picked: pick(agreement, answer) })
+    for (const [key, result] of splitResults(call, Number(exit), rest)) {
+      latest.set(key, result)
+      for (const [agreementIndex, { agreement }] of plan.agreements.entries())
+        if (commandKey(agreement.run) === key)
+          readings[agreementIndex]?.push({ at, picked: extractAgreementValue(agreement, result) })
     }
     if (Number(index) !== calls.length - 1) continue
-    for (const { id, probes } of questions.members) {
-      // systemd answers nobody while it reads its units anew: that says nothing about them.
-      if (probes.some((probe) => latest.get(keyOf(probe.run))?.exit === timedOut)) continue
-      const well = probes.every((probe) => {
-        const answer = latest.get(keyOf(probe.run))
-        return answer !== undefined && fault(probe, answer) === null
+    for (const { id, probes } of plan.members) {
+      // Ignore timeouts, because systemd does not respond while it reloads its units.
+      if (probes.some((probe) => latest.get(commandKey(probe.run))?.exit === timeoutExitCode)) continue
+      const ok = probes.every((probe) => {
+        const result = latest.get(commandKey(probe.run))
+        return result !== undefined && describeProbeFailure(probe, result) === null
       })
-      const own = samples.get(id) ?? []
-      own.push({ at, well })
-      samples.set(id, own)
+      const memberSamples = samples.get(id) ?? []
+      memberSamples.push({ at, well: ok })
+      samples.set(id, memberSamples)
     }
   }
   return {
-    series: questions.members.map(({ id }) => ({ id, kind: 'member', every: roundMs, samples: samples.get(id) ?? [] })),
-    said: questions.agreements.map(({ group, agreement: { title, across } }, index) => ({
+    series: plan.members.map(({ id }) => ({ id, kind: 'member', intervalMs: cycleMs, samples: samples.get(id) ?? [] })),
+    agreementHistories: plan.agreements.map(({ group, agreement: { title, across } }, index) => ({
       group,
       title,
       across,
-      host: questions.host,
-      words: words[index] ?? [],
+      host: plan.host,
+      readings: readings[index] ?? [],
     })),
   }
 }
 
-/** All machines share the kernel, and so this clock. */
+/** All machines share the kernel, and therefore this clock. */
 function uptimeMs(): number {
   return Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]) * 1000
 }

@@ -1,76 +1,86 @@
-/** What was asked again and again, and the times in which it was not there. Pure. */
+/** Time series of availability checks, and the outages in them. Pure. */
 
-/** One question and whether its answer was good. */
-export interface Sample {
-  /** Milliseconds since 1970, when it was asked. */
+/** The result of one check. */
+export interface AvailabilitySample {
+  /** When the check was made, in milliseconds since the epoch. */
   readonly at: number
   readonly well: boolean
 }
 
-export interface Series {
-  /** "net:cluster@pve1", "corosync@pve1", or an offer's title. */
+export interface AvailabilitySeries {
+  /** An ID such as "net:cluster@pve1" or "corosync@pve1", or an offer's title. */
   readonly id: string
   readonly kind: 'attachment' | 'member' | 'offer'
-  /** Milliseconds between two questions, about. */
-  readonly every: number
-  /** In order of time. */
-  readonly samples: readonly Sample[]
+  /** The approximate time between two checks. */
+  readonly intervalMs: number
+  /** In chronological order. */
+  readonly samples: readonly AvailabilitySample[]
 }
 
-/** A time without a good answer. */
-export interface Gap {
-  /** The last good answer before, and the first one after: milliseconds since 1970. `to` is the end where none came any more. */
+/** A period without a successful check. */
+export interface AvailabilityGap {
+  /**
+   * The times of the last success before the gap and the first success after it, in milliseconds since the epoch. `to`
+   * is the end of the range if there was no later success.
+   */
   readonly from: number
   readonly to: number
-  /** How long it was away, without the time between two questions; at the least, where a busy machine asked more seldom than it should. */
+  /**
+   * The length of the outage, excluding one sampling interval. It is a lower bound if a busy machine sampled less often
+   * than intended.
+   */
   readonly seconds: number
-  /** It was not back at the end. */
+  /** True if the outage lasted until the end of the range. */
   readonly open: boolean
 }
 
-/** What a time means in which nobody asked: "unknown", or "away" where whoever asks may have gone with what is asked for. */
-export type Silence = 'unknown' | 'away'
+/**
+ * How to treat a period without samples: as "unknown", or as down ("away") if the sampler may have failed together with
+ * its target.
+ */
+export type MissingSamplePolicy = 'unknown' | 'away'
 
-/** Every time without a good answer between two moments. */
-export function gapsIn(
-  { samples, every }: Pick<Series, 'samples' | 'every'>,
+/** Returns all periods without a successful check between `from` and `to`. */
+export function findAvailabilityGaps(
+  { samples, intervalMs }: Pick<AvailabilitySeries, 'samples' | 'intervalMs'>,
   from: number,
   to: number,
-  silence: Silence = 'unknown',
-): readonly Gap[] {
-  const good = samples.filter(({ well, at }) => well && at >= from - every && at <= to)
-  const bad = samples.filter(({ well, at }) => !well && at >= from && at <= to)
-  const gaps: Gap[] = []
-  let last = from - every
-  const note = (until: number, open: boolean) => {
-    const asked = bad.filter(({ at }) => at > last && at < until)
-    const [first, latest] = [asked[0], asked.at(-1)]
-    const silent = until - last - every
-    const isAway = silence === 'away' && silent > 4 * every
-    // A question that came late is no gap.
-    if (silent <= 0 || (first === undefined && !isAway)) return
-    const heard = first === undefined || latest === undefined || isAway ? silent : latest.at - first.at + every
-    gaps.push({ from: last, to: until, seconds: Math.min(silent, heard) / 1000, open })
+  missingSamples: MissingSamplePolicy = 'unknown',
+): readonly AvailabilityGap[] {
+  const good = samples.filter(({ well: ok, at }) => ok && at >= from - intervalMs && at <= to)
+  const bad = samples.filter(({ well: ok, at }) => !ok && at >= from && at <= to)
+  const gaps: AvailabilityGap[] = []
+  let last = from - intervalMs
+  const recordGap = (until: number, open: boolean) => {
+    const failed = bad.filter(({ at }) => at > last && at < until)
+    const [first, latest] = [failed[0], failed.at(-1)]
+    const gapMs = until - last - intervalMs
+    const countsAsDown = missingSamples === 'away' && gapMs > 4 * intervalMs
+    // A late sample is not a gap.
+    if (gapMs <= 0 || (first === undefined && !countsAsDown)) return
+    const observedMs =
+      first === undefined || latest === undefined || countsAsDown ? gapMs : latest.at - first.at + intervalMs
+    gaps.push({ from: last, to: until, seconds: Math.min(gapMs, observedMs) / 1000, open })
   }
   for (const { at } of good) {
-    note(at, false)
+    recordGap(at, false)
     last = at
   }
-  note(to, true)
+  recordGap(to, true)
   return gaps
 }
 
-/** How many questions were asked and had no good answer. */
-export function lostIn(
-  { samples }: Pick<Series, 'samples'>,
+/** Counts all checks (`asked`) and the failed ones (`lost`) between `from` and `to`. */
+export function countFailedSamples(
+  { samples }: Pick<AvailabilitySeries, 'samples'>,
   from: number,
   to: number,
 ): { readonly asked: number; readonly lost: number } {
-  const asked = samples.filter(({ at }) => at >= from && at <= to)
-  return { asked: asked.length, lost: asked.filter(({ well }) => !well).length }
+  const inRange = samples.filter(({ at }) => at >= from && at <= to)
+  return { asked: inRange.length, lost: inRange.filter(({ well: ok }) => !ok).length }
 }
 
-/** The longest gap, in seconds; 0 where there is none. */
-export function longest(gaps: readonly Gap[]): number {
+/** Returns 0 if there are no gaps. */
+export function longestGapSeconds(gaps: readonly AvailabilityGap[]): number {
   return Math.max(0, ...gaps.map(({ seconds }) => seconds))
 }

@@ -1,20 +1,20 @@
 /** What the host script refuses while a generation is armed and activated. */
-import { beforeSwap } from '../../local-host.ts'
+import { injectBeforeSwap } from '../../local-host.ts'
 import {
-  activated,
-  after,
-  armed,
-  failing,
-  file,
-  folderAt,
-  generation,
-  intercept,
-  journalFailsAt,
-  newFile,
-  path,
-  program,
+  givenActivated,
+  givenCall,
+  givenArmed,
+  givenFailingProgram,
+  givenFile,
+  givenFolder,
+  generationFolder,
+  givenProgramHook,
+  givenJournalSyncFailure,
+  newStagedFile,
+  managedFilePath,
+  givenProgram,
   refusalSuite,
-  staged,
+  givenStaged,
 } from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: arming and activating')
@@ -22,97 +22,101 @@ const { test, refuses } = refusalSuite('host script: arming and activating')
 const root = '"$QUORATE_ROOT"'
 const inTurn = { inTurn: { first: [] } }
 const written = { content: 'new\n' }
-const startRollback = `mv ${root}${generation}/armed ${root}${generation}/reverting`
+const startRollback = `mv ${root}${generationFolder}/armed ${root}${generationFolder}/reverting`
 
 refuses('a step is not armed without the boot guard', {
-  given: [staged(), failing('systemctl', '*quorate-guard.service')],
+  given: [givenStaged(), givenFailingProgram('systemctl', '*quorate-guard.service')],
   call: 'arm g1 600',
   says: 'state: cannot install the guard',
 })
 
 refuses('a step is not armed without a recorded deadline', {
-  given: [staged(), folderAt(`${generation}/deadline.tmp`)],
+  given: [givenStaged(), givenFolder(`${generationFolder}/deadline.tmp`)],
   call: 'arm g1 600',
   says: 'state: cannot write the deadline',
 })
 
 refuses('a step is not armed if the rollback timer does not start', {
-  given: [staged(), failing('systemd-run')],
+  given: [givenStaged(), givenFailingProgram('systemd-run')],
   call: 'arm g1 600',
   says: 'timer: systemd does not start the timer: broken',
 })
 
 refuses('a step is not armed if systemd accepts the rollback timer but does not run it', {
-  given: [staged(), failing('systemctl', 'is-active*.timer')],
+  given: [givenStaged(), givenFailingProgram('systemctl', 'is-active*.timer')],
   call: 'arm g1 600',
   says: 'timer: systemd does not start the timer',
 })
 
 refuses('a step is not reported as armed if its marker cannot be renamed', {
-  given: [staged(), failing('mv', '*/armed')],
+  given: [givenStaged(), givenFailingProgram('mv', '*/armed')],
   call: 'arm g1 600',
   says: 'state: generation g1 cannot be armed',
 })
 
 refuses('a step that is not armed is not activated', {
-  given: [staged()],
+  given: [givenStaged()],
   call: 'activate g1',
   says: 'state: generation g1 is staged',
 })
 
 refuses('a step is not activated if its plan and the copy of the plan are both damaged', {
-  given: [...armed(), file(`${generation}/plan`, 'one\n'), file(`${generation}/plan.copy`, 'other\n')],
+  given: [
+    ...givenArmed(),
+    givenFile(`${generationFolder}/plan`, 'one\n'),
+    givenFile(`${generationFolder}/plan.copy`, 'other\n'),
+  ],
   call: 'activate g1',
   says: 'state: what generation g1 changes cannot be read any more',
 })
 
 refuses('a step is not activated if the state of its units cannot be saved', {
-  given: [...armed(), folderAt(`${generation}/units.tmp`)],
+  given: [...givenArmed(), givenFolder(`${generationFolder}/units.tmp`)],
   call: 'activate g1',
   says: 'state: cannot write down which units are active',
 })
 
 refuses('a lockstep change does not begin if the state of its units cannot be saved', {
-  given: [...armed(inTurn), folderAt(`${generation}/units.tmp`)],
+  given: [...givenArmed(inTurn), givenFolder(`${generationFolder}/units.tmp`)],
   call: 'begin g1',
   says: 'state: cannot write down which units are active',
 })
 
 refuses('a lockstep change is not reported as begun without its journal entry', {
-  given: [...armed(inTurn), journalFailsAt('begun')],
+  given: [...givenArmed(inTurn), givenJournalSyncFailure('begun')],
   call: 'begin g1',
   says: 'state: cannot write the journal',
 })
 
 refuses('no file is written without a journal', {
-  given: [...armed(), journalFailsAt('activating')],
+  given: [...givenArmed(), givenJournalSyncFailure('activating')],
   call: 'activate g1',
   says: 'state: cannot write the journal',
 })
 
 refuses('no unit is reloaded without its journal entry', {
-  given: [...armed(), journalFailsAt('act 0 begin')],
+  given: [...givenArmed(), givenJournalSyncFailure('act 0 begin')],
   call: 'activate g1',
   says: 'state: cannot write the journal',
   changes: written,
 })
 
 refuses('activation stops if a finished reload cannot be journaled', {
-  given: [...armed(), journalFailsAt('act 0 done')],
+  given: [...givenArmed(), givenJournalSyncFailure('act 0 done')],
   call: 'activate g1',
   says: 'state: cannot write the journal',
   changes: { ...written, reloads: 1 },
 })
 
 refuses('a step is not reported as activated without its journal entry', {
-  given: [...armed(), journalFailsAt('activated')],
+  given: [...givenArmed(), givenJournalSyncFailure('activated')],
   call: 'activate g1',
   says: 'state: cannot write the journal',
   changes: { ...written, reloads: 1 },
 })
 
 refuses('no file is written once the rollback has started', {
-  given: [...armed(), intercept('sync', '*/units.tmp', startRollback)],
+  given: [...givenArmed(), givenProgramHook('sync', '*/units.tmp', startRollback)],
   call: 'activate g1',
   says: 'overtaken: the step was taken back meanwhile',
   changes: { state: 'reverting' },
@@ -120,8 +124,8 @@ refuses('no file is written once the rollback has started', {
 
 refuses('no unit is reloaded once the rollback has started', {
   given: [
-    program('roll-back', startRollback),
-    ...armed({ acts: [{ run: ['roll-back'] }, { unit: 'web.service', do: 'reload' }] }),
+    givenProgram('roll-back', startRollback),
+    ...givenArmed({ acts: [{ run: ['roll-back'] }, { unit: 'web.service', do: 'reload' }] }),
   ],
   call: 'activate g1',
   says: 'overtaken: the step was taken back meanwhile',
@@ -129,33 +133,33 @@ refuses('no unit is reloaded once the rollback has started', {
 })
 
 refuses('no unit is reloaded when the rollback timer is about to fire', {
-  given: [file('/proc/uptime', '1000.00 0\n'), ...armed(), file('/proc/uptime', '1597.00 0\n')],
+  given: [givenFile('/proc/uptime', '1000.00 0\n'), ...givenArmed(), givenFile('/proc/uptime', '1597.00 0\n')],
   call: 'activate g1',
   says: 'late: no time is left before the timer fires',
   changes: written,
 })
 
 refuses('a file is not replaced if its temporary copy cannot be written', {
-  given: [...armed(), failing('install')],
+  given: [...givenArmed(), givenFailingProgram('install')],
   call: 'activate g1',
-  says: `failed: ${path} cannot be written: broken`,
+  says: `failed: ${managedFilePath} cannot be written: broken`,
 })
 
 refuses('a file is not replaced if its temporary copy cannot be synced', {
-  given: [...armed(), failing('sync', '*/.quorate-g1-0~*')],
+  given: [...givenArmed(), givenFailingProgram('sync', '*/.quorate-g1-0~*')],
   call: 'activate g1',
   says: 'failed: the new files cannot be made to last',
 })
 
 refuses('no unit is reloaded if the folder of a new file cannot be synced', {
-  given: [...armed(), failing('sync', '*/etc/web')],
+  given: [...givenArmed(), givenFailingProgram('sync', '*/etc/web')],
   call: 'activate g1',
   says: 'failed: the new files cannot be made to last',
   changes: written,
 })
 
 refuses('no unit is reloaded if the replaced file cannot be checked for a last-moment edit', {
-  given: [...armed(), failing('sha256sum', '*/replaced')],
+  given: [...givenArmed(), givenFailingProgram('sha256sum', '*/replaced')],
   call: 'activate g1',
   says: 'failed: what was replaced cannot be compared',
   changes: written,
@@ -163,55 +167,55 @@ refuses('no unit is reloaded if the replaced file cannot be checked for a last-m
 
 refuses('no unit is reloaded if a last-moment edit cannot be saved', {
   given: [
-    ...armed(),
-    (host) => beforeSwap(host, 'open my $file, ">", $place; print $file "edited"; close $file'),
-    failing('cp', '*.edited.tmp'),
+    ...givenArmed(),
+    (host) => injectBeforeSwap(host, 'open my $file, ">", $place; print $file "edited"; close $file'),
+    givenFailingProgram('cp', '*.edited.tmp'),
   ],
   call: 'activate g1',
-  says: `failed: what somebody saved in ${path} in this moment cannot be kept`,
+  says: `failed: what somebody saved in ${managedFilePath} in this moment cannot be kept`,
   changes: written,
 })
 
 refuses('no unit is reloaded if systemd cannot read a new unit file', {
   given: [
-    ...armed({ files: [{ ...newFile, path: '/etc/systemd/system/web.service', expect: 'absent' }] }),
-    failing('systemctl', 'daemon-reload'),
+    ...givenArmed({ files: [{ ...newStagedFile, path: '/etc/systemd/system/web.service', expect: 'absent' }] }),
+    givenFailingProgram('systemctl', 'daemon-reload'),
   ],
   call: 'activate g1',
   says: 'failed: systemctl daemon-reload: broken',
 })
 
 refuses('no unit is reloaded if a folder that it needs cannot be created', {
-  given: [...armed({ files: [], made: [`${path}/data`] })],
+  given: [...givenArmed({ files: [], made: [`${managedFilePath}/data`] })],
   call: 'activate g1',
   says: 'failed: a folder cannot be made',
 })
 
 refuses('nothing is written to /etc/pve while an earlier write hangs', {
   given: [
-    file('/etc/pve/.version'),
-    ...armed({ files: [{ ...newFile, path: '/etc/pve/web.cfg', store: 'pmxcfs', expect: 'absent' }] }),
-    failing('flock', '*8'),
+    givenFile('/etc/pve/.version'),
+    ...givenArmed({ files: [{ ...newStagedFile, path: '/etc/pve/web.cfg', store: 'pmxcfs', expect: 'absent' }] }),
+    givenFailingProgram('flock', '*8'),
   ],
   call: 'activate g1',
   says: 'busy: another write to /etc/pve has not ended',
 })
 
 refuses('a step is not activated if its plan cannot be read', {
-  given: [...armed(), failing('cat', '*/plan')],
+  given: [...givenArmed(), givenFailingProgram('cat', '*/plan')],
   call: 'activate g1',
   says: 'state: what generation g1 changes cannot be read any more',
 })
 
 /** Generation g1 changed a kernel variable and was confirmed, and g2 is armed to undo it. Setting the variable runs `onWrite` and changes nothing. */
 const undoing = (onWrite: string) => [
-  file('/variable', 'vm.swappiness = 60\n'),
-  program('sysctl', `if [ "$1" = -a ]; then cat ${root}/variable; else ${onWrite}; fi`),
-  program('change', `echo 'vm.swappiness = 1' >${root}/variable`),
-  ...activated({ acts: [{ run: ['change'] }], rollback: { state: ['sysctl'] } }),
-  after('confirm', 'g1'),
-  staged({ generation: 'g2', files: [], acts: [], undoes: ['g1'] }),
-  after('arm', 'g2', '600'),
+  givenFile('/variable', 'vm.swappiness = 60\n'),
+  givenProgram('sysctl', `if [ "$1" = -a ]; then cat ${root}/variable; else ${onWrite}; fi`),
+  givenProgram('change', `echo 'vm.swappiness = 1' >${root}/variable`),
+  ...givenActivated({ acts: [{ run: ['change'] }], rollback: { state: ['sysctl'] } }),
+  givenCall('confirm', 'g1'),
+  givenStaged({ generation: 'g2', files: [], acts: [], undoes: ['g1'] }),
+  givenCall('arm', 'g2', '600'),
 ]
 
 refuses('a step that undoes another one fails if the running state cannot be restored', {
@@ -227,7 +231,7 @@ refuses('a step that undoes another one stops restoring the running state once i
 })
 
 refuses('nothing is written to /etc/pve while it is not mounted', {
-  given: armed({ files: [{ ...newFile, path: '/etc/pve/web.cfg', store: 'pmxcfs', expect: 'absent' }] }),
+  given: givenArmed({ files: [{ ...newStagedFile, path: '/etc/pve/web.cfg', store: 'pmxcfs', expect: 'absent' }] }),
   call: 'activate g1',
   says: 'failed: /etc/pve/web.cfg cannot be written: /etc/pve is not mounted',
 })

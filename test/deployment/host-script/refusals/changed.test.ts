@@ -1,20 +1,20 @@
 /** The host script does not overwrite a file that has changed since the deployer inspected it, at whatever moment that happens. */
 import { rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { lookAt } from '../../../../scripts/lib/deployment/state/inspect.ts'
-import { beforeSwap, sha } from '../../local-host.ts'
+import { inspectFiles } from '../../../../scripts/lib/deployment/state/inspect.ts'
+import { injectBeforeSwap, contentSha256 } from '../../local-host.ts'
 import {
-  after,
-  armed,
-  file,
-  fileLine,
-  intercept,
-  newFile,
-  path,
-  program,
+  givenCall,
+  givenArmed,
+  givenFile,
+  stagedFileLine,
+  givenProgramHook,
+  newStagedFile,
+  managedFilePath,
+  givenProgram,
   refusalSuite,
-  staged,
-  type Setup,
+  givenStaged,
+  type HostSetup,
 } from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: changed files')
@@ -25,7 +25,7 @@ const activate = 'activate g1'
 
 /** Replaces a file with a symlink to the same content. */
 const linked =
-  (at: string): Setup =>
+  (at: string): HostSetup =>
   (host) => {
     host.write('/target', 'old\n')
     rmSync(join(host.root, at))
@@ -33,48 +33,60 @@ const linked =
   }
 
 refuses('a file that has appeared since it was inspected is not staged', {
-  given: [after('open', 'g1')],
-  call: ['stage g1', fileLine({ op: 'remove', expect: 'absent' })],
-  says: `changed: ${path} changed since it was inspected`,
+  given: [givenCall('open', 'g1')],
+  call: ['stage g1', stagedFileLine({ op: 'remove', expect: 'absent' })],
+  says: `changed: ${managedFilePath} changed since it was inspected`,
 })
 
 refuses('a file that has become a symlink since it was inspected is not staged', {
-  given: [after('open', 'g1'), linked(path)],
-  call: ['stage g1', fileLine({ op: 'remove' })],
-  says: `changed: ${path} changed since it was inspected`,
+  given: [givenCall('open', 'g1'), linked(managedFilePath)],
+  call: ['stage g1', stagedFileLine({ op: 'remove' })],
+  says: `changed: ${managedFilePath} changed since it was inspected`,
 })
 
 refuses('no file is replaced if one of them has become a symlink since it was staged', {
-  given: [file(other, 'old\n'), ...armed({ files: [newFile, { ...newFile, path: other }] }), linked(other)],
+  given: [
+    givenFile(other, 'old\n'),
+    ...givenArmed({ files: [newStagedFile, { ...newStagedFile, path: other }] }),
+    linked(other),
+  ],
   call: activate,
   says: `changed: ${other} changed since it was staged`,
 })
 
 refuses('a file that becomes a symlink at the last moment is not replaced', {
-  given: [...armed(), file('/target', 'old\n'), intercept('perl', '*', `ln -sf ${root}/target ${root}${path}`)],
+  given: [
+    ...givenArmed(),
+    givenFile('/target', 'old\n'),
+    givenProgramHook('perl', '*', `ln -sf ${root}/target ${root}${managedFilePath}`),
+  ],
   call: activate,
-  says: `changed: ${path} changed since it was staged`,
+  says: `changed: ${managedFilePath} changed since it was staged`,
 })
 
 refuses('a file that has appeared since it was staged is not replaced', {
-  given: [(host) => rmSync(join(host.root, path)), ...armed({ files: [{ ...newFile, expect: 'absent' }] }), file(path)],
+  given: [
+    (host) => rmSync(join(host.root, managedFilePath)),
+    ...givenArmed({ files: [{ ...newStagedFile, expect: 'absent' }] }),
+    givenFile(managedFilePath),
+  ],
   call: activate,
-  says: `changed: ${path} changed since it was staged`,
+  says: `changed: ${managedFilePath} changed since it was staged`,
 })
 
 refuses('a file that was edited since it was staged is not removed', {
-  given: [...armed({ files: [{ ...newFile, op: 'remove' }] }), file(path, 'edited\n')],
+  given: [...givenArmed({ files: [{ ...newStagedFile, op: 'remove' }] }), givenFile(managedFilePath, 'edited\n')],
   call: activate,
-  says: `changed: ${path} changed since it was staged`,
+  says: `changed: ${managedFilePath} changed since it was staged`,
 })
 
 refuses('a step stops if a file that it shares with others is edited at the last moment', {
   given: [
-    ...armed({ files: [{ ...newFile, amongOthers: true }] }),
-    (host) => beforeSwap(host, 'open my $file, ">", $place; print $file "edited"; close $file'),
+    ...givenArmed({ files: [{ ...newStagedFile, amongOthers: true }] }),
+    (host) => injectBeforeSwap(host, 'open my $file, ">", $place; print $file "edited"; close $file'),
   ],
   call: activate,
-  says: `changed: ${path} changed since it was staged`,
+  says: `changed: ${managedFilePath} changed since it was staged`,
   changes: { content: 'new\n' },
 })
 
@@ -82,10 +94,10 @@ const shared = '/etc/pve/web.cfg'
 
 refuses('a file in /etc/pve that is edited while it is being written is reported as a concurrent change', {
   given: [
-    file('/etc/pve/.version'),
-    file(shared, 'old\n'),
-    ...armed({ files: [{ ...newFile, path: shared, store: 'pmxcfs' }] }),
-    intercept(
+    givenFile('/etc/pve/.version'),
+    givenFile(shared, 'old\n'),
+    ...givenArmed({ files: [{ ...newStagedFile, path: shared, store: 'pmxcfs' }] }),
+    givenProgramHook(
       'sync',
       '*/journal*',
       `! grep -q 'file 0 begin' ${root}/var/lib/quorate/generations/g1/journal || echo edited >${root}${shared}`,
@@ -97,23 +109,29 @@ refuses('a file in /etc/pve that is edited while it is being written is reported
 
 const guest = '/etc/pve/nodes/n1/lxc/100.conf'
 
-const stageMoreMemory: Setup = async (host) => {
-  const found = (await lookAt('host', host.session, [guest])).paths[guest]
+const stageMoreMemory: HostSetup = async (host) => {
+  const found = (await inspectFiles('host', host.session, [guest])).paths[guest]
   const source = 'memory: 1024\n'
   const expect = found?.kind === 'file' ? found.content : 'absent'
-  const change = { path: guest, store: 'pmxcfs', expect, source: Buffer.from(source), hash: sha(source) } as const
-  await staged({ files: [{ ...newFile, ...change }] })(host)
+  const change = {
+    path: guest,
+    store: 'pmxcfs',
+    expect,
+    source: Buffer.from(source),
+    hash: contentSha256(source),
+  } as const
+  await givenStaged({ files: [{ ...newStagedFile, ...change }] })(host)
 }
 
 refuses('an option of a guest that was edited since it was staged is not overwritten', {
   given: [
-    file('/etc/pve/.version'),
-    file('/etc/hostname', 'n1\n'),
-    file(guest, 'memory: 512\n'),
-    program('pct', 'exit 0'),
+    givenFile('/etc/pve/.version'),
+    givenFile('/etc/hostname', 'n1\n'),
+    givenFile(guest, 'memory: 512\n'),
+    givenProgram('pct', 'exit 0'),
     stageMoreMemory,
-    after('arm', 'g1', '600'),
-    file(guest, 'memory: 768\n'),
+    givenCall('arm', 'g1', '600'),
+    givenFile(guest, 'memory: 768\n'),
   ],
   call: activate,
   says: `shared: ${guest} changed since it was staged`,

@@ -1,15 +1,23 @@
 /** What the host script refuses when a node's settings cannot be kept across a join or a leave. */
-import { after, failing, file, folderAt, program, refusalSuite, stateFolder } from './refusal-cases.ts'
+import {
+  givenCall,
+  givenFailingProgram,
+  givenFile,
+  givenFolder,
+  givenProgram,
+  refusalSuite,
+  hostStateFolder,
+} from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite("host script: a node's settings")
 
-const storage = file('/etc/pve/storage.cfg', 'dir: a\n')
-const mounted = [file('/etc/pve/.version'), storage]
-const stopped = program('systemctl', '[ "$1" != is-active ]')
+const storage = givenFile('/etc/pve/storage.cfg', 'dir: a\n')
+const mounted = [givenFile('/etc/pve/.version'), storage]
+const stopped = givenProgram('systemctl', '[ "$1" != is-active ]')
 const leave = ['cluster-leave', 'node n1']
 
 refuses('a join does not start if /etc/pve cannot be saved', {
-  given: [storage, failing('cp')],
+  given: [storage, givenFailingProgram('cp')],
   call: 'cluster-save',
   says: 'state: cannot save /etc/pve before the join: broken',
 })
@@ -21,13 +29,13 @@ refuses('a storage whose ID is a path is not carried over', {
 })
 
 refuses('a join does not start if a storage cannot be noted', {
-  given: [storage, failing('mv', '*/storages/*')],
+  given: [storage, givenFailingProgram('mv', '*/storages/*')],
   call: ['cluster-save', 'carry a Og=='],
   says: 'state: cannot note the storage a',
 })
 
 refuses('a join does not start if the saved folder cannot be noted', {
-  given: [storage, failing('mv', '*/saved')],
+  given: [storage, givenFailingProgram('mv', '*/saved')],
   call: 'cluster-save',
   says: 'state: cannot write in /var/lib/quorate',
 })
@@ -35,41 +43,41 @@ refuses('a join does not start if the saved folder cannot be noted', {
 refuses("the cluster's storage.cfg is not replaced if it cannot be read", {
   given: [
     storage,
-    after('cluster-save'),
-    file(`${stateFolder}/joining/storages/b`),
-    file('/etc/pve/corosync.conf'),
-    failing('cat', '*storage.cfg'),
+    givenCall('cluster-save'),
+    givenFile(`${hostStateFolder}/joining/storages/b`),
+    givenFile('/etc/pve/corosync.conf'),
+    givenFailingProgram('cat', '*storage.cfg'),
   ],
   call: 'cluster-settled',
   says: 'pmxcfs: cannot read /etc/pve/storage.cfg',
 })
 
 refuses('a node does not leave if it cannot save /etc/pve', {
-  given: [...mounted, failing('cp')],
+  given: [...mounted, givenFailingProgram('cp')],
   call: leave,
   says: 'state: cannot save /etc/pve before it leaves: broken',
 })
 
 refuses('a node does not leave while HA holds its watchdog', {
-  given: [folderAt('/run/watchdog-mux.active'), stopped, program('sleep', ':')],
+  given: [givenFolder('/run/watchdog-mux.active'), stopped, givenProgram('sleep', ':')],
   call: leave,
   says: 'state: HA has not released its watchdog',
 })
 
 refuses('a node that has left says so if it cannot restore its storage', {
-  given: [...mounted, folderAt('/etc/corosync'), stopped, failing('awk', '*storage.cfg')],
+  given: [...mounted, givenFolder('/etc/corosync'), stopped, givenFailingProgram('awk', '*storage.cfg')],
   call: leave,
   says: 'state: cannot read',
 })
 
 refuses('a key is not revoked if it cannot be kept', {
-  given: [file(`${stateFolder}/adopted`)],
+  given: [givenFile(`${hostStateFolder}/adopted`)],
   call: ['cluster-revoke', 'server n2'],
   says: 'state: cannot write in /var/lib/quorate',
 })
 
 refuses("a replacement stops if the quorum device's certificates cannot be read", {
-  given: [folderAt('/etc/corosync/qdevice/net/nssdb'), failing('tar')],
+  given: [givenFolder('/etc/corosync/qdevice/net/nssdb'), givenFailingProgram('tar')],
   call: 'cluster-certificates',
   says: "state: cannot read the quorum device's certificates: broken",
 })

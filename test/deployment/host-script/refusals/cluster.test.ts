@@ -2,7 +2,15 @@
 import { mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { simulateHa } from '../../labs/ha-lab.ts'
-import { failing, file, folderAt, program, refusalSuite, stateFolder, type Setup } from './refusal-cases.ts'
+import {
+  givenFailingProgram,
+  givenFile,
+  givenFolder,
+  givenProgram,
+  refusalSuite,
+  hostStateFolder,
+  type HostSetup,
+} from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: cluster and HA')
 
@@ -10,50 +18,50 @@ const script = 'script Og=='
 const move = ['cluster-move', script, 'run true']
 
 refuses('a node does not start a second join while one is running', {
-  given: [file(`${stateFolder}/move`, 'begun\n')],
+  given: [givenFile(`${hostStateFolder}/move`, 'begun\n')],
   call: move,
   says: 'busy: a node is joining or making a cluster here already',
 })
 
 refuses('a join does not start without the boot guard', {
-  given: [failing('systemctl', '*quorate-guard.service')],
+  given: [givenFailingProgram('systemctl', '*quorate-guard.service')],
   call: move,
   says: 'state: cannot write in /var/lib/quorate',
 })
 
 refuses('a join does not start if it cannot be recorded', {
-  given: [folderAt(`${stateFolder}/move.tmp`)],
+  given: [givenFolder(`${hostStateFolder}/move.tmp`)],
   call: move,
   says: 'state: cannot write down that it begins',
 })
 
 refuses('a join that systemd does not start is refused', {
-  given: [failing('systemd-run')],
+  given: [givenFailingProgram('systemd-run')],
   call: move,
   says: 'timer: systemd does not start it: broken',
 })
 
 refuses('a join stays unfinished if the new corosync.conf cannot be recorded', {
-  given: [file('/etc/pve/corosync.conf'), folderAt(`${stateFolder}/formed.tmp`)],
+  given: [givenFile('/etc/pve/corosync.conf'), givenFolder(`${hostStateFolder}/formed.tmp`)],
   call: 'cluster-settled',
   says: 'state: cannot write in /var/lib/quorate',
 })
 
 refuses('a join stays unfinished if its record cannot be removed', {
-  given: [folderAt(`${stateFolder}/move`)],
+  given: [givenFolder(`${hostStateFolder}/move`)],
   call: 'cluster-settled',
   says: 'state: cannot remove the note about the last move',
 })
 
 /** A join replaces /etc/pve, and with it this key. */
-const keyInPmxcfs: Setup = (host) => {
+const keyInPmxcfs: HostSetup = (host) => {
   host.write('/etc/pve/priv/authorized_keys', 'ssh-ed25519 AAAA deployer\n')
   mkdirSync(join(host.root, 'root/.ssh'), { recursive: true })
   symlinkSync(join(host.root, 'etc/pve/priv/authorized_keys'), join(host.root, 'root/.ssh/authorized_keys'))
 }
 
 refuses('a join is refused if it would remove the only copy of the SSH key that sshd reads', {
-  given: [keyInPmxcfs, program('sshd', 'echo authorizedkeysfile .ssh/authorized_keys')],
+  given: [keyInPmxcfs, givenProgram('sshd', 'echo authorizedkeysfile .ssh/authorized_keys')],
   call: ['cluster-enter', 'key AAAA'],
   says: 'way: sshd does not read /root/.ssh/authorized_keys2',
 })
@@ -61,36 +69,36 @@ refuses('a join is refused if it would remove the only copy of the SSH key that 
 refuses('a join is refused if the SSH key cannot be saved outside /etc/pve', {
   given: [
     keyInPmxcfs,
-    program('sshd', 'echo authorizedkeysfile .ssh/authorized_keys .ssh/authorized_keys2'),
-    folderAt('/root/.ssh/authorized_keys2.tmp'),
+    givenProgram('sshd', 'echo authorizedkeysfile .ssh/authorized_keys .ssh/authorized_keys2'),
+    givenFolder('/root/.ssh/authorized_keys2.tmp'),
   ],
   call: ['cluster-enter', 'key AAAA'],
   says: 'state: cannot write /root/.ssh/authorized_keys2',
 })
 
 refuses('a join is refused if no SSH key can be generated for root', {
-  given: [failing('ssh-keygen')],
+  given: [givenFailingProgram('ssh-keygen')],
   call: 'cluster-key',
   says: 'key: ssh-keygen makes no key for root: broken',
 })
 
 refuses('a join is refused if the peer cannot authorize the new node', {
-  given: [folderAt('/root/.ssh/authorized_keys')],
+  given: [givenFolder('/root/.ssh/authorized_keys')],
   call: ['cluster-let', 'line LQ=='],
   says: 'state: cannot write /root/.ssh/authorized_keys',
 })
 
 refuses("a join is refused if the peer's host key cannot be saved", {
-  given: [folderAt('/root/.ssh/known_hosts.tmp')],
+  given: [givenFolder('/root/.ssh/known_hosts.tmp')],
   call: ['cluster-known', 'known 192.0.2.1 ssh-ed25519 AAAA'],
   says: 'state: cannot write /root/.ssh/known_hosts',
 })
 
 refuses('a node whose corosync key cannot be read is not taken for one outside the cluster', {
   given: [
-    program('pvecm', 'exit 0'),
-    ...['/etc/pve/.members', '/etc/corosync/corosync.conf', '/etc/corosync/authkey'].map((at) => file(at)),
-    failing('sha256sum', "''"),
+    givenProgram('pvecm', 'exit 0'),
+    ...['/etc/pve/.members', '/etc/corosync/corosync.conf', '/etc/corosync/authkey'].map((at) => givenFile(at)),
+    givenFailingProgram('sha256sum', "''"),
   ],
   call: 'inspect',
   withoutFence: true,
@@ -103,30 +111,30 @@ refuses('the guests of a replaced node are not moved from outside /etc/pve', {
 })
 
 refuses('the replacement of a node stops if /etc/pve is read-only', {
-  given: [failing('mkdir', '*/etc/pve/*')],
+  given: [givenFailingProgram('mkdir', '*/etc/pve/*')],
   call: ['cluster-rescue', 'name n2'],
   says: 'pmxcfs: /etc/pve does not take it: broken',
 })
 
 const leave = ['cluster-leave', 'node n1']
-const clusterFiles = [file('/etc/corosync/corosync.conf'), file('/etc/corosync/authkey')]
+const clusterFiles = [givenFile('/etc/corosync/corosync.conf'), givenFile('/etc/corosync/authkey')]
 /** corosync runs until it is stopped. */
 const member = [
   ...clusterFiles,
-  program(
+  givenProgram(
     'systemctl',
     'case "$*" in "stop corosync") : >"$QUORATE_ROOT/stopped" ;; is-active*) [ ! -e "$QUORATE_ROOT/stopped" ] ;; esac',
   ),
 ]
 
 refuses('a node with guests does not leave the cluster', {
-  given: [...member, file('/etc/pve/nodes/n1/lxc/100.conf')],
+  given: [...member, givenFile('/etc/pve/nodes/n1/lxc/100.conf')],
   call: leave,
   says: 'guests: there are guests on it: n1:1',
 })
 
 refuses('a node does not leave the cluster if its cluster files cannot be saved', {
-  given: [...member, file(`${stateFolder}/adopted`)],
+  given: [...member, givenFile(`${hostStateFolder}/adopted`)],
   call: leave,
   says: 'state: cannot keep what it had of the cluster',
 })
@@ -138,74 +146,74 @@ refuses('a node does not leave the cluster while its corosync runs', {
 })
 
 refuses('a node is not reported as having left if pve-cluster does not start', {
-  given: [...member, failing('systemctl', "'start pve-cluster'")],
+  given: [...member, givenFailingProgram('systemctl', "'start pve-cluster'")],
   call: leave,
   says: 'state: pve-cluster does not start',
 })
 
-const cannotLeave = [...member, failing('mv', '*/etc/corosync/authkey*')]
+const cannotLeave = [...member, givenFailingProgram('mv', '*/etc/corosync/authkey*')]
 const notMoved = 'state: cannot move /etc/corosync/authkey away'
 
 refuses('a node that cannot leave says so if its cluster files cannot be restored', {
-  given: [...cannotLeave, failing('mv', '*/etc/corosync/corosync.conf')],
+  given: [...cannotLeave, givenFailingProgram('mv', '*/etc/corosync/corosync.conf')],
   call: leave,
   says: `${notMoved}; what it had of the cluster is in`,
 })
 
 refuses('a node that cannot leave says so if pve-cluster does not start again', {
-  given: [...cannotLeave, failing('systemctl', "'start pve-cluster'")],
+  given: [...cannotLeave, givenFailingProgram('systemctl', "'start pve-cluster'")],
   call: leave,
   says: `${notMoved}; everything is back in its place, but pve-cluster does not start`,
 })
 
 refuses('a node that cannot leave says so if corosync does not start again', {
-  given: [...cannotLeave, failing('systemctl', "'start corosync'")],
+  given: [...cannotLeave, givenFailingProgram('systemctl', "'start corosync'")],
   call: leave,
   says: `${notMoved}; everything is back in its place, but corosync does not start`,
 })
 
 refuses('a failed restart of the cluster services is reported', {
-  given: [failing('systemctl', 'restart*')],
+  given: [givenFailingProgram('systemctl', 'restart*')],
   call: 'cluster-restart',
   says: 'state: corosync and pve-cluster do not start',
 })
 
-const withHa: Setup = ({ root }) => simulateHa(join(root, '../bin'), { host: root }, join(root, '../ha'))
+const withHa: HostSetup = ({ root }) => simulateHa(join(root, '../bin'), { host: root }, join(root, '../ha'))
 const noteHa = ['note-ha s1 300', script]
-const haNote = file(`${stateFolder}/ha`, 's1 0 earlier-boot\n')
+const haNote = givenFile(`${hostStateFolder}/ha`, 's1 0 earlier-boot\n')
 
 refuses('HA is not changed while another process changes it', {
-  given: [withHa, failing('flock', '*5')],
+  given: [withHa, givenFailingProgram('flock', '*5')],
   call: noteHa,
   says: 'busy: another process tells HA something',
 })
 
 refuses('HA is not disarmed without the boot guard', {
-  given: [withHa, failing('systemctl', '*quorate-guard.service')],
+  given: [withHa, givenFailingProgram('systemctl', '*quorate-guard.service')],
   call: noteHa,
   says: 'state: cannot install the guard that arms HA again',
 })
 
 refuses('HA is not disarmed without the timer that arms it again', {
-  given: [withHa, failing('systemd-run')],
+  given: [withHa, givenFailingProgram('systemd-run')],
   call: noteHa,
   says: 'timer: systemd does not start the timer: broken',
 })
 
 refuses('HA is not disarmed if that cannot be recorded', {
-  given: [withHa, folderAt(`${stateFolder}/ha.tmp`)],
+  given: [withHa, givenFolder(`${hostStateFolder}/ha.tmp`)],
   call: noteHa,
   says: 'state: cannot write the note that HA is to be armed again',
 })
 
 refuses('HA is not reported as armed if ha-manager fails', {
-  given: [haNote, failing('ha-manager')],
+  given: [haNote, givenFailingProgram('ha-manager')],
   call: 'arm-ha s1',
   says: 'ha: ha-manager does not arm: broken',
 })
 
 refuses('a record of disarmed HA that cannot be removed is reported', {
-  given: [haNote, failing('rm', '*/quorate/ha')],
+  given: [haNote, givenFailingProgram('rm', '*/quorate/ha')],
   call: 'forget-ha s1',
   says: 'state: cannot remove the note',
 })

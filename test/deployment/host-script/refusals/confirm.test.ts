@@ -1,36 +1,36 @@
 /** What the host script refuses while a generation is confirmed, held or rolled back, and while a host is released. */
 import {
-  activated,
-  after,
-  armed,
-  failing,
-  file,
-  folderAt,
-  generation,
-  newFile,
+  givenActivated,
+  givenCall,
+  givenArmed,
+  givenFailingProgram,
+  givenFile,
+  givenFolder,
+  generationFolder,
+  newStagedFile,
   refusalSuite,
-  stateFolder,
+  hostStateFolder,
 } from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: confirming and rolling back')
 
-const confirmed = [...activated(), after('confirm', 'g1')]
+const confirmed = [...givenActivated(), givenCall('confirm', 'g1')]
 const unfinished = { call: 'confirm g1', changes: { state: 'confirmed' } }
 
 refuses('a step that was not activated is not prepared', {
-  given: armed(),
+  given: givenArmed(),
   call: 'prepare g1',
   says: 'state: generation g1 was not activated',
 })
 
 refuses('a step that was rolled back is not prepared', {
-  given: [...activated(), after('revert', 'g1')],
+  given: [...givenActivated(), givenCall('revert', 'g1')],
   call: 'prepare g1',
   says: 'overtaken: generation g1 is reverted',
 })
 
 refuses('a step that was rolled back is not confirmed', {
-  given: [...activated(), after('revert', 'g1')],
+  given: [...givenActivated(), givenCall('revert', 'g1')],
   call: 'confirm g1',
   says: 'overtaken: generation g1 is reverted',
 })
@@ -42,102 +42,102 @@ refuses('the units of a confirmed step are not stopped', {
 })
 
 refuses('a step is not reported as held if a unit does not stop', {
-  given: [...activated(), failing('systemctl', "'stop web.service'")],
+  given: [...givenActivated(), givenFailingProgram('systemctl', "'stop web.service'")],
   call: 'hold g1',
   says: 'failed:  systemctl stop web.service (broken)',
 })
 
 refuses('a held step is not confirmed if its units do not start again', {
-  given: [...activated(), after('hold', 'g1'), failing('systemctl', "'reload web.service'")],
+  given: [...givenActivated(), givenCall('hold', 'g1'), givenFailingProgram('systemctl', "'reload web.service'")],
   call: 'confirm g1',
   says: 'failed:  systemctl reload web.service (broken)',
 })
 
 refuses('a step stays unfinished if an adopted file cannot be saved', {
-  given: [...activated(), file(`${stateFolder}/adopted`)],
+  given: [...givenActivated(), givenFile(`${hostStateFolder}/adopted`)],
   ...unfinished,
   says: 'state: cannot keep what was here before',
 })
 
 refuses('a step stays unfinished if the list of managed files cannot be written', {
-  given: [...activated(), folderAt(`${stateFolder}/files.tmp`)],
+  given: [...givenActivated(), givenFolder(`${hostStateFolder}/files.tmp`)],
   ...unfinished,
   says: 'state: cannot write the list of managed files',
 })
 
 refuses('a step stays unfinished if the manifest cannot be written', {
-  given: [...activated(), failing('cp', '*/manifest.json.tmp')],
+  given: [...givenActivated(), givenFailingProgram('cp', '*/manifest.json.tmp')],
   ...unfinished,
   says: 'state: cannot write manifest.json',
 })
 
 refuses('a step stays unfinished if the new state cannot be synced', {
-  given: [...activated(), failing('sync', '*/files.tmp*')],
+  given: [...givenActivated(), givenFailingProgram('sync', '*/files.tmp*')],
   ...unfinished,
   says: 'state: cannot write down what is here now',
 })
 
 refuses('a step stays unfinished if the folders that it created cannot be recorded', {
   given: [
-    ...activated({ files: [{ ...newFile, path: '/etc/web/sites/new.conf', expect: 'absent' }] }),
-    folderAt(`${stateFolder}/folders.tmp`),
+    ...givenActivated({ files: [{ ...newStagedFile, path: '/etc/web/sites/new.conf', expect: 'absent' }] }),
+    givenFolder(`${hostStateFolder}/folders.tmp`),
   ],
   ...unfinished,
   says: 'state: cannot write the list of folders',
 })
 
 refuses('a step stays unfinished if its marker cannot be renamed', {
-  given: [...activated(), failing('mv', `*${generation}/done`)],
+  given: [...givenActivated(), givenFailingProgram('mv', `*${generationFolder}/done`)],
   ...unfinished,
   says: 'state: generation g1 cannot be closed',
 })
 
 refuses('a rollback of an armed step does not start if its marker cannot be renamed', {
-  given: [...activated(), failing('mv', '*/reverting')],
+  given: [...givenActivated(), givenFailingProgram('mv', '*/reverting')],
   call: 'revert g1',
   says: 'state: generation g1 cannot be taken back',
 })
 
 refuses('the boot guard restores no file if the marker of the step cannot be renamed', {
-  given: [...activated(), failing('mv', '*/reverting')],
+  given: [...givenActivated(), givenFailingProgram('mv', '*/reverting')],
   call: 'early',
   withoutFence: true,
   says: 'state: generation g1 cannot be taken back',
 })
 
 refuses('a rollback of a prepared step does not start if its marker cannot be renamed', {
-  given: [...activated(), after('prepare', 'g1'), failing('mv', '*/reverting')],
+  given: [...givenActivated(), givenCall('prepare', 'g1'), givenFailingProgram('mv', '*/reverting')],
   call: 'revert g1',
   says: 'state: generation g1 cannot be taken back',
 })
 
 refuses('a rollback is not reported as finished if its marker cannot be renamed', {
-  given: [...armed(), failing('mv', '*/reverted')],
+  given: [...givenArmed(), givenFailingProgram('mv', '*/reverted')],
   call: 'revert g1',
   says: 'state: generation g1 cannot be closed',
   changes: { state: 'reverting' },
 })
 
 refuses('a failed deployment is not reported as recorded if the record cannot be written', {
-  given: [folderAt(`${stateFolder}/failed.tmp`)],
+  given: [givenFolder(`${hostStateFolder}/failed.tmp`)],
   call: ['failed', 'failed LQ=='],
   says: 'state: cannot write in /var/lib/quorate',
 })
 
 refuses('a host with an armed step is not released', {
-  given: armed(),
+  given: givenArmed(),
   call: 'release apply',
   says: 'pending: generation g1 is still armed',
 })
 
 refuses('a host keeps its state if the boot guard cannot be disabled', {
-  given: [...confirmed, failing('systemctl', 'disable*')],
+  given: [...confirmed, givenFailingProgram('systemctl', 'disable*')],
   call: 'release apply',
   says: 'state: cannot remove the guard of the boot: broken',
 })
 
 refuses('a host is not reported as released if its state cannot be removed', {
-  given: [...confirmed, failing('rm', '*/manifest.json*')],
+  given: [...confirmed, givenFailingProgram('rm', '*/manifest.json*')],
   call: 'release apply',
   says: 'state: cannot remove what is in /var/lib/quorate: broken',
 })

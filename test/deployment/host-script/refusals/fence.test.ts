@@ -5,17 +5,17 @@ import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { hostScript } from '../../../../scripts/lib/deployment/host-script/host-script.ts'
-import { text } from '../../../../scripts/lib/deployment/host/host-side.ts'
+import { decodeBase64Text } from '../../../../scripts/lib/deployment/host/script-call.ts'
 import {
-  activated,
-  after,
-  failing,
-  file,
-  folderAt,
+  givenActivated,
+  givenCall,
+  givenFailingProgram,
+  givenFile,
+  givenFolder,
   refusalSuite,
-  staged,
-  stateFolder,
-  type Setup,
+  givenStaged,
+  hostStateFolder,
+  type HostSetup,
 } from './refusal-cases.ts'
 import { rawQuery } from '../../raw-calls.ts'
 
@@ -44,7 +44,7 @@ refuses('a line that is not a fence does not count as one', {
   says: 'input: the fence comes first',
 })
 
-const leasedByAnother: Setup = (host) =>
+const leasedByAnother: HostSetup = (host) =>
   rawQuery(host.session, 'host', 'lease', ['take'], [['lease', '600', 'other', 'LQ==', 'LQ==']], 60_000)
 
 refuses('the fence is not raised while another run holds the lease', {
@@ -55,7 +55,7 @@ refuses('the fence is not raised while another run holds the lease', {
 })
 
 refuses('a fence that cannot be written is not reported as raised', {
-  given: [folderAt(`${stateFolder}/fence.tmp`)],
+  given: [givenFolder(`${hostStateFolder}/fence.tmp`)],
   call: ['fence', 'raise 2 token'],
   withoutFence: true,
   says: 'state: cannot write the fence',
@@ -71,32 +71,37 @@ refuses('a lease that another run holds is not renewed', {
 })
 
 refuses('a lease that cannot be written is not granted', {
-  given: [folderAt(`${stateFolder}/lease.tmp`)],
+  given: [givenFolder(`${hostStateFolder}/lease.tmp`)],
   ...takeLease,
   says: 'state: cannot change the lease',
 })
 
 refuses('no lease is granted while another process holds the state lock', {
-  given: [failing('flock')],
+  given: [givenFailingProgram('flock')],
   ...takeLease,
   says: 'busy: another process has held /var/lib/quorate/lock',
 })
 
 refuses('no lease is granted if the state folder cannot be created', {
-  given: [(host) => rmSync(join(host.root, stateFolder), { recursive: true }), file(stateFolder)],
+  given: [(host) => rmSync(join(host.root, hostStateFolder), { recursive: true }), givenFile(hostStateFolder)],
   ...takeLease,
   says: 'state: cannot make /var/lib/quorate',
 })
 
 refuses('the fence is not raised if the state format cannot be recorded', {
-  given: [folderAt(`${stateFolder}/format`), folderAt(`${stateFolder}/format.tmp`)],
+  given: [givenFolder(`${hostStateFolder}/format`), givenFolder(`${hostStateFolder}/format.tmp`)],
   call: ['fence', 'raise 2 token'],
   withoutFence: true,
   says: 'state: cannot write in /var/lib/quorate',
 })
 
 refuses('the fence is not raised if damaged state cannot be repaired from its copy', {
-  given: [...activated(), after('confirm', 'g1'), file(`${stateFolder}/files`), folderAt(`${stateFolder}/files.tmp`)],
+  given: [
+    ...givenActivated(),
+    givenCall('confirm', 'g1'),
+    givenFile(`${hostStateFolder}/files`),
+    givenFolder(`${hostStateFolder}/files.tmp`),
+  ],
   call: ['fence', 'raise 2 token'],
   withoutFence: true,
   says: 'state: cannot write /var/lib/quorate/files anew',
@@ -105,7 +110,7 @@ refuses('the fence is not raised if damaged state cannot be repaired from its co
 refuses('an unknown verb is refused', { call: 'dance', says: 'input: there is no verb dance' })
 
 refuses('no generation is opened while an earlier one is unfinished', {
-  given: [staged()],
+  given: [givenStaged()],
   call: 'open g2',
   says: 'pending: generation g1 is still staged',
 })
@@ -115,13 +120,13 @@ function rawCall(call: string, options: SpawnSyncOptions): string {
   const input = `${hostScript}\nmain '${call}\nfence\t1\ttoken\nend'\n`
   const { stdout } = spawnSync('/bin/sh', ['-s'], { ...options, input, encoding: 'utf8' })
   const [, code, reason] = /^refused\t(\w+)\t(.*)$/m.exec(stdout) ?? []
-  return `${code}: ${text(reason)}`
+  return `${code}: ${decodeBase64Text(reason)}`
 }
 
 test('the name of a generation or step cannot be a path', ({ host }) => {
   const env = { QUORATE_ROOT: host.root, PATH: `${join(host.root, '../bin')}:/usr/bin:/bin` }
   assert.is(rawCall('open ../g1', { env }), 'input: not the name of a generation')
-  assert.not.ok(existsSync(join(host.root, stateFolder, 'g1')))
+  assert.not.ok(existsSync(join(host.root, hostStateFolder, 'g1')))
   assert.is(rawCall('discard ../g1', { env }), 'input: not the name of a generation')
   assert.is(rawCall('forget-ha ../g1', { env }), 'input: not the name of a step')
 })

@@ -1,28 +1,36 @@
 /** The host script refuses to answer if it cannot read something, because an empty answer would be taken for a fact. */
-import { failing, file, intercept, path, program, refusalSuite, stateFolder } from './refusal-cases.ts'
+import {
+  givenFailingProgram,
+  givenFile,
+  givenProgramHook,
+  managedFilePath,
+  givenProgram,
+  refusalSuite,
+  hostStateFolder,
+} from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: inspecting')
 
 const guest = '/etc/pve/nodes/n1/lxc/100.conf'
 /** Only once, because base64 also encodes the refusal. */
-const base64Fails = intercept('base64', '-w0', '! mkdir "$QUORATE_ROOT/failed" 2>/dev/null || exit 1')
+const base64Fails = givenProgramHook('base64', '-w0', '! mkdir "$QUORATE_ROOT/failed" 2>/dev/null || exit 1')
 
 refuses('a list of managed files that cannot be read is not taken for an empty one', {
-  given: [file(`${stateFolder}/files`), failing('cat', '*/quorate/files')],
+  given: [givenFile(`${hostStateFolder}/files`), givenFailingProgram('cat', '*/quorate/files')],
   call: 'inspect',
   withoutFence: true,
   says: 'state: /var/lib/quorate/files cannot be read',
 })
 
 refuses('a damaged list of managed files without a copy is refused', {
-  given: [file(`${stateFolder}/files`, `${path}\t0644\n`)],
+  given: [givenFile(`${hostStateFolder}/files`, `${managedFilePath}\t0644\n`)],
   call: 'inspect',
   withoutFence: true,
   says: 'state: /var/lib/quorate/files is damaged, and has no copy',
 })
 
 refuses('a guest whose configuration cannot be read is not taken for a missing one', {
-  given: [file(guest, 'memory: 512\n'), failing('awk', '*/100.conf')],
+  given: [givenFile(guest, 'memory: 512\n'), givenFailingProgram('awk', '*/100.conf')],
   call: ['inspect', `path ${guest}`],
   withoutFence: true,
   says: 'state: the definitions of guests cannot be looked through',
@@ -30,14 +38,14 @@ refuses('a guest whose configuration cannot be read is not taken for a missing o
 
 refuses('a file that cannot be read is not taken for an empty one', {
   given: [base64Fails],
-  call: ['inspect', `text ${path}`],
+  call: ['inspect', `text ${managedFilePath}`],
   withoutFence: true,
-  says: `state: ${path} cannot be read`,
+  says: `state: ${managedFilePath} cannot be read`,
 })
 
 refuses('a file whose mode cannot be read is not shown', {
-  given: [failing('stat')],
-  call: ['show', `path ${path}`],
+  given: [givenFailingProgram('stat')],
+  call: ['show', `path ${managedFilePath}`],
   withoutFence: true,
   says: 'state: what is in place cannot be read: broken',
 })
@@ -55,14 +63,14 @@ refuses('a line that probe does not know is not run', {
 })
 
 refuses('a probe whose output cannot be read is not taken for a silent one', {
-  given: [failing('wc')],
+  given: [givenFailingProgram('wc')],
   call: ['probe 20', 'run echo hello'],
   withoutFence: true,
   says: 'scratch: what a command said cannot be read any more',
 })
 
 refuses('a list of sockets that cannot be read is not taken for an empty one', {
-  given: [program('ss', 'exit 0'), base64Fails],
+  given: [givenProgram('ss', 'exit 0'), base64Fails],
   call: 'sockets',
   withoutFence: true,
   says: 'state: the output of ss cannot be read',

@@ -1,34 +1,34 @@
 /** What the host script refuses while a generation is opened, staged, checked or discarded. */
-import { sha } from '../../local-host.ts'
+import { contentSha256 } from '../../local-host.ts'
 import {
-  after,
-  armed,
-  failing,
-  file,
-  fileLine,
-  fullDiskAt,
-  folderAt,
-  generation,
-  path,
-  program,
+  givenCall,
+  givenArmed,
+  givenFailingProgram,
+  givenFile,
+  stagedFileLine,
+  givenFullDisk,
+  givenFolder,
+  generationFolder,
+  managedFilePath,
+  givenProgram,
   refusalSuite,
-  staged,
-  stateFolder,
+  givenStaged,
+  hostStateFolder,
 } from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: staging')
 
-const opened = after('open', 'g1')
+const opened = givenCall('open', 'g1')
 const guest = '/etc/pve/nodes/n1/lxc/100.conf'
 
 refuses('a generation that exists is not opened again', {
-  given: [file(`${generation}/done`)],
+  given: [givenFile(`${generationFolder}/done`)],
   call: 'open g1',
   says: 'state: cannot make generation g1',
 })
 
 refuses('no generation is opened while an update is running', {
-  given: [file(`${stateFolder}/task/log`)],
+  given: [givenFile(`${hostStateFolder}/task/log`)],
   call: 'open g1',
   says: 'pending: an update is not finished',
 })
@@ -40,109 +40,109 @@ refuses('a line that stage does not know is refused', {
 })
 
 refuses('a damaged upload of the rollback script is refused', {
-  given: [opened, file(`${generation}/host.sh`, 'half')],
-  call: ['stage g1', `sum host.sh ${sha('whole')}`],
+  given: [opened, givenFile(`${generationFolder}/host.sh`, 'half')],
+  call: ['stage g1', `sum host.sh ${contentSha256('whole')}`],
   says: 'hash: host.sh did not arrive as it was sent',
 })
 
 refuses('a generation is not staged if its plan cannot be synced', {
-  given: [opened, failing('sync', '*/plan.copy*')],
+  given: [opened, givenFailingProgram('sync', '*/plan.copy*')],
   call: 'stage g1',
   says: 'state: the staged files cannot be made to last',
 })
 
 refuses('staging fails if its marker cannot be synced', {
-  given: [opened, failing('sync', '*/staged*')],
+  given: [opened, givenFailingProgram('sync', '*/staged*')],
   call: 'stage g1',
   says: 'state: cannot mark the generation as staged',
   changes: { state: 'staged' },
 })
 
 refuses('a file is not staged if its old content cannot be saved', {
-  given: [opened, failing('cp', '*/old/0')],
-  call: ['stage g1', fileLine({})],
-  says: `changed: cannot keep the old ${path}`,
+  given: [opened, givenFailingProgram('cp', '*/old/0')],
+  call: ['stage g1', stagedFileLine({})],
+  says: `changed: cannot keep the old ${managedFilePath}`,
 })
 
 refuses('a new file is not staged if its absence cannot be recorded', {
-  given: [opened, folderAt(`${generation}/old/0.is`)],
-  call: ['stage g1', fileLine({ at: '/etc/web/new.conf', expect: 'absent' })],
+  given: [opened, givenFolder(`${generationFolder}/old/0.is`)],
+  call: ['stage g1', stagedFileLine({ at: '/etc/web/new.conf', expect: 'absent' })],
   says: 'state: what /etc/web/new.conf was cannot be written down',
 })
 
 refuses('saved content is not read from outside the generations', {
   given: [opened],
-  call: ['stage g1', fileLine({ from: '../../../../etc/web/web.conf' })],
+  call: ['stage g1', stagedFileLine({ from: '../../../../etc/web/web.conf' })],
   says: 'input: not a kept file',
 })
 
 refuses('a file is not staged if its key is gone', {
   given: [opened],
-  call: ['stage g1', fileLine({ from: 'keys/gone.pem' })],
-  says: `state: the key for ${path} is not here any more`,
+  call: ['stage g1', stagedFileLine({ from: 'keys/gone.pem' })],
+  says: `state: the key for ${managedFilePath} is not here any more`,
 })
 
 refuses('a rollback is not staged if the saved content is gone', {
   given: [opened],
-  call: ['stage g1', fileLine({ from: 'g0/old/0' })],
-  says: `state: the old ${path} is not kept here any more`,
+  call: ['stage g1', stagedFileLine({ from: 'g0/old/0' })],
+  says: `state: the old ${managedFilePath} is not kept here any more`,
 })
 
 refuses('a file that pmxcfs copies has to exist', {
   given: [opened],
-  call: ['stage g1', fileLine({ op: 'copy', at: '/etc/web/copy.conf', expect: 'absent', prefix: 'version' })],
+  call: ['stage g1', stagedFileLine({ op: 'copy', at: '/etc/web/copy.conf', expect: 'absent', prefix: 'version' })],
   says: 'changed: /etc/web/copy.conf is not there',
 })
 
 refuses('a file that pmxcfs copies is not staged without its rollback version', {
-  given: [opened, folderAt(`${generation}/old/0.back`)],
-  call: ['stage g1', fileLine({ op: 'copy', prefix: 'version' })],
-  says: `state: the old ${path} cannot be kept`,
+  given: [opened, givenFolder(`${generationFolder}/old/0.back`)],
+  call: ['stage g1', stagedFileLine({ op: 'copy', prefix: 'version' })],
+  says: `state: the old ${managedFilePath} cannot be kept`,
 })
 
 refuses('a guest is not staged if its configuration cannot be read', {
-  given: [opened, file(guest, 'memory: 512\n'), failing('awk')],
-  call: ['stage g1', fileLine({ at: guest, expect: 'absent' })],
+  given: [opened, givenFile(guest, 'memory: 512\n'), givenFailingProgram('awk')],
+  call: ['stage g1', stagedFileLine({ at: guest, expect: 'absent' })],
   says: 'state: the definition of a guest cannot be looked through',
 })
 
 refuses('validation fails if the checkers cannot be started', {
-  given: [staged(), program('unshare', 'exit 1'), file(`${generation}/host.sh`, 'exit 1\n')],
+  given: [givenStaged(), givenProgram('unshare', 'exit 1'), givenFile(`${generationFolder}/host.sh`, 'exit 1\n')],
   call: ['validate g1 20', 'run true'],
   withoutFence: true,
   says: 'state: the checkers cannot be run',
 })
 
 refuses('an armed generation is not discarded', {
-  given: armed(),
+  given: givenArmed(),
   call: 'discard g1',
   says: 'state: generation g1 is armed',
 })
 
 refuses('a generation that cannot be removed is not reported as discarded', {
-  given: [staged(), failing('rm', '*/generations/g1')],
+  given: [givenStaged(), givenFailingProgram('rm', '*/generations/g1')],
   call: 'discard g1',
   says: 'state: cannot remove generation g1',
 })
 
 refuses('an armed generation is not recorded as up to date', {
-  given: armed({ files: [] }),
+  given: givenArmed({ files: [] }),
   call: 'record g1',
   says: 'state: generation g1 is armed',
 })
 
 refuses('a damaged upload of a file is refused, and the file is named', {
-  given: [opened, file(`${generation}/new/0`, 'half')],
-  call: ['stage g1', fileLine({})],
-  says: `hash: ${path} did not arrive as it was sent`,
+  given: [opened, givenFile(`${generationFolder}/new/0`, 'half')],
+  call: ['stage g1', stagedFileLine({})],
+  says: `hash: ${managedFilePath} did not arrive as it was sent`,
 })
 
 /** Reading /dev/full never ends, so sha256sum must not get that far. */
-const planOnFullDisk = [opened, fullDiskAt(`${generation}/plan`), failing('sha256sum')]
+const planOnFullDisk = [opened, givenFullDisk(`${generationFolder}/plan`), givenFailingProgram('sha256sum')]
 
 refuses('a generation is not staged if a file cannot be added to its plan', {
   given: planOnFullDisk,
-  call: ['stage g1', fileLine({ op: 'remove', at: '/etc/web/gone.conf', expect: 'absent' })],
+  call: ['stage g1', stagedFileLine({ op: 'remove', at: '/etc/web/gone.conf', expect: 'absent' })],
   says: 'state: the plan cannot be written down',
 })
 

@@ -1,11 +1,20 @@
 /** What the host script refuses when it installs packages, creates guests, runs long commands and generates keys. */
-import { failing, file, folderAt, fullDiskAt, intercept, program, refusalSuite, stateFolder } from './refusal-cases.ts'
+import {
+  givenFailingProgram,
+  givenFile,
+  givenFolder,
+  givenFullDisk,
+  givenProgramHook,
+  givenProgram,
+  refusalSuite,
+  hostStateFolder,
+} from './refusal-cases.ts'
 
 const { test, refuses } = refusalSuite('host script: packages, guests, tasks and keys')
 
-const packages = `${stateFolder}/packages`
+const packages = `${hostStateFolder}/packages`
 const script = 'script Og=='
-const idle = intercept('systemctl', "'is-active quorate-packages.service'", 'echo inactive; exit 3')
+const idle = givenProgramHook('systemctl', "'is-active quorate-packages.service'", 'echo inactive; exit 3')
 
 refuses('a second installation does not start while one is running', {
   call: ['packages plan', 'package tinc'],
@@ -25,43 +34,43 @@ refuses('a line that packages does not know is refused', {
 })
 
 refuses('an installation does not start without its state folder', {
-  given: [idle, file(packages)],
+  given: [idle, givenFile(packages)],
   call: 'packages plan',
   says: 'state: cannot write in /var/lib/quorate/packages',
 })
 
 refuses('an installation does not start without its script', {
-  given: [idle, folderAt(`${packages}/host.sh.tmp`)],
+  given: [idle, givenFolder(`${packages}/host.sh.tmp`)],
   call: ['packages plan', script],
   says: 'state: cannot write the script that installs packages',
 })
 
 refuses('an installation does not start while the result of the last one is still there', {
-  given: [idle, folderAt(`${packages}/ended`)],
+  given: [idle, givenFolder(`${packages}/ended`)],
   call: 'packages plan',
   says: 'state: cannot write in /var/lib/quorate/packages',
 })
 
 refuses('an installation does not start if new units cannot be kept from starting', {
-  given: [idle, failing('systemctl', 'daemon-reload')],
+  given: [idle, givenFailingProgram('systemctl', 'daemon-reload')],
   call: ['packages install', 'package tinc'],
   says: 'state: cannot write down which units are to wait for their files',
 })
 
 refuses('an installation that systemd does not start is refused', {
-  given: [idle, failing('systemd-run')],
+  given: [idle, givenFailingProgram('systemd-run')],
   call: ['packages plan', 'package tinc'],
   says: 'unit: systemd does not start the installation: broken',
 })
 
 refuses('a new unit that cannot be disabled is reported', {
-  given: [failing('systemctl', 'disable*')],
+  given: [givenFailingProgram('systemctl', 'disable*')],
   call: ['held', 'off tinc.service'],
   says: 'failed: tinc.service cannot be stopped and disabled',
 })
 
 refuses('a list of disabled units that cannot be synced is reported', {
-  given: [file(`${packages}/held`, 'tinc.service\n'), failing('sync', '*/held.tmp')],
+  given: [givenFile(`${packages}/held`, 'tinc.service\n'), givenFailingProgram('sync', '*/held.tmp')],
   call: 'held',
   says: 'state: cannot write in /var/lib/quorate/packages',
 })
@@ -72,25 +81,25 @@ refuses('a guest is not created without a numeric VMID', {
 })
 
 refuses('a guest is not created without its script', {
-  given: [folderAt(`${stateFolder}/making/100.sh.tmp`)],
+  given: [givenFolder(`${hostStateFolder}/making/100.sh.tmp`)],
   call: ['make 100', script],
   says: 'state: cannot write in /var/lib/quorate',
 })
 
 refuses('a guest is not created if that cannot be recorded', {
-  given: [folderAt(`${stateFolder}/making/100.tmp`)],
+  given: [givenFolder(`${hostStateFolder}/making/100.tmp`)],
   call: ['make 100', script],
   says: 'state: cannot write down that it begins',
 })
 
 refuses('the creation of a guest that systemd does not start is refused', {
-  given: [failing('systemd-run')],
+  given: [givenFailingProgram('systemd-run')],
   call: ['make 100', script],
   says: 'timer: systemd does not start it: broken',
 })
 
 refuses('a guest is not recorded without a numeric VMID', {
-  given: [file('/etc/pve/.version')],
+  given: [givenFile('/etc/pve/.version')],
   call: ['seen', 'guest ../100 wiki'],
   says: 'input: this is no VMID',
 })
@@ -101,19 +110,19 @@ refuses('a guest is not reported as recorded while /etc/pve is not mounted', {
 })
 
 refuses('only pct and qm are run to stop a guest', {
-  given: [file('/etc/pve/.version')],
+  given: [givenFile('/etc/pve/.version')],
   call: ['stop true 100', 'name wiki'],
   says: 'input: this is no tool for guests',
 })
 
 refuses('a guest that does not shut down is not recorded as stopped', {
-  given: [file('/etc/pve/.version'), failing('pct')],
+  given: [givenFile('/etc/pve/.version'), givenFailingProgram('pct')],
   call: ['stop pct 100', 'name wiki'],
   says: 'guests: pct shutdown 100: broken',
 })
 
 refuses('a stopped guest that cannot be recorded is reported', {
-  given: [program('pct', 'exit 0')],
+  given: [givenProgram('pct', 'exit 0')],
   call: ['stop pct 100', 'name wiki'],
   says: 'pmxcfs: /etc/pve takes no change',
 })
@@ -121,37 +130,37 @@ refuses('a stopped guest that cannot be recorded is reported', {
 const task = ['task t1', 'run true']
 
 refuses('a long command does not start while one of an earlier run is running', {
-  given: [file(`${stateFolder}/task/log`)],
+  given: [givenFile(`${hostStateFolder}/task/log`)],
   call: task,
   says: 'busy: a command of an earlier run is still at work',
 })
 
 refuses('a long command does not start without its state folder', {
-  given: [file(`${stateFolder}/task`)],
+  given: [givenFile(`${hostStateFolder}/task`)],
   call: task,
   says: 'state: cannot write in /var/lib/quorate/task',
 })
 
 refuses('a long command that systemd does not start is refused', {
-  given: [failing('systemd-run')],
+  given: [givenFailingProgram('systemd-run')],
   call: task,
   says: 'unit: systemd does not start it: broken',
 })
 
 refuses('a key that cannot be generated is reported', {
-  given: [failing('openssl')],
+  given: [givenFailingProgram('openssl')],
   call: ['keys', 'key vpn'],
   says: 'key: the key vpn cannot be made: broken',
 })
 
 refuses('a damaged key is not reported as a public key', {
-  given: [file(`${stateFolder}/keys/vpn.pem`, 'damaged\n')],
+  given: [givenFile(`${hostStateFolder}/keys/vpn.pem`, 'damaged\n')],
   call: ['keys', 'key vpn'],
-  says: `key: ${stateFolder}/keys/vpn.pem holds no key`,
+  says: `key: ${hostStateFolder}/keys/vpn.pem holds no key`,
 })
 
 refuses('an installation does not start if a package cannot be added to its list', {
-  given: [idle, fullDiskAt(`${packages}/wanted`)],
+  given: [idle, givenFullDisk(`${packages}/wanted`)],
   call: ['packages plan', 'package tinc'],
   says: 'state: cannot write in /var/lib/quorate/packages',
 })

@@ -1,10 +1,10 @@
-import { shipped, shippedAndGuests, type Section } from '../row.ts'
+import { shippedDoubles, shippedAndGuests, type ContractSection } from '../row.ts'
 
 const json = '--output-format json'
 const offline = 'dir: away\\n\\tpath /mnt/away\\n\\tcontent backup\\n\\tis_mountpoint yes'
 const isolated = '--onboot 0 --protection 0 --tags restored --bwlimit 1024000'
 
-export const storage: Section = {
+export const storage: ContractSection = {
   name: 'storage',
   nodes: 'one',
   given: `storages '${offline}'; vm 301`,
@@ -46,26 +46,26 @@ export const storage: Section = {
       title: 'the content for a VMID has its disks',
       call: `pvesh get /nodes/pve1/storage/disks/content --vmid 301 ${json}`,
       json: { volid: /^disks:\S*vm-301-disk-0/, vmid: 301, content: 'images' },
-      doubles: shipped,
+      doubles: shippedDoubles,
       except: { guests: 'it has backups only' },
     },
     {
       title: 'the content for any VMID has the images to import, without a VMID',
       call: `pvesh get /nodes/pve1/storage/local/content --vmid 399 ${json}`,
       json: { volid: /^local:import\//, content: 'import', vmid: undefined },
-      doubles: shipped,
+      doubles: shippedDoubles,
       except: { guests: 'it has backups only' },
     },
     {
       title: 'an image has its virtual size in bytes',
       call: `pvesh get "/nodes/pve1/storage/local/content/$image" ${json}`,
       json: { size: Number },
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
   ],
 }
 
-export const backups: Section = {
+export const backups: ContractSection = {
   name: 'backups',
   nodes: 'one',
   given: 'storages; container 310; vm 311',

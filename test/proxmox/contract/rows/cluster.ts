@@ -1,31 +1,31 @@
-import { shipped, type Section } from '../row.ts'
+import { shippedDoubles, type ContractSection } from '../row.ts'
 
 const add = 'pvecm add "$address1" --use_ssh 1 --nodeid 2 --votes 1'
-/** The kernel caches for one second the file mode by which pvecm checks the quorum. */
+/** pvecm checks the quorum through a file mode, which the kernel caches for one second. */
 const waitForCache = 'sleep 1'
 
-export const forming: Section = {
+export const clusterForming: ContractSection = {
   name: 'forming',
   nodes: 'separate',
   rows: [
-    { title: 'pvecm apiver needs no cluster', call: 'pvecm apiver', stdout: /^\d+\n$/, doubles: shipped },
+    { title: 'pvecm apiver needs no cluster', call: 'pvecm apiver', stdout: /^\d+\n$/, doubles: shippedDoubles },
     {
       title: 'pvecm updatecerts takes a value for --silent',
       call: 'pvecm updatecerts --silent 1',
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvecm create writes corosync.conf and a key',
       call: 'pvecm create contract --nodeid 1 --votes 1 --link0 "$address1,priority=5"',
       effect: ['wait_for is_writable; ls "$R/etc/corosync"', /^authkey\ncorosync.conf$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvecm create fails on a node that is in a cluster',
       call: 'pvecm create other',
       exit: 'nonzero',
       stderr: /cluster config '\/etc\/pve\/corosync.conf' already exists/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvecm add exits 0 if its task fails',
@@ -35,7 +35,7 @@ export const forming: Section = {
         /^detected the following error\(s\):\n\* link0: cannot use IP '198.51.100.99', not found on local node!\n+$/,
       stderr: /^Check if node may join a cluster failed!\n$/,
       effect: ['in_cluster || echo alone', /alone/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvecm add ends with a line that says so, and replaces /etc/pve',
@@ -44,7 +44,7 @@ export const forming: Section = {
       call: `${add} --link0 "$address2"`,
       stdout: /successfully added node 'pve2' to cluster.\n$/,
       effect: ['wait_for is_writable; ls "$pve/"', /^(?![^]*\bown\b)[^]*corosync.conf/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'corosync.conf has sorted keys, and a version that each join raises',
@@ -52,26 +52,26 @@ export const forming: Section = {
       call: 'cat "$pve/corosync.conf"',
       stdout:
         /^ {2}node \{\n {4}name: pve2\n {4}nodeid: 2\n {4}quorum_votes: 1\n {4}ring0_addr: [\d.]+\n {2}\}\n[^]*^totem \{\n {2}cluster_name: contract\n {2}config_version: 2\n {2}interface \{\n {4}knet_link_priority: 5\n {4}linknumber: 0\n/m,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: '.members has the quorum, and which nodes are online',
       file: '.members',
       call: 'cat "$pve/.members"',
       json: { cluster: { quorate: 1 }, nodelist: { pve2: { online: 1 } } },
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'each node has its SSH host key under its name',
       file: 'nodes/*/ssh_known_hosts',
       call: 'cat "$pve/nodes/pve2/ssh_known_hosts"',
       stdout: /^pve2 ssh-rsa \S+/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
   ],
 }
 
-export const leaving: Section = {
+export const clusterLeaving: ContractSection = {
   name: 'leaving',
   nodes: 'cluster',
   rows: [
@@ -80,7 +80,7 @@ export const leaving: Section = {
       call: 'pvecm delnode pve9',
       exit: 'nonzero',
       stderr: /Node\/IP: pve9 is not a known host of the cluster/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: '.members does not claim a quorum on a node whose corosync has stopped',
@@ -89,7 +89,7 @@ export const leaving: Section = {
       file: '.members',
       call: 'cat "$pve/.members"',
       stdout: /^(?![^]*"quorate": 1)\{/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: '.members says when a node has lost the quorum',
@@ -97,7 +97,7 @@ export const leaving: Section = {
       file: '.members',
       call: 'cat "$pve/.members"',
       json: { cluster: { quorate: 0 } },
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvecm delnode fails without a quorum',
@@ -105,13 +105,13 @@ export const leaving: Section = {
       call: 'pvecm delnode pve2',
       exit: 'nonzero',
       stderr: /cluster not ready - no quorum\?/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvecm expected 1 makes /etc/pve writable again',
       call: 'pvecm expected 1',
       effect: ['wait_for is_writable && echo writable', /writable/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvecm delnode removes a node that is off, and leaves its folder',
@@ -121,7 +121,7 @@ export const leaving: Section = {
         'grep name: "$pve/corosync.conf"; ls "$pve/nodes"',
         /^ *name: pve1\n *cluster_name: contract\npve1\npve2\n$/,
       ],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
   ],
 }

@@ -1,10 +1,10 @@
-import type { Section } from '../row.ts'
+import type { ContractSection } from '../row.ts'
 
 const json = '--output-format json'
 const rule = (id: string) => `node-affinity: ${id}\\n\\tnodes pve1\\n\\tresources vm:501\\n\\n`
 
-/** What a step reads back. Test doubles are never asked, because they have no parsers. */
-export const configuration: Section = {
+/** The calls with which a step reads its configuration back. They never go to test doubles, which have no parsers. */
+export const configuration: ContractSection = {
   name: 'configuration',
   nodes: 'one',
   given: 'storages',

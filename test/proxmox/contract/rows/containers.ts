@@ -1,9 +1,9 @@
-import { shipped, shippedAndGuests, type Section } from '../row.ts'
+import { shippedDoubles, shippedAndGuests, type ContractSection } from '../row.ts'
 
 const small = '--rootfs disks:1 --unprivileged 1'
 const noProcesses = 'its guests run no programs'
 
-export const containerCreation: Section = {
+export const containerCreation: ContractSection = {
   name: 'container-creation',
   nodes: 'one',
   given: 'storages; provide_images',
@@ -17,21 +17,21 @@ export const containerCreation: Section = {
         'conf 101',
         /^hostname: wiki\nmemory: 256\nmp0: disks:\S*vm-101-disk-1\S*,mp=\/srv,backup=1,size=1G\nnet0: name=eth0,bridge=vmbr0,gw=192.0.2.1,hwaddr=[\dA-F:]{17},ip=192.0.2.101\/24,mtu=1400,type=veth\nonboot: 0\n(?:ostype: debian\n)?rootfs: disks:\S*vm-101-disk-0\S*,size=1G\nstartup: order=2\nswap: 0\ntags: a;b\nunprivileged: 1\n$/m,
       ],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: '.vmlist names the node and the type of each guest',
       file: '.vmlist',
       call: 'cat "$pve/.vmlist"',
       json: { ids: { 101: { node: 'pve1', type: 'lxc' } } },
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct create refuses a VMID that is taken',
       call: `pct create 101 "$template" ${small}`,
       exit: 'nonzero',
       stderr: /CT 101 already exists on node 'pve1'/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct create fails under umask 077, and leaves no configuration',
@@ -40,7 +40,7 @@ export const containerCreation: Section = {
       exit: 'nonzero',
       stderr: /unable to create CT 102 - /,
       effect: ['conf 102', /^absent$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct create fails without its template',
@@ -48,7 +48,7 @@ export const containerCreation: Section = {
       exit: 'nonzero',
       stderr: /volume 'local:vztmpl\/nothing_1_amd64.tar.zst' does not exist/,
       effect: ['conf 103', /^absent$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct create fails for an unknown storage',
@@ -56,12 +56,12 @@ export const containerCreation: Section = {
       exit: 'nonzero',
       stderr: /storage 'nowhere' does not exist/,
       effect: ['conf 103', /^absent$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
   ],
 }
 
-export const containerPower: Section = {
+export const containerPower: ContractSection = {
   name: 'container-power',
   nodes: 'one',
   given: 'storages; debian_container 110',
@@ -70,14 +70,14 @@ export const containerPower: Section = {
       title: 'pct status of a stopped container',
       call: 'pct status 110',
       stdout: /^status: stopped\n$/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct status fails for a container that this node does not have',
       call: 'pct status 119',
       exit: 'nonzero',
       stderr: /^Configuration file 'nodes\/pve1\/lxc\/119.conf' does not exist$/m,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct exec fails for a stopped container',
@@ -98,14 +98,14 @@ export const containerPower: Section = {
       call: 'pct shutdown 110 --timeout 60 --forceStop 1',
       exit: 'nonzero',
       stderr: /CT 110 not running/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct reboot fails for a stopped container',
       call: 'pct reboot 110 --timeout 60',
       exit: 'nonzero',
       stderr: /VM 110 not running/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct start fails if its task does',
@@ -113,7 +113,7 @@ export const containerPower: Section = {
       call: 'pct start 110',
       exit: 'nonzero',
       stderr: /startup for container '110' failed/,
-      doubles: shipped,
+      doubles: shippedDoubles,
       except: { guests: 'every start succeeds' },
     },
     {
@@ -126,7 +126,7 @@ export const containerPower: Section = {
       title: 'pct status of a running container',
       call: 'pct status 110',
       stdout: /^status: running\n$/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct start fails for a running container',
@@ -168,14 +168,14 @@ export const containerPower: Section = {
       given: 'wait_for_container 110',
       call: 'pct shutdown 110 --timeout 60 --forceStop 1',
       effect: ['pct status 110 && pct start 110', /^status: stopped$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     { title: 'pct stop', call: 'pct stop 110', doubles: shippedAndGuests },
     { title: 'pct destroy', call: 'pct destroy 110', effect: ['conf 110', /^absent$/m], doubles: shippedAndGuests },
   ],
 }
 
-export const containerChanges: Section = {
+export const containerChanges: ContractSection = {
   name: 'container-changes',
   nodes: 'one',
   given: 'storages; container 120; pct start 120',
@@ -185,13 +185,13 @@ export const containerChanges: Section = {
       title: 'pct set changes memory, cores and options of a running container at once',
       call: 'pct set 120 --memory 384 --swap 64 --cores 2 --onboot 1 --startup order=3 --tags b --protection 0 --digest "$(digest 120)"',
       effect: ['conf 120', /^(?![^]*pending)[^]*cores: 2\n[^]*memory: 384\n[^]*onboot: 1\n[^]*swap: 64\n/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct set --delete removes options',
       call: 'pct set 120 --delete startup,tags,onboot',
       effect: ['conf 120', /^(?![^]*(?:startup|tags|onboot))/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct set takes the properties of a NIC in any order, and applies them at once',
@@ -200,33 +200,33 @@ export const containerChanges: Section = {
         'conf 120',
         /^(?![^]*pending)[^]*\nnet1: name=eth1,bridge=vmbr0,hwaddr=\S{17},ip=198.51.100.120\/24,type=veth\n/,
       ],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct set adds a mount point to a running container at once',
       call: 'pct set 120 --mp0 disks:1,mp=/srv,backup=1',
       effect: ['conf 120', /^(?![^]*pending)[^]*\nmp0: disks:\S*vm-120-disk-1\S*,mp=\/srv,backup=1,size=1G\n/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct set refuses a stale digest',
       call: `pct set 120 --cores 1 --digest ${'0'.repeat(40)}`,
       exit: 'nonzero',
       stderr: /detected modified configuration/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct set refuses an unknown option',
       call: 'pct set 120 --colour red',
       exit: 'nonzero',
       stderr: /^Unknown option: colour\n400 unable to parse option$/m,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct resize grows a disk',
       call: 'pct resize 120 mp0 2G',
       effect: ['conf 120', /^mp0: .*,size=2G$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct resize exits 0 if its task fails',
@@ -234,21 +234,21 @@ export const containerChanges: Section = {
       call: 'pct resize 120 mp0 9000000000G',
       stderr: /qemu-img/,
       effect: ['repair_resize; conf 120', /^mp0: .*,size=2G$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct resize refuses a smaller size before its task begins',
       call: 'pct resize 120 mp0 1G',
       exit: 'nonzero',
       stderr: /unable to shrink disk size/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct resize refuses the current size',
       call: 'pct resize 120 mp0 2G',
       exit: 'nonzero',
       stderr: /disk is already at specified size/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pending changes of a container are in [pve:pending], before its snapshots',
@@ -257,26 +257,26 @@ export const containerChanges: Section = {
       call: 'conf 120',
       stdout:
         /^features: nesting=1\n[^]*\n\n\[pve:pending\]\nfeatures: nesting=1,keyctl=1\n\n\[before\]\nmemory: 128\n/m,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct set --revert removes a pending change',
       call: 'pct set 120 --revert features',
       effect: ['conf 120', /^(?![^]*(?:pending|keyctl))[^]*features: nesting=1\n/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct reboot applies pending changes, and returns when the container runs',
       given: 'pct set 120 --features nesting=1,keyctl=1',
       call: 'pct reboot 120 --timeout 60',
       effect: ['conf 120; pct status 120', /^(?![^]*pending)[^]*features: nesting=1,keyctl=1\n[^]*status: running\n$/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct set renames a running container at once',
       call: 'pct set 120 --hostname renamed',
       effect: ['conf 120', /^(?![^]*pending)[^]*\nhostname: renamed\n/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pct set refuses a locked container',
@@ -285,7 +285,7 @@ export const containerChanges: Section = {
       exit: 'nonzero',
       stderr: /CT is locked \(backup\)/,
       effect: [`edit_conf 120 '/^lock:/d'; conf 120`, /^cores: 2$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
   ],
 }

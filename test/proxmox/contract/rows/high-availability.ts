@@ -1,11 +1,11 @@
-import type { Section } from '../row.ts'
+import type { ContractSection } from '../row.ts'
 
 const time = String.raw`\w{3} \w{3} [ \d]\d [\d:]{8} \d{4}`
 const lines = (...patterns: readonly string[]) =>
   new RegExp(patterns.map((pattern) => `(?=[^]*^${pattern}$)`).join(''), 'm')
 const until = (pattern: string) => `wait_for prints '${pattern}' ha-manager status`
 
-export const highAvailability: Section = {
+export const highAvailability: ContractSection = {
   name: 'high-availability',
   nodes: 'cluster',
   given: 'storages; ha_guest 701',

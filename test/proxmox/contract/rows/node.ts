@@ -1,8 +1,8 @@
-import { shipped, type Section } from '../row.ts'
+import { shippedDoubles, type ContractSection } from '../row.ts'
 
 const json = '--output-format json'
 
-export const node: Section = {
+export const nodeApi: ContractSection = {
   name: 'node',
   nodes: 'one',
   given: 'storages; container 401; vm 402',
@@ -94,8 +94,11 @@ export const node: Section = {
   ],
 }
 
-/** Files that Proxmox VE's own tools write, and that quorate edits or imports. No test double writes the ones without `doubles`. */
-export const files: Section = {
+/**
+ * Files that Proxmox VE's own tools write, and that quorate edits or imports. If `doubles` is empty, no test double
+ * writes the file.
+ */
+export const proxmoxConfigFiles: ContractSection = {
   name: 'files',
   nodes: 'one',
   rows: [
@@ -103,14 +106,14 @@ export const files: Section = {
       title: '.version exists while /etc/pve is mounted',
       file: '.version',
       call: 'test -e "$pve/.version"',
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: '.members has no quorum on a node that is in no cluster',
       file: '.members',
       call: 'cat "$pve/.members"',
       json: { nodename: 'pve1', cluster: undefined },
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'local is a link to the folder of this node',
@@ -132,7 +135,7 @@ export const files: Section = {
       file: 'priv/authorized_keys',
       call: 'readlink "$R/root/.ssh/authorized_keys"; cat "$pve/priv/authorized_keys"',
       stdout: /etc\/pve\/priv\/authorized_keys\n[^]*^ssh-rsa \S+ root@pve1$/m,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'a lock is a folder that only one program can create',
@@ -142,7 +145,7 @@ export const files: Section = {
       exit: 1,
       stderr: /File exists/,
       effect: ['rmdir "$pve/priv/lock/file-storage_cfg" && echo released', /released/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'storage.cfg has sections with indented properties',

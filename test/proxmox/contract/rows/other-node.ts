@@ -1,10 +1,10 @@
-import type { Section } from '../row.ts'
+import type { ContractSection } from '../row.ts'
 
 const [container, vm] = ['/nodes/pve1/lxc/501', '/nodes/pve1/qemu/502']
 const remote = { on: 'pve2', doubles: ['simulated'] } as const
 
-/** pvesh passes these calls on to the node of the guest, through SSH. */
-export const otherNode: Section = {
+/** pvesh forwards these calls to the guest's node over SSH. */
+export const otherNode: ContractSection = {
   name: 'other-node',
   nodes: 'cluster',
   given: 'storages; container 501; edit_conf 501 "1i onboot: 0"; vm 502',

@@ -1,10 +1,10 @@
-import { shipped, type Section } from '../row.ts'
+import { shippedDoubles, type ContractSection } from '../row.ts'
 
 const jobs = 'cat "$pve/replication.cfg"'
 const create = 'pvesh create /cluster/replication --type local'
 const status = 'pvesh get /nodes/pve1/replication --output-format json'
 
-export const replication: Section = {
+export const replication: ContractSection = {
   name: 'replication',
   nodes: 'cluster',
   given: 'zfs_storage; container 601 local-zfs; vm 602',
@@ -12,48 +12,48 @@ export const replication: Section = {
     {
       title: 'pvesh create adds a replication job',
       call: `${create} --id 601-0 --target pve2 --schedule '*/5' --rate 500`,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'replication.cfg has a section for each job, with its source',
       file: 'replication.cfg',
       call: jobs,
       stdout: /^local: 601-0\n\ttarget pve2\n\trate 500\n\tschedule \*\/5\n\tsource pve1\n/m,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvesh create refuses a second job to the same node',
       call: `${create} --id 601-1 --target pve2`,
       exit: 'nonzero',
       stderr: /replication job for guest '601' to target 'local\/pve2' already exists/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvesh create refuses a job to the node of the guest',
       call: `${create} --id 601-1 --target pve1`,
       exit: 'nonzero',
       stderr: /Source and target must not be identical/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvesh create refuses a job for a disk that is not on ZFS',
       call: `${create} --id 602-0 --target pve2`,
       exit: 'nonzero',
       stderr: /missing replicate feature on volume 'disks:/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvesh set changes a job, and may delete keys that it does not have',
       call: `pvesh set /cluster/replication/601-0 --schedule '*/10' --rate 400 --delete remove_job`,
       effect: [jobs, /^local: 601-0\n\ttarget pve2\n\trate 400\n\tschedule \*\/10\n/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvesh set fails for an unknown job',
       call: `pvesh set /cluster/replication/601-7 --schedule '*/10'`,
       exit: 'nonzero',
       stderr: /no such job '601-7'/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'the status of a job has the time of its last run, and its failures',
@@ -99,14 +99,14 @@ export const replication: Section = {
       on: 'pve2',
       call: 'pvesh delete /cluster/replication/601-0 --keep 0',
       effect: [jobs, /^local: 601-0\n(?:\t.*\n)*\tremove_job full\n/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pvesh delete --keep 1 keeps the replica',
       on: 'pve2',
       call: 'pvesh delete /cluster/replication/601-0 --keep 1',
       effect: [jobs, /^local: 601-0\n(?:\t.*\n)*\tremove_job local\n/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
   ],
   cleanUp: 'pvesh create /nodes/pve2/lxc/601/status/stop; pvesh create /nodes/pve2/qemu/602/status/stop',

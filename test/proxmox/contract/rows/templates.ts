@@ -1,8 +1,8 @@
-import { shipped, type Section } from '../row.ts'
+import { shippedDoubles, type ContractSection } from '../row.ts'
 
 const name = 'debian-12-standard_12.12-1_$(dpkg --print-architecture).tar.zst'
 
-export const templates: Section = {
+export const templates: ContractSection = {
   name: 'templates',
   nodes: 'one',
   given: 'storages; provide_images; refuse_downloads',
@@ -11,47 +11,47 @@ export const templates: Section = {
       title: 'pveam list prints a header, and volume IDs in the first column',
       call: 'pveam list local',
       stdout: /^NAME +SIZE *\n(?:local:vztmpl\/\S+ +[\d.]+MB\n)+$/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pveam list fails for an unknown storage',
       call: 'pveam list nowhere',
       exit: 'nonzero',
       stderr: /storage 'nowhere' does not exist/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pveam update exits 0 if it fails',
       call: 'pveam update',
       stderr: /^update failed - see \/var\/log\/pveam.log for details$/m,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pveam available prints the section, the template and the architecture',
       call: 'pveam available --section system',
       stdout: /^system +debian-12-standard_12\.12-1_(\w+)\.tar\.zst +\1 *$/m,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pveam download exits 0 if its task fails',
       call: `pveam download local "${name}"`,
       stderr: /download failed/,
       effect: ['ls "$R/var/lib/vz/template/cache"', /^(?![^]*debian-12)/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pveam download fails for an unknown template',
       call: 'pveam download local nothing_1_amd64.tar.zst',
       exit: 'nonzero',
       stderr: /no such template/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pveam download stores the template under its own name',
       given: 'serve_templates',
       call: `pveam download local "${name}"`,
       effect: ['ls "$R/var/lib/vz/template/cache"', /^debian-12-standard_12\.12-1_\w+\.tar\.zst$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
   ],
 }

@@ -1,6 +1,6 @@
-import { shipped, shippedAndGuests, type Section } from '../row.ts'
+import { shippedDoubles, shippedAndGuests, type ContractSection } from '../row.ts'
 
-export const vmCreation: Section = {
+export const vmCreation: ContractSection = {
   name: 'vm-creation',
   nodes: 'one',
   given: 'storages; provide_images',
@@ -15,72 +15,81 @@ export const vmCreation: Section = {
         'conf 201',
         /^ide2: disks:\S*vm-201-cloudinit\S*,media=cdrom\nipconfig0: gw=192.0.2.1,ip=192.0.2.201\/24\nmemory: 512\n[^]*^name: apps\nnet0: virtio=[\dA-F:]{17},bridge=vmbr0,mtu=1400\n[^]*^scsi0: disks:\S*vm-201-disk-0\S*,size=\d+[MG]$/m,
       ],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm create refuses a VMID that is taken',
       call: 'qm create 201 --name other',
       exit: 'nonzero',
       stderr: /VM 201 already exists on node 'pve1'/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm disk resize grows a disk',
       call: 'qm disk resize 201 scsi0 8G',
       effect: ['conf 201', /^scsi0: .*,size=8G$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
-    { title: 'qm disk resize exits 0 for the current size', call: 'qm disk resize 201 scsi0 8G', doubles: shipped },
+    {
+      title: 'qm disk resize exits 0 for the current size',
+      call: 'qm disk resize 201 scsi0 8G',
+      doubles: shippedDoubles,
+    },
     {
       title: 'qm disk resize exits 0 if its task fails',
       call: 'qm disk resize 201 scsi0 4G',
       stderr: /shrinking disks is not supported/,
       effect: ['conf 201', /^scsi0: .*,size=8G$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm set changes a stopped VM at once',
       call: `qm set 201 --memory 768 --cores 2 --vga qxl --audio0 device=ich9-intel-hda,driver=spice --usb0 spice \
         --spice_enhancements foldersharing=1 --delete startup --digest "$(digest 201)"`,
       effect: ['conf 201', /^(?![^]*(?:PENDING|startup))[^]*\ncores: 2\n[^]*\nmemory: 768\n/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm set refuses a stale digest, in other words than pct',
       call: `qm set 201 --cores 1 --digest ${'0'.repeat(40)}`,
       exit: 'nonzero',
       stderr: /checksum mismatch \(file change by other user\?\)/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm set renames a VM',
       call: 'qm set 201 --name renamed',
       effect: ['conf 201', /^name: renamed$/m],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
-    { title: 'qm status of a stopped VM', call: 'qm status 201', stdout: /^status: stopped\n$/, doubles: shipped },
+    {
+      title: 'qm status of a stopped VM',
+      call: 'qm status 201',
+      stdout: /^status: stopped\n$/,
+      doubles: shippedDoubles,
+    },
     {
       title: 'qm stop exits 0 for a stopped VM',
       call: 'qm stop 201',
-      doubles: shipped,
+      doubles: shippedDoubles,
       except: { guests: 'it did not create the VM' },
     },
     {
       title: 'qm shutdown exits 0 for a stopped VM',
       call: 'qm shutdown 201 --timeout 60 --forceStop 1',
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm reboot fails for a stopped VM',
       call: 'qm reboot 201 --timeout 60',
       exit: 'nonzero',
       stderr: /VM 201 not running/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
   ],
 }
 
-export const runningVm: Section = {
+export const runningVm: ContractSection = {
   name: 'running-vm',
   nodes: 'one',
   given: 'storages; vm 210 --agent 1 --serial0 socket --ide2 disks:cloudinit --ipconfig0 ip=192.0.2.209/24',
@@ -100,7 +109,12 @@ export const runningVm: Section = {
       doubles: shippedAndGuests,
     },
     { title: 'qm start', call: 'qm start 210', doubles: shippedAndGuests },
-    { title: 'qm status of a running VM', call: 'qm status 210', stdout: /^status: running\n$/, doubles: shipped },
+    {
+      title: 'qm status of a running VM',
+      call: 'qm status 210',
+      stdout: /^status: running\n$/,
+      doubles: shippedDoubles,
+    },
     {
       title: 'qm start fails for a running VM',
       call: 'qm start 210',
@@ -122,7 +136,7 @@ export const runningVm: Section = {
         'conf 210',
         /^(?![^]*PENDING)[^]*\nipconfig0: gw=192.0.2.1,ip=192.0.2.210\/24\n[^]*\n\[special:cloudinit\]\nipconfig0: ip=192.0.2.209\/24\n/,
       ],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'pending changes of a VM are in [PENDING], with removed keys after "delete:"',
@@ -130,14 +144,14 @@ export const runningVm: Section = {
       file: 'nodes/*/qemu-server/*.conf',
       call: 'conf 210',
       stdout: /\nserial0: socket\n[^]*\n\[PENDING\]\ncores: 2\ndelete: serial0\n\n\[special/,
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm set --revert removes a pending change',
       given: 'qm set 210 --vga qxl',
       call: 'qm set 210 --revert vga',
       effect: ['conf 210', /^(?![^]*vga)[^]*\[PENDING\]\ncores: 2\n/],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     {
       title: 'qm agent ping prints nothing',
@@ -170,7 +184,7 @@ export const runningVm: Section = {
         'wait_for prints running qm status 210; conf 210',
         /^(?![^]*(?:PENDING|serial0|special))[^]*\ncores: 2\n/,
       ],
-      doubles: shipped,
+      doubles: shippedDoubles,
     },
     { title: 'qm stop', call: 'qm stop 210', doubles: shippedAndGuests },
     { title: 'qm destroy', call: 'qm destroy 210', effect: ['conf 210', /^absent$/m], doubles: shippedAndGuests },

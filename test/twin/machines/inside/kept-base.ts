@@ -1,31 +1,35 @@
-/** The base on machines that begin with nothing, or with the disks that an earlier run left. */
-import { heldByAll } from '../../../../scripts/lib/twin/machines/held.ts'
-import { deployBase, type RehearsalContext, wakeBase } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+/** Starts the base lab, either on fresh machines or from the disks that an earlier run saved. */
+import { classifyHostFiles } from '../../../../scripts/lib/twin/machines/file-states.ts'
+import {
+  deployBaseRevision,
+  type RehearsalContext,
+  bootCachedBase,
+} from '../../../../scripts/lib/twin/rehearsal-context.ts'
 
-export interface Base {
+export interface BaseStartResult {
   readonly wasKept: boolean
-  /** What one more deployment of the base comes to: its exit code, and how many steps it has. */
+  /** The exit code and the number of steps of a repeated deployment of the base. */
   readonly again: readonly [exit: number | null, steps: number | null]
-  /** By host, whether it holds the base or what is changed in it. */
+  /** For each host, whether it has the base or the changed configuration. */
   readonly held: Readonly<Record<string, string>>
-  /** By node, the number that the cluster's ring has. */
+  /** The total votes that each node counts. */
   readonly votes: readonly string[]
 }
 
-export async function startBase(context: RehearsalContext): Promise<Base> {
+export async function startBase(context: RehearsalContext): Promise<BaseStartResult> {
   const { twin, sides, nodes } = context
   await twin.startNodes(nodes)
-  await (context.hasBase ? wakeBase(context) : deployBase(context))
-  const how = { former: sides.before.rendering, adopt: false, without: [] }
-  const outcome = await context.deploy(sides.before, how, context.event).outcome
+  await (context.hasCachedBase ? bootCachedBase(context) : deployBaseRevision(context))
+  const options = { former: sides.before.rendering, adopt: false, without: [] }
+  const outcome = await context.deploy(sides.before, options, context.reportEvent).outcome
   const votes = nodes.map(async (node) => {
     const { stdout } = await twin.machine(node).exec(['corosync-quorumtool', '-s'])
     return /^Total votes: +(\d+)$/m.exec(stdout)?.[1] ?? 'none'
   })
   return {
-    wasKept: context.hasBase,
+    wasKept: context.hasCachedBase,
     again: [outcome?.exit ?? null, outcome?.steps.length ?? null],
-    held: await heldByAll(twin, sides),
+    held: await classifyHostFiles(twin, sides),
     votes: await Promise.all(votes),
   }
 }

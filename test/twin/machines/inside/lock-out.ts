@@ -1,38 +1,38 @@
 /**
- * Runs enclosed, as a program: deploys the lab "trio" on a twin, then changes that each cut the deployer off from a host, and one while a host
- * lacks a program; prints a JSON document with what became of each.
+ * A program for `runTwinProgram`. Deploys the lab "trio" on a twin, then several changes that each lock the deployer
+ * out of a host, and one change while a host lacks a program. Prints the result of each as JSON.
  */
 import { emptyRendering } from '../../../../scripts/lib/bundle/render.ts'
-import type { Event } from '../../../../scripts/lib/deployment/event.ts'
+import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
 import type { Failure } from '../../../../scripts/lib/failure.ts'
-import { heldByAll } from '../../../../scripts/lib/twin/machines/held.ts'
-import { deployBase } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import type { Edit } from '../../edited-lab.ts'
-import { ownStage } from './own-stage.ts'
+import { classifyHostFiles } from '../../../../scripts/lib/twin/machines/file-states.ts'
+import { deployBaseRevision } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import type { LabEdit } from '../../edited-lab.ts'
+import { openTestTwin } from './own-stage.ts'
 
-export interface LockOut {
+export interface LockoutAttempt {
   readonly name: string
   readonly exit: number | null
   readonly why: string
-  /** How each host that took the change back did so, in the deployer's words. */
+  /** The deployer's description of how each host rolled the change back. */
   readonly back: readonly string[]
-  /** By host: "old" or "new". */
+  /** "old" or "new" for each host. */
   readonly held: Readonly<Record<string, string>>
-  /** Whether the next, unchanged run finds nothing to do on a host that answers. */
+  /** The exit code of a following deployment of the unchanged lab, which shows that the hosts are reachable again. */
   readonly again: number | null
 }
 
-export interface Found {
-  readonly cuts: readonly LockOut[]
+export interface LockoutResults {
+  readonly cuts: readonly LockoutAttempt[]
   readonly lacking: {
     readonly exit: number | null
     readonly failure: Failure | null
-    /** What the hosts keep, before and after: the same text where nothing was touched. */
+    /** The hosts' file listings before and after. They are equal if nothing was touched. */
     readonly kept: readonly [string, string]
   }
 }
 
-const cuts: readonly { readonly name: string; readonly edits: readonly Edit[] }[] = [
+const cuts: readonly { readonly name: string; readonly edits: readonly LabEdit[] }[] = [
   {
     name: 'sshd takes no key any more, by a condition that the check of the definition does not follow',
     edits: [
@@ -58,26 +58,26 @@ const cuts: readonly { readonly name: string; readonly edits: readonly Edit[] }[
   },
 ]
 
-const { context, changed, sideOf } = await ownStage()
+const { context, changed, sideOf } = await openTestTwin()
 await context.twin.startNodes(context.nodes)
-await deployBase(context)
+await deployBaseRevision(context)
 const { before } = context.sides
-const found: LockOut[] = []
+const attempts: LockoutAttempt[] = []
 for (const { name, edits } of cuts) {
   const side = sideOf(await changed(edits))
   const back: string[] = []
-  const report = (event: Event) => {
-    context.event(event)
+  const report = (event: DeployEvent) => {
+    context.reportEvent(event)
     if (event.kind === 'reverted') back.push(event.detail)
   }
   const outcome = await context.deploy(side, { former: before.rendering, adopt: false, without: [] }, report).outcome
-  const held = await heldByAll(context.twin, { before, after: side })
+  const held = await classifyHostFiles(context.twin, { before, after: side })
   const again = await context.deploy(
     before,
     { former: emptyRendering('trio'), adopt: false, without: [] },
-    context.event,
+    context.reportEvent,
   ).outcome
-  found.push({
+  attempts.push({
     name,
     exit: outcome?.exit ?? null,
     why: outcome?.failure?.what ?? '',
@@ -86,23 +86,26 @@ for (const { name, edits } of cuts) {
     again: again?.exit ?? null,
   })
 }
-const lacking = await whileLacking('n2', '/usr/sbin/nft')
-process.stdout.write(JSON.stringify({ cuts: found, lacking } satisfies Found), () => process.exit(0))
+const lacking = await deployWithoutProgram('n2', '/usr/sbin/nft')
+process.stdout.write(JSON.stringify({ cuts: attempts, lacking } satisfies LockoutResults), () => process.exit(0))
 
-/** What a deployment comes to while a host lacks a program that a part needs. */
-async function whileLacking(host: string, program: string): Promise<Found['lacking']> {
+/** Runs a deployment while a host lacks a program that a part needs. */
+async function deployWithoutProgram(host: string, program: string): Promise<LockoutResults['lacking']> {
   const machine = context.twin.machine(host)
   await machine.exec(['mv', program, `${program}.away`])
-  const edit: Edit = ['files/nodes/etc/ssh/sshd_config.d/10-lab.conf', 'MaxAuthTries 4', 'MaxAuthTries 5']
+  const edit: LabEdit = ['files/nodes/etc/ssh/sshd_config.d/10-lab.conf', 'MaxAuthTries 4', 'MaxAuthTries 5']
   const side = sideOf(await changed([edit]))
-  const old = await kept()
-  const outcome = await context.deploy(side, { former: before.rendering, adopt: false, without: [] }, context.event)
-    .outcome
-  return { exit: outcome?.exit ?? null, failure: outcome?.failure ?? null, kept: [old, await kept()] }
+  const old = await listHostFiles()
+  const outcome = await context.deploy(
+    side,
+    { former: before.rendering, adopt: false, without: [] },
+    context.reportEvent,
+  ).outcome
+  return { exit: outcome?.exit ?? null, failure: outcome?.failure ?? null, kept: [old, await listHostFiles()] }
 }
 
-/** Every file of all hosts that a deployment could change or make, with its times. */
-async function kept(): Promise<string> {
+/** Lists, with timestamps, every file on all hosts that a deployment could change or create. */
+async function listHostFiles(): Promise<string> {
   const list = ['find', '/etc', '/var/lib/quorate', '-printf', String.raw`%p %T@ %C@ %s\n`]
   const lists = context.nodes.map(async (host) => (await context.twin.machine(host).exec(list)).stdout)
   return (await Promise.all(lists)).join('\n')

@@ -1,31 +1,34 @@
-/** For a test's own program (see runInside): its lab deployed on a twin, and somebody who types quorate's commands at it. */
+/**
+ * For programs of `runTwinProgram`. Deploys the test's lab on a twin and returns helpers that run quorate commands
+ * against it.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
-import { deployBase, noFullSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { startSampling } from '../../../../scripts/lib/twin/sampling/sample-addresses-and-groups.ts'
-import { wiringOf } from '../../../../scripts/lib/twin/machines/wiring.ts'
-import { standInPrograms } from '../../../deployment/labs/stand-in-cluster.ts'
-import { top } from '../../../house/source-tree.ts'
-import { edit, type Edit } from '../../edited-lab.ts'
-import { ownStage, type StageOrder } from './own-stage.ts'
+import { deployBaseRevision, shortenAllSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { startTwinSampler } from '../../../../scripts/lib/twin/sampling/start-sampling.ts'
+import { buildTwinTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
+import { fakeProxmoxPrograms } from '../../../deployment/labs/stand-in-cluster.ts'
+import { repositoryRoot } from '../../../house/source-tree.ts'
+import { applyLabEdit, type LabEdit } from '../../edited-lab.ts'
+import { openTestTwin, type TwinProgramInput } from './own-stage.ts'
 
-const launcher = join(top, 'scripts/launcher.js')
+const launcher = join(repositoryRoot, 'scripts/launcher.js')
 
-export async function operator() {
-  const stage = await ownStage()
+export async function startOperatedTwin() {
+  const stage = await openTestTwin()
   const { context, folder } = stage
   const { twin, nodes, groups } = context
-  const order = JSON.parse(process.argv[2] ?? '') as StageOrder
+  const order = JSON.parse(process.argv[2] ?? '') as TwinProgramInput
   const lab = join(folder, 'repository/lab')
-  cpSync(join(top, order.lab), lab, { recursive: true })
-  for (const one of order.edits) edit(lab, one)
+  cpSync(join(repositoryRoot, order.lab), lab, { recursive: true })
+  for (const change of order.edits) applyLabEdit(lab, change)
   writeFileSync(join(lab, 'known_hosts'), twin.knownHosts)
   writeFileSync(join(folder, 'identity'), twin.privateKey, { mode: 0o600 })
   await twin.startNodes(nodes)
-  await deployBase(context)
+  await deployBaseRevision(context)
   let former = stage.base
   return {
     ...stage,
@@ -36,7 +39,7 @@ export async function operator() {
       assert.is(exit, 0, `${host}: ${script}: ${stdout}${stderr}`)
       return stdout.trim()
     },
-    /** `fatal`: it is killed a second after it has said this. */
+    /** The command is killed one second after its standard error matches `fatal`. */
     async quorate(line: string, fatal = /$^./) {
       const child = spawn(process.execPath, [
         launcher,
@@ -51,38 +54,38 @@ export async function operator() {
       child.stderr.on('data', (chunk: Buffer) => {
         process.stderr.write(chunk)
         const [, leaving] = /(\S+) +restarts: /.exec(chunk.toString()) ?? []
-        if (leaving !== undefined) void twin.moveVisitors(leaving)
+        if (leaving !== undefined) void twin.moveTestClients(leaving)
         if (fatal.test(chunk.toString())) setTimeout(() => child.kill('SIGKILL'), 1000)
       })
       const [exit] = (await once(child, 'close')) as [number | null]
       process.stderr.write(out)
       return { exit, out }
     },
-    /** The lab of the beginning with these edits. */
-    async deploy(edits: readonly Edit[], acceptKey: readonly string[] = [], exit = 0) {
+    /** Deploys the initial lab with these edits. */
+    async deploy(edits: readonly LabEdit[], acceptKey: readonly string[] = [], exit = 0) {
       const target = await stage.changed(edits)
-      const how = { former, acceptKey, adopt: true, without: [], fullSoaksFrom: noFullSoaks }
-      const outcome = await context.deploy(stage.sideOf(target), how, context.event).outcome
+      const options = { former, acceptKey, adopt: true, without: [], fullSoaksFrom: shortenAllSoaks }
+      const outcome = await context.deploy(stage.sideOf(target), options, context.reportEvent).outcome
       assert.is(outcome?.exit, exit, JSON.stringify(outcome?.failure))
       if (exit === 0) former = target
     },
     sample: () =>
-      startSampling({
+      startTwinSampler({
         twin,
         groups,
-        wiring: wiringOf([stage.lab]),
-        visitor: [process.execPath, launcher, 'rehearse-part', 'visitor'],
+        wiring: buildTwinTopology([stage.lab]),
+        clientCommand: [process.execPath, launcher, 'rehearse-part', 'visitor'],
       }),
-    /** Puts pve-guests.py in front of the twin's own stand-ins. */
+    /** Installs pve-guests.py in front of the twin's own test doubles. */
     playGuests() {
       const text = readFileSync(join(import.meta.dirname, 'pve-guests.py'))
       for (const { root } of nodes.map(twin.machine)) {
         for (const path of ['bin/pvesh', 'sbin/pct', 'sbin/qm'])
           renameSync(`${root}/usr/${path}`, `${root}/usr/${path}.twin`)
-        for (const name of standInPrograms) writeFileSync(`${root}/usr/bin/${name}`, text, { mode: 0o755 })
+        for (const name of fakeProxmoxPrograms) writeFileSync(`${root}/usr/bin/${name}`, text, { mode: 0o755 })
       }
     },
-    /** An assertion that fails ends the program before it says this. */
+    /** Prints "passed". A failed assertion ends the program before that. */
     async pass() {
       await twin.close()
       process.stdout.write('passed\n', () => process.exit(0))

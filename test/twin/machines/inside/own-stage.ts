@@ -1,50 +1,54 @@
-/** For a test's own program that runs enclosed (see runInside): the test's lab on a twin that is still off, and the same lab with edits. */
+/**
+ * For programs of `runTwinProgram`. Opens a twin of the test's lab, with its machines still off, and renders edited
+ * versions of that lab.
+ */
 import { join } from 'node:path'
 import type { Lab } from '../../../../renderers/renderer.ts'
 import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import { standInSecrets } from '../../../../scripts/lib/deployment/secrets/secrets.ts'
-import type { Image } from '../../../../scripts/lib/twin/machines/image.ts'
-import type { Furnished } from '../../../../scripts/lib/twin/sides.ts'
-import { openContext, type RehearsalContext } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { wiringOf } from '../../../../scripts/lib/twin/machines/wiring.ts'
-import { top } from '../../../house/source-tree.ts'
-import { renderEdited, type Edit } from '../../edited-lab.ts'
+import { createFakeSecrets } from '../../../../scripts/lib/deployment/secrets/sources.ts'
+import type { MachineImage } from '../../../../scripts/lib/twin/machines/image.ts'
+import type { RehearsalRevision } from '../../../../scripts/lib/twin/throwaway-secrets.ts'
+import { createRehearsalContext, type RehearsalContext } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { buildTwinTopology } from '../../../../scripts/lib/twin/machines/topology.ts'
+import { repositoryRoot } from '../../../house/source-tree.ts'
+import { renderEdited, type LabEdit } from '../../edited-lab.ts'
 
-/** What the program is told, as its one argument. */
-export interface StageOrder {
-  /** A folder of this repository. */
+/** The program's only argument, as JSON. */
+export interface TwinProgramInput {
+  /** A folder in this repository. */
   readonly lab: string
-  /** Made before anything is deployed. */
-  readonly edits: readonly Edit[]
-  /** Those that make the other side of a rehearsal. */
-  readonly change: readonly Edit[]
+  /** Applied before anything is deployed. */
+  readonly edits: readonly LabEdit[]
+  /** Further edits that produce the "after" side of the rehearsal. */
+  readonly change: readonly LabEdit[]
   readonly folder: string
   readonly cgroup: string
-  readonly images: Readonly<Record<string, Image>>
+  readonly images: Readonly<Record<string, MachineImage>>
 }
 
-export interface OwnStage {
-  /** A folder for the program's own files, of which nothing is left. */
+export interface TestTwin {
+  /** A scratch folder for the program, which is removed afterwards. */
   readonly folder: string
   readonly context: RehearsalContext
   readonly lab: Lab
   readonly base: Rendering
-  /** The lab with these edits besides those of the beginning. */
-  changed(edits: readonly Edit[]): Promise<Rendering>
-  /** With the secrets that the machines have. */
-  sideOf(rendering: Rendering): Furnished
+  /** Renders the lab with these edits in addition to the initial ones. */
+  changed(edits: readonly LabEdit[]): Promise<Rendering>
+  /** Combines a rendering with the secrets that the machines have. */
+  sideOf(rendering: Rendering): RehearsalRevision
 }
 
-/** What happens is told on standard error. `bases`: where deployed bases are kept. */
-export async function ownStage(kept: { readonly bases?: string } = {}): Promise<OwnStage> {
-  const { lab, edits, change, folder, cgroup, images } = JSON.parse(process.argv[2] ?? '') as StageOrder
+/** Logs progress to standard error. `bases` is the folder in which deployed bases are cached. */
+export async function openTestTwin(cacheOptions: { readonly bases?: string } = {}): Promise<TestTwin> {
+  const { lab, edits, change, folder, cgroup, images } = JSON.parse(process.argv[2] ?? '') as TwinProgramInput
   const base = await renderEdited(lab, edits)
-  const changed = async (more: readonly Edit[]) => (await renderEdited(lab, [...edits, ...more])).rendering
+  const changed = async (extraEdits: readonly LabEdit[]) =>
+    (await renderEdited(lab, [...edits, ...extraEdits])).rendering
   const after = change.length === 0 ? base : await renderEdited(lab, [...edits, ...change])
-  const context = await openContext(
+  const context = await createRehearsalContext(
     {
-      ...kept,
-      wiring: wiringOf([base.lab, after.lab]),
+      ...cacheOptions,
+      wiring: buildTwinTopology([base.lab, after.lab]),
       before: base.rendering,
       after: after.rendering,
       absent: [],
@@ -58,18 +62,18 @@ export async function ownStage(kept: { readonly bases?: string } = {}): Promise<
       eachNode: false,
       acceptOutage: [],
       keep: false,
-      lab: join(top, 'scripts/demo/lab'),
-      quorate: [process.execPath, join(top, 'scripts/launcher.js')],
+      lab: join(repositoryRoot, 'scripts/demo/lab'),
+      quorate: [process.execPath, join(repositoryRoot, 'scripts/launcher.js')],
     },
-    (word) => process.stderr.write(`${word.kind === 'stage' ? word.text : JSON.stringify(word.event)}\n`),
+    (message) => process.stderr.write(`${message.kind === 'stage' ? message.text : JSON.stringify(message.event)}\n`),
   )
-  const made = new Map([...context.sides.after.made, ...context.sides.before.made])
+  const made = new Map([...context.sides.after.generated, ...context.sides.before.generated])
   return {
     folder,
     context,
     lab: base.lab,
     base: base.rendering,
     changed,
-    sideOf: (rendering) => ({ rendering, made, secrets: standInSecrets(new Map(made)) }),
+    sideOf: (rendering) => ({ rendering, generated: made, secrets: createFakeSecrets(new Map(made)) }),
   }
 }

@@ -1,34 +1,42 @@
 /**
- * Runs enclosed, as a program. Adds and changes each service in a step that fails, and compares the running state of all nodes before the step and after its rollback.
- * Then it cuts the power in the middle of a step. Prints a JSON document.
+ * A program for `runTwinProgram`. Adds and changes each service in a step that fails, and compares the running state of
+ * all nodes before the step and after its rollback. Then cuts the power in the middle of a step. Prints the results as
+ * JSON.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import type { Event } from '../../../../scripts/lib/deployment/event.ts'
-import { deployBase, healthyMs, noFullSoaks } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { groupsOf } from '../../../../scripts/lib/bundle/groups-of.ts'
-import { untilHealthy } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import type { DeployEvent } from '../../../../scripts/lib/deployment/event.ts'
+import {
+  deployBaseRevision,
+  twinHealthTimeoutMs,
+  shortenAllSoaks,
+} from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { listGroups } from '../../../../scripts/lib/bundle/list-groups.ts'
+import { waitForTwinGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
 import { withFailingProbe } from '../../../deployment/labs/failing-parts.ts'
 import { addedCases, everyAddition, rollbackCases } from '../rollback-cases.ts'
 import { cutPowerInStep, type AfterPowerCut } from './power-cut.ts'
-import { ownStage } from './own-stage.ts'
+import { openTestTwin } from './own-stage.ts'
 
-export interface Attempt {
+export interface RollbackAttempt {
   readonly name: string
   readonly exit: number | null
   readonly failure: string
   readonly wasActivated: boolean
-  /** Lines of the state that are gone ("-") or new ("+"). */
+  /** Lines of the state that were removed ("-") or added ("+"). */
   readonly differences: readonly string[]
 }
 
-export interface Found {
-  readonly attempts: readonly Attempt[]
+export interface RollbackResults {
+  readonly attempts: readonly RollbackAttempt[]
   readonly powerCut: AfterPowerCut
 }
 
-/** Read independently of the product's snapshots. A VPN's interface gets a new index, MAC address, link-local address and stable_secret whenever it restarts. */
-const observer = String.raw`
+/**
+ * Reads the state independently of the product's snapshots. It omits the index, MAC address, link-local address and
+ * stable_secret, which a VPN interface changes on every restart.
+ */
+const stateScript = String.raw`
 ip -o link | sed -E 's/^[0-9]+: ([^:@]*)[^ ]* <.*> (mtu [0-9]+) qdisc [^ ]+ (master [^ ]+)?.*/link \1 \2 \3/'
 ip -o address show scope global | awk '{ print "address", $2, $4 }'
 ip route show table all | grep -v 'fe80::'; ip rule
@@ -42,12 +50,12 @@ corosync-cmapctl -g runtime.config.totem.token; chronyc -n -c sources | cut -d, 
 pgrep -a '^prometheus$' | cut -d' ' -f2-; for pid in $(pgrep -x etcd); do tr '\0' '\n' </proc/$pid/environ | grep ^ETCD_HEART; done
 cat /etc/hosts /etc/resolv.conf`
 
-const stage = await ownStage()
+const stage = await openTestTwin()
 const { context, changed, sideOf } = stage
 await context.twin.startNodes(context.nodes)
-await deployBase(context)
+await deployBaseRevision(context)
 let deployed = stage.base
-const attempts: Attempt[] = []
+const attempts: RollbackAttempt[] = []
 
 for (const [name, { add = [], failing = name }] of addedCases) {
   await attempt(`${name} is added`, withFailingProbe(await changed(add), failing))
@@ -60,53 +68,53 @@ const several = ['custom', 'sysctl', 'interfaces'].flatMap((name) => rollbackCas
 const lastFails = withFailingProbe(await changed([...everyAddition, ...several]), 'interfaces')
 await attempt('custom and sysctl are confirmed before interfaces fails', lastFails)
 const powerCut = await cutPowerInStep(stage, deployed, everyAddition)
-process.stdout.write(JSON.stringify({ attempts, powerCut } satisfies Found), () => process.exit(0))
+process.stdout.write(JSON.stringify({ attempts, powerCut } satisfies RollbackResults), () => process.exit(0))
 
-function deploy(target: Rendering, report: (event: Event) => void) {
+function deploy(target: Rendering, report: (event: DeployEvent) => void) {
   return context.deploy(
     sideOf(target),
-    { former: deployed, adopt: true, without: [], fullSoaksFrom: noFullSoaks },
+    { former: deployed, adopt: true, without: [], fullSoaksFrom: shortenAllSoaks },
     report,
   ).outcome
 }
 
 async function deployAll(): Promise<void> {
   const all = await changed(everyAddition)
-  const outcome = await deploy(all, context.event)
+  const outcome = await deploy(all, context.reportEvent)
   if (outcome?.exit !== 0) throw new Error(`the services cannot be deployed: ${JSON.stringify(outcome?.failure)}`)
   deployed = all
 }
 
 async function attempt(name: string, target: Rendering): Promise<void> {
-  context.stage(name)
-  const unhealthy = await untilHealthy(groupsOf(deployed), context.twin.machine, healthyMs)
+  context.reportStage(name)
+  const unhealthy = await waitForTwinGroups(listGroups(deployed), context.twin.machine, twinHealthTimeoutMs)
   if (unhealthy !== null) throw new Error(`before "${name}": ${unhealthy}`)
-  const before = await observe()
+  const before = await readRunningState()
   let wasActivated = false
   const outcome = await deploy(target, (event) => {
-    context.event(event)
+    context.reportEvent(event)
     wasActivated ||= event.kind === 'phase' && event.phase === 'activated'
   })
-  // A daemon that was restarted opens its ports a moment later.
-  let differences = compare(before, await observe())
+  // A restarted daemon needs a moment to open its ports.
+  let differences = diffStates(before, await readRunningState())
   for (let tries = 0; tries < 30 && differences.length > 0; tries += 1) {
     await sleep(1000)
-    differences = compare(before, await observe())
+    differences = diffStates(before, await readRunningState())
   }
   const failure = `${outcome?.failure?.what}; ${outcome?.failure?.now}`
   attempts.push({ name, exit: outcome?.exit ?? null, failure, wasActivated, differences })
 }
 
-async function observe(): Promise<ReadonlySet<string>> {
+async function readRunningState(): Promise<ReadonlySet<string>> {
   const all = context.nodes.map(async (host) => {
-    const { stdout } = await context.twin.machine(host).exec(['sh', '-c', observer])
+    const { stdout } = await context.twin.machine(host).exec(['sh', '-c', stateScript])
     if (!stdout.includes('active ssh.service')) throw new Error(`the state of ${host} cannot be read`)
     return stdout.split('\n').map((line) => `${host}: ${line}`)
   })
   return new Set((await Promise.all(all)).flat())
 }
 
-function compare(before: ReadonlySet<string>, after: ReadonlySet<string>): readonly string[] {
+function diffStates(before: ReadonlySet<string>, after: ReadonlySet<string>): readonly string[] {
   return [
     ...[...before].filter((line) => !after.has(line)).map((line) => `- ${line}`),
     ...[...after].filter((line) => !before.has(line)).map((line) => `+ ${line}`),

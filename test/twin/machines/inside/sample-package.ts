@@ -1,7 +1,10 @@
-/** A small Debian package with a daemon that starts as soon as it is installed, in an archive on the machine itself: nothing is fetched from anywhere. */
-import type { Edit } from '../../edited-lab.ts'
+/**
+ * A small Debian package whose daemon starts on installation. Its archive is on the machine itself, so nothing is
+ * downloaded.
+ */
+import type { LabEdit } from '../../edited-lab.ts'
 
-/** What debhelper writes for a unit (dh_installsystemd). */
+/** The code that debhelper generates for a unit (dh_installsystemd). */
 const postinst = `deb-systemd-helper unmask sample.service >/dev/null || true
 if deb-systemd-helper --quiet was-enabled sample.service; then deb-systemd-helper enable sample.service >/dev/null || true
 else deb-systemd-helper update-state sample.service >/dev/null || true; fi
@@ -21,17 +24,17 @@ const files = (version: string, daemon: string, after: string) => ({
     after,
   ].join('\n'),
   'etc/sample.conf': 'default',
-  // Each start is written down, with what it was configured with.
+  // The daemon logs its configuration on every start.
   'usr/sbin/sample': `#!/bin/sh\ncat /etc/sample.conf >>/var/log/sample\n${daemon}`,
   'usr/lib/systemd/system/sample.service':
     '[Unit]\nDescription=Sample\n[Service]\nExecStart=/usr/sbin/sample\n[Install]\nWantedBy=multi-user.target',
-  // No lab names this one.
+  // No lab mentions this unit.
   'usr/lib/systemd/system/sample-extra.service':
     '[Service]\nExecStart=/usr/bin/touch /var/log/sample-extra\n[Install]\nWantedBy=multi-user.target',
 })
 
-/** A shell script that leaves sample.deb and its index in /srv/archive. */
-export const samplePackage = ({ version = '1.0', daemon = 'exec sleep infinity', after = ':' } = {}) =>
+/** Returns a shell script that builds sample.deb and its index in /srv/archive. */
+export const samplePackageScript = ({ version = '1.0', daemon = 'exec sleep infinity', after = ':' } = {}) =>
   [
     'set -e; mkdir -p /srv/archive; cd /srv/archive',
     ...Object.entries(files(version, daemon, after)).map(([path, text]) => {
@@ -43,17 +46,20 @@ export const samplePackage = ({ version = '1.0', daemon = 'exec sleep infinity',
     '{ dpkg-deb -f sample.deb; echo Filename: ./sample.deb; echo Size: $(stat -c %s sample.deb); echo SHA256: $(sha256sum <sample.deb | cut -d" " -f1); } >Packages',
   ].join('; ')
 
-/** The same, as the machine's only package source. upkeep takes a component that starts with "pve" for Proxmox VE's. */
-export const sampleArchive = (options: Parameters<typeof samplePackage>[0] = {}) =>
+/**
+ * Like `samplePackageScript`, but also makes the archive the machine's only package source. upkeep treats a component
+ * that starts with "pve" as a Proxmox VE repository.
+ */
+export const sampleArchiveScript = (options: Parameters<typeof samplePackageScript>[0] = {}) =>
   [
-    samplePackage(options),
+    samplePackageScript(options),
     'install -D -m 0644 Packages dists/local/pve-sample/binary-$(dpkg --print-architecture)/Packages',
     'rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/*',
     'echo "deb [trusted=yes] copy:/srv/archive local pve-sample" >/etc/apt/sources.list.d/archive.list',
   ].join('; ')
 
-/** The lab has the daemon on this host, with a configuration of its own. */
-export function withSample(host: string): readonly Edit[] {
+/** Returns edits that add the daemon to this host, with a custom configuration. */
+export function sampleDaemonEdits(host: string): readonly LabEdit[] {
   const item = {
     title: 'A daemon that starts by default',
     hosts: [host],

@@ -1,16 +1,24 @@
-/** Runs enclosed: updates with real apt, dpkg and restarts, from an archive on each machine. What Proxmox VE does with guests is played by pve-guests.py. */
+/**
+ * A program for `runTwinProgram`. Tests updates with real apt, dpkg and reboots, from an archive on each machine.
+ * pve-guests.py simulates Proxmox VE's handling of guests.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import * as assert from 'uvu/assert'
-import { gapsIn, longest, type Gap, type Series } from '../../../../scripts/lib/twin/sampling/series.ts'
-import { operator } from './operator.ts'
-import { sampleArchive } from './sample-package.ts'
+import {
+  findAvailabilityGaps,
+  longestGapSeconds,
+  type AvailabilityGap,
+  type AvailabilitySeries,
+} from '../../../../scripts/lib/twin/sampling/series.ts'
+import { startOperatedTwin } from './operator.ts'
+import { sampleArchiveScript } from './sample-package.ts'
 
-const { base, sh, quorate, twin, nodes, sample, playGuests, pass } = await operator()
+const { base, sh, quorate, twin, nodes, sample, playGuests, pass } = await startOperatedTwin()
 const onAll = (hosts: readonly string[], script: string) => Promise.all(hosts.map((host) => sh(host, script)))
 const versions = async () => (await onAll(nodes, "dpkg-query -W -f '${Version}' quorate-sample")).join(' ')
-/** `daemon`: what its program does; `after`: what its installation does besides. */
+/** `daemon` is the body of the package's program, and `after` is extra code for its postinst. */
 const publish = (hosts: readonly string[], version: string, daemon: string, after: string) =>
-  onAll(hosts, sampleArchive({ version, daemon, after }))
+  onAll(hosts, sampleArchiveScript({ version, daemon, after }))
 
 playGuests()
 await publish(twin.names, '1.0', 'exec sleep infinity', ':')
@@ -27,9 +35,9 @@ await onAll(
 )
 const sampling = sample()
 await sleep(3000)
-const began = Date.now()
+const startedAt = Date.now()
 const switchedOff: { readonly id: string; readonly at: number }[] = []
-/** Resolves when it has shut itself down. */
+/** Resolves when the node has shut itself down. */
 const off = (node: string) =>
   twin
     .machine(node)
@@ -37,23 +45,23 @@ const off = (node: string) =>
     .then(() => switchedOff.push({ id: `corosync@${node}`, at: Date.now() }))
     .then(() => twin.powerOff(node))
 const on = (node: string) => twin.powerOn(node, sampling.resume)
-/** As soon as the lock of a killed run is over. */
-async function again(line: string, fatal?: RegExp) {
+/** Repeats the command until the lock of a killed run has expired. */
+async function retryWhileLocked(line: string, fatal?: RegExp) {
   for (;;) {
-    const ran = await quorate(line, fatal)
-    if (ran.exit !== 5) return ran
+    const result = await quorate(line, fatal)
+    if (result.exit !== 5) return result
     await sleep(15_000)
   }
 }
 
-// A version that does not start stays on the first host.
+// A version that fails to start gets no further than the first host.
 await publish(nodes, '2.0', 'exit 1', ':')
 assert.match((await quorate('upkeep')).out, 'quorate-sample 1.0 → 2.0')
 assert.match((await quorate('upkeep --apply')).out, /^pve3 +unfinished/m)
 assert.is(await versions(), '1.0 1.0 2.0')
 assert.match((await quorate('status --host pve3')).out, 'its update is not finished')
 
-// The next one restarts corosync and asks for a restart. The run is killed in the middle of pve2's dpkg, and so is dpkg.
+// The next version restarts corosync and requests a reboot. The run is killed while dpkg runs on pve2, and so is dpkg.
 await publish(
   nodes,
   '3.0',
@@ -72,47 +80,48 @@ assert.match(
   'quorate-sample',
 )
 
-// The archive moves on. pve2 does not come back: nothing else is touched until it has.
+// The archive gets a newer version. pve2 stays down after its reboot, and nothing else is touched until it is back.
 await publish(nodes, '4.0', 'exit 1', ':')
 const second = off('pve2')
-await again('upkeep --apply', /pve2 +waits for it/)
+await retryWhileLocked('upkeep --apply', /pve2 +waits for it/)
 await second
-const stopped = await again('upkeep --apply')
+const stopped = await retryWhileLocked('upkeep --apply')
 assert.equal([stopped.exit, await sh('pve1', "dpkg-query -W -f '${Version}' quorate-sample")], [4, '1.0'])
 await on('pve2')
 const first = off('pve1').then(() => on('pve1'))
-assert.is((await again('upkeep --apply')).exit, 0)
+assert.is((await retryWhileLocked('upkeep --apply')).exit, 0)
 await first
 assert.equal([await versions(), await guests()], ['3.0 3.0 3.0', before])
 
 const ended = Date.now()
 const { series } = await sampling.stop()
-// A node that runs and gives no answer may only be forming a ring. Whether it lost the quorum meanwhile is in its log, from before and after its restart.
-const quorumLog = `journalctl --merge -u corosync --since @${Math.floor(began / 1000)} | grep -F '[QUORUM]'`
+// A running node that does not respond may just be forming a ring. Its log from before and after the reboot shows
+// whether it lost the quorum.
+const quorumLog = `journalctl --merge -u corosync --since @${Math.floor(startedAt / 1000)} | grep -F '[QUORUM]'`
 for (const log of await onAll(nodes, quorumLog)) {
   assert.ok(new Set(log.match(/corosync\[\d+\]/g)).size >= 2, log)
   assert.not.match(log, 'non-primary', log)
 }
-const isGone = ({ id, samples }: Series, { from, to }: Gap) =>
+const isGone = ({ id, samples }: AvailabilitySeries, { from, to }: AvailabilityGap) =>
   [...samples.filter(({ well }) => !well), ...switchedOff.filter((one) => one.id === id)].some(
     ({ at }) => at > from && at < to,
   )
-const away = series
+const outages = series
   .filter(({ id }) => id.startsWith('corosync@'))
-  .flatMap((each) =>
-    gapsIn(each, began, ended, 'away')
-      .filter((gap) => isGone(each, gap))
-      .map((gap) => ({ ...gap, id: each.id })),
+  .flatMap((oneSeries) =>
+    findAvailabilityGaps(oneSeries, startedAt, ended, 'away')
+      .filter((gap) => isGone(oneSeries, gap))
+      .map((gap) => ({ ...gap, id: oneSeries.id })),
   )
-assert.ok(away.length >= 3)
+assert.ok(outages.length >= 3)
 assert.equal(
-  away.filter((one) => away.some((other) => other.id !== one.id && other.from < one.to && one.from < other.to)),
+  outages.filter((one) => outages.some((other) => other.id !== one.id && other.from < one.to && one.from < other.to)),
   [],
   'never two votes away',
 )
 const offers = series
   .filter(({ kind }) => kind === 'offer')
-  .map((each) => [each.id, longest(gapsIn(each, began, ended))] as const)
+  .map((oneSeries) => [oneSeries.id, longestGapSeconds(findAvailabilityGaps(oneSeries, startedAt, ended))] as const)
 for (const [id, seconds] of offers) process.stderr.write(`${id}: away for at most ${seconds.toFixed(1)} s\n`)
 const vpn = base.hosts['pve1']?.parts.find(({ id }) => id === 'tinc.services')
 const declared = Math.max(...(vpn?.files ?? []).map(({ onChange }) => onChange.maxSeconds))
@@ -121,7 +130,7 @@ assert.equal(
   [],
   'no longer than a planned step may take them',
 )
-// A quorum that is really lost does show in that log.
+// Checks that a real loss of quorum does appear in that log.
 await onAll(['pve2', 'pve3'], 'systemctl stop corosync')
 const lost = await sh('pve1', `for _ in $(seq 30); do ${quorumLog} | grep non-primary && break; sleep 1; done`)
 assert.match(lost, 'non-primary')

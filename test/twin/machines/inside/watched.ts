@@ -1,62 +1,62 @@
 /**
- * Runs enclosed, as a program: deploys a lab with Prometheus on a twin, and takes the power from a node; prints a JSON document with what
- * Prometheus said before, and which alerts came.
+ * A program for `runTwinProgram`. Deploys a lab with Prometheus on a twin and powers a node off. Prints as JSON the
+ * state of the targets beforehand, and the alerts that fired.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { healthyMs } from '../../../../scripts/lib/twin/rehearsal-context.ts'
-import { untilHealthy } from '../../../../scripts/lib/twin/sampling/group-health.ts'
-import { ownStage } from './own-stage.ts'
+import { twinHealthTimeoutMs } from '../../../../scripts/lib/twin/rehearsal-context.ts'
+import { waitForTwinGroups } from '../../../../scripts/lib/twin/sampling/group-health.ts'
+import { openTestTwin } from './own-stage.ts'
 
-export interface Found {
-  /** By "job host": "1" where the target answers. */
+export interface MonitoringResult {
+  /** Keyed by "job host". The value is "1" if the target is up. */
   readonly targets: Readonly<Record<string, string>>
-  /** Alerts that went on firing while nothing was wrong. */
+  /** Alerts that kept firing while nothing was wrong. */
   readonly early: readonly string[]
-  /** Those that fired once a node was off. */
+  /** Alerts that fired after the node was powered off. */
   readonly alerts: readonly string[]
 }
 
-/** An alert comes a minute after its cause was seen, and is passed on at the next look. Seconds. */
-const patience = 300
+/** An alert fires a minute after its cause is detected, and is passed on at the next evaluation. */
+const timeoutSeconds = 300
 
-const { context, lab, base, sideOf } = await ownStage()
+const { context, lab, base, sideOf } = await openTestTwin()
 const { twin, nodes, guests, groups } = context
 const [watcher = '', victim = ''] = nodes
 const address = lab.hosts[watcher]?.addresses['services']?.addresses[0]?.ip ?? ''
 await twin.startNodes(nodes)
-const outcome = await context.deploy(sideOf(base), { former: base, adopt: true, without: guests }, context.event)
+const outcome = await context.deploy(sideOf(base), { former: base, adopt: true, without: guests }, context.reportEvent)
   .outcome
 if (outcome?.exit !== 0) throw new Error(JSON.stringify(outcome?.failure))
-const own = groups.filter(({ members }) => members.every(({ host }) => nodes.includes(host)))
-const unwell = await untilHealthy(own, twin.machine, healthyMs)
-if (unwell !== null) throw new Error(unwell)
+const nodeGroups = groups.filter(({ members }) => members.every(({ host }) => nodes.includes(host)))
+const unhealthy = await waitForTwinGroups(nodeGroups, twin.machine, twinHealthTimeoutMs)
+if (unhealthy !== null) throw new Error(unhealthy)
 
 const up = async () => {
-  // What Debian's own configuration had it watch before has no host.
+  // Targets left over from Debian's default configuration have no host label.
   const found = (await query('up{host!=""}')).map(({ job, host, value }) => [`${job} ${host}`, value ?? ''] as const)
   return Object.fromEntries(found)
 }
 const firing = async () =>
   (await query('ALERTS{alertstate="firing"}')).map(({ alertname = '' }) => alertname).toSorted()
 const targets = await until(up, (all) => Object.keys(all).length > 0 && Object.values(all).every((is) => is === '1'))
-// The cluster was the last to come up.
+// Waits for alerts to clear, because the cluster was the last service to start.
 const early = await until(firing, (all) => all.length === 0)
 await twin.powerOff(victim)
 const alerts = await until(firing, (all) => all.includes('QuorumMemberMissing'))
 await twin.close()
-process.stdout.write(JSON.stringify({ targets, early, alerts } satisfies Found), () => process.exit(0))
+process.stdout.write(JSON.stringify({ targets, early, alerts } satisfies MonitoringResult), () => process.exit(0))
 
-/** The last answer, good or not, once it is good or time is up. */
-async function until<T>(ask: () => Promise<T>, isGood: (answer: T) => boolean): Promise<T> {
-  const end = performance.now() + patience * 1000
+/** Polls until the result is good or the time is up, and returns the last result. */
+async function until<T>(read: () => Promise<T>, isGood: (result: T) => boolean): Promise<T> {
+  const end = performance.now() + timeoutSeconds * 1000
   for (;;) {
-    const answer = await ask()
-    if (isGood(answer) || performance.now() > end) return answer
+    const result = await read()
+    if (isGood(result) || performance.now() > end) return result
     await sleep(2000)
   }
 }
 
-/** The series that the expression comes to: their labels, and the value. */
+/** Returns the labels and value of each series that the expression yields. */
 async function query(expression: string): Promise<readonly Readonly<Record<string, string>>[]> {
   const argv = ['promtool', 'query', 'instant', `http://${address}:9090`, expression]
   const { stdout } = await twin.machine(watcher).exec(argv)

@@ -1,31 +1,34 @@
 /**
- * Runs enclosed, as a program: deploys a lab on Proxmox VE nodes, then edits below /etc/pve what the web interface edits there, between two
- * rollouts; prints a JSON document with what became of it.
+ * A program for `runTwinProgram`. Deploys a lab on Proxmox VE nodes and, between rollouts, edits files below /etc/pve
+ * as the web interface does. Prints the results as JSON.
  */
 import type { Rendering } from '../../../../scripts/lib/bundle/rendering.ts'
-import type { Edit as HostEdit } from '../../../../scripts/lib/deployment/state/edits.ts'
-import { ownStage } from './own-stage.ts'
+import type { ManualEdit as HostEdit } from '../../../../scripts/lib/deployment/state/manual-edits.ts'
+import { openTestTwin } from './own-stage.ts'
 
-export interface Found {
-  /** How the deployments ended: with what others had added, with an entry of ours that somebody had edited, and once that was as before. */
+export interface WebEditsResult {
+  /**
+   * The exit codes of the deployments: after entries were added by hand, after a managed entry was edited, and after
+   * that edit was undone.
+   */
   readonly exits: readonly (number | null)[]
-  /** What the refused one showed. */
+  /** The edits that the refused deployment reported. */
   readonly shown: readonly Pick<HostEdit, 'host' | 'path' | 'hunks'>[]
-  /** The files on the last node, by name, after each of the deployments. */
+  /** The files on the last node after each deployment, by path. */
   readonly files: readonly Readonly<Record<string, string>>[]
 }
 
 const guest = '/etc/pve/nodes/pve1/qemu-server/201.conf'
 const paths = ['/etc/pve/storage.cfg', '/etc/pve/user.cfg', '/etc/pve/datacenter.cfg', guest]
 
-const { context, base, changed, sideOf } = await ownStage()
+const { context, base, changed, sideOf } = await openTestTwin()
 const { twin, nodes, guests } = context
 const [one = '', other = '', last = ''] = nodes
 await twin.startNodes(nodes)
 const first = await run(base, true)
 if (first?.exit !== 0) throw new Error(JSON.stringify(first?.failure))
 
-// A guest is made, a storage and a user are added, each at another node.
+// Creates a guest, and adds a storage and a user, each on a different node.
 await write(one, guest, 'cores: 2\nname: desk1\nscsi0: local:201/vm-201-disk-0.qcow2,size=32G\n')
 await append(
   last,
@@ -40,50 +43,50 @@ const later = await changed([
   ['services/proxmox.yaml', 'They mend it', 'They mend it all'],
 ])
 const survived = await run(later, false)
-const afterwards = await files()
+const afterwards = await readFiles()
 
-// Somebody changes an entry that is ours.
+// Edits an entry that quorate manages.
 const storage = '/etc/pve/storage.cfg'
-const ours = await read(one, storage)
-await write(one, storage, ours.replace('path /var/lib/vz', 'path /srv/vz'))
+const original = await read(one, storage)
+await write(one, storage, original.replace('path /var/lib/vz', 'path /srv/vz'))
 const next = await changed([['services/proxmox.yaml', '[iso, backup]', '[iso]']])
 const refused = await run(next, false)
-const untouched = await files()
-await write(one, storage, ours)
+const untouched = await readFiles()
+await write(one, storage, original)
 const resumed = await run(next, false)
-const found: Found = {
+const result: WebEditsResult = {
   exits: [survived, refused, resumed].map((outcome) => outcome?.exit ?? null),
   shown: (refused?.edits ?? []).map(({ host, path, hunks }) => ({ host, path, hunks })),
-  files: [afterwards, untouched, await files()],
+  files: [afterwards, untouched, await readFiles()],
 }
 await twin.close()
-process.stdout.write(JSON.stringify(found), () => process.exit(0))
+process.stdout.write(JSON.stringify(result), () => process.exit(0))
 
 async function run(target: Rendering, adopt: boolean) {
-  return context.deploy(sideOf(target), { former: base, adopt, without: guests }, context.event).outcome
+  return context.deploy(sideOf(target), { former: base, adopt, without: guests }, context.reportEvent).outcome
 }
 
-async function files(): Promise<Readonly<Record<string, string>>> {
+async function readFiles(): Promise<Readonly<Record<string, string>>> {
   const texts = await Promise.all(paths.map(async (path) => [path, await read(last, path)] as const))
   return Object.fromEntries(texts)
 }
 
 async function read(host: string, path: string): Promise<string> {
-  return (await must(host, ['cat', path])).stdout
+  return (await execOrThrow(host, ['cat', path])).stdout
 }
 
-/** As Proxmox VE does it: a new file takes the old one's place. */
+/** Replaces the file by a rename, as Proxmox VE does. */
 async function write(host: string, path: string, text: string): Promise<void> {
   const lines = 'mkdir -p "$(dirname "$1")" && cat >"$1.tmp.1" && mv "$1.tmp.1" "$1"'
-  await must(host, ['/bin/sh', '-c', lines, 'sh', path], text)
+  await execOrThrow(host, ['/bin/sh', '-c', lines, 'sh', path], text)
 }
 
 async function append(host: string, path: string, text: string): Promise<void> {
   await write(host, path, (await read(host, path)) + text)
 }
 
-async function must(host: string, argv: readonly string[], input?: string) {
-  const answer = await twin.machine(host).exec(argv, input)
-  if (answer.exit !== 0) throw new Error(`${host}: ${argv.join(' ')}: ${answer.stderr}`)
-  return answer
+async function execOrThrow(host: string, argv: readonly string[], input?: string) {
+  const executed = await twin.machine(host).exec(argv, input)
+  if (executed.exit !== 0) throw new Error(`${host}: ${argv.join(' ')}: ${executed.stderr}`)
+  return executed
 }

@@ -1,9 +1,9 @@
 /** Runs commands on a host. */
-import { garbled } from '../garbled.ts'
-import { commandSeconds, type Answered } from '../probe-fault.ts'
+import { malformedReply } from '../malformed-reply.ts'
+import { probeTimeoutSeconds, type CommandResult } from '../probe-failure.ts'
 import { call, type VerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
-import { fieldsOf } from '../words.ts'
+import { encodeCommandFields } from '../encode-command.ts'
 import type { GenerationRef } from './generation.ts'
 
 type Argv = readonly string[]
@@ -13,7 +13,7 @@ export type TaskStatus =
   /** The task never started, or a reboot ended it. */
   | { readonly kind: 'unknown' }
   /** Both of its output streams are in `stdout`. */
-  | { readonly kind: 'ended'; readonly result: Answered }
+  | { readonly kind: 'ended'; readonly result: CommandResult }
 
 const querySeconds = 300
 const checkerSeconds = 20
@@ -23,8 +23,12 @@ export async function runProbeCommands(
   session: Session,
   host: string,
   commands: readonly Argv[],
-): Promise<readonly Answered[]> {
-  const options = { args: [commandSeconds], input: commands.map(runLine), timeoutMs: batchTimeoutMs(commands.length) }
+): Promise<readonly CommandResult[]> {
+  const options = {
+    args: [probeTimeoutSeconds],
+    input: commands.map(runLine),
+    timeoutMs: batchTimeoutMs(commands.length),
+  }
   return splitOutput(host, await call(session, host, 'probe', options), commands.length)
 }
 
@@ -33,7 +37,7 @@ export async function runCheckers(
   session: Session,
   { host, generation }: GenerationRef,
   commands: readonly Argv[],
-): Promise<{ readonly results: readonly Answered[]; readonly atRealPaths: boolean }> {
+): Promise<{ readonly results: readonly CommandResult[]; readonly atRealPaths: boolean }> {
   const timeoutMs = 2 * batchTimeoutMs(commands.length)
   const reply = await call(session, host, 'validate', {
     args: [generation, checkerSeconds],
@@ -44,7 +48,7 @@ export async function runCheckers(
 }
 
 /** Runs one read-only command for up to five minutes. */
-export async function runQueryCommand(session: Session, host: string, command: Argv): Promise<Answered> {
+export async function runQueryCommand(session: Session, host: string, command: Argv): Promise<CommandResult> {
   const options = { args: [querySeconds], input: [runLine(command)], timeoutMs: (querySeconds + 15) * 1000 }
   return (await call(session, host, 'ask', options)).ended
 }
@@ -67,14 +71,14 @@ export async function queryTask(session: Session, host: string, name: string): P
 }
 
 function runLine(command: Argv): Argv {
-  return ['run', ...fieldsOf(command)]
+  return ['run', ...encodeCommandFields(command)]
 }
 
 function batchTimeoutMs(count: number): number {
-  return Math.ceil(count / 8) * (commandSeconds + 2) * 1000 + 10_000
+  return Math.ceil(count / 8) * (probeTimeoutSeconds + 2) * 1000 + 10_000
 }
 
-function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: number): readonly Answered[] {
+function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: number): readonly CommandResult[] {
   const output = said?.output ?? Buffer.alloc(0)
   let offset = 0
   const take = (length: number) => output.subarray(offset, (offset += length)).toString()
@@ -83,9 +87,10 @@ function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: num
     stdout: take(stdoutBytes),
     stderr: take(stderrBytes),
   }))
-  if (results.length !== count) throw garbled(host, `${count} commands were sent, and ${results.length} answers came`)
+  if (results.length !== count)
+    throw malformedReply(host, `${count} commands were sent, and ${results.length} answers came`)
   // A background process that kept writing has shifted the rest, so the output cannot be assigned to commands.
   if (offset !== output.length)
-    throw garbled(host, `the commands are said to have printed ${offset} bytes, and ${output.length} came`)
+    throw malformedReply(host, `the commands are said to have printed ${offset} bytes, and ${output.length} came`)
   return results
 }

@@ -1,5 +1,5 @@
 /** Moves a staged generation through the phases of a step. */
-import { garbled } from '../garbled.ts'
+import { malformedReply } from '../malformed-reply.ts'
 import { call, type VerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
@@ -115,7 +115,7 @@ export async function rollBackGeneration(
     timeoutMs: 120_000,
   })
   if (stuck !== undefined) return { kind: 'stuck', ...stuck, problem: stuck.problem.trim() }
-  if (reverted === undefined) throw garbled(host, 'it reports neither a finished nor a stuck rollback')
+  if (reverted === undefined) throw malformedReply(host, 'it reports neither a finished nor a stuck rollback')
   return {
     kind: 'rolled-back',
     wasAlreadyDone: reverted.by === 'already',

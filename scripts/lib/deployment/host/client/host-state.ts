@@ -1,6 +1,6 @@
 /** quorate's own state in /var/lib/quorate, other than generations. */
 import type { Id } from '../../../../../renderers/shared/model/lab.ts'
-import { garbled } from '../garbled.ts'
+import { malformedReply } from '../malformed-reply.ts'
 import { call, type VerbReply } from '../protocol/call.ts'
 import { encodeBase64 } from '../protocol/fields.ts'
 import type { Session } from '../session.ts'
@@ -46,5 +46,5 @@ export async function previewRelease(
 /** Deletes the state, except generated keys and the saved copies of adopted files. Deployed files and units stay. */
 export async function releaseHost(session: Session, host: string): Promise<void> {
   const { released } = await call(session, host, 'release', { args: ['apply'], timeoutMs: 60_000 })
-  if (released === undefined) throw garbled(host, 'the "released" record is missing')
+  if (released === undefined) throw malformedReply(host, 'the "released" record is missing')
 }

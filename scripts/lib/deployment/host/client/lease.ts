@@ -4,7 +4,7 @@ import { call, tryCall } from '../protocol/call.ts'
 import { encodeBase64 } from '../protocol/fields.ts'
 import type { Session } from '../session.ts'
 
-export interface Holder {
+export interface LeaseHolder {
   /** Who is deploying. Shown to anyone who finds the lease taken. */
   readonly owner: string
   /** The URL of the workflow run, or "by hand". */
@@ -26,7 +26,7 @@ const timeoutMs = 15_000
 export async function takeHostLease(
   session: Session,
   host: string,
-  holder: Holder,
+  holder: LeaseHolder,
 ): Promise<{ readonly kind: 'granted'; readonly fence: number } | LeaseDenial> {
   const { refusal, reply } = await tryCall(session, host, 'lease', {
     args: ['take'],
@@ -38,12 +38,12 @@ export async function takeHostLease(
   return reply.held === undefined ? { kind: 'refused', refusal } : { kind: 'held', ...reply.held }
 }
 
-export async function renewHostLease(session: Session, host: string, holder: Holder): Promise<void> {
+export async function renewHostLease(session: Session, host: string, holder: LeaseHolder): Promise<void> {
   const overrides = { purpose: 'renew the lease' }
   await call(session, host, 'lease', { args: ['renew'], input: [leaseLine(holder)], timeoutMs, overrides })
 }
 
-export async function dropHostLease(session: Session, host: string, holder: Holder): Promise<void> {
+export async function dropHostLease(session: Session, host: string, holder: LeaseHolder): Promise<void> {
   await call(session, host, 'lease', { args: ['drop'], input: [leaseLine(holder)], timeoutMs })
 }
 
@@ -61,7 +61,7 @@ export async function raiseHostFence(
   return reply.held === undefined ? { kind: 'refused', refusal } : { kind: 'held', ...reply.held }
 }
 
-function leaseLine({ seconds, token, owner, run }: Holder): readonly string[] {
+function leaseLine({ seconds, token, owner, run }: LeaseHolder): readonly string[] {
   const encode = (value: string) => encodeBase64(value === '' ? '-' : value)
   return ['lease', String(seconds), token, encode(owner), encode(run)]
 }

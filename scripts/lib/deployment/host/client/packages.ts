@@ -1,5 +1,5 @@
 /** Runs apt on a host, in a systemd unit that outlives the connection. */
-import { garbled } from '../garbled.ts'
+import { malformedReply } from '../malformed-reply.ts'
 import { call, scriptLine } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
@@ -49,7 +49,7 @@ export async function queryAptJob(
   const log = reply.log?.text ?? ''
   if (state === 'running') return { log, result: null }
   const exit = state === 'lost' ? 1 : reply.installing.exit
-  if (exit === null) throw garbled(host, 'exit in the "installing" record is missing')
+  if (exit === null) throw malformedReply(host, 'exit in the "installing" record is missing')
   const result = {
     exit,
     plan: reply.plan?.text ?? '',

@@ -39,7 +39,7 @@ export async function runPvecm(
  * deployer's key to authorized_keys2. The node refuses if sshd does not read that file.
  */
 export async function preserveDeployerKey(session: Session, node: string): Promise<void> {
-  const input = (await session.ownKeys(node)).map((key) => ['key', key])
+  const input = (await session.loginKeys(node)).map((key) => ['key', key])
   await call(session, node, 'cluster-enter', { input, timeoutMs: 30_000 })
 }
 
@@ -156,5 +156,5 @@ export async function runConfigParsers(
 }
 
 async function deployerKeyLines(session: Session, host: string): Promise<readonly (readonly string[])[]> {
-  return (await session.ownKeys(host)).map((key) => ['own', key])
+  return (await session.loginKeys(host)).map((key) => ['own', key])
 }

@@ -1,12 +1,12 @@
 /** Creates and stops guests on a Proxmox VE node. */
-import type { NewGuest } from '../../../../../renderers/renderer.ts'
+import type { GuestCreationPlan } from '../../../../../renderers/renderer.ts'
 import { call, scriptLine, type VerbReply } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
 export type GuestRecord = VerbReply<'made'>['guest'][number]
 
 /** Starts to create and boot the guest on its node, in a systemd unit that outlives the connection. */
-export async function startGuestCreation(session: Session, name: string, guest: NewGuest): Promise<void> {
+export async function startGuestCreation(session: Session, name: string, guest: GuestCreationPlan): Promise<void> {
   const { node, vmid, tool, template, commands, settings } = guest
   const input = [
     scriptLine(),
@@ -22,7 +22,7 @@ export async function startGuestCreation(session: Session, name: string, guest: 
 /** After a failure, `guest` says what exists of it. It is undefined if /etc/pve is not mounted. */
 export async function queryGuestCreation(
   session: Session,
-  { node, vmid }: Pick<NewGuest, 'node' | 'vmid'>,
+  { node, vmid }: Pick<GuestCreationPlan, 'node' | 'vmid'>,
 ): Promise<VerbReply<'made'>['making'] & { readonly guest: GuestRecord | undefined }> {
   const { making, guest } = await call(session, node, 'made', { args: [vmid], timeoutMs: 30_000 })
   return { ...making, guest: guest[0] }
@@ -39,7 +39,11 @@ export async function recordExistingGuests(
 }
 
 /** Shuts down a guest that this run created, and records that the next run may start it. */
-export async function shutDownNewGuest(session: Session, name: string, { node, tool, vmid }: NewGuest): Promise<void> {
+export async function shutDownNewGuest(
+  session: Session,
+  name: string,
+  { node, tool, vmid }: GuestCreationPlan,
+): Promise<void> {
   await call(session, node, 'stop', { args: [tool, vmid], input: [['name', name]], timeoutMs: 120_000 })
 }
 

@@ -1,5 +1,5 @@
 /** Disarms Proxmox VE's HA for a step, and arms it again. */
-import { garbled } from '../garbled.ts'
+import { malformedReply } from '../malformed-reply.ts'
 import { call, scriptLine } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
 
@@ -22,7 +22,7 @@ export async function requestHaDisarm(
 ): Promise<string | null> {
   const { told, failed } = await call(session, node, 'disarm-ha', { args: [step, neededSeconds], timeoutMs })
   if (failed !== undefined) return failed.reason
-  if (told === undefined) throw garbled(node, 'the "told" record is missing')
+  if (told === undefined) throw malformedReply(node, 'the "told" record is missing')
   return null
 }
 

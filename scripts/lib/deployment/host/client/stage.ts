@@ -1,38 +1,38 @@
 /** Uploads a generation, which the host verifies and syncs to disk. No file is moved into place yet. */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path/posix'
-import type { Act, Rollback } from '../../../../../renderers/renderer.ts'
+import type { HostAction, RollbackScope } from '../../../../../renderers/renderer.ts'
 import { hostScript } from '../../host-script/host-script.ts'
-import type { Fields } from '../host-side.ts'
+import type { LineFields } from '../script-call.ts'
 import { call } from '../protocol/call.ts'
 import type { Session } from '../session.ts'
-import { fieldsOf } from '../words.ts'
+import { encodeCommandFields } from '../encode-command.ts'
 import type { GenerationRef } from './generation.ts'
 
 /** One generation on one host. */
-export interface Stage extends GenerationRef {
+export interface StageRequest extends GenerationRef {
   readonly files: readonly StagedFile[]
-  readonly acts: readonly Act[]
+  readonly acts: readonly HostAction[]
   /** The running state that the host saves before the step. */
-  readonly rollback?: Rollback
+  readonly rollback?: RollbackScope
   /** Confirmed generations that this one rolls back, oldest first. The host also restores the running state that they changed. */
   readonly undoes?: readonly string[]
-  /** Folders that are made before anything is told, and stay. */
+  /** Folders that are created before any action runs, and are never removed. */
   readonly made?: readonly string[]
-  /** What is told where a copy had to be put back. */
-  readonly copied: readonly Act[]
-  /** Where hosts change in turn: what is told before anybody's files change. */
-  readonly inTurn?: { readonly first: readonly Act[] }
-  /** Paths of files that somebody edited since they were deployed: their bytes are kept for good. */
+  /** Actions to run if a "copy" file had to be restored. */
+  readonly copied: readonly HostAction[]
+  /** Set if the hosts change in lockstep. `first` runs before the files change on any host. */
+  readonly inTurn?: { readonly first: readonly HostAction[] }
+  /** Files that were edited by hand after their deployment. Their content is kept permanently. */
   readonly unmanaged?: readonly string[]
-  /** What is written down on the host once it is confirmed; null on one that is only armed. */
+  /** What the host records when the generation is confirmed. Null for a host that is only armed. */
   readonly record: HostRecord | null
 }
 
 export interface HostRecord {
-  /** What the host will hold, as its manifest.json. */
+  /** The host's new manifest.json. */
   readonly manifest: string
-  /** Commit, rollout and time, as its "deployed". */
+  /** The host's new "deployed" file, with commit, rollout and time. */
   readonly deployed: string
 }
 
@@ -41,84 +41,99 @@ export type StagedFile = {
   readonly mode: string
   readonly owner: string
   readonly store: 'disk' | 'pmxcfs'
-  /** SHA-256 of the bytes there now, "absent", or "other". The host refuses when it finds anything else. */
+  /** SHA-256 of the current content, "absent" or "other". The host refuses if it finds anything else. */
   readonly expect: string
-  /** Others write in it too: what they have written since stays when it is taken back. */
+  /** Other programs also write to this file. A rollback preserves what they wrote in the meantime. */
   readonly amongOthers?: true
-  /** The text of such a file before the step. */
+  /** The text of a shared file before the step. */
   readonly before?: string
 } & (
   | {
       readonly op: 'put'
       readonly hash: string
-      /** "-": the host need not know it any more. */
+      /** "-" if the host no longer needs to track the file. */
       readonly renderHash: string
-      /** The bytes, or where the host has them: "GENERATION/old/INDEX", "keys/ID.pem" for a key that was made there, or "live": what is in place. */
+      /**
+       * The content, or its location on the host: "GENERATION/old/INDEX", "keys/ID.pem" for a key generated there, or
+       * "live" for the current file.
+       */
       readonly source: Buffer | string
-      /** Of a number that may only rise: what stands before it, and the number under which a revert puts the old content back. */
+      /**
+       * For a file with a serial number that may only increase: the text before the number, and the number that a
+       * rollback writes with the old content.
+       */
       readonly serial: { readonly prefix: string; readonly onRevert: number } | null
     }
   | { readonly op: 'keep'; readonly hash: string; readonly renderHash: string }
   | { readonly op: 'remove' }
-  /** What pmxcfs lays by itself: nothing is put in place, but it is put back. */
+  /** A local copy that pmxcfs writes itself. quorate does not install it, but restores it in a rollback. */
   | {
       readonly op: 'copy'
-      /** What it will be; null where only the host that writes knows. */
+      /** The expected hash, or null if only the host that writes the original knows it. */
       readonly hash: string | null
-      /** The path on pmxcfs that it is a copy of. */
+      /** The path of the original on pmxcfs. */
       readonly of: string
       readonly serial: { readonly prefix: string; readonly onRevert: number }
     }
 )
 
-const stageMs = 60_000
+const stageTimeoutMs = 60_000
 
-/** Uploads and stages. Throws a FailureError; then nothing is in place, and the next run discards what was sent. */
-export async function stage(session: Session, wanted: Stage): Promise<void> {
-  const { host, generation } = wanted
-  const folder = (await call(session, host, 'open', { args: [generation], timeoutMs: stageMs })).folder.path
-  const isOwn = folder.endsWith(`/var/lib/quorate/generations/${generation}`)
-  if (!isOwn && folder !== `/run/quorate-upload-${generation}`) {
+/**
+ * Uploads and stages a generation. If it throws a FailureError, no file was installed and the next run discards the
+ * upload.
+ */
+export async function stageGeneration(session: Session, request: StageRequest): Promise<void> {
+  const { host, generation } = request
+  const folder = (await call(session, host, 'open', { args: [generation], timeoutMs: stageTimeoutMs })).folder.path
+  const isGenerationFolder = folder.endsWith(`/var/lib/quorate/generations/${generation}`)
+  if (!isGenerationFolder && folder !== `/run/quorate-upload-${generation}`) {
     throw new Error(`${host} names "${folder}" as the folder of generation ${generation}`)
   }
-  const { record } = wanted
+  const { record } = request
   const written = record === null ? {} : { 'manifest.json': record.manifest, deployed: record.deployed }
   const extra = { 'host.sh': hostScript, ...written }
   const uploads = [
     ...Object.entries(extra).map(([name, content]) => ({ path: join(folder, name), content: Buffer.from(content) })),
-    ...wanted.files.flatMap((file, index) =>
+    ...request.files.flatMap((file, index) =>
       file.op === 'put' && typeof file.source !== 'string'
         ? [{ path: join(folder, 'new', String(index)), content: file.source }]
         : [],
     ),
   ]
-  await session.put(host, uploads, stageMs)
+  await session.put(host, uploads, stageTimeoutMs)
   const sums = Object.entries(extra).map(([name, content]) => ['sum', name, sha256(content)])
-  const told = [...wanted.acts.map((act) => actLine('act', act)), ...wanted.copied.map((act) => actLine('copied', act))]
-  const { inTurn } = wanted
-  const turn = inTurn === undefined ? [] : [['lockstep'], ...inTurn.first.map((act) => actLine('first', act))]
-  const made = (wanted.made ?? []).map((path) => ['made', path])
-  const unmanaged = (wanted.unmanaged ?? []).map((path) => ['strange', path])
-  const among = wanted.files.flatMap(({ path, amongOthers }) => (amongOthers === true ? [['among', path]] : []))
+  const actionLines = [
+    ...request.acts.map((act) => actionLine('act', act)),
+    ...request.copied.map((act) => actionLine('copied', act)),
+  ]
+  const { inTurn } = request
+  const lockstepLines =
+    inTurn === undefined ? [] : [['lockstep'], ...inTurn.first.map((act) => actionLine('first', act))]
+  const folderLines = (request.made ?? []).map((path) => ['made', path])
+  const unmanaged = (request.unmanaged ?? []).map((path) => ['strange', path])
+  const sharedFileLines = request.files.flatMap(({ path, amongOthers }) =>
+    amongOthers === true ? [['among', path]] : [],
+  )
   const lines = [
-    ...wanted.files.map(fileLine),
-    ...turn,
-    ...made,
-    ...told,
-    ...stateLines(wanted),
+    ...request.files.map(fileLine),
+    ...lockstepLines,
+    ...folderLines,
+    ...actionLines,
+    ...stateLines(request),
     ...unmanaged,
-    ...among,
+    ...sharedFileLines,
     ...sums,
   ]
-  await call(session, host, 'stage', { args: [generation], input: lines, timeoutMs: stageMs })
+  await call(session, host, 'stage', { args: [generation], input: lines, timeoutMs: stageTimeoutMs })
 }
 
-/** An act as the argument vector that the host runs. */
-function actLine(kind: 'act' | 'copied' | 'first', act: Act): Fields {
-  return 'run' in act ? [kind, ...fieldsOf(act.run)] : [kind, 'systemctl', act.do, act.unit]
+/** An action as the argument vector that the host runs. */
+function actionLine(kind: 'act' | 'copied' | 'first', act: HostAction): LineFields {
+  return 'run' in act ? [kind, ...encodeCommandFields(act.run)] : [kind, 'systemctl', act.do, act.unit]
 }
 
-function stateLines({ rollback = {}, undoes = [] }: Stage): readonly Fields[] {
+function stateLines({ rollback = {}, undoes = [] }: StageRequest): readonly LineFields[] {
   const { state = [], created = [], rerun } = rollback
   return [
     ...state.map((kind) => ['state', kind]),
@@ -128,7 +143,7 @@ function stateLines({ rollback = {}, undoes = [] }: Stage): readonly Fields[] {
   ]
 }
 
-function fileLine(file: StagedFile, index: number): Fields {
+function fileLine(file: StagedFile, index: number): LineFields {
   const serial = file.op === 'put' || file.op === 'copy' ? file.serial : null
   const source = file.op === 'put' ? file.source : file.op === 'copy' ? file.of : null
   return [

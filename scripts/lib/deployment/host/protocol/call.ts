@@ -1,7 +1,7 @@
 /** Calls a verb of the host script and decodes its reply. */
 import { hostScript } from '../../host-script/host-script.ts'
 import { hostRefusal, type HostRefusal } from '../host-refusal.ts'
-import type { Fields } from '../host-side.ts'
+import type { LineFields } from '../script-call.ts'
 import { encodeBase64 } from './fields.ts'
 import { sendRawCall, type RawCallSender } from './raw-call.ts'
 import { decodeReply, type DecodedReply, type ReplyLayout } from './records.ts'
@@ -12,7 +12,7 @@ export type VerbReply<Verb extends VerbName> = DecodedReply<(typeof hostVerbs)[V
 
 interface CallOptions {
   readonly args?: readonly (string | number)[]
-  readonly input?: readonly Fields[]
+  readonly input?: readonly LineFields[]
   readonly timeoutMs: number
   /** For a verb whose first argument decides these. */
   readonly overrides?: Partial<Pick<HostVerb, 'isFenced' | 'purpose'>>
@@ -59,6 +59,6 @@ function allOptional(reply: ReplyLayout): ReplyLayout {
 }
 
 /** The input line that leaves the whole script on a host, for a systemd unit that outlives the connection. */
-export function scriptLine(): Fields {
+export function scriptLine(): LineFields {
   return ['script', encodeBase64(hostScript)]
 }

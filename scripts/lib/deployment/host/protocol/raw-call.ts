@@ -1,10 +1,10 @@
 /** The untyped call beneath the client. Only deployment/host/ may import this folder. */
-import type { Fields, HostAnswer } from '../host-side.ts'
+import type { LineFields, HostScriptResponse } from '../script-call.ts'
 
 export interface RawCall {
   readonly verb: string
-  readonly args: Fields
-  readonly input: readonly Fields[]
+  readonly args: LineFields
+  readonly input: readonly LineFields[]
   readonly timeoutMs: number
   /** Puts the run's fencing number before the input. */
   readonly isFenced: boolean
@@ -15,5 +15,5 @@ export const sendRawCall: unique symbol = Symbol('sendRawCall')
 
 export interface RawCallSender {
   /** Throws a FailureError if the connection is lost or the reply is cut off. A refusal is returned. */
-  [sendRawCall](host: string, call: RawCall): Promise<HostAnswer>
+  [sendRawCall](host: string, call: RawCall): Promise<HostScriptResponse>
 }

@@ -1,11 +1,11 @@
-/** Finishes or takes back what a killed run left on the hosts. Needs the lease and the fence. */
+/** Finishes or rolls back what a killed run left on the hosts. Requires the lease and a raised fencing number. */
 import { FailureError } from '../../../failure.ts'
-import { armLeft } from '../../step/ha/arm-ha-again.ts'
-import { movesIn } from '../../cluster/finish-moves.ts'
-import type { Facts, Generation, GenerationState } from '../../state/facts.ts'
-import { notBack } from '../../step/take-back.ts'
-import type { Tools } from '../../step/tools.ts'
-import { remedyFor, standsText, triesText } from '../../state/stuck.ts'
+import { rearmHaAfterKilledRun } from '../../step/proxmox-ha/rearm.ts'
+import { describeInterruptedClusterJobs } from '../../proxmox-cluster/recover-cluster-jobs.ts'
+import type { HostFacts, HostGeneration, GenerationState } from '../../state/facts.ts'
+import { describeIncompleteRollback } from '../../step/roll-back-step.ts'
+import type { StepContext } from '../../step/context.ts'
+import { stuckRollbackRemedy, describeStuckHost, describeRollbackRetries } from '../../state/stuck-rollback.ts'
 import {
   confirmGeneration,
   discardGeneration,
@@ -16,29 +16,41 @@ import {
 } from '../../host/client/generation.ts'
 import type { Session } from '../../host/session.ts'
 
-const verbs = { open: 'discard', staged: 'discard', armed: 'revert', reverting: 'revert', confirmed: 'settle' } as const
-type Verb = (typeof verbs)[keyof typeof verbs] | 'confirm'
+const recoveryActions = {
+  open: 'discard',
+  staged: 'discard',
+  armed: 'revert',
+  reverting: 'revert',
+  confirmed: 'settle',
+} as const
+type RecoveryAction = (typeof recoveryActions)[keyof typeof recoveryActions] | 'confirm'
 
-/** Whether anything was pending. Throws a FailureError where it cannot be brought to an end. */
-export async function finishKilledRun(run: Tools, facts: readonly Facts[]): Promise<boolean> {
-  const wasDisarmed = await armLeft(run, facts)
+/** Returns whether anything was pending. Throws a FailureError if it cannot be resolved. */
+export async function finishKilledRun(run: StepContext, facts: readonly HostFacts[]): Promise<boolean> {
+  const wasDisarmed = await rearmHaAfterKilledRun(run, facts)
   const all = facts.flatMap(({ host, generations }) => generations.map((generation) => ({ host, generation })))
-  const open = all.filter(({ generation: { state } }) => state !== 'done' && state !== 'reverted')
-  for (const { host, generation } of open) {
+  const unfinished = all.filter(({ generation: { state } }) => state !== 'done' && state !== 'reverted')
+  for (const { host, generation } of unfinished) {
     const { state } = generation
     if (state === 'done' || state === 'reverted' || state === 'prepared') continue
-    await finish(run, host, generation, verbs[state])
+    await recoverGeneration(run, host, generation, recoveryActions[state])
   }
-  // They wait for what another host ended as, and that one has come to its end by now.
-  for (const { host, generation } of open.filter(({ generation: { state } }) => state === 'prepared')) {
-    const others = all.filter((each) => each.generation.name === generation.name).map((each) => each.generation.state)
-    await finish(run, host, generation, decision(host, generation, others))
+  // Prepared generations come last, because they follow the result on another host, which is final by now.
+  for (const { host, generation } of unfinished.filter(({ generation: { state } }) => state === 'prepared')) {
+    const others = all
+      .filter((entry) => entry.generation.name === generation.name)
+      .map((entry) => entry.generation.state)
+    await recoverGeneration(run, host, generation, decidePreparedGeneration(host, generation, others))
   }
-  return wasDisarmed || open.length > 0
+  return wasDisarmed || unfinished.length > 0
 }
 
-/** Nobody is confirmed before all others are prepared: so anybody who is not prepared tells how it ended. */
-function decision(host: string, { name }: Generation, states: readonly GenerationState[]): Verb {
+/** No host is confirmed before all others are prepared, so any host in another state shows how the step ended. */
+function decidePreparedGeneration(
+  host: string,
+  { name }: HostGeneration,
+  states: readonly GenerationState[],
+): RecoveryAction {
   if (states.some((state) => state === 'confirmed' || state === 'done')) return 'confirm'
   if (states.some((state) => state !== 'prepared')) return 'revert'
   throw new FailureError(
@@ -53,54 +65,58 @@ function decision(host: string, { name }: Generation, states: readonly Generatio
   )
 }
 
-/** What a killed run left, in words; for a run that only looks. */
-export function pending(facts: readonly Facts[]): readonly string[] {
+/** Describes what a killed run left behind, for a dry run to report. */
+export function describeUnfinishedWork(facts: readonly HostFacts[]): readonly string[] {
   const steps = facts.flatMap(({ host, generations, rearm }) => [
     ...(rearm === undefined ? [] : [`${host}: HA is disarmed, and armed again from there in ${rearm.leftSeconds} s`]),
     ...generations
       .filter(({ state }) => state !== 'done' && state !== 'reverted')
-      .map(({ name, state, trouble }) => `${host}: generation ${name} is ${state}${troubleText(trouble)}`),
+      .map(({ name, state, trouble }) => `${host}: generation ${name} is ${state}${formatRollbackProblem(trouble)}`),
   ])
-  return [...steps, ...movesIn(facts)]
+  return [...steps, ...describeInterruptedClusterJobs(facts)]
 }
 
-function troubleText(trouble: Generation['trouble']): string {
+function formatRollbackProblem(trouble: HostGeneration['trouble']): string {
   if (trouble === undefined) return ''
-  return `, and cannot: ${trouble.what}${trouble.isTriedAgain ? '' : '; it is not tried again by itself'}`
+  return `, and cannot: ${trouble.what}${trouble.willRetry ? '' : '; it is not tried again by itself'}`
 }
 
-async function finish(
-  { session, report }: Tools,
+async function recoverGeneration(
+  { session, report }: StepContext,
   host: string,
-  { name, state }: Generation,
-  verb: Verb,
+  { name, state }: HostGeneration,
+  action: RecoveryAction,
 ): Promise<void> {
-  const result = await resume(session, { host, generation: name }, verb)
+  const result = await runRecoveryAction(session, { host, generation: name }, action)
   if (result?.kind === 'stuck') {
     throw new FailureError(
       {
         code: 'rollback-stuck',
         what: `${host} cannot take back what an earlier run left: ${result.problem}`,
         where: host,
-        now: `${standsText(result)}; ${triesText(host, result)}`,
-        next: remedyFor(host, result),
+        now: `${describeStuckHost(result)}; ${describeRollbackRetries(host, result)}`,
+        next: stuckRollbackRemedy(host, result),
       },
       4,
     )
   }
-  const did = { discard: 'discarded', revert: 'taken back', settle: 'finished', confirm: 'finished' }[verb]
-  const but = result === null ? null : notBack(host, result)
-  const detail = `generation ${name} of an earlier run was ${state}: ${did}${but === null ? '' : `, but for ${but}`}`
+  const actionText = { discard: 'discarded', revert: 'taken back', settle: 'finished', confirm: 'finished' }[action]
+  const exceptions = result === null ? null : describeIncompleteRollback(host, result)
+  const detail = `generation ${name} of an earlier run was ${state}: ${actionText}${exceptions === null ? '' : `, but for ${exceptions}`}`
   report({ kind: 'recovered', host, detail })
 }
 
 /** Returns null unless the generation is rolled back. */
-async function resume(session: Session, ref: GenerationRef, verb: Verb): Promise<RollbackResult | null> {
-  if (verb === 'revert') return await rollBackGeneration(session, ref)
+async function runRecoveryAction(
+  session: Session,
+  ref: GenerationRef,
+  action: RecoveryAction,
+): Promise<RollbackResult | null> {
+  if (action === 'revert') return await rollBackGeneration(session, ref)
   // The host may still be busy with the killed run's last call.
   const limit = { timeoutMs: 120_000 }
-  if (verb === 'discard') await discardGeneration(session, ref, limit)
-  else if (verb === 'confirm') await confirmGeneration(session, ref, limit)
+  if (action === 'discard') await discardGeneration(session, ref, limit)
+  else if (action === 'confirm') await confirmGeneration(session, ref, limit)
   else await settleGeneration(session, ref)
   return null
 }

@@ -1,82 +1,89 @@
-/** Keeps a short lease alive while a run is at work, so that a killed one blocks nobody for long. */
+/** Renews the lease while a run is active. The lease is short, so that a killed run does not block others for long. */
 import { FailureError, type Failure } from '../../../failure.ts'
 import type { Clock } from '../../clock.ts'
-import { dropLease, majorityOf, renewLease } from './lease.ts'
-import type { Holder } from '../../host/client/lease.ts'
+import { releaseLease, majorityCount, renewLease } from './lease.ts'
+import type { LeaseHolder } from '../../host/client/lease.ts'
 import type { Session } from '../../host/session.ts'
 
-export interface KeptLease {
-  /** Before a step: makes sure that the lease is still ours. Throws exit 5 where another run has it, 4 where too few nodes answer. */
+export interface LeaseKeeper {
+  /**
+   * Verifies before a step that this run still holds the lease. Throws a FailureError with exit 5 if another run holds
+   * it, or exit 4 if too few nodes respond.
+   */
   keep(): Promise<void>
-  /** Ends the renewing, and gives the lease back. */
+  /** Stops renewing and releases the lease. */
   release(): Promise<void>
 }
 
-/** A run that came to no next step for this long is stuck, and is not to hold the lease for ever. Seconds. */
-const longestStep = 900
-/** Renewing more often than this would be nothing but traffic. Seconds. */
-const leastPause = 5
+/** A run that starts no new step for this long is considered stuck, and its lease is no longer renewed. */
+const maxStepSeconds = 900
+/** Renewing more often would only add traffic. */
+const minRenewalIntervalSeconds = 5
 
-/** `held`: the nodes that gave the lease. `nodes`: how many there are; a majority of them has to renew it before each step. */
-export function keepLease(
+/** `leaseHosts` are the nodes that granted the lease. A majority of `nodeCount` must renew it before each step. */
+export function keepLeaseAlive(
   session: Session,
   clock: Clock,
-  held: readonly string[],
-  nodes: number,
-  holder: Holder,
-): KeptLease {
-  const pause = Math.max(leastPause, holder.seconds / 3) * 1000
-  let renewed = clock.now()
-  let moved = clock.now()
+  leaseHosts: readonly string[],
+  nodeCount: number,
+  holder: LeaseHolder,
+): LeaseKeeper {
+  const intervalMs = Math.max(minRenewalIntervalSeconds, holder.seconds / 3) * 1000
+  let renewedAt = clock.now()
+  let lastStepAt = clock.now()
   let ended = false
   let cancel = () => {}
-  let underWay: Promise<unknown> = Promise.resolve()
-  let asking: Promise<number> | null = null
-  let lost: FailureError | null = null
+  let inFlight: Promise<unknown> = Promise.resolve()
+  let pendingRenewal: Promise<number> | null = null
+  let renewalError: FailureError | null = null
 
-  const needed = nodes === 0 ? 0 : majorityOf(nodes)
+  const needed = nodeCount === 0 ? 0 : majorityCount(nodeCount)
   const renew = () => {
-    const { answered, over } = renewLease(session, held, holder, needed)
-    underWay = Promise.all([underWay, over])
+    const { answered, over } = renewLease(session, leaseHosts, holder, needed)
+    inFlight = Promise.all([inFlight, over])
     return answered
   }
-  const inTheBackground = async () => {
+  const renewInBackground = async () => {
     try {
-      if ((await renew()) >= needed) renewed = clock.now()
+      if ((await renew()) >= needed) renewedAt = clock.now()
     } catch (error) {
-      // Nobody waits for this one: the next step is refused with it.
-      lost = error instanceof FailureError ? error : new FailureError(stopped(String(error)), 4, { cause: error })
+      // Nothing awaits a background renewal, so the error is stored and thrown before the next step.
+      renewalError =
+        error instanceof FailureError ? error : new FailureError(leaseFailure(String(error)), 4, { cause: error })
     }
-    again()
+    scheduleRenewal()
   }
-  const again = () => {
-    if (ended || lost !== null || clock.now() > moved + longestStep * 1000) return
-    cancel = clock.after(pause, () => void inTheBackground())
+  const scheduleRenewal = () => {
+    if (ended || renewalError !== null || clock.now() > lastStepAt + maxStepSeconds * 1000) return
+    cancel = clock.after(intervalMs, () => void renewInBackground())
   }
-  again()
+  scheduleRenewal()
 
   return {
     async keep() {
-      if (lost !== null) throw lost
-      moved = clock.now()
-      if (clock.now() < renewed + pause) return
-      // Steps that begin together ask once.
-      const still = await (asking ??= renew().finally(() => (asking = null)))
-      if (still < needed)
-        throw new FailureError(stopped(`the lease could be renewed on ${still} of ${nodes} nodes only`), 4)
-      renewed = clock.now()
+      if (renewalError !== null) throw renewalError
+      lastStepAt = clock.now()
+      if (clock.now() < renewedAt + intervalMs) return
+      // Steps that start together share one renewal.
+      const renewedCount = await (pendingRenewal ??= renew().finally(() => (pendingRenewal = null)))
+      if (renewedCount < needed)
+        throw new FailureError(
+          leaseFailure(`the lease could be renewed on ${renewedCount} of ${nodeCount} nodes only`),
+          4,
+        )
+      renewedAt = clock.now()
     },
     async release() {
       ended = true
       cancel()
-      // A renewal that arrives after the lease was given back would take it again.
-      await underWay
-      await dropLease(session, held, holder)
+      // Waits for pending renewals, because one that arrives after the release would take the lease again.
+      await inFlight
+      await releaseLease(session, leaseHosts, holder)
     },
   }
 }
 
-function stopped(what: string): Failure {
+function leaseFailure(what: string): Failure {
   return {
     code: 'lease-lost',
     what,

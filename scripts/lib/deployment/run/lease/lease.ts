@@ -1,92 +1,110 @@
-/** One deployer at a time: a lease on a majority of the nodes, and a fencing number on every host. */
+/** Allows one deployment at a time, using a lease on a majority of the nodes and a fencing number on every host. */
 import pLimit from 'p-limit'
-import { refusedRun, FailureError } from '../../../failure.ts'
-import { allOf } from '../../all-of.ts'
+import { runRefusedError, FailureError } from '../../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
 import type { Session } from '../../host/session.ts'
-import { atOnce } from '../../state/survey.ts'
+import { maxConcurrentHosts } from '../../state/survey.ts'
 import {
   dropHostLease,
   raiseHostFence,
   renewHostLease,
   takeHostLease,
   type LeaseDenial,
-  type Holder,
+  type LeaseHolder,
 } from '../../host/client/lease.ts'
 import { HostRefusal } from '../../host/host-refusal.ts'
 
-export type LeaseAnswer =
+export type LeaseAttempt =
   | { readonly kind: 'held'; readonly hosts: readonly string[]; readonly fence: number }
-  /** A killed run's timer can still fire on this host. */
+  /** A killed run's rollback timer can still fire on this host. */
   | { readonly kind: 'wait'; readonly host: string; readonly seconds: number }
 
 /**
- * Takes the lease on the nodes. The first of them that answers decides between two deployers, so that they cannot each take half; then the others are
- * asked side by side. `fence` is one above every number that any of them has seen. Throws exit 5 where somebody else holds it, 4 where too few
- * nodes answer.
+ * Takes the lease on the nodes. The first reachable node decides between competing deployers, so that they cannot each
+ * take half. The other nodes are then contacted concurrently. The returned `fence` is one above the highest number that
+ * any node has seen. Throws a FailureError with exit 5 if another run holds the lease, or exit 4 if too few nodes
+ * respond.
  */
-export async function takeLease(session: Session, nodes: readonly string[], holder: Holder): Promise<LeaseAnswer> {
+export async function takeLease(
+  session: Session,
+  nodes: readonly string[],
+  holder: LeaseHolder,
+): Promise<LeaseAttempt> {
   const sorted = nodes.toSorted()
-  const needed = majorityOf(sorted.length)
+  const needed = majorityCount(sorted.length)
   const held: string[] = []
-  const away: string[] = []
+  const unreachable: string[] = []
   const refusals: { readonly node: string; readonly denial: LeaseDenial }[] = []
   let fence = 0
   const take = async (node: string): Promise<void> => {
     if (refusals.length > 0) return
-    const answer = await takeHostLease(session, node, holder).catch((error: unknown) => {
+    const response = await takeHostLease(session, node, holder).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
-      away.push(`${node}: ${error.failure.what}`)
+      unreachable.push(`${node}: ${error.failure.what}`)
       return null
     })
-    if (answer === null) return
-    if (answer.kind !== 'granted') return void refusals.push({ node, denial: answer })
+    if (response === null) return
+    if (response.kind !== 'granted') return void refusals.push({ node, denial: response })
     held.push(node)
-    fence = Math.max(fence, answer.fence)
+    fence = Math.max(fence, response.fence)
   }
-  let asked = 0
-  while (held.length === 0 && refusals.length === 0 && asked < sorted.length) await take(sorted[asked++]!)
-  const limit = pLimit(atOnce)
-  await allOf(sorted.slice(asked), (node) => limit(take, node))
+  let tried = 0
+  while (held.length === 0 && refusals.length === 0 && tried < sorted.length) await take(sorted[tried++]!)
+  const limit = pLimit(maxConcurrentHosts)
+  await mapConcurrently(sorted.slice(tried), (node) => limit(take, node))
   const [refused] = refusals
   if (refused !== undefined) {
     const { node, denial } = refused
-    await dropLease(session, held, holder)
+    await releaseLease(session, held, holder)
     if (denial.kind === 'timer-pending') return { kind: 'wait', host: node, seconds: denial.seconds }
     throw denialError(node, denial)
   }
   if (held.length >= needed) return { kind: 'held', hosts: held.toSorted(), fence: fence + 1 }
-  await dropLease(session, held, holder)
-  throw refusedRun(
+  await releaseLease(session, held, holder)
+  throw runRefusedError(
     'lease-no-majority',
-    `the lease is held on ${held.length} of ${sorted.length} nodes, and ${needed} are needed (${away.join('; ')})`,
+    `the lease is held on ${held.length} of ${sorted.length} nodes, and ${needed} are needed (${unreachable.join('; ')})`,
     'lease',
     'bring the nodes back first: without a majority two deployers could be at work at once',
   )
 }
 
 /**
- * Raises the fencing number on a host: whatever an earlier run still sends is refused there from now on. Throws exit 5 where somebody else
- * holds the host's lease.
+ * Raises a host's fencing number, so that it rejects any further calls from earlier runs. Throws a FailureError (exit
+ * 5) if another run holds the host's lease.
  */
-export async function raiseFence(session: Session, host: string, fence: number, holder: Holder): Promise<void> {
+export async function raiseFencingNumber(
+  session: Session,
+  host: string,
+  fence: number,
+  holder: LeaseHolder,
+): Promise<void> {
   const denial = await raiseHostFence(session, host, { fence, token: holder.token })
   if (denial !== null) throw denialError(host, denial)
 }
 
-export interface Renewal {
-  /** How many nodes have renewed it: as soon as `needed` have, or once all have ended. Throws exit 5 where another run has it now. */
+export interface LeaseRenewal {
+  /**
+   * The number of nodes that renewed the lease. Resolves as soon as `needed` have, or when all requests have ended.
+   * Rejects with exit 5 if another run holds the lease.
+   */
   readonly answered: Promise<number>
-  /** Once nothing is under way any more. */
+  /** Resolves when all requests have ended. */
   readonly over: Promise<unknown>
 }
 
-/** Makes the lease last again. A node that does not answer is not asked twice, and nobody waits for it where enough others do. */
-export function renewLease(session: Session, hosts: readonly string[], holder: Holder, needed: number): Renewal {
+/** Extends the lease. An unreachable node is not retried, and is not waited for if enough others respond. */
+export function renewLease(
+  session: Session,
+  hosts: readonly string[],
+  holder: LeaseHolder,
+  needed: number,
+): LeaseRenewal {
   let answered = 0
-  let enough = () => {}
-  const soon = new Promise<void>((resolve) => (enough = resolve))
-  const limit = pLimit(atOnce)
-  const asked = hosts.map(async (host) => {
+  let resolveMajority = () => {}
+  const majorityReached = new Promise<void>((resolve) => (resolveMajority = resolve))
+  const limit = pLimit(maxConcurrentHosts)
+  const requests = hosts.map(async (host) => {
     try {
       await limit(renewHostLease, session, host, holder)
     } catch (error) {
@@ -94,20 +112,22 @@ export function renewLease(session: Session, hosts: readonly string[], holder: H
       return
     }
     answered += 1
-    if (answered >= needed) enough()
+    if (answered >= needed) resolveMajority()
   })
-  return { answered: Promise.race([soon, Promise.all(asked)]).then(() => answered), over: Promise.allSettled(asked) }
+  return {
+    answered: Promise.race([majorityReached, Promise.all(requests)]).then(() => answered),
+    over: Promise.allSettled(requests),
+  }
 }
 
-/** Of so many nodes. */
-export function majorityOf(nodes: number): number {
-  return Math.floor(nodes / 2) + 1
+export function majorityCount(nodeCount: number): number {
+  return Math.floor(nodeCount / 2) + 1
 }
 
-/** Gives the lease back. What cannot be given back runs out by itself. */
-export async function dropLease(session: Session, hosts: readonly string[], holder: Holder): Promise<void> {
-  const limit = pLimit(atOnce)
-  await allOf(hosts, (host) =>
+/** Releases the lease. On a node where that fails, the lease simply expires. */
+export async function releaseLease(session: Session, hosts: readonly string[], holder: LeaseHolder): Promise<void> {
+  const limit = pLimit(maxConcurrentHosts)
+  await mapConcurrently(hosts, (host) =>
     limit(dropHostLease, session, host, holder).catch((error: unknown) => {
       if (!(error instanceof FailureError)) throw error
     }),
@@ -117,7 +137,7 @@ export async function dropLease(session: Session, hosts: readonly string[], hold
 function denialError(node: string, denial: Exclude<LeaseDenial, { readonly kind: 'timer-pending' }>): FailureError {
   if (denial.kind === 'refused') return denial.refusal
   const { owner, run, leftSeconds: seconds } = denial
-  return refusedRun(
+  return runRefusedError(
     'lease-held',
     `${owner} is deploying, and holds the lease on ${node} (${run}); it runs out in ${seconds} s unless that run renews it`,
     node,

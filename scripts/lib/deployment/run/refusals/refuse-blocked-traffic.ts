@@ -1,35 +1,43 @@
-/** Traffic that a firewall would drop only later, when no rollback timer is left: established connections pass every probe. */
-import { FailureError, type Exit, type Failure, nothingChanged } from '../../../failure.ts'
+/**
+ * Refuses firewall changes that would drop traffic only after the rollback timer is gone. Probes miss these, because
+ * established connections keep working.
+ */
+import { FailureError, type ExitCode, type Failure, nothingChanged } from '../../../failure.ts'
 import type { Step } from '../../../rollout/rollout.ts'
-import type { Course } from '../../step/course.ts'
-import { checkClosedPorts, type PortCheck } from '../../traffic/check-closed-ports.ts'
-import type { Findings } from '../../traffic/findings.ts'
-import { checkPveFirewall } from '../../traffic/pve/check-pve-firewall.ts'
+import type { RolloutState } from '../../step/rollout-state.ts'
+import { checkClosedPorts, type ClosedPortCheck } from '../../traffic/check-closed-ports.ts'
+import type { TrafficFindings } from '../../traffic/findings.ts'
+import { checkPveFirewall } from '../../traffic/proxmox-firewall/check-pve-firewall.ts'
 import { reportWarnings } from '../report-warnings.ts'
-import type { Run } from '../run.ts'
+import type { DeploymentRun } from '../run.ts'
 
-const portChecks = new WeakMap<Course, PortCheck>()
+const portChecks = new WeakMap<RolloutState, ClosedPortCheck>()
 
 /**
- * Before the first step. Reports warnings, and throws a FailureError (exit 4) if the run closes a port that a host of the lab uses, or introduces a flow
- * that Proxmox VE's firewall drops.
+ * Runs before the first step. Reports warnings, and throws a FailureError (exit 4) if the run closes a port that a host
+ * of the lab uses, or introduces a flow that Proxmox VE's firewall drops.
  */
-export async function refuseBlockedTraffic(run: Run, course: Course): Promise<void> {
-  const ports = await checkClosedPorts(run, course)
-  portChecks.set(course, ports)
-  refuseFindings(run, [ports.findings, await checkPveFirewall(run, course)], 4)
+export async function refuseBlockedTraffic(run: DeploymentRun, state: RolloutState): Promise<void> {
+  const ports = await checkClosedPorts(run, state)
+  portChecks.set(state, ports)
+  refuseFindings(run, [ports.findings, await checkPveFirewall(run, state)], 4)
 }
 
 /**
- * Right before a step. Ports are closed last, and the steps in between may have started new clients. Throws a FailureError (exit 3), so that the earlier
- * steps are rolled back. `course`: the one that refuseBlockedTraffic was given.
+ * Repeats the check just before a step, because ports are closed last and earlier steps may have started new clients.
+ * Throws a FailureError (exit 3), so that the earlier steps are rolled back. `state` must be the object that was passed
+ * to refuseBlockedTraffic.
  */
-export async function refuseClosingStep(run: Run, course: Course, { writes }: Pick<Step, 'writes'>): Promise<void> {
-  const findings = await portChecks.get(course)?.repeat(writes)
+export async function refuseStepClosingUsedPorts(
+  run: DeploymentRun,
+  state: RolloutState,
+  { writes }: Pick<Step, 'writes'>,
+): Promise<void> {
+  const findings = await portChecks.get(state)?.repeat(writes)
   if (findings !== undefined) refuseFindings(run, [findings], 3)
 }
 
-function refuseFindings(run: Run, all: readonly Findings[], exit: Exit): void {
+function refuseFindings(run: DeploymentRun, all: readonly TrafficFindings[], exit: ExitCode): void {
   for (const findings of all) recordNotices(run, findings)
   const blockers = all.flatMap((findings) => findings.blockers)
   if (blockers.length === 0) return
@@ -44,10 +52,10 @@ function refuseFindings(run: Run, all: readonly Findings[], exit: Exit): void {
   throw new FailureError(failure, exit)
 }
 
-function recordNotices(run: Run, findings: Findings): void {
+function recordNotices(run: DeploymentRun, findings: TrafficFindings): void {
   const { progress } = run
   reportWarnings(run, findings.warnings)
-  const known = progress.notices?.snippets ?? []
-  const snippets = [...new Map([...known, ...findings.snippets].map((snippet) => [snippet.file, snippet])).values()]
+  const existing = progress.notices?.snippets ?? []
+  const snippets = [...new Map([...existing, ...findings.snippets].map((snippet) => [snippet.file, snippet])).values()]
   if (snippets.length > 0) progress.notices = { ...progress.notices, snippets }
 }

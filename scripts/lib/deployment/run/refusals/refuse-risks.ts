@@ -1,23 +1,26 @@
-/** What a lab takes on for the first time, and the hosts are not ready for. */
+/** Refuses risks that the lab introduces for the first time and that the hosts are not ready for. */
 import type { Rendering } from '../../../bundle/rendering.ts'
-import { risksOf } from '../../../bundle/risks.ts'
+import { listRisks } from '../../../bundle/risks.ts'
 import { FailureError, type Failure } from '../../../failure.ts'
-import { allOf } from '../../all-of.ts'
-import { fault, type Answered } from '../../host/probe-fault.ts'
-import { runOn } from '../../host/probe.ts'
-import type { Run } from '../run.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { describeProbeFailure, type CommandResult } from '../../host/probe-failure.ts'
+import { runBatchedCommands } from '../../host/probe.ts'
+import type { DeploymentRun } from '../run.ts'
 
-/** `before`: what the hosts hold. Throws a FailureError for a risk that is new, not accepted, and whose probe is not healthy on every host. */
-export async function refuseRisks(
-  { session, acceptOutage, without }: Run,
+/**
+ * `before` is what is deployed on the hosts. Throws a FailureError for a risk that is new, not accepted, and whose
+ * probe fails on any host.
+ */
+export async function refuseUnacceptedRisks(
+  { session, acceptOutage, without }: DeploymentRun,
   before: Rendering,
   target: Rendering,
 ): Promise<void> {
-  const taken = new Set([...acceptOutage, ...risksOf(before).map(({ id }) => id)])
-  const asked = risksOf(target).filter(({ id, host }) => !taken.has(id) && !without.includes(host))
-  await allOf(asked, async ({ id, host, what, unless }) => {
-    const [answer] = await runOn(host, session, [unless.run])
-    const why = fault(unless, answer as Answered, 'the check')
+  const accepted = new Set([...acceptOutage, ...listRisks(before).map(({ id }) => id)])
+  const newRisks = listRisks(target).filter(({ id, host }) => !accepted.has(id) && !without.includes(host))
+  await mapConcurrently(newRisks, async ({ id, host, what, unless }) => {
+    const [answer] = await runBatchedCommands(host, session, [unless.run])
+    const why = describeProbeFailure(unless, answer as CommandResult, 'the check')
     if (why === null) return
     const failure: Failure = {
       code: 'risk-not-accepted',

@@ -1,49 +1,49 @@
-/** Files on the hosts that are not ours to overwrite: a run that nobody told otherwise ends here, and shows them. */
+/** Stops a run that would overwrite edited or unmanaged files without permission, and shows those files. */
 import type { Rendering } from '../../../bundle/rendering.ts'
 import { FailureError, nothingChanged } from '../../../failure.ts'
 import type { FailureCode } from '../../../failure-codes.ts'
-import type { Assessment } from '../../state/assess.ts'
-import { isShared } from '../../cluster/as-joined.ts'
-import { eachOnce, sharedId, sharing } from '../../state/stores.ts'
-import { editsOf, type Edit, type Unmanaged } from '../../state/edits.ts'
-import type { Facts } from '../../state/facts.ts'
-import type { Run } from '../run.ts'
-import { isAsked } from '../../only.ts'
+import type { ChangeAssessment } from '../../state/assess.ts'
+import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
+import { dedupeClusterFiles, clusterFileId, hostsSharingPmxcfs } from '../../state/pmxcfs-sharing.ts'
+import { diffManualEdits, type ManualEdit, type ConflictingFile } from '../../state/manual-edits.ts'
+import type { HostFacts } from '../../state/facts.ts'
+import type { DeploymentRun } from '../run.ts'
+import { isSelectedByOnly } from '../../host-selection.ts'
 import type { DeployRequest } from '../../request.ts'
-import { runningParts } from '../../state/running.ts'
+import { findRunningParts } from '../../state/running-parts.ts'
 import type { Session } from '../../host/session.ts'
 
-/** `target`: with what hosts hold that --only leaves out. */
-interface Found {
-  readonly facts: ReadonlyMap<string, Facts>
+/** `target` includes the deployed files of the hosts that --only excludes. */
+interface UnmanagedCheckInput {
+  readonly facts: ReadonlyMap<string, HostFacts>
   readonly target: Rendering
-  readonly found: Assessment
-  /** Nodes join or leave the cluster, which --only cannot do in part. */
+  readonly found: ChangeAssessment
+  /** Whether nodes join or leave the cluster, which cannot be done partially with --only. */
   readonly isForming: boolean
 }
 
-/** Where the old bytes go, on their host. */
-const keptIn = '/var/lib/quorate/adopted/'
+/** The directory on the host where overwritten files are saved. */
+const backupDirectory = '/var/lib/quorate/adopted/'
 
 /**
- * Throws a FailureError where a host that would be written on holds files that somebody edited since we wrote them, or that we never wrote, and
- * notes in the run's progress what they hold. With --only the other hosts' files are nobody's concern.
+ * Throws a FailureError if a host to be changed has files that were edited after deployment or that quorate never
+ * wrote. Records their content in the run's progress. With --only, files on other hosts are ignored.
  */
-export async function refuseUnmanaged(run: Run, all: Found): Promise<void> {
-  const { facts, target, found } = all
-  refuseStray(found, run)
-  const unmanaged = eachOnce(facts, blocking(facts, found, run))
+export async function refuseUnmanagedFiles(run: DeploymentRun, input: UnmanagedCheckInput): Promise<void> {
+  const { facts, target, found } = input
+  refuseNeedlessOverrides(found, run)
+  const unmanaged = dedupeClusterFiles(facts, findBlockingFiles(facts, found, run))
   if (unmanaged.length === 0) return
-  run.progress.edits = await editsOf(run.session, facts, target, unmanaged, run.secrets)
-  throw refusalOf(unmanaged, await others(run, all, unmanaged))
+  run.progress.edits = await diffManualEdits(run.session, facts, target, unmanaged, run.secrets)
+  throw unmanagedFilesError(unmanaged, await describeUnblockedHosts(run, input, unmanaged))
 }
 
-/** Throws a FailureError (exit 2) where a file is to be overwritten on a host that is left out. */
-export function refuseOutside(request: Pick<DeployRequest, 'override' | 'only'>): void {
-  const outside = request.override.filter((name) => !isAsked(request, placeOf(name).host))
+/** Throws a FailureError (exit 2) if --override names a file on a host that --only excludes. */
+export function refuseOverrideOutsideOnly(request: Pick<DeployRequest, 'override' | 'only'>): void {
+  const outside = request.override.filter((name) => !isSelectedByOnly(request, parseHostPath(name).host))
   if (outside.length === 0) return
-  const next = `name ${outside.map((name) => placeOf(name).host).join(', ')} with --only too`
-  throw refused(
+  const next = `name ${outside.map((name) => parseHostPath(name).host).join(', ')} with --only too`
+  throw refusalError(
     'usage',
     `${outside.join(', ')} is on a host that --only leaves out`,
     '--override',
@@ -53,42 +53,45 @@ export function refuseOutside(request: Pick<DeployRequest, 'override' | 'only'>)
   )
 }
 
-function blocking(
-  facts: ReadonlyMap<string, Facts>,
-  { drifted, kept, foreign, exposed }: Assessment,
-  run: Run,
-): readonly Unmanaged[] {
-  // Who brought the edit into the lab wants what is there.
+function findBlockingFiles(
+  facts: ReadonlyMap<string, HostFacts>,
+  { drifted, kept, foreign, exposed }: ChangeAssessment,
+  run: DeploymentRun,
+): readonly ConflictingFile[] {
+  // An edit that has been copied into the lab does not block, because the file already has the desired content.
   const isWanted = (host: string, path: string) => kept[host]?.some(({ file }) => file.path === path) === true
-  const overridden = new Set(run.override.map((name) => sharedId(facts, placeOf(name))))
+  const overridden = new Set(run.override.map((name) => clusterFileId(facts, parseHostPath(name))))
   const edited = drifted.filter(
-    (file) => isAsked(run, file.host) && !isWanted(file.host, file.path) && !overridden.has(sharedId(facts, file)),
+    (file) =>
+      isSelectedByOnly(run, file.host) &&
+      !isWanted(file.host, file.path) &&
+      !overridden.has(clusterFileId(facts, file)),
   )
-  const seen = (each: Unmanaged): Unmanaged => {
-    const why = exposed[`${each.host}:${each.path}`]
-    return why === undefined ? each : { ...each, why }
+  const withReason = (entry: ConflictingFile): ConflictingFile => {
+    const why = exposed[`${entry.host}:${entry.path}`]
+    return why === undefined ? entry : { ...entry, why }
   }
-  if (edited.length > 0) return edited.map(seen)
-  return run.adopt ? [] : foreign.map((name) => seen({ ...placeOf(name), kind: 'foreign' }))
+  if (edited.length > 0) return edited.map(withReason)
+  return run.adopt ? [] : foreign.map((name) => withReason({ ...parseHostPath(name), kind: 'foreign' }))
 }
 
-function placeOf(name: string): Pick<Edit, 'host' | 'path'> {
+function parseHostPath(name: string): Pick<ManualEdit, 'host' | 'path'> {
   const end = name.indexOf(':')
   return { host: name.slice(0, end), path: name.slice(end + 1) }
 }
 
-function refuseStray({ drifted, foreign }: Assessment, { override }: Run): void {
+function refuseNeedlessOverrides({ drifted, foreign }: ChangeAssessment, { override }: DeploymentRun): void {
   const isEdited = (name: string) => drifted.some(({ host, path }) => name === `${host}:${path}`)
-  const stray = override.filter((name) => !isEdited(name))
-  const [first] = stray
+  const needless = override.filter((name) => !isEdited(name))
+  const [first] = needless
   if (first !== undefined) {
-    const ours =
+    const defaultHint =
       'name HOST:PATH as "quorate drift" shows it, or leave it out: a file that nobody edited is written anyway'
-    const next = foreign.includes(first) ? `quorate never wrote ${first}: --adopt takes it over` : ours
-    throw refused(
+    const next = foreign.includes(first) ? `quorate never wrote ${first}: --adopt takes it over` : defaultHint
+    throw refusalError(
       'nothing-to-override',
-      `${stray.join(', ')} was not edited by anybody`,
-      stray.join(', '),
+      `${needless.join(', ')} was not edited by anybody`,
+      needless.join(', '),
       nothingChanged,
       next,
       2,
@@ -96,72 +99,90 @@ function refuseStray({ drifted, foreign }: Assessment, { override }: Run): void 
   }
 }
 
-/** What the hosts that have nothing in the way do. */
-async function others(
-  run: Run,
-  { facts, target, found, isForming }: Found,
-  unmanaged: readonly Unmanaged[],
+/** Returns the status line, with an --only suggestion if the unblocked hosts can be deployed on their own. */
+async function describeUnblockedHosts(
+  run: DeploymentRun,
+  { facts, target, found, isForming }: UnmanagedCheckInput,
+  unmanaged: readonly ConflictingFile[],
 ): Promise<string> {
   // Edits are reported first, but foreign files would stop the next run. A file below /etc/pve blocks every node that shares it.
-  const files = [...unmanaged, ...blocking(facts, found, run), ...(run.adopt ? [] : found.foreign.map(placeOf))]
+  const files = [
+    ...unmanaged,
+    ...findBlockingFiles(facts, found, run),
+    ...(run.adopt ? [] : found.foreign.map(parseHostPath)),
+  ]
   const blocked = new Set(
-    files.flatMap(({ host, path }) => (isShared(path) ? sharing(facts, host).map((each) => each.host) : [host])),
+    files.flatMap(({ host, path }) =>
+      isPmxcfsPath(path) ? hostsSharingPmxcfs(facts, host).map((entry) => entry.host) : [host],
+    ),
   )
-  const asked = [...facts.keys()].filter((host) => isAsked(run, host))
-  const free = asked.filter((host) => !blocked.has(host))
-  const idle = await idleOf(run.session, new Map([...facts].filter(([host]) => blocked.has(host))), target)
-  const groups = free.flatMap((host) => target.hosts[host]?.groups ?? [])
+  const selected = [...facts.keys()].filter((host) => isSelectedByOnly(run, host))
+  const unblocked = selected.filter((host) => !blocked.has(host))
+  const idle = await findIdleHosts(run.session, new Map([...facts].filter(([host]) => blocked.has(host))), target)
+  const groups = unblocked.flatMap((host) => target.hosts[host]?.groups ?? [])
   // A guest that does not exist yet is created by its node.
-  const needsBlocked = free.some(
+  const needsBlocked = unblocked.some(
     (host) => facts.get(host)?.unmade === true && blocked.has(target.guests?.[host]?.node ?? ''),
   )
   if (
-    free.length === 0 ||
+    unblocked.length === 0 ||
     isForming ||
     needsBlocked ||
     groups.some(({ members }) => members.some(({ host }) => idle.includes(host)))
   )
     return nothingChanged
   const names = [...blocked].toSorted().join(', ')
-  return `${nothingChanged}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, and --only ${free.join(' ')} goes on without`
+  return `${nothingChanged}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, and --only ${unblocked.join(' ')} goes on without`
 }
 
-/** Hosts that nothing was deployed to, and on which not all of it runs anyway: a group cannot get healthy without them. */
-async function idleOf(
+/**
+ * Finds the hosts that were never deployed to and that do not already run all their parts. A group cannot become
+ * healthy without them.
+ */
+async function findIdleHosts(
   session: Session,
-  facts: ReadonlyMap<string, Facts>,
+  facts: ReadonlyMap<string, HostFacts>,
   target: Rendering,
 ): Promise<readonly string[]> {
-  const bare = new Map([...facts].filter(([, { manifest }]) => manifest === null))
-  const running = await runningParts(session, bare, target)
-  return [...bare.keys()].filter((host) => (running.get(host)?.size ?? 0) < (target.hosts[host]?.parts.length ?? 0))
+  const neverDeployed = new Map([...facts].filter(([, { manifest }]) => manifest === null))
+  const running = await findRunningParts(session, neverDeployed, target)
+  return [...neverDeployed.keys()].filter(
+    (host) => (running.get(host)?.size ?? 0) < (target.hosts[host]?.parts.length ?? 0),
+  )
 }
 
-function refusalOf(unmanaged: readonly Unmanaged[], now: string): FailureError {
+function unmanagedFilesError(unmanaged: readonly ConflictingFile[], now: string): FailureError {
   const names = unmanaged.map(({ host, path }) => `${host}:${path}`)
   const all = names.join(', ')
   const isOne = names.length === 1
   if (unmanaged.some(({ kind }) => kind === 'foreign')) {
-    return refused(
+    return refusalError(
       'unmanaged-files',
       `${names.length} ${isOne ? 'file is' : 'files are'} there already, and quorate never wrote ${isOne ? 'it' : 'them'}: ${all}`,
       all,
       now,
-      `bring what is worth keeping into the lab; --adopt overwrites ${isOne ? 'it' : 'them'} (the old bytes stay on the host in ${keptIn})`,
+      `bring what is worth keeping into the lab; --adopt overwrites ${isOne ? 'it' : 'them'} (the old bytes stay on the host in ${backupDirectory})`,
       4,
     )
   }
   const overrides = names.map((name) => `--override ${name}`).join(' ')
-  return refused(
+  return refusalError(
     'files-drifted',
     `${names.length} ${isOne ? 'file was' : 'files were'} changed on the hosts since they were deployed: ${all}`,
     all,
     now,
-    `bring the change into the lab, or have it overwritten: ${overrides} (the old bytes stay on the host in ${keptIn})`,
+    `bring the change into the lab, or have it overwritten: ${overrides} (the old bytes stay on the host in ${backupDirectory})`,
     4,
   )
 }
 
-function refused(code: FailureCode, what: string, where: string, now: string, next: string, exit: 2 | 4): FailureError {
+function refusalError(
+  code: FailureCode,
+  what: string,
+  where: string,
+  now: string,
+  next: string,
+  exit: 2 | 4,
+): FailureError {
   return new FailureError({ code, what, where, now, next }, exit)
 }

@@ -1,4 +1,4 @@
-import { refusedRun } from '../../../failure.ts'
+import { runRefusedError } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
 import type { DeployRequest } from '../../request.ts'
 import { planOrRefuse, type PlannerInput } from '../plan-or-refuse.ts'
@@ -22,7 +22,7 @@ export function refuseUnreviewed(request: DeployRequest, rollout: Rollout, input
   const steps = rollout.waves
     .flat()
     .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
-  throw refusedRun(
+  throw runRefusedError(
     'rollout-not-reviewed',
     `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; it would do ${steps.join('; ') || 'nothing'}`,
     '--reviewed',

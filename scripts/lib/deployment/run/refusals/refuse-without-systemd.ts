@@ -1,16 +1,19 @@
-/** Hosts on which no step could take itself back. */
-import { refusedRun } from '../../../failure.ts'
+/** Refuses hosts that could not roll back a step on their own. */
+import { runRefusedError } from '../../../failure.ts'
 import type { Rollout } from '../../../rollout/rollout.ts'
-import type { Facts } from '../../state/facts.ts'
+import type { HostFacts } from '../../state/facts.ts'
 
-/** Throws a FailureError (exit 4) where a step would write on a host that systemd does not run: a timer of systemd's takes a step back. */
-export function refuseWithoutSystemd(facts: ReadonlyMap<string, Facts>, rollout: Rollout): void {
+/**
+ * Throws a FailureError (exit 4) if a step would write to a host that does not run systemd, because the rollback timer
+ * is a systemd timer.
+ */
+export function refuseHostsWithoutSystemd(facts: ReadonlyMap<string, HostFacts>, rollout: Rollout): void {
   const written = new Set(rollout.waves.flat().flatMap(({ writes }) => writes.map(({ host }) => host)))
-  const bare = [...written].filter((host) => facts.get(host)?.withoutSystemd === true).toSorted()
-  if (bare.length === 0) return
-  const names = bare.join(', ')
-  const isOne = bare.length === 1
-  throw refusedRun(
+  const unsupported = [...written].filter((host) => facts.get(host)?.withoutSystemd === true).toSorted()
+  if (unsupported.length === 0) return
+  const names = unsupported.join(', ')
+  const isOne = unsupported.length === 1
+  throw runRefusedError(
     'host-unsupported',
     `${names} ${isOne ? 'does' : 'do'} not run systemd, which has to take a step back when nobody is there to do it`,
     names,

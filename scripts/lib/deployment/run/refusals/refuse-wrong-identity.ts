@@ -1,23 +1,32 @@
-/** Proxmox VE takes a node's name from its host name, and its address from what that name resolves to. */
-import { shownText } from '../../../bundle/text.ts'
-import { refusedRun } from '../../../failure.ts'
-import { allOf } from '../../all-of.ts'
-import type { Formation } from '../../cluster/formation.ts'
-import { parseMembers, readMembersFile } from '../../cluster/members-file.ts'
-import { fileIn } from '../../state/file-in.ts'
-import type { Course } from '../../step/course.ts'
-import type { Run } from '../run.ts'
+/**
+ * Guards a node's identity. Proxmox VE takes a node's name from its host name, and its address from what that name
+ * resolves to.
+ */
+import { textWithPlaceholders } from '../../../bundle/text.ts'
+import { runRefusedError } from '../../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { ClusterMembershipPlan } from '../../proxmox-cluster/plan-membership.ts'
+import { parseMembersFile, readMembersFile } from '../../proxmox-cluster/members-file.ts'
+import { findFileManifest } from '../../state/bundle-lookup.ts'
+import type { RolloutState } from '../../step/rollout-state.ts'
+import type { DeploymentRun } from '../run.ts'
 
-/** Throws a FailureError if a server would enter the cluster under another name than the lab's. No option of pvecm sets the name. */
-export async function refuseOtherHostName({ session }: Run, formation: Formation | null): Promise<void> {
+/**
+ * Throws a FailureError if a server would join the cluster under a different name than in the lab. pvecm has no option
+ * to set the name.
+ */
+export async function refuseHostNameMismatch(
+  { session }: DeploymentRun,
+  formation: ClusterMembershipPlan | null,
+): Promise<void> {
   if (formation === null) return
   const entering = [...(formation.founder === null ? [] : [formation.founder]), ...formation.joins]
-  const named = await allOf(entering, async ({ host }) => {
-    return { host, name: parseMembers(await readMembersFile(session, host)).name }
+  const named = await mapConcurrently(entering, async ({ host }) => {
+    return { host, name: parseMembersFile(await readMembersFile(session, host)).name }
   })
   const wrong = named.filter(({ host, name }) => name !== host)
   if (wrong.length === 0) return
-  throw refusedRun(
+  throw runRefusedError(
     'node-identity-mismatch',
     wrong
       .map(({ host, name }) => `${host} has the host name ${JSON.stringify(name)}, and would enter the cluster as that`)
@@ -28,11 +37,15 @@ export async function refuseOtherHostName({ session }: Run, formation: Formation
 }
 
 /**
- * Throws a FailureError if /etc/hosts would give a member's name another of its addresses. The cluster would only notice at the next reboot, when no rollback
- * timer is left. A node whose old address goes away has no choice.
+ * Throws a FailureError if /etc/hosts would resolve a member's name to another of its addresses. The cluster would
+ * notice only at the next reboot, after the rollback timer is gone. The change is allowed if the node's old address is
+ * being removed.
  */
-export async function refuseOtherNodeAddress({ session, acceptOutage }: Run, course: Course): Promise<void> {
-  const { rollout, facts, target } = course
+export async function refuseNodeAddressChange(
+  { session, acceptOutage }: DeploymentRun,
+  state: RolloutState,
+): Promise<void> {
+  const { rollout, facts, target } = state
   const changes = rollout.waves.flat().flatMap(({ writes }) => writes.flatMap((write) => write.changes))
   const nodes = changes
     .filter(
@@ -41,24 +54,25 @@ export async function refuseOtherNodeAddress({ session, acceptOutage }: Run, cou
     )
     .map(({ host }) => host)
     .filter((host) => !acceptOutage.includes(`address@${host}`))
-  const found = await allOf(nodes, async (host) => {
+  const found = await mapConcurrently(nodes, async (host) => {
     const bundle = target.hosts[host]
-    const textOf = (path: string) => shownText(target.contents[(bundle && fileIn(bundle, path)?.content) ?? ''] ?? [])
-    const lines = textOf('/etc/hosts')
+    const fileText = (path: string) =>
+      textWithPlaceholders(target.contents[(bundle && findFileManifest(bundle, path)?.content) ?? ''] ?? [])
+    const lines = fileText('/etc/hosts')
       .split('\n')
       .map((line) => line.split(/\s+/))
     const wanted = lines.find(([first = '#', ...names]) => !first.startsWith('#') && names.includes(host))?.[0]
-    const address = parseMembers(await readMembersFile(session, host)).addresses.get(host)
+    const address = parseMembersFile(await readMembersFile(session, host)).addresses.get(host)
     if (address === undefined || wanted === undefined || wanted === address) return []
-    const stays =
-      bundle?.way.addresses.includes(address) === true || textOf('/etc/network/interfaces').includes(` ${address}/`)
-    return stays
+    const keepsOldAddress =
+      bundle?.way.addresses.includes(address) === true || fileText('/etc/network/interfaces').includes(` ${address}/`)
+    return keepsOldAddress
       ? [{ host, what: `/etc/hosts would give ${host} the address ${wanted}, and the cluster knows it as ${address}` }]
       : []
   })
   const moved = found.flat()
   if (moved.length === 0) return
-  throw refusedRun(
+  throw runRefusedError(
     'node-identity-mismatch',
     `${moved.map(({ what }) => what).join('; ')}; the other nodes would only connect there after a reboot`,
     moved.map(({ host }) => host).join(', '),

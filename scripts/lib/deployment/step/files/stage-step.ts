@@ -1,32 +1,37 @@
-/** The files of a step on all its hosts: sent, accepted by the checkers there, or removed again. Nothing of them is in place. */
+/** Uploads, validates and discards a step's files on all its hosts, without activating them. */
 import { FailureError } from '../../../failure.ts'
-import { allOf } from '../../all-of.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
 import { HostRefusal } from '../../host/host-refusal.ts'
-import type { Job } from '../job.ts'
-import { stage } from '../../host/client/stage.ts'
-import { validate } from './validate.ts'
+import type { StepJob } from '../job.ts'
+import { stageGeneration } from '../../host/client/stage.ts'
+import { validateStagedFiles } from './validate.ts'
 import { type GenerationRef, discardGeneration } from '../../host/client/generation.ts'
-import type { Tools } from '../tools.ts'
+import type { StepContext } from '../context.ts'
 
-/** How the checkers saw the files. */
-export type Checked = Awaited<ReturnType<typeof validate>>
+/** Whether the validators saw the files at their real paths. */
+export type StagedValidation = Awaited<ReturnType<typeof validateStagedFiles>>
 
-export async function stageStep({ session }: Tools, { stages }: Job): Promise<void> {
-  await allOf(stages, (wanted) => stage(session, wanted))
+export async function stageStepFiles({ session }: StepContext, { stages }: StepJob): Promise<void> {
+  await mapConcurrently(stages, (hostStage) => stageGeneration(session, hostStage))
 }
 
-/** Throws a FailureError where a host does not accept them. */
-export async function checkStep({ session }: Tools, { stages, checks }: Job): Promise<Checked> {
-  const seen = await allOf(stages, ({ host, generation }) => validate(session, host, generation, checks[host] ?? []))
-  return { real: seen.every(({ real }) => real) }
+/** Throws a FailureError if a host rejects the files. */
+export async function validateStepFiles(
+  { session }: StepContext,
+  { stages, checks }: StepJob,
+): Promise<StagedValidation> {
+  const results = await mapConcurrently(stages, ({ host, generation }) =>
+    validateStagedFiles(session, host, generation, checks[host] ?? []),
+  )
+  return { real: results.every(({ real }) => real) }
 }
 
-/** What cannot be removed now is removed by the next run. */
-export async function discardStep(tools: Tools, stages: readonly GenerationRef[]): Promise<void> {
-  await allOf(stages, (laid) => discard(tools, laid))
+/** Files that cannot be removed now are removed by the next run. */
+export async function discardStagedFiles(context: StepContext, stages: readonly GenerationRef[]): Promise<void> {
+  await mapConcurrently(stages, (staged) => discardOnHost(context, staged))
 }
 
-async function discard({ session }: Tools, { host, generation }: GenerationRef): Promise<void> {
+async function discardOnHost({ session }: StepContext, { host, generation }: GenerationRef): Promise<void> {
   for (const isLast of [false, true]) {
     try {
       await discardGeneration(session, { host, generation })
@@ -34,7 +39,7 @@ async function discard({ session }: Tools, { host, generation }: GenerationRef):
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
       if (isLast || error instanceof HostRefusal) return
-      session.renew(host)
+      session.reconnect(host)
     }
   }
 }

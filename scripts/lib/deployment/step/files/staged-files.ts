@@ -1,142 +1,163 @@
-/** What a step brings to one host: the bytes of its files, what has to be there when they are put in place, and what is written down of it. */
+/**
+ * Builds what a step sends to one host: the file contents, the state expected at activation, and the manifest to
+ * record.
+ */
 import type { Session } from '../../host/session.ts'
-import { after, changedParts, type Course } from '../course.ts'
-import type { Joint } from '../../../rollout/steps/joint.ts'
-import type { Write } from '../../../rollout/rollout.ts'
-import type { Stage, StagedFile } from '../../host/client/stage.ts'
+import { withStepConfirmed, changedPartsByHost, type RolloutState } from '../rollout-state.ts'
+import type { MergedStep } from '../../../rollout/steps/merge-steps.ts'
+import type { HostWrite } from '../../../rollout/rollout.ts'
+import type { StageRequest, StagedFile } from '../../host/client/stage.ts'
 import {
   isSharedFile,
-  liveOn,
-  type SharedManifest,
-  ownText,
-  ownVersions,
-  isSameAmong,
-  filledAmong,
-  sha256Of,
-  waits,
+  liveSharedFile,
+  type SharedFileManifest,
+  formatManagedEntries,
+  managedEntryVersions,
+  hasSameEntries,
+  desiredSharedContent,
+  sha256Hex,
+  waitsForFileCreation,
 } from '../../state/shared-entries.ts'
-import { lookAt, type Look } from '../../state/inspect.ts'
-import { bundleBetween } from '../../state/held.ts'
-import { driftOf, isForeign } from '../../state/assess.ts'
+import { inspectFiles, type FileFacts } from '../../state/inspect.ts'
+import { intermediateBundle } from '../../state/deployed-rendering.ts'
+import { findDrift, isForeignFile } from '../../state/assess.ts'
 import { canonicalJson } from '../../../bundle/canonical.ts'
-import { formatOf } from '../../../bundle/entries/format.ts'
-import { reverted } from '../../../bundle/entries/merged.ts'
-import type { Change } from '../../../bundle/change.ts'
-import { wantedFile, type WantedFile } from '../../state/wanted.ts'
+import { sharedFileFormat } from '../../../bundle/entries/format.ts'
+import { revertSharedFile } from '../../../bundle/entries/merge-file.ts'
+import type { FileChange } from '../../../bundle/file-change.ts'
+import { buildDesiredFile, type DesiredFile } from '../../state/desired-file.ts'
 import type { FileManifest } from '../../../bundle/rendering.ts'
-import { fileIn, partIn } from '../../state/file-in.ts'
-import { isShared } from '../../cluster/as-joined.ts'
+import { findFileManifest, findPartManifest } from '../../state/bundle-lookup.ts'
+import { isPmxcfsPath } from '../../proxmox-cluster/predict-joined-facts.ts'
 import { FailureError } from '../../../failure.ts'
-import { withFirstStart } from '../first-start.ts'
+import { startHeldBackUnits } from '../first-start.ts'
 
-export async function stageOf(
+export async function buildHostStage(
   session: Session,
-  course: Course,
-  step: Joint,
-  write: Write,
+  state: RolloutState,
+  step: MergedStep,
+  write: HostWrite,
   generation: string,
-): Promise<Stage> {
+): Promise<StageRequest> {
   const { host, changes, acts } = write
   const paths = changes.map(({ path }) => path)
-  const among = changes.filter((change) => isSharedFile(fileOf(course, change)))
-  const fresh = await lookAt(
+  const sharedChanges = changes.filter((change) => isSharedFile(changedFileManifest(state, change)))
+  const fresh = await inspectFiles(
     host,
     session,
     paths,
-    among.map(({ path }) => path),
+    sharedChanges.map(({ path }) => path),
   )
-  const files = changes.map((change) => stagedFile(course, change, fresh))
-  const kept = course.done.has(host) ? [] : (course.kept[host] ?? []).filter((wanted) => isAtHand(course, host, wanted))
-  const changed = changedParts(course.rollout).get(host) ?? new Set()
-  const now = after(course, step).done.get(host) ?? new Set()
-  const complete = [...changed].every((part) => now.has(part))
-  const target = course.target.hosts[host]
-  const before = course.before[host] ?? null
-  const manifest = target === undefined ? before : bundleBetween(before, target, changed, now)
-  const deployed = { commit: complete ? course.commit : null, rollout: course.rollout.digest, at: course.at }
+  const files = changes.map((change) => buildStagedFile(state, change, fresh))
+  const kept = state.done.has(host)
+    ? []
+    : (state.kept[host] ?? []).filter((wanted) => canRecordNow(state, host, wanted))
+  const changed = changedPartsByHost(state.rollout).get(host) ?? new Set()
+  const confirmed = withStepConfirmed(state, step).done.get(host) ?? new Set()
+  const complete = [...changed].every((part) => confirmed.has(part))
+  const target = state.target.hosts[host]
+  const before = state.before[host] ?? null
+  const manifest = target === undefined ? before : intermediateBundle(before, target, changed, confirmed)
+  const deployed = { commit: complete ? state.commit : null, rollout: state.rollout.digest, at: state.at }
   return {
     host,
     generation,
-    files: [...files, ...kept.map(keptFile)],
-    acts: course.oldBytes === null ? withFirstStart(acts, course.facts.get(host)?.heldBack ?? []) : acts,
-    made: step.parts.flatMap((part) => (partIn(target, part) ?? partIn(before ?? undefined, part))?.needs.made ?? []),
+    files: [...files, ...kept.map(stageUnchangedFile)],
+    acts: state.rollbackSources === null ? startHeldBackUnits(acts, state.facts.get(host)?.heldBack ?? []) : acts,
+    made: step.parts.flatMap(
+      (part) => (findPartManifest(target, part) ?? findPartManifest(before ?? undefined, part))?.needs.made ?? [],
+    ),
     ...(write.rollback === undefined ? {} : { rollback: write.rollback }),
-    undoes: undoneGenerations(course, step, write),
+    undoes: undoneGenerations(state, step, write),
     copied: [],
     ...(step.lockstep === undefined ? {} : { inTurn: { first: step.lockstep.stop[host] ?? [] } }),
     unmanaged: [
-      ...driftOf(course.facts)
-        .filter((each) => each.host === host && each.kind === 'edited' && paths.includes(each.path))
+      ...findDrift(state.facts)
+        .filter((entry) => entry.host === host && entry.kind === 'edited' && paths.includes(entry.path))
         .map(({ path }) => path),
-      ...theirPaths(kept),
-      ...among.filter((change) => isForeign(course.facts, fileOf(course, change), host)).map(({ path }) => path),
+      ...listAdoptedPaths(kept),
+      ...sharedChanges
+        .filter((change) => isForeignFile(state.facts, changedFileManifest(state, change), host))
+        .map(({ path }) => path),
     ],
     record: { manifest: `${canonicalJson(manifest)}\n`, deployed: `${canonicalJson(deployed)}\n` },
   }
 }
 
-/** Cluster membership is left out: its daemon may only be started or stopped by a step that the planner has checked. */
-function undoneGenerations({ oldBytes }: Course, { layer }: Joint, { host, changes }: Write): readonly string[] {
-  if (oldBytes === null || layer === 8) return []
-  const generations = changes.flatMap(({ path }) => oldBytes.get(`${host}:${path}`)?.split('/')[0] ?? [])
+/**
+ * Cluster membership is excluded, because its daemon may only be started or stopped by a step that the planner has
+ * checked.
+ */
+function undoneGenerations(
+  { rollbackSources }: RolloutState,
+  { layer }: MergedStep,
+  { host, changes }: HostWrite,
+): readonly string[] {
+  if (rollbackSources === null || layer === 8) return []
+  const generations = changes.flatMap(({ path }) => rollbackSources.get(`${host}:${path}`)?.split('/')[0] ?? [])
   return [...new Set(generations)].toSorted()
 }
 
-function stagedFile(course: Course, change: Change, fresh: Look): StagedFile {
+function buildStagedFile(state: RolloutState, change: FileChange, fresh: FileFacts): StagedFile {
   const { host, path } = change
-  const file = fileOf(course, change)
-  if (isSharedFile(file)) return stagedAmong(course, change, file, fresh)
-  const expect = expectation(course, change, fresh)
-  const place = { path, mode: file.mode, owner: file.owner, store: file.store, expect }
+  const file = changedFileManifest(state, change)
+  if (isSharedFile(file)) return buildStagedSharedFile(state, change, file, fresh)
+  const expect = expectedContent(state, change, fresh)
+  const base = { path, mode: file.mode, owner: file.owner, store: file.store, expect }
   if (change.kind === 'removed') {
-    // What is taken back goes as it came. Otherwise the host is given its own bytes, and forgets that they were ours.
-    if (change.stays !== true || course.oldBytes !== null || expect === 'absent') return { ...place, op: 'remove' }
-    return { ...place, op: 'put', hash: '-', renderHash: '-', source: 'live', serial: null }
+    // A rollback removes a file that the run added. Otherwise a file marked "stays" keeps its live content and is no
+    // longer managed.
+    if (change.stays !== true || state.rollbackSources !== null || expect === 'absent') return { ...base, op: 'remove' }
+    return { ...base, op: 'put', hash: '-', renderHash: '-', source: 'live', serial: null }
   }
-  if (course.oldBytes !== null) {
-    const source = course.oldBytes.get(`${host}:${path}`)
+  if (state.rollbackSources !== null) {
+    const source = state.rollbackSources.get(`${host}:${path}`)
     if (source === undefined) throw new Error(`the old bytes of ${host}:${path} are not kept`)
-    // The host itself raises the number, and says what its bytes are then.
-    const prefix = course.serialPaths[path]?.prefix
+    // The host increments the serial number itself and reports the resulting hash.
+    const prefix = state.serialPaths[path]?.prefix
     const serial = prefix === undefined ? null : { prefix, onRevert: 0 }
-    return { ...place, op: 'put', hash: '-', renderHash: file.renderHash, source, serial }
+    return { ...base, op: 'put', hash: '-', renderHash: file.renderHash, source, serial }
   }
-  const next = Object.fromEntries(Object.entries(course.serials).map(([id, live]) => [id, live + 1]))
-  const wanted = wantedFile(course.target, file, course.secrets, next, liveOn(course.facts, host, file))
+  const next = Object.fromEntries(Object.entries(state.serials).map(([id, live]) => [id, live + 1]))
+  const wanted = buildDesiredFile(state.target, file, state.secrets, next, liveSharedFile(state.facts, host, file))
   const serial =
     wanted.serial === null
       ? null
-      : { prefix: wanted.serial.prefix, onRevert: (course.serials[wanted.serial.id] ?? 0) + 2 }
-  return { ...place, op: 'put', hash: wanted.hash, renderHash: file.renderHash, source: wanted.source, serial }
+      : { prefix: wanted.serial.prefix, onRevert: (state.serials[wanted.serial.id] ?? 0) + 2 }
+  return { ...base, op: 'put', hash: wanted.hash, renderHash: file.renderHash, source: wanted.source, serial }
 }
 
-/** The file as it will be; as it was, where it goes. */
-export function fileOf(course: Course, { host, path, kind }: Change): FileManifest {
-  const bundle = kind === 'removed' ? course.before[host] : course.target.hosts[host]
-  const file = bundle === undefined ? null : fileIn(bundle, path)
+/** The manifest of the file after the change, or before it if the file is removed. */
+export function changedFileManifest(state: RolloutState, { host, path, kind }: FileChange): FileManifest {
+  const bundle = kind === 'removed' ? state.before[host] : state.target.hosts[host]
+  const file = bundle === undefined ? null : findFileManifest(bundle, path)
   if (file === null) throw new Error(`the rollout changes ${host}:${path}, which neither rendering holds`)
   return file
 }
 
-/** Made of what the file holds now, so that nothing is lost of what others have written since the rollout began. */
-function stagedAmong(
-  course: Course,
-  { host, path, kind, stays }: Change,
-  file: SharedManifest,
-  fresh: Look,
+/**
+ * Merges into the file's current content, so that nothing is lost that others have written since the rollout started.
+ */
+function buildStagedSharedFile(
+  state: RolloutState,
+  { host, path, kind, stays }: FileChange,
+  file: SharedFileManifest,
+  fresh: FileFacts,
 ): StagedFile {
   const text = fresh.texts[path] ?? ''
-  const live = { ...liveOn(course.facts, host, file), text }
+  const live = { ...liveSharedFile(state.facts, host, file), text }
   const leaves = kind === 'removed' ? 'leaves' : null
-  const planned = course.facts.get(host)?.texts[path] ?? (isFound(course, host, path) ? ownText(file) : '')
-  const ours = ownVersions(file, live)
-  const isLeft = stays === true && course.oldBytes === null
-  if (!isLeft && !isSameAmong(file.own, planned, text, ours.keys(), ours)) throw overtaken(host, path)
-  const unmerged = isLeft ? text : rolledBack(course, host, file, text)
-  const bytes = unmerged === null ? filledAmong(file, live, leaves) : Buffer.from(unmerged, 'latin1')
-  const is = fresh.paths[path]?.kind ?? 'absent'
-  const expect = is === 'file' ? sha256Of(Buffer.from(text, 'latin1')) : is
-  const place = {
+  const planned =
+    state.facts.get(host)?.texts[path] ?? (existedAtPlanning(state, host, path) ? formatManagedEntries(file) : '')
+  const ours = managedEntryVersions(file, live)
+  const isLeftInPlace = stays === true && state.rollbackSources === null
+  if (!isLeftInPlace && !hasSameEntries(file.own, planned, text, ours.keys(), ours))
+    throw concurrentChangeError(host, path)
+  const unmerged = isLeftInPlace ? text : undoSharedWrites(state, host, file, text)
+  const bytes = unmerged === null ? desiredSharedContent(file, live, leaves) : Buffer.from(unmerged, 'latin1')
+  const currentKind = fresh.paths[path]?.kind ?? 'absent'
+  const expect = currentKind === 'file' ? sha256Hex(Buffer.from(text, 'latin1')) : currentKind
+  const base = {
     path,
     mode: file.mode,
     owner: file.owner,
@@ -145,57 +166,71 @@ function stagedAmong(
     amongOthers: true,
     before: text,
   } as const
-  if (bytes.length === 0 && (is === 'absent' || !waits(file))) return { ...place, op: 'remove' }
+  if (bytes.length === 0 && (currentKind === 'absent' || !waitsForFileCreation(file))) return { ...base, op: 'remove' }
   const renderHash = leaves === null ? file.renderHash : '-'
-  return { ...place, op: 'put', hash: sha256Of(bytes), renderHash, source: bytes, serial: null }
+  return { ...base, op: 'put', hash: sha256Hex(bytes), renderHash, source: bytes, serial: null }
 }
 
 /**
- * In a rollback, the text without what the run wrote: a removed storage gets back the keys that the lab never named, and an entry that was there before
- * the lab named it stays. Null going forward, and for a guest, whose disks cannot shrink.
+ * In a rollback, returns the text without the run's changes. A removed storage regains the keys that the lab never set,
+ * and an entry that predates the lab's remains. Returns null in a forward rollout, and for a guest, whose disks cannot
+ * shrink.
  */
-function rolledBack({ sharedWrites = [] }: Course, host: string, file: SharedManifest, text: string): string | null {
+function undoSharedWrites(
+  { sharedWrites = [] }: RolloutState,
+  host: string,
+  file: SharedFileManifest,
+  text: string,
+): string | null {
   const writes = sharedWrites.filter((write) => write.host === host && write.path === file.path)
-  if (writes.length === 0 || waits(file)) return null
-  return writes.reduceRight((now, write) => reverted(formatOf(file.own), now, write.before, write.text), text)
+  if (writes.length === 0 || waitsForFileCreation(file)) return null
+  return writes.reduceRight(
+    (current, write) => revertSharedFile(sharedFileFormat(file.own), current, write.before, write.text),
+    text,
+  )
 }
 
-/** Whether the file was there when the rollout was planned: that of a guest is not before somebody makes the guest, nor after it is destroyed. */
-function isFound({ facts }: Course, host: string, path: string): boolean {
-  return facts.get(host)?.managed.some((each) => each.path === path && each.intact !== 'missing') === true
+/**
+ * Whether the file existed when the rollout was planned. A guest's configuration file does not exist before the guest
+ * is created or after it is destroyed.
+ */
+function existedAtPlanning({ facts }: RolloutState, host: string, path: string): boolean {
+  return facts.get(host)?.managed.some((entry) => entry.path === path && entry.intact !== 'missing') === true
 }
 
-/** Of files that stay in place those whose bytes are somebody else's. */
-export function theirPaths(kept: readonly WantedFile[]): readonly string[] {
+/** The paths of the unchanged files whose content quorate did not write. */
+export function listAdoptedPaths(kept: readonly DesiredFile[]): readonly string[] {
   return kept.flatMap(({ file, theirs }) => (theirs === true ? [file.path] : []))
 }
 
-export function keptFile({ file, hash }: WantedFile): StagedFile {
+export function stageUnchangedFile({ file, hash }: DesiredFile): StagedFile {
   const { path, mode, owner, store, renderHash } = file
   return { path, mode, owner, store, expect: hash, op: 'keep', hash, renderHash }
 }
 
-/** What nodes share is not there yet where the host is still to join them: it is written down once the rollout is through. */
-function isAtHand({ formation }: Course, host: string, { file }: WantedFile): boolean {
+/**
+ * Shared files do not exist yet on a node that has still to join the cluster, so they are recorded after the rollout.
+ */
+function canRecordNow({ formation }: RolloutState, host: string, { file }: DesiredFile): boolean {
   const isInside = formation === null || formation.inside.some((member) => member.host === host)
-  return !isSharedFile(file) && (isInside || !isShared(file.path))
+  return !isSharedFile(file) && (isInside || !isPmxcfsPath(file.path))
 }
 
-/** What the host has to find when it puts the file in place: what was seen when the rollout was planned. */
-function expectation(course: Course, { host, path }: Change, fresh: Look): string {
-  const content = (facts: Look | undefined) => {
+/** What the host must find when it activates the file, which is what was there when the rollout was planned. */
+function expectedContent(state: RolloutState, { host, path }: FileChange, fresh: FileFacts): string {
+  const content = (facts: FileFacts | undefined) => {
     const fact = facts?.paths[path]
     return fact === undefined ? null : fact.kind === 'file' ? fact.content : fact.kind
   }
-  const intact = (facts: Look | undefined) => facts?.managed.find((each) => each.path === path)?.intact ?? null
-  const planned = course.facts.get(host)
+  const intact = (facts: FileFacts | undefined) => facts?.managed.find((entry) => entry.path === path)?.intact ?? null
+  const planned = state.facts.get(host)
   const seen = content(planned)
-  const now = content(fresh) ?? 'absent'
-  if ((seen === null || seen === now) && intact(planned) === intact(fresh)) return now
-  throw overtaken(host, path)
+  const current = content(fresh) ?? 'absent'
+  if ((seen === null || seen === current) && intact(planned) === intact(fresh)) return current
+  throw concurrentChangeError(host, path)
 }
 
-function overtaken(host: string, path: string): FailureError {
+function concurrentChangeError(host: string, path: string): FailureError {
   return new FailureError(
     {
       code: 'concurrent-change',

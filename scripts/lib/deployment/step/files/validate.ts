@@ -2,11 +2,14 @@ import type { Probe } from '../../../../../renderers/renderer.ts'
 import { FailureError } from '../../../failure.ts'
 import { runCheckers } from '../../host/client/commands.ts'
 import { HostRefusal } from '../../host/host-refusal.ts'
-import { fault, type Answered } from '../../host/probe-fault.ts'
+import { describeProbeFailure, type CommandResult } from '../../host/probe-failure.ts'
 import type { Session } from '../../host/session.ts'
 
-/** Runs the daemons' own checkers on the staged files, and throws if one rejects them. `real` is false if they only saw a copy. */
-export async function validate(
+/**
+ * Runs the daemons' own validators on the staged files, and throws if one rejects them. `real` is false if they only
+ * saw a copy.
+ */
+export async function validateStagedFiles(
   session: Session,
   host: string,
   generation: string,
@@ -16,19 +19,19 @@ export async function validate(
   const commands = checks.map((check) => check.run)
   const { results, atRealPaths } = await runCheckers(session, { host, generation }, commands).catch(
     (error: unknown) => {
-      throw error instanceof HostRefusal ? refused(host, error.detail) : error
+      throw error instanceof HostRefusal ? validationError(host, error.detail) : error
     },
   )
-  const faults = checks.flatMap((check, index) => fault(check, results[index] as Answered) ?? [])
-  if (faults.length > 0) throw refused(host, faults.join('; '))
+  const faults = checks.flatMap((check, index) => describeProbeFailure(check, results[index] as CommandResult) ?? [])
+  if (faults.length > 0) throw validationError(host, faults.join('; '))
   return { real: atRealPaths }
 }
 
-function refused(host: string, why: string): FailureError {
+function validationError(host: string, reason: string): FailureError {
   return new FailureError(
     {
       code: 'validation-failed',
-      what: `${host} does not accept the new files: ${why}`,
+      what: `${host} does not accept the new files: ${reason}`,
       where: host,
       now: 'they were sent, but nothing was put in place',
       next: 'fix what it says in the lab, and deploy again',

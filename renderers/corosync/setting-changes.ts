@@ -1,0 +1,107 @@
+/** Decides for each key of services/corosync.yaml whether a change can be reloaded or needs the administrator. */
+import type { PerHost } from '../renderer.ts'
+import { manualReloadProcedure, fullRestartProcedure } from './manual-procedures.ts'
+import { checkQdeviceChange } from './qdevice-change.ts'
+import { checkLinkChange } from './link-change.ts'
+import type { CorosyncChangeRefusal } from './refusal.ts'
+import type { CorosyncSettings } from './settings.ts'
+import type { CorosyncService } from './schema.ts'
+
+/**
+ * Returns the reasons why `corosync-cfgtool -R` cannot take one host from its old to the new settings. Empty if a
+ * reload is enough.
+ */
+export function checkSettingChanges(
+  old: CorosyncSettings,
+  after: PerHost<CorosyncSettings>,
+  isProxmox: boolean,
+): readonly CorosyncChangeRefusal[] {
+  const next = Object.values(after)[0]
+  if (next === undefined) return []
+  return [...Object.values(changeChecksByKey), checkNodeIdChange].flatMap(
+    (check) => check({ old, next, after, isProxmox }) ?? [],
+  )
+}
+
+interface SettingsChange {
+  readonly old: CorosyncSettings
+  /** The new settings of any one host. The cluster settings are the same on all hosts. */
+  readonly next: CorosyncSettings
+  readonly after: PerHost<CorosyncSettings>
+  readonly isProxmox: boolean
+}
+
+type ChangeCheck = (change: SettingsChange) => CorosyncChangeRefusal | null
+
+/**
+ * A running corosync reloads its timers (corosync 3.1.7, exec/cfg.c and totemconfig.c). Up to 3.1.9, ping times that
+ * the lab does not set follow a new token timeout one reload late (corosync issue 813).
+ */
+const reloadable: ChangeCheck = () => null
+
+/**
+ * One check for every key of services/corosync.yaml, which a test compares with the schema. A setting that a reload
+ * silently ignores needs a full cluster restart.
+ */
+export const changeChecksByKey: Readonly<Record<keyof Required<CorosyncService>, ChangeCheck>> = {
+  cluster: ({ old, next, isProxmox }) =>
+    old.cluster.name === next.cluster.name
+      ? null
+      : {
+          why: `the cluster's name changes from "${old.cluster.name}" to "${next.cluster.name}"; a running corosync keeps the old one`,
+          manual: fullRestartProcedure(isProxmox),
+        },
+  crypto: ({ old, next, isProxmox }) =>
+    old.cluster.crypto === next.cluster.crypto
+      ? null
+      : {
+          why: 'encryption is switched; members with and without it do not hear each other',
+          manual: fullRestartProcedure(isProxmox),
+        },
+  twoNode: ({ old, next, isProxmox }) =>
+    old.cluster.twoNode === next.cluster.twoNode
+      ? null
+      : { why: 'two_node changes, and with it what counts as a quorum', manual: manualReloadProcedure(isProxmox) },
+  device: ({ old, next, isProxmox }) => checkQdeviceChange(old.cluster, next.cluster, isProxmox),
+  links: ({ old, after }) => checkLinkChange(old, after),
+  votes: ({ old, next, isProxmox }) => {
+    const names = changedNodeNames(old, next, (node, previous) => node.votes !== previous.votes)
+    return names.length === 0
+      ? null
+      : {
+          why: `the votes of ${names.join(', ')} change, and with them what counts as a quorum`,
+          manual: manualReloadProcedure(isProxmox),
+        }
+  },
+  token: reloadable,
+  tokenCoefficient: reloadable,
+  consensus: reloadable,
+  retransmits: reloadable,
+  pingInterval: reloadable,
+  pingTimeout: reloadable,
+}
+
+/** Checked separately, because the ID is set in nodes/<node>.yaml and not in services/corosync.yaml. */
+const checkNodeIdChange: ChangeCheck = ({ old, next, isProxmox }) => {
+  const names = changedNodeNames(old, next, (node, previous) => node.id !== previous.id || node.name !== previous.name)
+  return names.length === 0
+    ? null
+    : {
+        why: `the id or the name of ${names.join(', ')} changes; a running corosync keeps its own`,
+        manual: fullRestartProcedure(isProxmox),
+      }
+}
+
+type Node = CorosyncSettings['cluster']['nodes'][number]
+
+/** Returns the nodes that differ from the old node with the same name or ID. */
+function changedNodeNames(
+  old: CorosyncSettings,
+  next: CorosyncSettings,
+  differs: (node: Node, previous: Node) => boolean,
+): readonly string[] {
+  const isSameNode = (node: Node, previous: Node) => previous.name === node.name || previous.id === node.id
+  return next.cluster.nodes
+    .filter((node) => old.cluster.nodes.some((previous) => isSameNode(node, previous) && differs(node, previous)))
+    .map(({ name }) => name)
+}

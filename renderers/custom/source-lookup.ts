@@ -1,0 +1,46 @@
+import type { Host, Lab } from '../renderer.ts'
+
+/**
+ * Finds the source of a host's file in lab/files/. The folders are searched in this order: the host's name, its tags,
+ * "nodes" or "guests", "all".
+ */
+export function findCustomSource({ files }: Lab, host: Host, path: string): string | null {
+  const byOwner = indexSources(files).get(path)
+  const owner = byOwner && sourceFolders(host).find((name) => byOwner.has(name))
+  return (owner && byOwner.get(owner)) ?? null
+}
+
+/** Returns the paths at which a source may be, most specific first. A path that ends in ".njk" is a template. */
+export function sourceCandidates(host: Host, path: string): readonly string[] {
+  return sourceFolders(host).flatMap((owner) => [`${owner}${path}`, `${owner}${path}.njk`])
+}
+
+function sourceFolders({ name, kind, tags }: Host): readonly string[] {
+  return [name, ...tags, `${kind}s`, 'all']
+}
+
+/** Sources keyed by destination path, then by their folder in lab/files/. */
+type SourceIndex = ReadonlyMap<string, ReadonlyMap<string, string>>
+
+const indexCache = new WeakMap<Lab['files'], SourceIndex>()
+
+/** Cached per lab, because every host looks up each of its files several times. */
+function indexSources(files: Lab['files']): SourceIndex {
+  const cached = indexCache.get(files)
+  if (cached !== undefined) return cached
+  const sources = new Map<string, Map<string, string>>()
+  const add = (path: string, owner: string, source: string) => {
+    const byOwner = sources.get(path) ?? new Map<string, string>()
+    sources.set(path, byOwner.set(owner, source))
+  }
+  for (const source of Object.keys(files)) {
+    const [owner = '', ...names] = source.split('/')
+    const path = `/${names.join('/')}`
+    add(path, owner, source)
+    const renderedPath = path.replace(/\.njk$/, '')
+    // A plain file takes precedence over a template of the same name.
+    if (renderedPath !== path && !Object.hasOwn(files, `${owner}${renderedPath}`)) add(renderedPath, owner, source)
+  }
+  indexCache.set(files, sources)
+  return sources
+}

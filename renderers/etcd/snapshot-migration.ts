@@ -1,0 +1,33 @@
+/**
+ * Instructions for moving the data when etcd would see the members as new ones, because the cluster name or their
+ * addresses change.
+ */
+import { etcdctlCommand, etcdDataDirectory, etcdPeerUrl } from './member.ts'
+import type { EtcdCluster, EtcdMember } from './settings.ts'
+
+const snapshotPath = '/root/etcd.db'
+
+/**
+ * Returns the manual steps in order. The cluster is down between the first deployment and the second. Tested with etcd
+ * 3.4.23.
+ */
+export function snapshotMigrationInstructions(previous: EtcdCluster, next: EtcdCluster): string {
+  const [first] = previous.members
+  const saveStep =
+    first === undefined ? '' : `On ${first.name}: ${etcdctlCommand([first]).join(' ')} snapshot save ${snapshotPath}`
+  const copyStep =
+    next.members.length > 1 ? `, and copy that file to ${next.members.map(({ name }) => name).join(', ')}` : ''
+  const restoreSteps = next.members.map((member) => `on ${member.name}: ${restoreCommand(member, next)}`).join('; ')
+  return `${saveStep}${copyStep}. Remove services/etcd.yaml from the lab, and run quorate deploy. Then ${restoreSteps}. Finally add services/etcd.yaml again as it is now, and run quorate deploy.`
+}
+
+/** The data directory must not exist before the restore, and must be owned by etcd afterwards. */
+function restoreCommand(member: EtcdMember, cluster: EtcdCluster): string {
+  const folder = etcdDataDirectory(cluster)
+  const initial = cluster.members.map((peer) => `${peer.name}=${etcdPeerUrl(peer)}`).join(',')
+  return [
+    `[ ! -e ${folder} ] || mv ${folder} ${folder}.old; etcdctl snapshot restore ${snapshotPath} --name ${member.name} --data-dir ${folder}`,
+    `--initial-cluster ${initial} --initial-cluster-token ${cluster.name} --initial-advertise-peer-urls ${etcdPeerUrl(member)}`,
+    `&& chown -R etcd:etcd ${folder}`,
+  ].join(' ')
+}

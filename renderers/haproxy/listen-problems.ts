@@ -1,0 +1,132 @@
+/** Checks that the HAProxy instances can listen on their addresses and ports, and that nothing else uses them. */
+import {
+  hostLabPath,
+  errorFinding,
+  keyErrorFinding,
+  virtualIps,
+  serviceLabPath,
+  type Finding,
+  type Host,
+  type Lab,
+  type LabPath,
+} from '../renderer.ts'
+import { suggestValidName } from '../shared/did-you-mean.ts'
+import { unknownNetworkError } from '../shared/unknown-name.ts'
+import { haproxyMetricsPort, type ListenDefinition } from './definition.ts'
+import { haproxyHosts, listenSockets, formatSocketAddress } from './settings.ts'
+import type { HaproxyService } from './schema.ts'
+
+export function haproxyListenProblems(lab: Lab, service: HaproxyService): readonly Finding[] {
+  const listeners = allListeners(service)
+  const instances = haproxyHosts(lab, service)
+  return [
+    ...listeners.flatMap((listener) => checkListenAddress(lab, instances, listener)),
+    ...listeners.flatMap((listener) => checkReservedPort(lab, instances, listener) ?? []),
+    ...listeners.flatMap((listener, index) =>
+      checkDuplicateListener(lab, instances, listener, listeners.slice(0, index)),
+    ),
+  ]
+}
+
+interface Listener {
+  readonly listen: ListenDefinition
+  /** The frontend's name in quotes, or "the metrics". */
+  readonly label: string
+  readonly at: LabPath
+  readonly port: LabPath
+}
+
+function allListeners({ frontends, metrics }: HaproxyService): readonly Listener[] {
+  const listeners = Object.entries(frontends).flatMap(([name, { listen }]) =>
+    listen.map((entry, index) => {
+      const path = ['frontends', name, 'listen', index]
+      return {
+        listen: entry,
+        label: `"${name}"`,
+        at: serviceLabPath('haproxy', ...path),
+        port: serviceLabPath('haproxy', ...path, 'port'),
+      }
+    }),
+  )
+  if (metrics === undefined) return listeners
+  const at = serviceLabPath('haproxy', 'metrics')
+  const port = metrics.port === undefined ? at : serviceLabPath('haproxy', 'metrics', 'port')
+  return [...listeners, { listen: { port: haproxyMetricsPort, ...metrics }, label: 'the metrics', at, port }]
+}
+
+function checkListenAddress(lab: Lab, instances: readonly Host[], { listen, at }: Listener): readonly Finding[] {
+  const network = lab.networks[listen.network]
+  if (network === undefined) return [unknownNetworkError(lab, listen.network, { ...at, path: [...at.path, 'network'] })]
+  const { address = 'own' } = listen
+  const location = { ...at, path: [...at.path, 'address'] }
+  if (address !== 'own' && address !== 'router' && network.virtual?.[address] === undefined) {
+    const knownNames = ['own', 'router', ...Object.keys(network.virtual ?? {})]
+    const help = suggestValidName(address, knownNames, 'address')
+    const message = `network "${network.name}" has no virtual address "${address}"`
+    return [errorFinding('unknown-virtual-address', location, message, help)]
+  }
+  if (address === 'router' && virtualIps(network, address).length === 0) {
+    const message = `network "${network.name}" has no address of a virtual router to listen at`
+    const help = `add "router:" with a free address to "${network.name}" in networks.yaml, or listen at the hosts' own addresses`
+    return [errorFinding('no-virtual-address', location, message, help)]
+  }
+  const guest = address === 'router' ? instances.find(({ kind }) => kind === 'guest') : undefined
+  if (guest !== undefined) {
+    const message = `the virtual router of "${network.name}" is on one of the nodes, never on ${guest.name}, which is a guest`
+    const help = 'run HAProxy on nodes, or give it an address of its own under "virtual:" in networks.yaml'
+    return [errorFinding('router-elsewhere', location, message, help)]
+  }
+  return instances
+    .filter((host) => (host.addresses[network.name]?.addresses ?? []).length === 0)
+    .map((host) => {
+      const message = `${host.name} runs HAProxy for clients in "${network.name}" and has no address there`
+      const help = `give ${host.name} an address in "${network.name}"`
+      return keyErrorFinding('instance-without-address', hostLabPath(host, 'addresses'), message, help)
+    })
+}
+
+/** Reports a port that another daemon binds on all addresses of the host, because HAProxy could not start there. */
+function checkReservedPort(lab: Lab, instances: readonly Host[], { listen, port }: Listener): Finding | null {
+  const { management } = lab
+  const ssh = [management.port, ...(management.otherPorts ?? [])]
+  const host = instances.find(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
+  const proxmox = host === undefined ? undefined : proxmoxPorts[listen.port]
+  const owner = ssh.includes(listen.port) ? 'sshd, by which the deployer comes in,' : proxmox
+  if (owner === undefined) return null
+  const hostLabel = ssh.includes(listen.port) ? 'every host' : (host?.name ?? '')
+  const message = `on ${hostLabel} ${owner} listens at port ${listen.port} of all addresses`
+  return errorFinding('port-in-use', port, message, 'take another port, or run HAProxy on other hosts')
+}
+
+/** From "Ports used by Proxmox VE" in the Proxmox VE administration guide. */
+const proxmoxPorts: Readonly<Record<number, string>> = { 111: 'rpcbind', 3128: 'spiceproxy', 8006: 'pveproxy' }
+
+/**
+ * HAProxy sets SO_REUSEPORT, so two listeners on the same address and port each get part of the traffic, and `haproxy
+ * -c` does not report it.
+ */
+function checkDuplicateListener(
+  lab: Lab,
+  instances: readonly Host[],
+  listener: Listener,
+  earlier: readonly Listener[],
+): readonly Finding[] {
+  for (const host of instances) {
+    for (const text of listenSockets(lab, host, listener.listen).map(formatSocketAddress)) {
+      const other = earlier.find(({ listen }) =>
+        listenSockets(lab, host, listen).some((socket) => formatSocketAddress(socket) === text),
+      )
+      if (other === undefined) continue
+      const message = `${other.label} listens at ${text} already: each would get some of what comes in`
+      return [
+        errorFinding(
+          'port-taken',
+          listener.port,
+          message,
+          'take another port; one frontend can lead to several backends',
+        ),
+      ]
+    }
+  }
+  return []
+}

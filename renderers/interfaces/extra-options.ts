@@ -1,0 +1,33 @@
+/** User-supplied option lines, both for generated interfaces and for additional ones. */
+import { serviceDefinition, type Lab } from '../renderer.ts'
+import type { InterfacesService } from './schema.ts'
+
+export type ExtraInterfaceOptions = NonNullable<InterfacesService['options']>[string]
+
+/** Returns a node's extra options, keyed by interface, or null if it has none. */
+export function extraInterfaceOptions(lab: Lab, host: string): ExtraInterfaceOptions | null {
+  return serviceDefinition<InterfacesService>(lab, 'interfaces')?.options?.[host] ?? null
+}
+
+/** Merges generated and user-supplied lines. User-supplied lines replace all generated lines with the same key. */
+export function mergeInterfaceOptions(lines: readonly string[], extra: readonly string[] = []): readonly string[] {
+  const keys = new Set(extra.map(optionKey))
+  // Addresses are added instead, because an interface can have several.
+  keys.delete('address')
+  return [...lines.filter((line) => !keys.has(optionKey(line))), ...extra]
+}
+
+/** Returns stanzas for the interfaces that appear only in the extra options, and not in `generatedNames`. */
+export function extraInterfaceStanzas(extra: ExtraInterfaceOptions, generatedNames: readonly string[]) {
+  return Object.entries(extra)
+    .filter(([name]) => !generatedNames.includes(name))
+    .map(([name, lines]) => ({
+      name,
+      method: lines.some((line) => optionKey(line) === 'address') ? 'static' : 'manual',
+      lines,
+    }))
+}
+
+function optionKey(line: string): string {
+  return line.split(' ')[0]?.replaceAll('_', '-') ?? ''
+}

@@ -1,0 +1,44 @@
+/** Reads the interface stanzas of a host, and expands "source" directives in place (interfaces(5)). */
+import type { RunningHost } from '../renderer.ts'
+import { parseInterfacesFile, type InterfacesStanza } from '../shared/formats/parse-interfaces.ts'
+
+export interface StanzaWithPath extends InterfacesStanza {
+  readonly path: string
+}
+
+const path = '/etc/network/interfaces'
+/** The line that the Debian installer writes. */
+const defaultSourceLine = 'source /etc/network/interfaces.d/*'
+
+export function readHostStanzas({ files }: RunningHost): readonly StanzaWithPath[] {
+  const paths = Object.keys(files).toSorted()
+  const read = (from: string, text: string, ancestors: readonly string[]): readonly StanzaWithPath[] =>
+    parseInterfacesFile(text).flatMap((stanza): readonly StanzaWithPath[] => {
+      const pattern = sourcePattern(stanza)
+      if (pattern === null) return [{ ...stanza, path: from }]
+      const matches = paths.filter((candidate) => pattern.test(candidate) && ![from, ...ancestors].includes(candidate))
+      return matches.flatMap((candidate) => read(candidate, files[candidate]?.text ?? '', [from, ...ancestors]))
+    })
+  return read(path, files[path]?.text ?? defaultSourceLine, [])
+}
+
+/**
+ * Returns a pattern for the files that a "source" or "source-directory" stanza includes, or null for other stanzas. A
+ * directory includes only names made of letters, digits, "_" and "-".
+ */
+function sourcePattern({ kind, words: [target = ''] }: InterfacesStanza): RegExp | null {
+  if (kind === 'source-directory') return new RegExp(`^${escapeRegExp(target.replace(/\/$/, ''))}/[A-Za-z0-9_-]+$`)
+  if (kind !== 'source') return null
+  const full = (target.startsWith('/') ? target : `/etc/network/${target}`).replaceAll(/\*+/g, '*')
+  // So many wildcards are unrealistic, and matching them could take very long.
+  if (full.split('*').length > 4) return /$^/
+  return new RegExp(
+    `^${escapeRegExp(full)
+      .replaceAll(String.raw`\*`, '[^/]*')
+      .replaceAll(String.raw`\?`, '[^/]')}$`,
+  )
+}
+
+function escapeRegExp(text: string): string {
+  return text.replaceAll(/[^A-Za-z0-9_/]/g, String.raw`\$&`)
+}

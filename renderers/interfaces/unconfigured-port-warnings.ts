@@ -1,0 +1,22 @@
+import { warningFinding, hostLabPath, type Renderer } from '../renderer.ts'
+
+/**
+ * Warns about VLANs and bonds in a lab without this service, because no installer creates them. Each is reported once,
+ * at its first node.
+ */
+export const unconfiguredPortWarnings: NonNullable<Renderer['missed']> = ({ hosts }) => {
+  const virtualPorts = Object.values(hosts).flatMap((host) =>
+    host.kind === 'guest'
+      ? []
+      : Object.values(host.addresses).flatMap(({ network, port, bond }) =>
+          port !== null && (bond !== undefined || /\.\d+$/.test(port)) ? [{ host, network, port }] : [],
+        ),
+  )
+  return [...new Set(virtualPorts.map(({ port }) => port))].map((port) => {
+    const uses = virtualPorts.filter((use) => use.port === port)
+    const { host, network } = uses[0]!
+    const message = `nothing sets up ${port} on ${uses.map((use) => use.host.name).join(', ')}: the lab does not write their /etc/network/interfaces`
+    const help = 'write "hosts: [nodes]" into services/interfaces.yaml, or set it up on the nodes by hand'
+    return warningFinding('port-not-set-up', hostLabPath(host, 'addresses', network, 'port'), message, help)
+  })
+}

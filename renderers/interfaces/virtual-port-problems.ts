@@ -1,0 +1,60 @@
+import { nodeBonds } from './bonds.ts'
+import {
+  warningFinding,
+  hostLabPath,
+  isAsFound,
+  isHostSelected,
+  type Finding,
+  type Host,
+  type Lab,
+} from '../renderer.ts'
+import { extraInterfaceOptions } from './extra-options.ts'
+
+/**
+ * Name patterns of virtual ports, each with the ifupdown2 options that create such a port
+ * (ifupdown-addons-interfaces(5)). A VLAN named like eno1.100 needs no options.
+ */
+const virtualPortHints: readonly (readonly [name: RegExp, lines: string])[] = [
+  [/^vlan\d/, '"vlan-raw-device eno1"'],
+  [/^wg/, '"pre-up ip link add $IFACE type wireguard" and "pre-up wg setconf $IFACE /etc/wireguard/$IFACE.conf"'],
+]
+
+/**
+ * Warns about virtual ports of a node that no lab file creates. The renderer writes only their name, and ifupdown2 sets
+ * a bond without ports down (3.0.0). This is not an error, because the host may have its own file that the lab does not
+ * know.
+ */
+export function virtualPortProblems(lab: Lab, host: Host): readonly Finding[] {
+  if (host.kind !== 'node' || isAsFound(lab, host.name, '/etc/network/interfaces')) return []
+  const bonds = nodeBonds(host).map(({ name }) => name)
+  return Object.values(host.addresses).flatMap(({ network, port }) => {
+    if (port === null || isPortDefined(lab, host, port)) return []
+    const [name = port] = port.split('.')
+    if (/^(?:bond|team)/.test(name)) {
+      if (bonds.includes(name) || isPortDefined(lab, host, name)) return []
+      const bondMessage = `the lab does not say which ports "${name}" has: ${host.name} loses this network, unless a file of its own says so`
+      const bondHelp = 'name them beside "port:", for example  bond: { ports: [eno1, eno2] }'
+      return [warningFinding('port-not-made', hostLabPath(host, 'addresses', network, 'port'), bondMessage, bondHelp)]
+    }
+    const lines = virtualPortHints.find(([pattern]) => pattern.test(port))?.[1]
+    if (lines === undefined) return []
+    const file = `/etc/network/interfaces.d/${port}`
+    const message = `"${port}" is no port of the hardware, and no file of the lab says how it is made: where ${host.name} has none either, it loses this network`
+    const help = `have ${file} of ${host.name} say "iface ${port} inet manual" with ${lines}, as a file of your own (services/custom.yaml)`
+    return [warningFinding('port-not-made', hostLabPath(host, 'addresses', network, 'port'), message, help)]
+  })
+}
+
+/** Options that create an interface. */
+const creatingOptionPattern = /^(?:ovs[_-]type|vlan[_-]raw[_-]device|bond[_-]slaves|slaves|link[_-]type|pre-up) /
+
+/** Also searches custom files, because ifupdown2 merges the stanzas of an interface from all files. */
+function isPortDefined(lab: Lab, host: Host, port: string): boolean {
+  if ((extraInterfaceOptions(lab, host.name)?.[port] ?? []).some((line) => creatingOptionPattern.test(line)))
+    return true
+  const stanza = new RegExp(String.raw`^\s*iface\s+${port.replaceAll('.', String.raw`\.`)}\s`, 'm')
+  return Object.entries(lab.files).some(([path, text]) => {
+    const [folder = '', ...rest] = path.split('/')
+    return isHostSelected(host, [folder]) && rest.join('/').startsWith('etc/network/interfaces.d/') && stanza.test(text)
+  })
+}

@@ -1,0 +1,58 @@
+/** Describes how `quorate upkeep` upgrades the k3s binary: servers one at a time, then agents. */
+import { serviceDefinition, type Lab, type PerHost, type UpgradableProgram } from '../renderer.ts'
+import install from './install.sh'
+import type { K3sService } from './schema.ts'
+import { k3sSettings } from './settings.ts'
+
+export function k3sProgram(lab: Lab): UpgradableProgram | null {
+  const release = serviceDefinition<K3sService>(lab, 'k3s')?.release
+  if (release === undefined) return null
+  const members = Object.values(k3sSettings(lab))
+  const [servers = [], agents = []] = ['server', 'agent'].map((role) =>
+    members.filter((member) => member.role === role).map(({ name }) => name),
+  )
+  const { version, sha256 } = release
+  return {
+    name: 'k3s',
+    version,
+    hosts: [...servers, ...agents],
+    ask: ['sh', '-c', install.text, 'sh'],
+    install: (host) => [
+      'sh',
+      '-c',
+      install.text,
+      'sh',
+      version,
+      servers.includes(host) ? 'k3s' : 'k3s-agent',
+      ...sha256,
+    ],
+    refusal: (_host, versions) =>
+      versionSkewError(version, versions, servers, 1) ?? versionSkewError(version, versions, agents, 3),
+  }
+}
+
+/**
+ * Enforces kubernetes.io/releases/version-skew-policy. API servers may be at most one minor version apart and must not
+ * skip one. A kubelet may be up to three minor versions behind, but never ahead.
+ */
+function versionSkewError(
+  wanted: string,
+  versions: PerHost<string>,
+  hosts: readonly string[],
+  maxBehind: number,
+): string | null {
+  for (const host of hosts) {
+    const running = versions[host] ?? ''
+    const behind = minorVersion(wanted) - minorVersion(running)
+    if (Number.isNaN(behind)) return `the version of k3s on ${host} is not known: bring it back first`
+    if (behind < 0)
+      return `${host} runs k3s ${running}, and Kubernetes cannot go back to ${wanted}: write that version into services/k3s.yaml`
+    if (behind > maxBehind)
+      return `${host} runs k3s ${running}, too far behind ${wanted}: go to v1.${minorVersion(running) + maxBehind} first`
+  }
+  return null
+}
+
+function minorVersion(version: string): number {
+  return Number(/^v1\.(\d+)\./.exec(version)?.[1])
+}

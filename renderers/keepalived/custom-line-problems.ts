@@ -1,0 +1,70 @@
+/** Finds user-supplied lines that keepalived cannot parse or that quorate already generates from the lab. */
+import { errorFinding, virtualIps, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import { unknownHostError } from '../shared/unknown-name.ts'
+import { hasBalancedBlocks, splitKeepalivedStatements } from './custom-lines.ts'
+import { routerAddressName, type RouterDefinition } from './settings.ts'
+import type { KeepalivedService } from './schema.ts'
+
+export function keepalivedCustomLineProblems(lab: Lab, service: KeepalivedService): readonly Finding[] {
+  const { additions = true, options = {}, routers } = service
+  const hostNames = Object.keys(lab.hosts)
+  const globalFindings = Object.entries(options).flatMap(([host, lines]) => {
+    const path = ['options', host]
+    return hostNames.includes(host)
+      ? checkCustomLines(lines, path, /^vrrp_instance\b/)
+      : [unknownHostError(hostNames, host, serviceLabPath('keepalived', ...path))]
+  })
+  const routerFindings = Object.entries(routers).flatMap(([name, router]) =>
+    Object.entries(router.options ?? {}).flatMap(([host, lines]) => {
+      const path = ['routers', name, 'options', host]
+      const routerHosts = Object.keys(router.priorities)
+      return routerHosts.includes(host)
+        ? checkCustomLines(lines, path, additions ? generatedWithAdditions : generatedStatement)
+        : [unknownHostError(routerHosts, host, serviceLabPath('keepalived', ...path))]
+    }),
+  )
+  return [
+    ...globalFindings,
+    ...routerFindings,
+    ...Object.entries(routers).flatMap(([name, router]) => checkPrefixLength(lab, name, router)),
+  ]
+}
+
+function checkPrefixLength(lab: Lab, name: string, router: RouterDefinition): readonly Finding[] {
+  const ipv4 = virtualIps(lab.networks[router.network], routerAddressName(router)).find((ip) => !ip.includes(':'))
+  if (router.prefix === undefined || router.prefix <= 32 || ipv4 === undefined) return []
+  const at = serviceLabPath('keepalived', 'routers', name, 'prefix')
+  return [
+    errorFinding('prefix-too-long', at, `${ipv4} has 32 bits, and no prefix of ${router.prefix}`, 'take 32 or less'),
+  ]
+}
+
+const generatedStatement =
+  /^(?:interface|virtual_router_id|priority|advert_int|nopreempt|authentication|virtual_ipaddress)(?: |$)/
+const generatedWithAdditions = new RegExp(
+  `${generatedStatement.source}|^(?:state|version|garp_master_refresh|unicast_src_ip|unicast_peer)(?: |$)`,
+)
+
+function checkCustomLines(lines: readonly string[], path: readonly string[], reserved: RegExp): readonly Finding[] {
+  if (!hasBalancedBlocks(lines)) {
+    const help = 'let a line that begins a block end in "{", and write "}" as a line of its own behind the block'
+    return [
+      errorFinding(
+        'open-block',
+        serviceLabPath('keepalived', ...path),
+        'a block has no beginning or no end here',
+        help,
+      ),
+    ]
+  }
+  return splitKeepalivedStatements(lines).flatMap(([head = '']) => {
+    if (!reserved.test(head)) return []
+    const at = serviceLabPath('keepalived', ...path, lines.indexOf(head))
+    const customConfHelp = 'remove the line, or write all of keepalived.conf yourself, with "additions: false"'
+    const help =
+      generatedStatement.test(head) || head.startsWith('vrrp_instance')
+        ? 'remove the line, and change the router under "routers"'
+        : customConfHelp
+    return [errorFinding('option-of-the-lab', at, `"${head}" is written by quorate, from the lab`, help)]
+  })
+}

@@ -1,0 +1,81 @@
+/** A change on one host to a setting that must match on all hosts of a router. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Id, PerHost } from '../renderer.ts'
+import type { VrrpInstance, KeepalivedSettings } from './settings.ts'
+
+export interface RouterChange {
+  readonly host: string
+  /** Null if the host is joining the router. */
+  readonly previous: VrrpInstance | null
+  readonly next: VrrpInstance
+  /** For example: the id of the router "services" changes from 10 to 11. */
+  readonly description: string
+  /**
+   * Whether the host's current file is hand-written, in which case keepalived may treat the router as a different
+   * instance.
+   */
+  readonly byHand: boolean
+}
+
+/**
+ * Returns the changes to existing routers, one per address family and per host that runs the router afterwards. A
+ * renamed router is matched by its ID and network.
+ */
+export function findRouterChanges(
+  before: PerHost<KeepalivedSettings>,
+  after: PerHost<KeepalivedSettings>,
+  secrets: ReadonlySet<Id>,
+  byHand: ReadonlySet<string>,
+): readonly RouterChange[] {
+  const routers = Object.values(before).flatMap(({ instances }) => instances)
+  const nextNames = new Set(Object.values(after).flatMap(({ instances }) => instances.map(({ name }) => name)))
+  return Object.entries(after).flatMap(([host, { instances }]) =>
+    instances.flatMap((next): readonly RouterChange[] => {
+      const existing =
+        routers.find(({ name }) => name === next.name) ??
+        routers.find((instance) => isRenamed(instance, next, nextNames))
+      if (existing === undefined) return []
+      const previous = before[host]?.instances.find(({ name }) => name === existing.name) ?? null
+      const description =
+        previous === null ? `${host} joins the router "${next.name}"` : describeChange(previous, next, secrets)
+      if (description !== null) return [{ host, previous, next, description, byHand: byHand.has(host) }]
+      const handWrittenReason = `the hosts of the router "${next.name}" have a keepalived.conf as it was found`
+      return byHand.has(host) ? [{ host, previous, next, description: handWrittenReason, byHand: true }] : []
+    }),
+  )
+}
+
+function isRenamed(previous: VrrpInstance, next: VrrpInstance, nextNames: ReadonlySet<string>): boolean {
+  return (
+    !nextNames.has(previous.name) &&
+    previous.network === next.network &&
+    previous.family === next.family &&
+    previous.id === next.id
+  )
+}
+
+function describeChange(previous: VrrpInstance, next: VrrpInstance, secrets: ReadonlySet<Id>): string | null {
+  const ofRouter = `of the router "${next.name}"`
+  if (previous.network !== next.network)
+    return `the network ${ofRouter} changes from ${previous.network} to ${next.network}`
+  if (previous.interface !== next.interface)
+    return `the interface ${ofRouter} changes from ${previous.interface} to ${next.interface}`
+  if (previous.id !== next.id) return `the id ${ofRouter} changes from ${previous.id} to ${next.id}`
+  if (previous.interval !== next.interval)
+    return `the interval ${ofRouter} changes from ${previous.interval} s to ${next.interval} s`
+  if (previous.version !== next.version)
+    return `the VRRP version ${ofRouter} changes from ${previous.version} to ${next.version}`
+  if ((previous.password === null) !== (next.password === null))
+    return `the password ${ofRouter} is ${next.password === null ? 'taken away' : 'introduced'}`
+  // Order does not matter, because a backup looks up each of its addresses in the master's advert (keepalived 2.2.7,
+  // vrrp.c).
+  if (!isDeepStrictEqual(previous.addresses.toSorted(), next.addresses.toSorted()))
+    return `the virtual addresses ${ofRouter} change from ${previous.addresses.join(', ')} to ${next.addresses.join(', ')}`
+  if (previous.password !== next.password)
+    return `the password ${ofRouter} is another secret, for it was called "${previous.router}"`
+  if (!isDeepStrictEqual(previous.speaks, next.speaks)) return `how the hosts ${ofRouter} speak to each other changes`
+  if (previous.source !== next.source) return `the hosts' own addresses in the router "${next.name}" change`
+  if (next.peers.some((peer) => !previous.peers.includes(peer))) return `the peers ${ofRouter} change`
+  if (next.password !== null && secrets.has(next.password)) return `the password ${ofRouter} changes`
+  return null
+}

@@ -1,0 +1,39 @@
+import { errorFinding, serviceLabPath, type Finding, type Lab } from '../renderer.ts'
+import { suggestValidName } from '../shared/did-you-mean.ts'
+import { selectGuests } from './guests/select-guests.ts'
+import type { ProxmoxService } from './schema.ts'
+
+/**
+ * The paths on which Proxmox VE checks permissions (pve-access-control 9.1.1, AccessControl.pm check_path). The parser
+ * accepts other paths too, but they grant nothing. Anything below /sdn is allowed, because each release adds paths
+ * there.
+ */
+const validAclPath =
+  /^\/(?:access(?:\/(?:groups|realm)(?:\/[^/]+)?)?|(?:nodes|storage)(?:\/[^/]+)?|pool(?:\/[^/]+){0,3}|mapping(?:\/[^/]+){0,2}|sdn(?:\/.+)?|vms(?:\/[1-9]\d{2,})?)?$/
+
+/** Reports roles that are assigned on a path that does not exist. */
+export function aclPathProblems(lab: Lab, { access = [] }: ProxmoxService): readonly Finding[] {
+  return access.flatMap(({ path }, index) => {
+    if (validAclPath.test(path)) return []
+    const at = serviceLabPath('proxmox', 'access', index, 'path')
+    const [, name] = /^\/vms\/([^/]+)$/.exec(path) ?? []
+    if (name === undefined) {
+      const help =
+        'write /, or a path like /nodes/pve1, /pool/desktops, /storage/local, /vms/106, /access/groups/admins'
+      return [
+        errorFinding('path-of-nothing', at, `Proxmox VE has nothing at "${path}", and would give nobody a right`, help),
+      ]
+    }
+    const message = `Proxmox VE knows guests by their numbers, and would give nobody a right on "${path}"`
+    return [errorFinding('path-with-name', at, message, suggestVmidPath(lab, name))]
+  })
+}
+
+function suggestVmidPath(lab: Lab, name: string): string {
+  const vmidPaths = selectGuests(lab, [name]).map(({ guest }) => `/vms/${guest.vmid}`)
+  if (vmidPaths.length === 1) return `write ${vmidPaths.join('')}`
+  if (vmidPaths.length > 1)
+    return `write an entry for each of ${vmidPaths.join(', ')}, or put them into a pool: /pool/NAME`
+  const guests = Object.values(lab.hosts).flatMap((host) => (host.guest === null ? [] : [host.name]))
+  return `write its number, like /vms/106; ${suggestValidName(name, guests, 'guest')}`
+}

@@ -1,0 +1,126 @@
+/**
+ * Renders the files in /etc/pve. Proxmox VE and its web interface also write most of them. Its daemons pick up changes
+ * without a reload.
+ */
+import { noEffect, serviceLabPath, template, type ManagedFile, type EntryOwnership } from '../renderer.ts'
+import { guestRestartEffect } from './guests/guest-restart.ts'
+import { guestLabPaths, type GuestSettings } from './guests/guest-settings.ts'
+import lines from './lines.njk'
+import type { PveConfigSection } from './config-section.ts'
+import sections from './sections.njk'
+import type { ProxmoxSettings } from './settings.ts'
+
+/**
+ * The record types of user.cfg (pve-access-control, AccessControl.pm), ordered so that a record refers only to earlier
+ * types.
+ */
+const userRecords: EntryOwnership = {
+  by: 'records',
+  kinds: {
+    user: { name: 1, lists: [] },
+    token: { name: 1, lists: [] },
+    group: { name: 1, lists: [2] },
+    pool: { name: 1, lists: [3, 4] },
+    role: { name: 1, lists: [] },
+    acl: { name: 2, lists: [3, 4], pairs: true },
+  },
+}
+
+/** Renders the datacenter options, realms, backup jobs, storage, permissions and the secrets that they need. */
+export function renderClusterFiles(settings: ProxmoxSettings): readonly ManagedFile[] {
+  const { datacenter, storage, realms, passwords, locked, encrypted = [], credentials = [], backups, users } = settings
+  return [
+    ...lineFile('datacenter.cfg', { by: 'keys' }, datacenter, ['datacenter']),
+    ...sectionFile('domains.cfg', realms, ['realms']),
+    ...sectionFile('jobs.cfg', backups, ['backups']),
+    ...passwords.map((realm) => secretFile(`realm/${realm}.pw`, `${realm}.password`, ['realms', realm])),
+    // Encrypted backups need their key for as long as they are kept.
+    ...encrypted.map((id): ManagedFile => ({
+      ...secretFile(`storage/${id}.enc`, `storage.${id}.key`, ['storage', id]),
+      stays: true,
+    })),
+    ...locked.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id])),
+    ...credentials.map((id) => secretFile(`storage/${id}.pw`, `storage.${id}.password`, ['storage', id], 'password=')),
+    ...sectionFile('storage.cfg', storage, ['storage']),
+    ...lineFile('user.cfg', userRecords, users, ['access', 'groups', 'pools', 'roles']),
+  ]
+}
+
+export function renderHaFiles({ ha }: ProxmoxSettings): readonly ManagedFile[] {
+  if (ha === null) return []
+  const placement =
+    ha.version === 8
+      ? sectionFile('ha/groups.cfg', ha.placement, ['ha'])
+      : sectionFile('ha/rules.cfg', ha.placement, ['ha']).map((rules) => ({
+          ...rules,
+          own: replaceMigratedGroups(ha.placement),
+        }))
+  return [...placement, ...sectionFile('ha/resources.cfg', ha.resources, ['ha'])]
+}
+
+/**
+ * Proxmox VE 9 converts each HA group of version 8 to a rule "ha-group-NAME", and ignores both rules if two of them
+ * place the same guest (pve-ha-manager 5.2.0, Groups.pm migrate_groups_to_rules and Rules/NodeAffinity.pm).
+ */
+function replaceMigratedGroups(placement: readonly PveConfigSection[]): EntryOwnership {
+  return { by: 'sections', replaces: Object.fromEntries(placement.map(({ id }) => [`ha-group-${id}`, 'resources'])) }
+}
+
+/** Only Proxmox VE creates a guest's configuration file, so these keys are written once the guest exists. */
+export function renderGuestFile(guest: GuestSettings): ManagedFile {
+  const isCreated = guest.made !== undefined
+  // Mount points are excluded, because their backup flag does not affect the running guest.
+  const keys = guest.lines.map((line) => line.slice(0, line.indexOf(':'))).filter((key) => !key.startsWith('mount/'))
+  return {
+    ...pveFile(guest.path.replace('/etc/pve/', ''), ['guests']),
+    from: guestLabPaths(guest),
+    // NICs, tags and replicas are removed from the guest when they are removed from the lab.
+    own: { by: 'keys', waits: true, ...(isCreated ? { goes: ['card/', 'copies', 'tags'] } : {}) },
+    text: template(lines, { lines: guest.lines }),
+    onChange: isCreated ? guestRestartEffect(guest, keys) : noEffect,
+  }
+}
+
+function sectionFile(name: string, all: readonly PveConfigSection[], from: readonly string[]): readonly ManagedFile[] {
+  if (all.length === 0) return []
+  return [{ ...pveFile(name, from), own: { by: 'sections' }, text: template(sections, { sections: all }) }]
+}
+
+function lineFile(
+  name: string,
+  own: EntryOwnership,
+  all: readonly string[],
+  from: readonly string[],
+): readonly ManagedFile[] {
+  return all.length === 0 ? [] : [{ ...pveFile(name, from), own, text: template(lines, { lines: all }) }]
+}
+
+/**
+ * The secret is written as a single raw line, because Proxmox VE reads only the first line (pve-access-control,
+ * Auth/LDAP.pm; pve-storage, PBSPlugin.pm and CIFSPlugin.pm).
+ */
+function secretFile(name: string, secret: string, from: readonly string[], prefix = ''): ManagedFile {
+  const value = { secret: `proxmox.${secret}`, kind: 'text', half: 'whole' } as const
+  return {
+    ...pveFile(`priv/${name}`, from),
+    mode: '0600',
+    text: [...(prefix === '' ? [] : [prefix]), ...template(lines, { lines: [value] })],
+  }
+}
+
+function pveFile(name: string, from: readonly string[]): Omit<ManagedFile, 'text'> {
+  const [top = '', ...rest] = from
+  const labPaths = name.startsWith('priv/')
+    ? [serviceLabPath('proxmox', top, ...rest)]
+    : from.map((key) => serviceLabPath('proxmox', key))
+  return {
+    path: `/etc/pve/${name}`,
+    mode: '0640',
+    owner: 'root:www-data',
+    store: 'pmxcfs',
+    from: labPaths,
+    onChange: noEffect,
+    // Users need these files to log in, and guests need them to find their disks at startup.
+    stays: 'unless-taken-out',
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * Builds the pct and qm commands that create a guest from its file. The options follow pve-container 6.1.10
+ * (API2/LXC.pm) and qemu-server 9.2.6 (API2/Qemu.pm, QemuServer/Cloudinit.pm).
+ */
+import {
+  networkAttachmentId,
+  serviceDefinition,
+  defaultDebianRelease,
+  type Lab,
+  type GuestCreationPlan,
+  type PerHost,
+} from '../../renderer.ts'
+import {
+  creatableGuests,
+  resolveGuestSpec,
+  findNodeStorage,
+  type CreatableGuest,
+  type GuestSpec,
+} from './guest-spec.ts'
+import type { HaDefinition } from '../definition-types.ts'
+import type { ProxmoxService } from '../schema.ts'
+import { replicationJobs, haGuests, withHaGuests } from '../ha/replication-jobs-and-ha-guests.ts'
+
+/** The template storage of a default Proxmox VE installation. */
+const defaultTemplateStorage = 'local'
+
+export function planGuestCreation(lab: Lab): PerHost<GuestCreationPlan> {
+  const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
+  const { resources = {} } = (service === null ? undefined : withHaGuests(lab, service).ha) ?? {}
+  const replication = new Map(haGuests(lab).map((haGuest) => [haGuest.host.name, replicationJobs(haGuest)]))
+  return Object.fromEntries(
+    creatableGuests(lab).map((guest) => [
+      guest.name,
+      planGuest(lab, guest, resources, replication.get(guest.name) ?? null),
+    ]),
+  )
+}
+
+/**
+ * `resources`: the HA resources, keyed by guest name. `replication`: the guest's replication jobs, which must exist
+ * before HA manages the guest.
+ */
+function planGuest(
+  lab: Lab,
+  host: CreatableGuest,
+  resources: HaDefinition['resources'],
+  replication: string | null,
+): GuestCreationPlan {
+  const { type, vmid, node, create } = host.guest
+  const spec = resolveGuestSpec(lab, host)
+  const isVm = type === 'vm'
+  const template = create.template ?? `debian-${host.debian ?? defaultDebianRelease}-standard`
+  const size = `${spec.diskGiB} GiB on ${spec.storage}, ${spec.memoryMiB} MiB of memory`
+  const settings = [
+    ...(isVm ? [`disk: ${spec.diskGiB}G`] : []),
+    ...(replication === null ? [] : [`copies: ${replication}`]),
+  ]
+  return {
+    node,
+    tool: isVm ? 'qm' : 'pct',
+    vmid,
+    template: isVm ? null : { name: template, storage: findNodeStorage(lab, node, 'vztmpl') ?? defaultTemplateStorage },
+    commands: isVm ? vmCommands(host, spec) : [containerCommand(host, spec)],
+    storage: spec.storage,
+    ...(create.restart === false ? { keepsRunning: true } : {}),
+    ...(isVm ? { image: { volume: create.image ?? '', diskGiB: spec.diskGiB } } : {}),
+    ...(settings.length === 0 ? {} : { settings }),
+    // HA would otherwise look for a guest that is on no node (pve-ha-manager 5.2.0, Manager.pm).
+    ...(Object.hasOwn(resources, host.name) ? { namedIn: ['/etc/pve/ha/resources.cfg'] } : {}),
+    needs: [...spec.nics.map(({ network }) => networkAttachmentId(network, node)), `proxmox@${node}`],
+    title: `${isVm ? 'VM' : 'container'} ${vmid} on ${node}: ${size}, from ${isVm ? create.image : template}${replication === null ? '' : ', with replication'}`,
+  }
+}
+
+/** Command line options by name. Options with a null value are omitted. */
+type CommandOptions = Readonly<Record<string, string | number | null>>
+
+function containerCommand(host: CreatableGuest, spec: GuestSpec): readonly string[] {
+  const { storage, diskGiB, mounts, nics, swapMiB, features } = spec
+  const disks = mounts.map((mount, index) => {
+    const backup = mount.backup ? ',backup=1' : ''
+    return [`mp${index}`, `${storage}:${mount.diskGiB},mp=${mount.folder}${backup}`] as const
+  })
+  const nicOptions = nics.map(({ bridge, at }, index) => {
+    return [`net${index}`, `name=eth${index},bridge=${bridge},${at.join(',')}`] as const
+  })
+  return [
+    'pct',
+    'create',
+    String(host.guest.vmid),
+    '{template}',
+    ...toArguments({
+      hostname: host.name,
+      rootfs: `${storage}:${diskGiB}`,
+      ...Object.fromEntries(disks),
+      ...Object.fromEntries(nicOptions),
+      swap: swapMiB,
+      features: features === '' ? null : features,
+      unprivileged: 1,
+      'ssh-public-keys': '{keys}',
+      ...commonOptions(spec),
+    }),
+  ]
+}
+
+/** The imported disk has the size of the image, so a second command grows it. */
+function vmCommands(host: CreatableGuest, spec: GuestSpec): readonly (readonly string[])[] {
+  const { vmid, create } = host.guest
+  const { storage, diskGiB, nics } = spec
+  const id = String(vmid)
+  const nicOptions = nics.flatMap(({ bridge, at }, index) => {
+    const isMtu = (option: string) => option.startsWith('mtu=')
+    const nic = ['virtio', `bridge=${bridge}`, ...at.filter(isMtu)].join(',')
+    const addresses = at.filter((option) => !isMtu(option)).join(',')
+    return [[`net${index}`, nic] as const, [`ipconfig${index}`, addresses] as const]
+  })
+  const options: CommandOptions = {
+    name: host.name,
+    ostype: 'l26',
+    cpu: 'x86-64-v2-AES',
+    agent: 1,
+    scsihw: 'virtio-scsi-single',
+    scsi0: `${storage}:0,import-from=${create.image ?? ''}`,
+    boot: 'order=scsi0',
+    ide2: `${storage}:cloudinit`,
+    serial0: 'socket',
+    vga: 'serial0',
+    ...Object.fromEntries(nicOptions),
+    ciuser: 'root',
+    // cloud-init prints the host keys only after the upgrade, which can take longer than quorate waits.
+    ciupgrade: 0,
+    sshkeys: '{keys}',
+    ...commonOptions(spec),
+  }
+  return [
+    ['qm', 'create', id, ...toArguments(options)],
+    ['qm', 'disk', 'resize', id, 'scsi0', `${diskGiB}G`],
+  ]
+}
+
+function commonOptions({ memoryMiB, cores, onboot, startup, tags }: GuestSpec): CommandOptions {
+  return { memory: memoryMiB, cores, onboot, startup, tags: tags === '' ? null : tags }
+}
+
+function toArguments(options: CommandOptions): readonly string[] {
+  return Object.entries(options).flatMap(([name, value]) => (value === null ? [] : [`--${name}`, String(value)]))
+}

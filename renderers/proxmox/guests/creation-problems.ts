@@ -1,0 +1,96 @@
+/** Reports settings under a guest's "create" that cannot be carried out. */
+import {
+  hostLabPath,
+  errorFinding,
+  keyErrorFinding,
+  serviceDefinition,
+  type Finding,
+  type Lab,
+} from '../../renderer.ts'
+import { selectGuests, type GuestHost } from './select-guests.ts'
+import { ineffectiveSettingProblems } from './ineffective-settings.ts'
+import { canStoreContent } from './guest-spec.ts'
+import type { ProxmoxService } from '../schema.ts'
+
+const containerOnlyKeys = ['template', 'features', 'mounts', 'swapMiB'] as const
+const yamlKeys = { template: 'template', features: 'features', mounts: 'mounts', swapMiB: 'swap' } as const
+
+export function guestCreationProblems(lab: Lab): readonly Finding[] {
+  const hasService = serviceDefinition<ProxmoxService>(lab, 'proxmox') !== null
+  return selectGuests(lab, Object.keys(lab.hosts)).flatMap((host) => {
+    if (host.guest.create === undefined) return []
+    if (hasService)
+      return [
+        ...prerequisiteProblems(lab, host),
+        ...guestTypeProblems(host),
+        ...diskStorageProblems(lab, host),
+        ...ineffectiveSettingProblems(lab, host),
+      ]
+    const message = `${host.name} is to be made by Proxmox VE, which the lab does not run as a service`
+    const help = 'add services/proxmox.yaml with the line  version: 9'
+    return [keyErrorFinding('create-without-service', hostLabPath(host, 'create'), message, help)]
+  })
+}
+
+function prerequisiteProblems(lab: Lab, host: GuestHost): readonly Finding[] {
+  const at = hostLabPath(host, 'create')
+  const node = lab.hosts[host.guest.node]
+  if (node !== undefined && node.platform !== 'proxmox') {
+    const message = `${node.name} does not run Proxmox VE, and quorate makes guests only there`
+    return [keyErrorFinding('create-without-proxmox', at, message, `remove "create", and make ${host.name} yourself`)]
+  }
+  if (lab.management.user === 'root') return []
+  const message = `a new guest knows only root, and quorate would come to it as ${lab.management.user}`
+  const help = `remove "create", and make ${host.name} yourself; or have quorate come as root (management in lab.yaml)`
+  return [keyErrorFinding('create-for-root', at, message, help)]
+}
+
+function guestTypeProblems(host: GuestHost): readonly Finding[] {
+  const { type, create = {} } = host.guest
+  if (type === 'lxc') {
+    if (create.image === undefined) return []
+    const message = 'a container is made from a template, not from an image'
+    return [
+      keyErrorFinding(
+        'image-of-a-container',
+        hostLabPath(host, 'create', 'image'),
+        message,
+        'write "template", or nothing',
+      ),
+    ]
+  }
+  const misplaced = containerOnlyKeys.filter((key) => create[key] !== undefined)
+  const missing = create.image === undefined
+  return [
+    ...misplaced.map((key) => {
+      const message = `only containers have "${yamlKeys[key]}", and ${host.name} is a VM`
+      return keyErrorFinding('container-only', hostLabPath(host, 'create', yamlKeys[key]), message, 'remove it')
+    }),
+    ...(missing
+      ? [
+          keyErrorFinding(
+            'vm-without-image',
+            hostLabPath(host, 'create'),
+            `nothing says what the disk of ${host.name} is made from`,
+            'name a cloud image that is on a storage of its node:  image: local:import/debian-13-genericcloud-amd64.qcow2',
+          ),
+        ]
+      : []),
+  ]
+}
+
+/** Checks only storages that the lab defines, because the others are known only to Proxmox VE. */
+function diskStorageProblems(lab: Lab, host: GuestHost): readonly Finding[] {
+  const { type, node, create = {} } = host.guest
+  const storages = serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {}
+  const content = type === 'vm' ? 'images' : 'rootdir'
+  const id = create.storage
+  const storage = id === undefined || !Object.hasOwn(storages, id) ? undefined : storages[id]
+  if (storage === undefined || canStoreContent(storage, node, content)) return []
+  const at = hostLabPath(host, 'create', 'storage')
+  const suitable = Object.keys(storages).filter((candidate) => canStoreContent(storages[candidate]!, node, content))
+  const message = `the storage "${id}" holds no disks of ${type === 'vm' ? 'VMs' : 'containers'} on ${node}`
+  const others = suitable.length === 0 ? '' : `name ${suitable.join(' or ')}, or `
+  const help = `${others}add ${content} to its "content" in services/proxmox.yaml`
+  return [errorFinding('storage-without-disks', at, message, help)]
+}

@@ -1,0 +1,116 @@
+import { hostLabPath, serviceLabPath, type Lab, type LabPath } from '../../renderer.ts'
+import type { GuestOptions } from '../definition-types.ts'
+import { creatableGuests, resolveGuestSpec, type CreatableGuest, type GuestSpec } from './guest-spec.ts'
+import { selectGuests, type GuestHost } from './select-guests.ts'
+import type { ProxmoxService } from '../schema.ts'
+import { replicationJobs, haGuests } from '../ha/replication-jobs-and-ha-guests.ts'
+
+/**
+ * The configuration keys that quorate manages for a guest. Disks, NICs and snapshots are left to Proxmox VE and the
+ * administrator, except for what a guest with `create` specifies in its file.
+ */
+export type GuestSettings = {
+  readonly path: string
+  /**
+   * The key under "guests" in services/proxmox.yaml that selects this guest: its name or a tag. Absent if there is
+   * none.
+   */
+  readonly named?: string
+  /** The guest's name, if its file has `create`. */
+  readonly made?: string
+  /** The guest's name, if its file has `survives` and its disks are replicated. */
+  readonly survives?: string
+  /** Set if only the administrator may restart the guest. Absent if a deployment may. */
+  readonly byHand?: true
+  /** "key: value". What a key with a "/" in it means stands in the deployment's guest-config.sh. */
+  readonly lines: readonly string[]
+}
+
+export function guestSettings(lab: Lab, { guests = {} }: ProxmoxService): readonly GuestSettings[] {
+  const replication = new Map(haGuests(lab).map((haGuest) => [haGuest.host.name, replicationJobs(haGuest)]))
+  const all = new Map<string, GuestSettings>()
+  const add = (guest: GuestHost, lines: readonly string[], fields: Omit<GuestSettings, 'path' | 'lines'>) => {
+    const existing = all.get(guest.name) ?? { path: configPath(guest), lines: [] }
+    const keys = new Set(lines.map(lineKey))
+    const kept = existing.lines.filter((line) => !keys.has(lineKey(line)))
+    all.set(guest.name, { ...existing, ...fields, lines: [...kept, ...lines].toSorted() })
+  }
+  for (const [named, options] of Object.entries(guests))
+    for (const guest of selectGuests(lab, [named])) add(guest, formatOptionLines(options), { named })
+  for (const guest of creatableGuests(lab)) {
+    const configured = (all.get(guest.name)?.lines ?? []).map(lineKey)
+    const specLines = formatSpecLines(guest, resolveGuestSpec(lab, guest)).filter(
+      (line) => !configured.includes(lineKey(line)),
+    )
+    add(guest, specLines, { made: guest.name, ...(guest.guest.create.restart === false ? { byHand: true } : {}) })
+  }
+  for (const guest of selectGuests(lab, Object.keys(lab.hosts))) {
+    const configured = replication.get(guest.name) ?? null
+    if (configured !== null) add(guest, [`copies: ${configured}`], { survives: guest.name })
+  }
+  return [...all.values()]
+}
+
+/** Returns the lab paths that define these settings. */
+export function guestLabPaths({ named, made, survives }: GuestSettings): readonly LabPath[] {
+  return [
+    ...(named === undefined ? [] : [serviceLabPath('proxmox', 'guests', named)]),
+    ...(made === undefined ? [] : [hostLabPath({ name: made, kind: 'guest' }, 'create')]),
+    ...(survives === undefined ? [] : [hostLabPath({ name: survives, kind: 'guest' }, 'survives')]),
+  ]
+}
+
+function configPath({ guest: { type, vmid, node } }: GuestHost): string {
+  return `/etc/pve/nodes/${node}/${type === 'vm' ? 'qemu-server' : 'lxc'}/${vmid}.conf`
+}
+
+function lineKey(line: string): string {
+  return line.slice(0, line.indexOf(':'))
+}
+
+/**
+ * Returns sorted lines in the format that Proxmox VE writes. Settings that the guest's file does not specify are left
+ * to the administrator.
+ */
+function formatSpecLines(
+  host: CreatableGuest,
+  { nics, features, mounts, onboot, startup, tags }: GuestSpec,
+): readonly string[] {
+  const { create } = host.guest
+  const line = (key: string, value: string | number | undefined) => (value === undefined ? [] : [`${key}: ${value}`])
+  return [
+    ...nics.map(({ bridge, at }) => `card/${bridge}: ${at.join(',')}`),
+    ...line('cores', create.cores),
+    ...line('disk', create.diskGiB === undefined ? undefined : formatSize(create.diskGiB)),
+    ...line('features', create.features === undefined || features === '' ? undefined : features),
+    ...line('memory', host.memoryMiB),
+    ...mounts.map(
+      ({ folder, diskGiB: size, backup }) => `mount${folder}: ${formatSize(size)}${backup ? ',backup=1' : ''}`,
+    ),
+    ...line('onboot', create.boot === undefined ? undefined : onboot),
+    ...line('startup', startup ?? undefined),
+    ...line('swap', create.swapMiB),
+    ...line('tags', tags === '' ? undefined : tags),
+  ].toSorted()
+}
+
+/** Uses the largest unit that gives a whole number, as pve-common does (JSONSchema.pm format_size). */
+function formatSize(gibibytes: number): string {
+  return gibibytes % 1024 === 0 ? `${gibibytes / 1024}T` : `${gibibytes}G`
+}
+
+/**
+ * For SPICE see pve-docs, qm(1): "Display", "Audio Device" and "SPICE Enhancements". The number of monitors is appended
+ * to the display type, as in "qxl2".
+ */
+function formatOptionLines({ display, monitors = 1, audio, usb = 0, sharing, boot }: GuestOptions): readonly string[] {
+  const isSpice = display === 'spice'
+  const ports = Array.from({ length: usb }, (_, index) => `usb${index}: spice`)
+  return [
+    ...(audio === true ? [`audio0: device=ich9-intel-hda,driver=${isSpice ? 'spice' : 'none'}`] : []),
+    ...(boot === undefined ? [] : [`onboot: ${boot ? 1 : 0}`]),
+    ...(sharing === true ? ['spice_enhancements: foldersharing=1,videostreaming=all'] : []),
+    ...ports,
+    ...(display === undefined ? [] : [`vga: ${isSpice ? `qxl${monitors > 1 ? monitors : ''}` : 'std'}`]),
+  ]
+}

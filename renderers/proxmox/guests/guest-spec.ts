@@ -1,0 +1,73 @@
+/** Resolves the hardware and options of a guest with `create`, and fills in the defaults. */
+import { serviceDefinition, type GuestCreateOptions, type Lab } from '../../renderer.ts'
+import type { StorageDefinition } from '../definition-types.ts'
+import { guestNics, type GuestNic } from './nics.ts'
+import type { GuestHost } from './select-guests.ts'
+import type { ProxmoxService } from '../schema.ts'
+
+export type CreatableGuest = GuestHost & { readonly guest: { readonly create: GuestCreateOptions } }
+
+export interface GuestSpec {
+  readonly storage: string
+  readonly diskGiB: number
+  readonly memoryMiB: number
+  /** Null uses all cores of the node. */
+  readonly cores: number | null
+  readonly swapMiB: number | null
+  /** For example "nesting=1". Empty if there are no features, and always for a VM. */
+  readonly features: string
+  readonly mounts: readonly { readonly folder: string; readonly diskGiB: number; readonly backup: boolean }[]
+  readonly nics: readonly GuestNic[]
+  readonly onboot: 0 | 1
+  /** For example "order=2". Null if no start order is set. */
+  readonly startup: string | null
+  /** The guest's lab tags, such as "front;web". Empty if there are none. */
+  readonly tags: string
+}
+
+/** The disk storage that the Proxmox VE installer creates with its default LVM layout. */
+const defaultStorage = 'local-lvm'
+const defaultDiskGiB = 8
+/**
+ * Enough for Debian with a service or two. A VM with a recent Debian does not boot with the Proxmox VE default of 512
+ * MiB.
+ */
+const defaultMemoryMiB = { lxc: 512, vm: 2048 } as const
+
+/** Returns the guests that have `create` and are on a Proxmox VE node. */
+export function creatableGuests(lab: Lab): readonly CreatableGuest[] {
+  return Object.values(lab.hosts).filter(
+    (host): host is CreatableGuest =>
+      host.guest?.create !== undefined && lab.hosts[host.guest.node]?.platform === 'proxmox',
+  )
+}
+
+export function resolveGuestSpec(lab: Lab, host: CreatableGuest): GuestSpec {
+  const { type, node, create } = host.guest
+  const { features = ['nesting'], mounts = {}, order } = create
+  return {
+    storage: create.storage ?? findNodeStorage(lab, node, type === 'vm' ? 'images' : 'rootdir') ?? defaultStorage,
+    diskGiB: create.diskGiB ?? defaultDiskGiB,
+    memoryMiB: host.memoryMiB ?? defaultMemoryMiB[type],
+    cores: create.cores ?? (type === 'vm' ? 1 : null),
+    swapMiB: create.swapMiB ?? null,
+    features: type === 'vm' ? '' : features.map((feature) => `${feature}=1`).join(','),
+    mounts: Object.entries(mounts).map(([folder, { diskGiB, backup = true }]) => ({ folder, diskGiB, backup })),
+    nics: guestNics(lab, host),
+    onboot: create.boot === false ? 0 : 1,
+    startup: order === undefined ? null : `order=${order}`,
+    tags: host.tags.join(';'),
+  }
+}
+
+type StorageContent = StorageDefinition['content'][number]
+
+/** Returns the first storage in the lab that is available on the node and accepts this content type. */
+export function findNodeStorage(lab: Lab, node: string, content: StorageContent): string | undefined {
+  const all = Object.entries(serviceDefinition<ProxmoxService>(lab, 'proxmox')?.storage ?? {})
+  return all.find(([, storage]) => canStoreContent(storage, node, content))?.[0]
+}
+
+export function canStoreContent({ content, nodes }: StorageDefinition, node: string, wanted: StorageContent): boolean {
+  return content.includes(wanted) && (nodes === undefined || nodes.includes(node))
+}

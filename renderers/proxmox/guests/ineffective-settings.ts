@@ -1,0 +1,44 @@
+/** Reports settings of a new guest that Proxmox VE accepts, but that do not work as intended. */
+import { warningFinding, hostLabPath, keyErrorFinding, type Finding, type Lab } from '../../renderer.ts'
+import type { GuestHost } from './select-guests.ts'
+import { guestNics } from './nics.ts'
+
+export function ineffectiveSettingProblems(lab: Lab, host: GuestHost): readonly Finding[] {
+  return [...findMissingGateway(lab, host), ...findBadMounts(host), ...findIgnoredByHa(host)]
+}
+
+/** Warns only if the guest's node has a gateway in that network. Otherwise the network is isolated on purpose. */
+function findMissingGateway(lab: Lab, host: GuestHost): readonly Finding[] {
+  if (guestNics(lab, host).some(({ at }) => at.some((option) => option.startsWith('gw')))) return []
+  const routed = Object.values(lab.hosts[host.guest.node]?.addresses ?? {}).find(
+    ({ network, gateways }) => gateways.length > 0 && Object.hasOwn(host.addresses, network),
+  )
+  if (routed === undefined) return []
+  const { network, gateways } = routed
+  const message = `${host.name} gets no default route, so it cannot reach the internet or install packages`
+  const help = `write  ${network}: { address: ${host.addresses[network]?.addresses[0]?.ip}, gateway: ${gateways[0]} }`
+  return [warningFinding('guest-without-gateway', hostLabPath(host, 'addresses', network), message, help)]
+}
+
+function findBadMounts(host: GuestHost): readonly Finding[] {
+  return Object.keys(host.guest.create?.mounts ?? {})
+    .filter((folder) => /^\/(?:proc|sys)(?:\/|$)|^\/(?:dev|etc|usr|bin|sbin|lib)$/.test(folder))
+    .map((folder) => {
+      const message = `an empty disk on ${folder} would keep the container from starting`
+      return keyErrorFinding(
+        'mount-on-system',
+        hostLabPath(host, 'create', 'mounts', folder),
+        message,
+        'use /srv, for example',
+      )
+    })
+}
+
+function findIgnoredByHa(host: GuestHost): readonly Finding[] {
+  const { create, lossMinutes } = host.guest
+  const keys = [...(create?.boot === false ? ['boot'] : []), ...(create?.order === undefined ? [] : ['order'])]
+  return (lossMinutes === undefined ? [] : keys).map((key) => {
+    const message = `"${key}" has no effect, because HA decides when ${host.name} starts`
+    return warningFinding('no-effect', hostLabPath(host, 'create', key), message, `remove "${key}" or "survives"`)
+  })
+}

@@ -1,0 +1,10 @@
+import type { Host, Lab } from '../../renderer.ts'
+
+export type GuestHost = Host & { readonly guest: NonNullable<Host['guest']> }
+
+/** Returns the guests that match any of these names or tags. */
+export function selectGuests(lab: Lab, names: readonly string[]): readonly GuestHost[] {
+  const selectors = new Set(names)
+  const isSelected = ({ name, tags }: Host) => selectors.has(name) || tags.some((tag) => selectors.has(tag))
+  return Object.values(lab.hosts).filter((host): host is GuestHost => host.guest !== null && isSelected(host))
+}

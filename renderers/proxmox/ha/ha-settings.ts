@@ -1,0 +1,61 @@
+import type { Lab } from '../../renderer.ts'
+import type { HaDefinition, HaPlacement } from '../definition-types.ts'
+import { toPveFlag, createPveSection, type PveConfigSection } from '../config-section.ts'
+import type { ProxmoxService } from '../schema.ts'
+
+export type HaSettings = {
+  readonly resources: readonly PveConfigSection[]
+  /** HA groups on Proxmox VE 8, and HA rules on 9. */
+  readonly placement: readonly PveConfigSection[]
+  readonly version: ProxmoxService['version']
+}
+
+export function haSettings(
+  lab: Lab,
+  { resources, placement = {} }: HaDefinition,
+  version: ProxmoxService['version'],
+): HaSettings {
+  const placements = Object.entries(placement)
+  const findGroupName = (name: string) => placements.find(([, { guests }]) => guests.includes(name))?.[0] ?? null
+  return {
+    version,
+    resources: Object.entries(resources).map(([name, { state = null, restarts, relocations }]) => {
+      const [type = '', id = ''] = haResourceId(lab, name).split(':')
+      return createPveSection(type, id, {
+        group: version === 8 ? findGroupName(name) : null,
+        max_relocate: relocations ?? null,
+        max_restart: restarts ?? null,
+        state,
+      })
+    }),
+    placement: placements.map(([name, definition]) =>
+      version === 8 ? groupSection(name, definition) : ruleSection(lab, name, definition),
+    ),
+  }
+}
+
+function groupSection(name: string, { nodes, only }: HaPlacement): PveConfigSection {
+  return createPveSection('group', name, { nodes: formatNodePriorities(nodes), restricted: toPveFlag(only) })
+}
+
+function ruleSection(lab: Lab, name: string, { guests, nodes, only }: HaPlacement): PveConfigSection {
+  const resources = guests.map((guest) => haResourceId(lab, guest)).toSorted()
+  return createPveSection('node-affinity', name, {
+    nodes: formatNodePriorities(nodes),
+    resources: resources.join(','),
+    strict: toPveFlag(only),
+  })
+}
+
+/** A node without a priority has the lowest one (pve-ha-manager, NodeAffinity.pm). */
+function formatNodePriorities(nodes: HaPlacement['nodes']): string {
+  return Object.entries(nodes)
+    .map(([name, priority]) => (priority === 0 ? name : `${name}:${priority}`))
+    .join(',')
+}
+
+/** Returns an ID such as "vm:106" or "ct:107". */
+export function haResourceId(lab: Lab, name: string): string {
+  const guest = lab.hosts[name]?.guest
+  return `${guest?.type === 'vm' ? 'vm' : 'ct'}:${guest?.vmid}`
+}

@@ -1,0 +1,39 @@
+/** Imports the datacenter options from datacenter.cfg. */
+import type { Lab } from '../../renderer.ts'
+import type { DatacenterOptions } from '../definition-types.ts'
+import { parsePropertyString } from './read-create-options.ts'
+import type { PveConfigFile } from './read-sections-and-realms.ts'
+import type { PveImportEntry } from './read.ts'
+
+export function readDatacenterOptions({ path, text }: PveConfigFile, lab: Lab): readonly PveImportEntry[] {
+  return text.split('\n').flatMap((raw, index): readonly PveImportEntry[] => {
+    const [, key = '', value = ''] = /^([a-z_]+):\s*(.*\S)\s*$/.exec(raw) ?? []
+    if (key === '') return []
+    const into: PveImportEntry['into'] = (service) => {
+      const option = parseOption(key, value, lab)
+      return option === null ? null : { ...service, datacenter: { ...service.datacenter, ...option } }
+    }
+    return [{ path, line: index + 1, what: `the option "${key}" of the datacenter`, option: raw, into }]
+  })
+}
+
+/** Does not validate the value. A bad value is rejected later, by the schema or because it renders differently. */
+function parseOption(key: string, value: string, lab: Lab): DatacenterOptions | null {
+  const names = {
+    console: 'console',
+    email_from: 'emailFrom',
+    keyboard: 'keyboard',
+    language: 'language',
+    mac_prefix: 'macPrefix',
+  } as const
+  if (Object.hasOwn(names, key)) return { [names[key as keyof typeof names]]: value }
+  const options = parsePropertyString(value)
+  const shutdown = options.get('shutdown_policy') as DatacenterOptions['shutdown']
+  if (key === 'ha') return shutdown === undefined ? null : { shutdown }
+  if (key !== 'migration') return null
+  const isInsecure = options.has('insecure') || options.get('type') === 'insecure'
+  const subnet = options.get('network')
+  const network = Object.values(lab.networks).find(({ subnets }) => subnets[0] === subnet)
+  if (network === undefined) return null
+  return { migration: { network: network.name, ...(isInsecure ? { encrypted: false } : {}) } }
+}

@@ -1,0 +1,70 @@
+/** Suggests corrections for misspelled names. */
+
+/** Returns the closest candidate within `limit` edits, or null. Ties go to the first candidate in code-unit order. */
+export function closestMatch(
+  word: string,
+  candidates: readonly string[],
+  limit = defaultEditLimit(word),
+): string | null {
+  return closestMatches(word, candidates, limit)[0] ?? null
+}
+
+/**
+ * Returns a help text for an unknown name, with the closest matches or else the valid names. `kind` is the expected
+ * kind of name, such as "network".
+ */
+export function suggestValidName(word: string, candidates: readonly string[], kind: string): string {
+  const matches = closestMatches(word, candidates)
+  if (matches.length > 0 && matches.length <= 3) return `did you mean ${formatAlternatives(matches)}?`
+  if (candidates.length === 0) return `there is no ${kind} yet: add it, or remove "${truncate(word)}" here`
+  const listed = [...new Set(candidates)].toSorted()
+  if (listed.length === 1) return `there is only "${listed.join('')}"`
+  return `choose one of ${listed.slice(0, 12).join(', ')}${listed.length > 12 ? ', …' : ''}`
+}
+
+function truncate(word: string): string {
+  return word.length > 60 ? `${word.slice(0, 59)}…` : word
+}
+
+function formatAlternatives(names: readonly string[]): string {
+  const quoted = names.map((name) => `"${name}"`)
+  return quoted.length === 1 ? quoted.join('') : `${quoted.slice(0, -1).join(', ')} or ${quoted.at(-1)!}`
+}
+
+/** The result is sorted and has no duplicates. */
+function closestMatches(
+  word: string,
+  candidates: readonly string[],
+  limit = defaultEditLimit(word),
+): readonly string[] {
+  // The edit distance is at least the difference in length.
+  const possible = [...new Set(candidates)].filter(({ length }) => Math.abs(length - word.length) <= limit)
+  const scored = possible.map((name) => ({ name, distance: editDistance(word.toLowerCase(), name.toLowerCase()) }))
+  const best = Math.min(limit, ...scored.map(({ distance }) => distance))
+  return scored
+    .filter(({ distance }) => distance === best)
+    .map(({ name }) => name)
+    .toSorted()
+}
+
+function defaultEditLimit(word: string): number {
+  return Math.max(1, Math.floor(Math.min(word.length, 60) / 3))
+}
+
+/** The Levenshtein distance, with a swap of adjacent characters counted as one edit. */
+function editDistance(a: string, b: string): number {
+  let older: number[] = []
+  let row = Array.from({ length: b.length + 1 }, (_, index) => index)
+  for (let i = 1; i <= a.length; i++) {
+    const next = [i]
+    for (let j = 1; j <= b.length; j++) {
+      const same = a[i - 1] === b[j - 1]
+      let cost = Math.min(row[j]! + 1, next[j - 1]! + 1, row[j - 1]! + (same ? 0 : 1))
+      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]) cost = Math.min(cost, older[j - 2]! + 1)
+      next.push(cost)
+    }
+    older = row
+    row = next
+  }
+  return row[b.length]!
+}

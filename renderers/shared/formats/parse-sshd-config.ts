@@ -1,0 +1,71 @@
+/** Parses the sshd configuration as far as it decides who can log in (sshd_config(5), OpenSSH 9.2). */
+
+export interface SshdConfigFile {
+  readonly path: string
+  readonly text: string
+}
+
+/** A keyword with its arguments, and the file that contains it. */
+export interface SshdDirective {
+  readonly path: string
+  readonly keyword: string
+  readonly words: readonly string[]
+}
+
+const mainConfigPath = '/etc/ssh/sshd_config'
+
+export function isSshdConfigPath(path: string): boolean {
+  return path === mainConfigPath || /^\/etc\/ssh\/sshd_config\.d\/[^/]+\.conf$/.test(path)
+}
+
+/**
+ * Returns the global directives in the order in which sshd reads them. Debian's sshd_config includes
+ * sshd_config.d/*.conf at the top. Everything from a Match line to the end of its file is conditional and skipped.
+ */
+export function parseSshdConfig(files: readonly SshdConfigFile[]): readonly SshdDirective[] {
+  const mainFile = files.find(({ path }) => path === mainConfigPath)
+  const dropIns = files.filter(({ path }) => path !== mainConfigPath).toSorted((a, b) => (a.path < b.path ? -1 : 1))
+  const includes = mainFile === undefined || parseDirectives(mainFile).some(({ keyword }) => keyword === 'include')
+  return [...(includes ? dropIns : []), ...(mainFile === undefined ? [] : [mainFile])].flatMap(parseDirectives)
+}
+
+/** Returns the first directive with this lower-case keyword, which is the one that sshd uses. */
+export function firstSshdDirective(lines: readonly SshdDirective[], keyword: string): SshdDirective | null {
+  return lines.find((line) => line.keyword === keyword) ?? null
+}
+
+/** Returns all directives with this keyword. Port, ListenAddress, AllowUsers and DenyUsers are cumulative. */
+export function allSshdDirectives(lines: readonly SshdDirective[], keyword: string): readonly SshdDirective[] {
+  return lines.filter((line) => line.keyword === keyword)
+}
+
+/** Splits a ListenAddress value into address and port. The port is null if the Port directive applies. */
+export function parseListenAddress(argument: string): { readonly address: string; readonly port: number | null } {
+  const [, bracketed, after] = /^\[([^\]]+)\](?::(\d+))?$/.exec(argument) ?? []
+  if (bracketed !== undefined) return { address: bracketed, port: after === undefined ? null : Number(after) }
+  const [, plain, port] = /^([^:]+):(\d+)$/.exec(argument) ?? []
+  return plain === undefined ? { address: argument, port: null } : { address: plain, port: Number(port) }
+}
+
+/** Whether an AllowUsers or DenyUsers pattern matches the user, ignoring any "@host" part. */
+export function matchesUserPattern(pattern: string, user: string): boolean {
+  const [name = ''] = pattern.split('@')
+  const source = name
+    .replaceAll(/[.+^${}()|[\]\\]/g, String.raw`\$&`)
+    .replaceAll('*', '.*')
+    .replaceAll('?', '.')
+  return new RegExp(`^${source}$`).test(user)
+}
+
+function parseDirectives({ path, text }: SshdConfigFile): readonly SshdDirective[] {
+  const lines = text.split('\n').flatMap((line) => {
+    const [keyword, ...words] = line
+      .trim()
+      .replace(/^(\w+)\s*=\s*/, '$1 ')
+      .split(/\s+/)
+    if (keyword === undefined || keyword === '' || keyword.startsWith('#')) return []
+    return [{ path, keyword: keyword.toLowerCase(), words: words.map((argument) => argument.replaceAll('"', '')) }]
+  })
+  const match = lines.findIndex(({ keyword }) => keyword === 'match')
+  return match === -1 ? lines : lines.slice(0, match)
+}

@@ -1,0 +1,146 @@
+/** Types for a file that a service deploys to a host, and for how that file is compared and merged. */
+import type { Id, LabPath } from './lab.ts'
+import type { HostEffect, HostAction } from './host-effect.ts'
+import type { NormalizerName } from '../formats/normalizers.ts'
+
+/** Text, with placeholders for values that are known only at deployment time. */
+export type FileContent = readonly (string | SecretPlaceholder | SerialPlaceholder)[]
+
+/** Replaced with the secret's value when a step is staged. */
+export interface SecretPlaceholder {
+  readonly secret: Id
+  readonly kind: SecretKind
+  /** Which half of a key pair to insert. Use "whole" for other secrets. */
+  readonly half: 'whole' | 'private' | 'public'
+  /**
+   * The host that generates this key pair, if it is not a lab secret. The private key never leaves that host, and may
+   * appear only in files there that contain nothing else. The part's `needs` must list openssl.
+   */
+  readonly madeOn?: string
+  /** ASCII characters that the value must not contain, because they have a special meaning at this position. */
+  readonly without?: string
+}
+
+/**
+ * Replaced with the running cluster's serial number + 1 when a step is staged (for "corosync", the config_version).
+ * Ignored in comparisons.
+ */
+export interface SerialPlaceholder {
+  readonly serial: Id
+}
+
+/** vrrp-password: 1–8 printable characters. rsa-key-pair: PKCS#1 PEM, 2048 bits or more. text: one line. certificate-and-key: certificates and
+ * the private key of the first, in PEM. x25519-key-pair: 32 bytes in base64. */
+export type SecretKind = 'vrrp-password' | 'rsa-key-pair' | 'x25519-key-pair' | 'text' | 'certificate-and-key'
+
+export interface ManagedFile {
+  /** The absolute path on the host. Only [A-Za-z0-9._@:+-] and "/" are allowed, and no "..". */
+  readonly path: string
+  /** Four octal digits, such as "0644". On pmxcfs, the file system decides the mode. */
+  readonly mode: string
+  /** User and group, such as "root:root". */
+  readonly owner: string
+  readonly store: 'disk' | 'pmxcfs'
+  readonly text: FileContent
+  /** The lab paths that the file was rendered from. */
+  readonly from: readonly LabPath[]
+  readonly onChange: HostEffect
+  /**
+   * For a file on pmxcfs with a serial number that may only increase: the local copy that pmxcfs writes on every node.
+   */
+  readonly copy?: NodeLocalCopy
+  /**
+   * Set if other programs also write the file. `text` then contains only quorate's entries, and all other entries are
+   * preserved. If absent, quorate owns the whole file.
+   */
+  readonly own?: EntryOwnership
+  /**
+   * Set if the host may need the file to boot, to be reachable or to allow logins. When the part is removed, the file
+   * remains but is no longer managed.
+   * "unless-taken-out": the file remains only if the whole service or the host leaves the lab. It is deleted if it is
+   * removed from a service that the lab still runs.
+   */
+  readonly stays?: true | 'unless-taken-out'
+  /** Lets quorate recognize a hand-written file as equivalent. If absent, files are compared byte by byte. */
+  readonly syntax?: FileSyntax
+}
+
+/**
+ * Declares which differences in a line-based file do not matter to the program that reads it. All other differences
+ * matter, as does everything in quotation marks. If in doubt declare less, because the user is then asked.
+ */
+export interface FileSyntax {
+  /** Characters that start a comment at the beginning of a line, such as "#;". */
+  readonly comments: string
+  /** A comment may also start after a space. */
+  readonly inline?: true
+  /** Lines may be indented. */
+  readonly indents?: true
+  /**
+   * The separator between key and value. "=" and ":" may be surrounded by spaces. With " ", any amount of white space
+   * may separate all words.
+   */
+  readonly between: '=' | ':' | ' '
+  /** Keys are case-insensitive. */
+  readonly foldsKeys?: true
+  /** "lines": the order of all lines matters. "keys": only the order of lines with the same key matters. */
+  readonly order: 'lines' | 'keys'
+  /**
+   * Keys whose lines may appear in any order, regardless of `order`. Write them in lower case if `foldsKeys` is set.
+   */
+  readonly sets?: readonly string[]
+  /** A line that ends in "{" opens a block, and a line with only "}" closes it. Order is compared within each block. */
+  readonly blocks?: true
+  /** Keys inside blocks that have no effect, whatever their value. */
+  readonly idle?: readonly string[]
+  /** Keys that only identify their block. A block that contains nothing else has no effect. */
+  readonly naming?: readonly string[]
+  /** The file has the interfaces(5) format, and is compared by the configuration that it produces. */
+  readonly stanzas?: true
+  /** The file is compared with this normalizer from normalizers.ts. */
+  readonly form?: NormalizerName
+}
+
+/**
+ * Defines the entries of a shared file: sections of a Proxmox VE section config, "key: value" lines before the first
+ * "[", or colon-separated records.
+ */
+export type EntryOwnership =
+  /**
+   * `replaces`: unmanaged sections to remove when quorate writes its own. It maps a section ID to a list property, and
+   * the section is removed only if quorate's sections list all items of that property.
+   */
+  | { readonly by: 'sections'; readonly replaces?: Readonly<Record<string, string>> }
+  /**
+   * `waits`: another program creates the file, and quorate adds its keys once the file exists.
+   * `goes`: quorate's keys overwrite existing ones. When a key is removed from the lab, it is deleted only if it starts
+   * with one of these prefixes. If absent, quorate never overwrites existing keys and deletes all of its own.
+   */
+  | { readonly by: 'keys'; readonly waits?: true; readonly goes?: readonly string[] }
+  /**
+   * `kinds`: the record types, keyed by first field. They are in the order that the file needs, with each type before
+   * those that refer to it.
+   */
+  | { readonly by: 'records'; readonly kinds: Readonly<Record<string, RecordLayout>> }
+
+/** The field positions in a record. Field 0 is the record type. */
+export interface RecordLayout {
+  readonly name: number
+  /** Fields that contain lists. Each item is a separate entry, so unmanaged items can share the list. */
+  readonly lists: readonly number[]
+  /** Set if the entries are all pairs of one item from each of the two lists. */
+  readonly pairs?: true
+}
+
+/**
+ * The local copy that a daemon reads instead of the shared file, which may be read-only or unavailable while the daemon
+ * is unhealthy. While the shared file changes, every host with a copy is armed to restore that copy by itself.
+ */
+export interface NodeLocalCopy {
+  /** A path on disk, with the same allowed characters as `ManagedFile.path`. */
+  readonly path: string
+  readonly mode: string
+  readonly owner: string
+  /** The actions to run if the copy had to be restored without pmxcfs, which otherwise notifies the daemon itself. */
+  readonly acts: readonly HostAction[]
+}

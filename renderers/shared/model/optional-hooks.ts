@@ -1,0 +1,218 @@
+/**
+ * Hooks that only some services implement: VPNs, clustering, routing, packet filtering, guest failover and requirement
+ * checks.
+ */
+import type { Flow, FlowSnippet, PacketFilter, SuggestedFlow } from './flow.ts'
+import type { Json, Lab, Id, PerHost, LabPath, Platform } from './lab.ts'
+import type { Finding } from '../../renderer.ts'
+
+/** The renderer methods that most renderers omit. */
+export interface OptionalRendererHooks<S extends Json> {
+  /**
+   * Returns pools of redundant hosts that only this service knows about, such as the backends of a proxy, keyed by name
+   * ("haproxy.wiki"). A member that is not a lab host is an external server. Used only for failure analysis; no step
+   * waits for these pools.
+   */
+  pools?(lab: Lab): Readonly<Record<Id, readonly string[]>>
+  /**
+   * For a VPN service: returns its definition for a new lab, in which it carries `network` over the network `over`
+   * without needing a lab secret.
+   * `more`: additional networks to carry.
+   * `detours`: a third node exists, through which packets can be rerouted if the link between two nodes fails.
+   */
+  carrying?(network: string, over: string, more?: readonly string[], detours?: boolean): Json
+  /**
+   * For a service that the nodes need to route a guest network: returns its definition for a new lab, and its custom
+   * files keyed by path below files/.
+   * `outside`: the network that leads to the internet.
+   * `nodes`: the nodes, starting with the initially active router.
+   * `detours`: as for `carrying`. Rerouting takes a few seconds.
+   */
+  routing?(
+    network: string,
+    outside: string,
+    nodes: readonly string[],
+    detours?: boolean,
+  ): { readonly service: Json; readonly files?: Readonly<Record<string, string>> }
+  /**
+   * Returns the service's definition for a new lab with guests, which enables guest creation. Null if the service does
+   * not support the platform.
+   */
+  hosting?(platform: Platform, repository?: string): Json | null
+  /**
+   * Returns the Proxmox package repository that a deployment enables on each node: "enterprise" or "no-subscription".
+   */
+  repositories?(lab: Lab): PerHost<string>
+  /**
+   * For a firewall service: returns the filtered hosts, and the flows that it allows besides those of other services.
+   */
+  filtering?(lab: Lab): { readonly hosts: readonly string[]; readonly flows: readonly Flow[] } | null
+  /** For a firewall service: returns the flows that the user has listed in its file. */
+  listedFlows?(lab: Lab): readonly Flow[]
+  /**
+   * For a firewall service: returns what a host accepts. Also called with settings that an older release stored on the
+   * host.
+   */
+  packetFilter?(settings: S): PacketFilter
+  /**
+   * For a firewall service: returns the YAML that adds these flows to its file. `listed` are the names of the flows
+   * already in the file.
+   */
+  flowSnippet?(flows: readonly SuggestedFlow[], listed: readonly string[]): FlowSnippet
+  /**
+   * Called if the lab does not run this service. Returns warnings about lab settings that have no effect without it.
+   */
+  missed?(lab: Lab): readonly Finding[]
+  /**
+   * For a clustering service: returns its definition for a new lab.
+   * `networks`: networks that connect all nodes, preferred one first.
+   * `witness`: the address of a quorum device, and the network through which the nodes reach it.
+   * `detours`: as for `routing`.
+   */
+  clustering?(
+    lab: string,
+    networks: readonly string[],
+    witness: { readonly host: string; readonly network: string } | null,
+    detours?: boolean,
+  ): Json
+  /**
+   * Returns the Proxmox VE cluster that these hosts must be in before shared files in /etc/pve are written, or null if
+   * none is needed. A deployment creates the cluster and joins the nodes.
+   */
+  cluster?(all: PerHost<S>): ProxmoxCluster | null
+  /** Returns the guests that this service restarts on another node if their node fails. Used for failure analysis. */
+  failover?(lab: Lab): FailoverPolicy | null
+  /**
+   * Returns the guests that a deployment creates if they do not exist. Called with any lab without errors, even if it
+   * does not run the service.
+   */
+  making?(lab: Lab): PerHost<GuestCreationPlan>
+  /** Returns the networks that this service carries between nodes. Used for failure analysis. */
+  carried?(lab: Lab): readonly OverlayNetwork[]
+  /**
+   * Returns the service's program, if it is not installed from a package and the lab sets its version. Called with any
+   * lab without errors.
+   */
+  program?(lab: Lab): UpgradableProgram | null
+  /** Additional checks for requirements.yaml that only this service can evaluate, keyed by name. */
+  readonly checks?: Readonly<Record<string, RequirementCheck>>
+}
+
+/** A program that `quorate upkeep` updates on each host, after the host's packages. */
+export interface UpgradableProgram {
+  readonly name: string
+  readonly version: string
+  /** The hosts, in update order. */
+  readonly hosts: readonly string[]
+  /** The command that prints the running version. */
+  readonly ask: readonly string[]
+  /** Returns the command that installs the version and restarts the program. */
+  install(host: string): readonly string[]
+  /** Returns why the host must not be updated while these versions are running, or null if the update is allowed. */
+  refusal(host: string, versions: PerHost<string>): string | null
+}
+
+/** A network that connects the nodes over third-party links, such as the internet. */
+export interface OverlayNetwork {
+  readonly network: string
+  /** Whether packets are rerouted through a third node if the link between two nodes fails. */
+  readonly detours: boolean
+  /** The lab path that configures rerouting. `help` explains how to enable it. */
+  readonly at: LabPath
+  readonly help: string
+}
+
+/** A Proxmox VE cluster, with the parameters for `pvecm create` and `pvecm add`. */
+export interface ProxmoxCluster {
+  readonly name: string
+  /** In the order in which they enter the cluster. */
+  readonly nodes: readonly ProxmoxClusterMember[]
+}
+
+export interface ProxmoxClusterMember {
+  readonly host: string
+  readonly id: number
+  readonly votes: number
+  /** The corosync links, numbered 0–7. */
+  readonly links: readonly { readonly number: number; readonly address: string; readonly priority: number | null }[]
+}
+
+/** The commands and prerequisites for creating a guest on its node. */
+export interface GuestCreationPlan {
+  readonly node: string
+  readonly tool: 'pct' | 'qm'
+  readonly vmid: number
+  /**
+   * The container template (a name without version, or a volume) and the storage to download it to. Null if no template
+   * is needed.
+   */
+  readonly template: { readonly name: string; readonly storage: string } | null
+  /**
+   * Run in this order. "{template}" is replaced with the template, and "{keys}" with a file that contains the node's
+   * authorized SSH keys.
+   */
+  readonly commands: readonly (readonly string[])[]
+  /** The storage of the guest's disks. */
+  readonly storage?: string
+  /** For a VM: the volume that its disk is imported from, and the size to which the disk is then grown. */
+  readonly image?: { readonly volume: string; readonly diskGiB: number }
+  /** "key: value" configuration lines that are applied and verified after the commands, before the guest starts. */
+  readonly settings?: readonly string[]
+  /** Dependencies that must be available on the node first. */
+  readonly needs: readonly Id[]
+  /** Files that may refer to the guest only after it exists. Absent if there are none. */
+  readonly namedIn?: readonly string[]
+  /** Set if a deployment must not restart the guest. */
+  readonly keepsRunning?: true
+  /** A short description of the guest that is created. */
+  readonly title: string
+}
+
+/** Describes which guests fail over to which nodes, and what that requires. */
+export interface FailoverPolicy {
+  /** The running guests, in the order in which they are assigned to nodes. */
+  readonly guests: readonly FailoverGuest[]
+  /**
+   * For each node, the quorum-dependent ID that it needs to start guests. A node that runs an HA guest and loses this
+   * dependency is reset, with all its guests.
+   */
+  readonly needs: PerHost<Id>
+  /** The memory that a node reserves for itself. */
+  readonly ownMemoryMiB: number
+}
+
+export interface FailoverGuest {
+  readonly guest: string
+  /**
+   * The candidate nodes, grouped by descending priority. Within a group, the node with the fewest HA guests wins, then
+   * the first by name.
+   */
+  readonly ranks: readonly (readonly string[])[]
+  /** The nodes that have the guest's disks, or null if the lab does not specify the storage. */
+  readonly disks: readonly string[] | null
+  /** Set if those nodes have replicas: the maximum data loss in minutes. If absent, no data is lost. */
+  readonly lossMinutes?: number
+  /** The lab path that enables failover for the guest. */
+  readonly at: LabPath
+  /** The lab path where the guest's storage is set, or would be set. */
+  readonly disksAt: LabPath
+}
+
+/** A check that a service adds to requirements.yaml. */
+export interface RequirementCheck {
+  /** JSON Schema (2020-12) of the check's value, with a title and a description that says when the check passes. */
+  readonly schema: object
+  /**
+   * Evaluates the check. Called with any lab without errors, even if it does not run the service. `expected` is valid
+   * against the schema.
+   */
+  verdict(lab: Lab, expected: Json): RequirementVerdict
+}
+
+export interface RequirementVerdict {
+  readonly holds: boolean
+  /** The observed state, whether or not the check passes, such as "the lab has 2 nodes". */
+  readonly found: string
+  /** How to make the check pass. */
+  readonly help: string
+}

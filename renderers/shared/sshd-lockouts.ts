@@ -1,0 +1,117 @@
+/** Detects sshd settings that lock out the deployer or the other cluster nodes. */
+import type { Host, Lab } from '../renderer.ts'
+import {
+  allSshdDirectives,
+  firstSshdDirective,
+  parseListenAddress,
+  matchesUserPattern,
+  type SshdDirective,
+} from './formats/parse-sshd-config.ts'
+import { findNodeToNodeLockouts } from './node-to-node-ssh.ts'
+
+export interface SshdLockout {
+  readonly rule: string
+  /** The line that causes the lockout. */
+  readonly line: SshdDirective
+  /** Describes the effect. It completes a sentence that starts with "sshd on pve1". */
+  readonly what: string
+  readonly help: string
+  /** Defaults to error. */
+  readonly severity?: 'warning'
+  /** An additional network in which sshd must listen. */
+  readonly network?: string
+}
+
+/** `lines` are the host's global sshd directives, in the order in which sshd reads them. */
+export function findSshdLockouts(lab: Lab, host: Host, lines: readonly SshdDirective[]): readonly SshdLockout[] {
+  const deployerLockouts = [
+    ...portLockouts(lab, lines),
+    ...addressLockouts(lab, host, lines),
+    ...userLockouts(lab, lines),
+  ]
+  return deployerLockouts.length > 0 ? deployerLockouts : findNodeToNodeLockouts(lab, host, lines)
+}
+
+/**
+ * Port applies to each ListenAddress that has no port of its own. If no port is set, an unmanaged file or the default
+ * of 22 decides.
+ */
+function portLockouts({ management }: Lab, lines: readonly SshdDirective[]): readonly SshdLockout[] {
+  const configuredPorts = allSshdDirectives(lines, 'port').map(({ words: [argument = ''] }) => Number(argument))
+  const listens = allSshdDirectives(lines, 'listenaddress').map(
+    ({ words: [argument = ''] }) => parseListenAddress(argument).port,
+  )
+  const numbers = listens.length === 0 ? configuredPorts : listens.flatMap((port) => port ?? configuredPorts)
+  if (configuredPorts.length === 0 && listens.some((port) => port === null)) return []
+  const directives = [...allSshdDirectives(lines, 'port'), ...allSshdDirectives(lines, 'listenaddress')]
+  const first = directives[0]
+  const missingPorts = [management.port, ...(management.otherPorts ?? [])].filter((port) => !numbers.includes(port))
+  if (first === undefined || numbers.length === 0 || missingPorts.length === 0) return []
+  const what = `listens on port ${[...new Set(numbers)].join(', ')}, and quorate connects to port ${missingPorts.join(', ')} (management in lab.yaml)`
+  const help = `add "Port ${missingPorts[0]}", or correct the port in lab.yaml; to change the port, list both in both places first`
+  return [lockout('sshd-port', first, what, help)]
+}
+
+function addressLockouts(lab: Lab, host: Host, lines: readonly SshdDirective[]): readonly SshdLockout[] {
+  const directives = allSshdDirectives(lines, 'listenaddress')
+  const first = directives[0]
+  const reachable = managementAddresses(lab, host)
+  const listens = directives.map(({ words: [argument = ''] }) => parseListenAddress(argument).address)
+  if (first === undefined || reachable.length === 0) return []
+  const isReachable = (address: string) =>
+    reachable.includes(address) || address === '0.0.0.0' || address === '::' || address === '*'
+  if (listens.some(isReachable)) return []
+  const what = `listens only on ${listens.join(', ')}, and quorate connects to ${reachable.join(', ')}`
+  return [lockout('sshd-address', first, what, `add "ListenAddress ${reachable[0]}", or remove the line`)]
+}
+
+/**
+ * Returns the addresses that the deployer connects to. For a guest, these are the addresses that its node can reach.
+ */
+function managementAddresses(lab: Lab, { guest, addresses: attachments }: Host): readonly string[] {
+  const networks =
+    guest === null ? [lab.management.network] : Object.keys(lab.hosts[guest.node]?.addresses ?? {}).toSorted()
+  return networks.flatMap((network) => attachments[network]?.addresses.map(({ ip }) => ip) ?? [])
+}
+
+function userLockouts({ management: { user } }: Lab, lines: readonly SshdDirective[]): readonly SshdLockout[] {
+  const root = firstSshdDirective(lines, 'permitrootlogin')
+  const keys = firstSshdDirective(lines, 'pubkeyauthentication')
+  const allowed = allSshdDirectives(lines, 'allowusers')
+  const denied = allSshdDirectives(lines, 'denyusers').find(({ words }) =>
+    words.some((argument) => !argument.includes('@') && matchesUserPattern(argument, user)),
+  )
+  const isNotAllowed =
+    allowed.length > 0 && !allowed.some(({ words }) => words.some((argument) => matchesUserPattern(argument, user)))
+  const refusalMessage = `does not let ${user} log in, and quorate logs in as this user`
+  return [
+    ...(user === 'root' && root !== null && ['no', 'forced-commands-only'].includes(root.words[0] ?? '')
+      ? [
+          lockout(
+            'sshd-user',
+            root,
+            refusalMessage,
+            'write "PermitRootLogin prohibit-password", or name another management.user in lab.yaml',
+          ),
+        ]
+      : []),
+    ...(isNotAllowed
+      ? [lockout('sshd-user', allowed[0] as SshdDirective, refusalMessage, `add ${user} to AllowUsers`)]
+      : []),
+    ...(denied === undefined ? [] : [lockout('sshd-user', denied, refusalMessage, `remove ${user} from DenyUsers`)]),
+    ...(keys?.words[0] === 'no'
+      ? [
+          lockout(
+            'sshd-key',
+            keys,
+            'accepts no keys, and quorate logs in with a key',
+            'write "PubkeyAuthentication yes"',
+          ),
+        ]
+      : []),
+  ]
+}
+
+function lockout(rule: string, line: SshdDirective, what: string, help: string): SshdLockout {
+  return { rule, line, what, help }
+}

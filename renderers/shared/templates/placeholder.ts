@@ -1,0 +1,77 @@
+/**
+ * Passes placeholders through a template. They are printed between sentinel characters and recovered from the output.
+ */
+import type { SecretPlaceholder, SerialPlaceholder, FileContent } from '../../renderer.ts'
+
+export type Placeholder = SecretPlaceholder | SerialPlaceholder
+
+/** Unicode private-use characters that delimit a placeholder in the output. */
+const startSentinel = '\ue000'
+const endSentinel = '\ue001'
+/** A template or value that contains a sentinel could forge a placeholder. */
+export const placeholderSentinelPattern = /[\ue000\ue001]/
+export function isPlaceholder(value: unknown): value is Placeholder {
+  return (
+    typeof value === 'object' && value !== null && (Object.hasOwn(value, 'secret') || Object.hasOwn(value, 'serial'))
+  )
+}
+
+/** Returns the text that represents a placeholder in template output. Equal placeholders give equal text. */
+export function encodePlaceholder(placeholder: Placeholder): string {
+  const fields =
+    'serial' in placeholder
+      ? { serial: placeholder.serial }
+      : {
+          secret: placeholder.secret,
+          kind: placeholder.kind,
+          half: placeholder.half,
+          madeOn: placeholder.madeOn,
+          without: placeholder.without,
+        }
+  return `${startSentinel}${JSON.stringify(fields)}${endSentinel}`
+}
+
+/** Describes a placeholder for error messages. */
+export function describePlaceholder(placeholder: Placeholder): string {
+  return 'serial' in placeholder
+    ? `the serial "${placeholder.serial}"`
+    : `the secret "${placeholder.secret}" (${placeholder.half})`
+}
+
+/** Caches values that contain no placeholder, because the lab is passed to every template of every host. */
+const placeholderFreeValues = new WeakSet<object>()
+/** Counted in nested lists and maps. Searching a smaller value again is faster than caching it. */
+const minCachedSize = 4
+
+/** Returns all placeholders in a value, at any depth. */
+export function findPlaceholders(value: unknown): readonly Placeholder[] {
+  const found: Placeholder[] = []
+  collectPlaceholders(value, found)
+  return found
+}
+
+/** Returns the number of lists and maps that were searched. */
+function collectPlaceholders(value: unknown, found: Placeholder[]): number {
+  if (typeof value !== 'object' || value === null || placeholderFreeValues.has(value)) return 0
+  if (isPlaceholder(value)) {
+    found.push(value)
+    return 1
+  }
+  const before = found.length
+  let searched = 1
+  for (const member of Object.values(value)) searched += collectPlaceholders(member, found)
+  if (found.length === before && searched >= minCachedSize) placeholderFreeValues.add(value)
+  return searched
+}
+
+/** Splits template output into text and placeholders. Returns null if a placeholder was truncated. */
+export function decodePlaceholders(output: string): FileContent | null {
+  const text: (string | Placeholder)[] = []
+  for (const [index, piece] of output.split(startSentinel).entries()) {
+    const [inside, after, ...more] = index === 0 ? ['', piece] : piece.split(endSentinel)
+    if (inside === undefined || after === undefined || more.length > 0) return null
+    if (index > 0) text.push(JSON.parse(inside) as Placeholder)
+    if (after !== '') text.push(after)
+  }
+  return text
+}

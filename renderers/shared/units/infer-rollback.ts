@@ -1,0 +1,31 @@
+/**
+ * Infers what a rollback must restore from the step's layer, files and commands, for services that do not declare it.
+ */
+import type { PartActivation, RollbackScope } from '../model/rollback.ts'
+import { findIrreversibleSysctls } from './irreversible-sysctls.ts'
+
+/** Below this layer, a daemon is not expected to change kernel state. */
+const routerLayer = 3
+const kernelConfiguration = /sysctl|nft|network|wireguard|wg-quick|^\/etc\/systemd\/system\//
+/** The state snapshots cover everything that these commands change. */
+const coveredCommand = /^(?:\/(?:usr\/)?s?bin\/)?(?:systemctl daemon-reload$|(?:ifreload|ip|nft|sysctl|wg) )/
+
+export function inferRollbackScope({ layer, files, acts }: PartActivation): RollbackScope {
+  const commands = acts.flatMap((act) => ('run' in act ? [act.run.join(' ')] : []))
+  const programs = commands.filter((command) => command !== 'systemctl daemon-reload')
+  const units = acts.flatMap((act) => ('unit' in act ? [act.unit] : []))
+  if (programs.length === 0 && units.length === 0) return {}
+  const names = [...units, ...files.map(({ path }) => path)]
+  if (layer < routerLayer && programs.length === 0 && !names.some((name) => kernelConfiguration.test(name))) return {}
+  const uncovered = commands.filter((command) => !coveredCommand.test(command))
+  const loadsModules = [...names, ...commands].some((name) => name.includes('modules-load'))
+  return {
+    state: ['network', 'nftables', 'sysctl', 'wireguard'],
+    ...(uncovered.length === 0 ? {} : { rerun: true }),
+    irreversible: [
+      ...uncovered.map((command) => `what "${command}" changes besides kernel variables, nftables and the network`),
+      ...(loadsModules ? ['loaded kernel modules'] : []),
+      ...findIrreversibleSysctls(files.filter(({ path }) => path.includes('sysctl'))),
+    ],
+  }
+}

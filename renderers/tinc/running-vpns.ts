@@ -1,0 +1,57 @@
+/** Reads the tinc VPNs that are configured on running hosts. */
+import type { RunningHost, HostFileLocation } from '../renderer.ts'
+import { tincVariableValues, parseTincVariables, type TincVariable } from '../shared/formats/parse-tinc-conf.ts'
+
+export interface RunningTincVpn {
+  readonly host: string
+  readonly network: string
+  /** The host's tinc name in this VPN. */
+  readonly name: string
+  /** The variables in tinc.conf. */
+  readonly conf: readonly TincVariable[]
+  /** The contents of the files in hosts/, by file name. */
+  readonly peers: Readonly<Record<string, string>>
+  /** Returns a location in one of the VPN's files, for example location('tinc.conf', 3). */
+  location(file: string, line: number): HostFileLocation
+}
+
+/**
+ * Returns the VPNs that a lab can represent. They need a valid network name and must start at boot, if the host reports
+ * its enabled units.
+ */
+export function importableTincVpns(host: RunningHost): readonly RunningTincVpn[] {
+  return readTincVpns(host).filter((vpn) => tincVpnSkipReason(host, vpn) === null)
+}
+
+/** Returns why a VPN cannot be imported, or null if it can. */
+export function tincVpnSkipReason(
+  { enabled }: RunningHost,
+  { network, conf }: Pick<RunningTincVpn, 'network' | 'conf'>,
+): string | null {
+  if (!/^[a-z][a-z0-9_-]{0,31}$/.test(network)) return `"${network}" cannot be the name of a network in a lab`
+  const mode = tincVariableValues(conf, 'Mode')[0]?.toLowerCase() ?? 'router'
+  if (mode !== 'switch' && mode !== 'router')
+    return `the VPN "${network}" is a ${mode}, and those of a lab are switches or routers: it was left out`
+  const units = enabled.filter((unit) => unit.startsWith('tinc@'))
+  if (units.length === 0 || units.includes(`tinc@${network}.service`)) return null
+  return `tinc@${network}.service does not start at boot, so the VPN was left out`
+}
+
+export function readTincVpns({ name: host, files }: RunningHost): readonly RunningTincVpn[] {
+  return Object.entries(files).flatMap(([path, { text }]) => {
+    const [, directory = '', network = ''] = /^(\/etc\/tinc\/([^/]+)\/)tinc\.conf$/.exec(path) ?? []
+    if (network === '') return []
+    const conf = parseTincVariables(text)
+    const peers = Object.entries(files).filter(([file]) => file.startsWith(`${directory}hosts/`))
+    return [
+      {
+        host,
+        network,
+        name: tincVariableValues(conf, 'Name')[0] ?? '',
+        conf,
+        peers: Object.fromEntries(peers.map(([file, peer]) => [file.slice(`${directory}hosts/`.length), peer.text])),
+        location: (file: string, line: number) => ({ host, path: `${directory}${file}`, line }),
+      },
+    ]
+  })
+}

@@ -1,0 +1,63 @@
+import type { HostEffect, LockstepMove, PerHost } from '../renderer.ts'
+import { tincReloadEffect, tincRestartEffect } from './effects.ts'
+import type { TincSettings, TincVpn } from './settings.ts'
+
+/**
+ * Handles a change of a VPN's port, underlying network or mode. Hosts with old and new files could not connect to each
+ * other, so all hosts change in one step and the VPN is down meanwhile. Returns null if none of these changes.
+ */
+export function tincTransportChangeMove(
+  before: PerHost<TincSettings>,
+  after: PerHost<TincSettings>,
+  network: string,
+): LockstepMove | null {
+  const hosts = Object.entries(after).flatMap(([host, { vpns }]) => {
+    const [previous, next] = [before[host]?.vpns[network], vpns[network]]
+    return previous === undefined || next === undefined ? [] : [{ host, old: previous, now: next }]
+  })
+  const first = hosts.find(({ old: previous, now: next }) => hasTransportChanged(previous, next))
+  if (first === undefined || hosts.length === 1) return null
+  return {
+    part: `tinc.${network}`,
+    why: describeChange(first.old, first.now),
+    inCharge: first.host,
+    stop: {},
+    effects: Object.fromEntries(
+      hosts.map(({ host, old: previous, now: next }) => [
+        host,
+        moveEffect(host, next, hasTransportChanged(previous, next)),
+      ]),
+    ),
+    // Old and new hosts do not interfere with each other. They only fail to connect.
+    apartSeconds: 10,
+  }
+}
+
+function hasTransportChanged(previous: TincVpn, next: TincVpn): boolean {
+  return previous.port !== next.port || previous.over !== next.over || hasModeChanged(previous, next)
+}
+
+/** Hosts in different modes cannot communicate, and mixed broadcast methods cause packet loops. */
+function hasModeChanged(previous: TincVpn, next: TincVpn): boolean {
+  return (
+    previous.mode !== next.mode ||
+    previous.own !== next.own ||
+    previous.detours !== next.detours ||
+    previous.options['Broadcast'] !== next.options['Broadcast']
+  )
+}
+
+/**
+ * After reconnecting, hosts may be unable to read each other's packets until the keys expire after 15 s (see
+ * settings.ts).
+ */
+function moveEffect(host: string, vpn: TincVpn, needsRestart: boolean): HostEffect {
+  return { ...(needsRestart ? tincRestartEffect(host, vpn) : tincReloadEffect(host, vpn)), maxSeconds: 20 }
+}
+
+function describeChange(previous: TincVpn, next: TincVpn): string {
+  if (hasModeChanged(previous, next)) return `how the hosts of the VPN "${next.network}" speak to each other changes`
+  return previous.port === next.port
+    ? `the VPN "${next.network}" runs over "${next.over}" and no longer over "${previous.over}"`
+    : `the port of the VPN "${next.network}" changes from ${previous.port} to ${next.port}`
+}

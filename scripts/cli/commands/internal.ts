@@ -1,0 +1,31 @@
+/** Registers the commands that serve quorate itself: shell completion and hidden child processes. */
+import { Argument, type Command } from 'commander'
+import type { CompletionOptions } from '../../completion.ts'
+import type { AddCommand, CommandHandler } from './add-command.ts'
+
+/** Takes `program` because completion has to list all other commands. */
+export function addCompletionCommand(add: AddCommand, program: Command): void {
+  const load = async (): Promise<CommandHandler<CompletionOptions>> => {
+    const { completion } = await import('../../completion.ts')
+    return async (options, terminal) => await completion(program, options, terminal)
+  }
+  add(
+    'completion',
+    'print a script that lets a shell complete commands and options',
+    'completion bash',
+    load,
+  ).addArgument(new Argument('<shell>', 'the shell that you use').choices(['bash', 'zsh', 'fish']))
+}
+
+/** Registers the hidden commands that `rehearse` and `bench` start as child processes. */
+export function addSubprocessCommands(
+  program: Command,
+  run: (parent: 'rehearse' | 'bench', part: string, lab: string) => Promise<void>,
+): void {
+  for (const parent of ['rehearse', 'bench'] as const) {
+    program
+      .command(`${parent}-part <part>`, { hidden: true })
+      .option('--lab <dir>', "the lab's folder", 'lab')
+      .action((part: string, { lab }: { lab: string }) => run(parent, part, lab))
+  }
+}

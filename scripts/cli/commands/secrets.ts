@@ -1,0 +1,34 @@
+import { type AddCommand, withLabOption } from './add-command.ts'
+
+/** Registers the `secrets` commands. `check` needs no key, and the others run sops. */
+export function addSecretsCommands(add: AddCommand): void {
+  const loadCheck = async () => (await import('../../secrets/check.ts')).checkSecrets
+  withLabOption(
+    add(
+      'secrets check',
+      'check that all secrets are set, and encrypted for the right people',
+      'secrets check',
+      loadCheck,
+    ),
+  )
+
+  const loadSet = async () => (await import('../../secrets/set.ts')).set
+  withLabOption(
+    add('secrets set', 'set a secret: type it without seeing it, or pipe it in', setExample, loadSet),
+  ).argument('<name>', 'the secret, as "secrets check" lists it')
+
+  const loadEdit = async () => (await import('../../secrets/edit.ts')).edit
+  withLabOption(add('secrets edit', 'open the secrets in an editor', 'secrets edit', loadEdit))
+
+  const loadRotate = async () => (await import('../../secrets/rotate.ts')).rotate
+  withLabOption(
+    add(
+      'secrets rotate',
+      'encrypt the secrets with a new data key, for the people in .sops.yaml',
+      'secrets rotate',
+      loadRotate,
+    ),
+  )
+}
+
+const setExample = 'secrets set keepalived.services.password'

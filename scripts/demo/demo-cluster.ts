@@ -1,0 +1,77 @@
+/** The demo's simulated hosts, and a deployer that connects to them. */
+import type { Renderer } from '../../renderers/renderer.ts'
+import type { Rendering } from '../lib/bundle/rendering.ts'
+import { stripUnsimulatedChecks } from './unsimulated-services.ts'
+import type { Clock } from '../lib/deployment/clock.ts'
+import { runDeployment } from '../lib/deployment/deploy.ts'
+import type { DeployEvent } from '../lib/deployment/event.ts'
+import { parseKnownHosts } from '../lib/deployment/ssh/known-hosts.ts'
+import type { DeployOutcome } from '../lib/deployment/outcome.ts'
+import { listRisks } from '../lib/bundle/risks.ts'
+import { defaultDeployOptions } from '../lib/deployment/request.ts'
+import { pregenerateFakeSecrets } from '../lib/deployment/secrets/sources.ts'
+import { listJumpHosts } from '../lib/rollout/planner-options.ts'
+import { startSimulatedLab } from '../lib/twin/simulated/lab.ts'
+import { createSshConnector } from '../lib/deployment/ssh/connector.ts'
+
+/** Simulated time runs this many times faster. Soaks and deadlines keep the same nominal length as on real hosts. */
+export const demoSpeedFactor = 24
+
+export interface DemoCluster {
+  readonly clock: Clock
+  /** Deploys the rendering to the simulated hosts, and calls `report` for each event. */
+  deploy(target: Rendering, report: (event: DeployEvent) => void): Promise<DeployOutcome>
+  close(): Promise<void>
+}
+
+/**
+ * Starts one simulated host in `folder` for each host of the rendering. With 'set up', they already have the rendered
+ * files, as if configured by hand. With 'bare', they have only the operating system.
+ */
+export async function startDemoCluster(
+  rendering: Rendering,
+  renderers: readonly Renderer[],
+  folder: string,
+  hosts: 'set up' | 'bare',
+): Promise<DemoCluster> {
+  // Generate throwaway values, because a demo must not use real secrets.
+  const secrets = await pregenerateFakeSecrets(rendering.secrets)
+  const lab = await startSimulatedLab({
+    rendering,
+    folder,
+    pace: demoSpeedFactor,
+    ...(hosts === 'bare' ? {} : { configured: secrets }),
+  })
+  const ways = Object.fromEntries(Object.values(rendering.hosts).map(({ host, way }) => [host, way]))
+  const connect = createSshConnector({
+    routes: ways,
+    knownHosts: parseKnownHosts(lab.knownHosts),
+    identity: { privateKey: lab.privateKey },
+    dial: lab.dial,
+    // Generous, because both ends are in this process and a slow login only means a busy machine. An unreachable host
+    // fails in simulated time instead.
+    connectMs: 120_000,
+  })
+  let runs = 0
+  return {
+    clock: lab.clock,
+    deploy: (target, report) =>
+      runDeployment({
+        target: stripUnsimulatedChecks(target),
+        renderers,
+        secrets,
+        commit: null,
+        apply: true,
+        ...defaultDeployOptions,
+        acceptOutage: listRisks(target).map(({ id }) => id),
+        last: listJumpHosts(target),
+        connect,
+        clock: lab.clock,
+        report,
+        owner: 'demo',
+        run: 'demo',
+        token: `demo-${(runs += 1)}`,
+      }),
+    close: () => lab.close(),
+  }
+}

@@ -1,0 +1,77 @@
+/** Copies a lab into the demo's folder, so that the demo can edit it without touching the user's files. */
+import { spawnSync } from 'node:child_process'
+import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { createTwoFilesPatch } from 'diff'
+import { FailureError } from '../lib/failure.ts'
+import { packageRoot } from '../lib/roots.ts'
+
+/** Marks a folder as created by the demo, so that the next run may empty it. */
+const markerFile = '.quorate-demo'
+
+export interface DemoLabEdit {
+  /** Relative to the lab's folder. */
+  readonly file: string
+  readonly from: string
+  readonly to: string
+}
+
+/**
+ * Empties `folder` and copies a lab, by default the example lab, to `folder/lab`. Throws a FailureError (exit 2) if the
+ * folder has files that are not from a demo.
+ */
+export async function resetDemoFolder(
+  folder: string,
+  from: string = join(packageRoot, 'scripts/demo/lab'),
+): Promise<string> {
+  await mkdir(folder, { recursive: true })
+  const entries = await readdir(folder)
+  if (entries.length > 0 && !entries.includes(markerFile)) throw foreignFolderError(folder, entries.toSorted()[0] ?? '')
+  // A simulated node that was left without quorum has a read-only /etc/pve.
+  spawnSync('chmod', ['-R', 'u+rwX', folder])
+  for (const name of entries.filter((entry) => entry !== markerFile)) await rm(join(folder, name), { recursive: true })
+  await writeFile(
+    join(folder, markerFile),
+    'Written by "quorate demo", which deletes everything in this folder when it runs again.\n',
+  )
+  const lab = join(folder, 'lab')
+  await cp(from, lab, { recursive: true })
+  return lab
+}
+
+/** Applies the edits and returns the changed lines in diff style, without context. */
+export async function applyDemoEdits(lab: string, edits: readonly DemoLabEdit[]): Promise<string> {
+  const diffs = []
+  for (const { file, from, to } of edits) {
+    const path = join(lab, file)
+    const before = await readFile(path, 'utf8')
+    if (before.split(from).length !== 2)
+      throw new Error(`${file} of the example lab does not hold ${JSON.stringify(from)} once`)
+    const after = before.replace(from, () => to)
+    await writeFile(path, after)
+    diffs.push(`lab/${file}\n${changedLines(before, after)}`)
+  }
+  return diffs.join('')
+}
+
+function changedLines(before: string, after: string): string {
+  const patch = createTwoFilesPatch('', '', before, after, '', '', { context: 0 })
+  return patch
+    .split('\n')
+    .filter((line) => /^[-+](?!--|\+\+)/.test(line))
+    .map((line) => `  ${line}\n`)
+    .join('')
+}
+
+function foreignFolderError(folder: string, file: string): FailureError {
+  return new FailureError(
+    {
+      code: 'folder-not-empty',
+      what: `the demo deletes everything in its folder, and this one has other files ("${file}")`,
+      where: folder,
+      now: 'nothing was changed',
+      next: 'name another folder: quorate demo --folder DIR',
+    },
+    2,
+  )
+}

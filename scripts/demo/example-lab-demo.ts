@@ -1,0 +1,124 @@
+/** The scripted demo on the example lab. */
+import { join } from 'node:path'
+import type { Renderer } from '../../renderers/renderer.ts'
+import { renderLabFolder } from '../lib/bundle/load-lab.ts'
+import type { Rendering } from '../lib/bundle/rendering.ts'
+import { writeBundles } from '../lib/bundle/write-bundles.ts'
+import { loadRenderers } from '../lib/definition/load-renderers.ts'
+import type { DeployOutcome } from '../lib/deployment/outcome.ts'
+import { labAsciiDiagram } from '../lib/review/markdown/lab-ascii-diagram.ts'
+import { packageRoot } from '../lib/roots.ts'
+import { applyDemoEdits, type DemoLabEdit } from './demo-folder.ts'
+import { startDemoCluster, demoSpeedFactor, type DemoCluster } from './demo-cluster.ts'
+import {
+  printDemoHeading,
+  indentDemoText,
+  printDemoReview,
+  deployWithProgress,
+  type DemoContext,
+} from './demo-output.ts'
+
+export interface ExampleDemoOutcomes {
+  readonly first: DeployOutcome
+  readonly change: DeployOutcome
+  readonly again: DeployOutcome
+  readonly mistake: DeployOutcome
+  /** Whether every deployment ended as the demo expects. */
+  readonly asTold: boolean
+}
+
+const goodChange: readonly DemoLabEdit[] = [
+  { file: 'networks.yaml', from: 'subnets: [10.0.0.0/24]\n  mtu: 1400', to: 'subnets: [10.0.0.0/24]\n  mtu: 1380' },
+  {
+    file: 'services/dnsmasq.yaml',
+    from: "  vdi1: { mac: 'bc:24:11:00:00:15', address: 10.0.1.21 }\n",
+    to: "  vdi1: { mac: 'bc:24:11:00:00:15', address: 10.0.1.21 }\n  vdi2: { mac: 'bc:24:11:00:00:16', address: 10.0.1.22 }\n",
+  },
+]
+
+const badChange: readonly DemoLabEdit[] = [{ file: 'nodes/pve2.yaml', from: 'port: eno1', to: 'port: eno2' }]
+
+/** Runs the demo. Throws only on errors that a simulated host cannot cause. */
+export async function runExampleDemo(scene: DemoContext): Promise<ExampleDemoOutcomes> {
+  const renderers = await loadRenderers(packageRoot)
+  const base = await showIntroduction(scene, renderers)
+  const cluster = await startDemoCluster(base, renderers, join(scene.folder, 'hosts'), 'set up')
+  try {
+    return await runDeployments(scene, renderers, cluster, base)
+  } finally {
+    await cluster.close()
+  }
+}
+
+async function showIntroduction(scene: DemoContext, renderers: readonly Renderer[]): Promise<Rendering> {
+  const { definition, rendering } = await renderLabFolder(scene.lab, scene.folder, renderers)
+  if (definition.lab === null || rendering === null) throw new Error('the example lab has problems: see quorate check')
+  scene.print(`${labAsciiDiagram(definition.lab).join('\n')}\n${introduction}`)
+  printDemoHeading(scene, 1, 'The lab as it runs, set up by hand: checked, rendered, and taken over')
+  const files = await writeBundles(rendering, join(scene.folder, 'bundles'))
+  scene.print(
+    `   no problems in ${definition.files} files; ${files} files rendered for ${Object.keys(rendering.hosts).length} hosts\n`,
+  )
+  return rendering
+}
+
+async function runDeployments(
+  scene: DemoContext,
+  renderers: readonly Renderer[],
+  cluster: DemoCluster,
+  base: Rendering,
+): Promise<ExampleDemoOutcomes> {
+  const first = await cluster.deploy(base, () => undefined)
+  const takenOver = 'every host has these files already: recorded as deployed, no file changed and nothing restarted'
+  scene.print(`   ${first.failure?.what ?? takenOver}\n`)
+  scene.print(
+    `   (the hosts are simulated in this process; SSH, SFTP and sh are real, and time runs ${demoSpeedFactor} times faster)\n`,
+  )
+
+  printDemoHeading(
+    scene,
+    2,
+    'One good change: a smaller MTU on the VPN that carries the votes, and one more reservation',
+  )
+  const changed = await editAndRender(scene, renderers, goodChange)
+  await printDemoReview(scene, renderers, base, changed)
+  const change = await deployWithProgress(scene, cluster, changed)
+
+  printDemoHeading(scene, 3, 'The same again: nothing is left to do')
+  const again = await deployWithProgress(scene, cluster, changed)
+
+  printDemoHeading(
+    scene,
+    4,
+    'One bad change that no check can see: the other network port of pve2, the one without a cable',
+  )
+  const bad = await editAndRender(scene, renderers, badChange)
+  const last = await deployWithProgress(scene, cluster, bad)
+  const asTold =
+    first.exit === 0 && first.steps.length === 0 && change.exit === 0 && again.steps.length === 0 && last.exit === 3
+  scene.print(asTold ? conclusion : '\n   The demo did not go as it should: the first error above says why.\n')
+  return { first, change, again, mistake: last, asTold }
+}
+
+async function editAndRender(
+  scene: DemoContext,
+  renderers: readonly Renderer[],
+  edits: readonly DemoLabEdit[],
+): Promise<Rendering> {
+  scene.print(indentDemoText(await applyDemoEdits(scene.lab, edits)))
+  const { rendering } = await renderLabFolder(scene.lab, scene.folder, renderers)
+  if (rendering === null) throw new Error("the demo's edit of the example lab has problems: see quorate check")
+  return rendering
+}
+
+const introduction = `
+Three rented servers, each in a network of its own, that nobody can walk to. They need a quorum: 2 of the 3 have to reach each other.
+Without it nothing can be changed any more, and the watchdog resets every server. Their votes go through a VPN, and one bad network
+change cuts that VPN off. So quorate changes one server at a time, checks all of them before and after, and a server takes its change
+back by itself unless quorate can still log in and finds everything healthy.
+`
+
+const conclusion = `
+   Nobody could reach pve2 any more. It took the change back by itself, and the two others never stopped working.
+   Without quorate, the same change would have gone on to the next server.
+`

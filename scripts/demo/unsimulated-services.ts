@@ -1,0 +1,28 @@
+/** Adapts a rendering so that it can be deployed to simulated hosts. */
+import type { Bundle, Rendering } from '../lib/bundle/rendering.ts'
+
+/** Daemons that have no test double. Their checks and health probes are skipped. */
+const unsimulatedServices = ['haproxy', 'prometheus', 'k3s']
+
+/** Returns the unsimulated services that the lab's hosts run. */
+export function findUnsimulatedServices({ hosts }: Rendering): readonly string[] {
+  return unsimulatedServices.filter((service) =>
+    Object.values(hosts).some(({ services }) => services[service] !== undefined),
+  )
+}
+
+export function stripUnsimulatedChecks(rendering: Rendering): Rendering {
+  return { ...rendering, hosts: Object.fromEntries(Object.entries(rendering.hosts).map(stripBundleChecks)) }
+}
+
+function stripBundleChecks([host, bundle]: readonly [string, Bundle]): readonly [string, Bundle] {
+  const parts = bundle.parts.map((part) =>
+    unsimulatedServices.includes(part.service) ? { ...part, check: [], probe: [] } : part,
+  )
+  const groups = bundle.groups.map((group) =>
+    unsimulatedServices.some((service) => group.id.startsWith(service))
+      ? { ...group, agree: [], members: group.members.map((member) => ({ ...member, up: [] })) }
+      : group,
+  )
+  return [host, { ...bundle, parts, groups }]
+}

@@ -1,0 +1,57 @@
+/**
+ * Works out which nodes can take over the guests of failed nodes, and which are fenced (reset) because they cannot tell
+ * whether their own guests were taken over. Pure.
+ */
+import type { FailoverPolicy, Group, Id, Lab } from '../../../renderers/renderer.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+import { meetsGroupMinimum } from './group-capacity.ts'
+
+export interface FencingResult {
+  /** The nodes that keep quorum. Sorted. */
+  readonly nodes: readonly string[]
+  readonly resets: readonly string[]
+  /** Everything that is down after the resets. */
+  readonly away: ReadonlySet<Id>
+}
+
+/** Returns the groups in which a member provides `id`. */
+export type ProviderGroupLookup = (id: Id) => readonly Group[]
+
+/** Builds the index once, for repeated lookups. */
+export function indexProviderGroups(groups: readonly Group[]): ProviderGroupLookup {
+  const provided = groups.flatMap((group) =>
+    [...new Set(group.members.flatMap(({ provides }) => provides))].map((id) => ({ id, group })),
+  )
+  const providers = groupByKey(provided, ({ id }) => id)
+  return (id) => (providers.get(id) ?? []).map(({ group }) => group)
+}
+
+/**
+ * `downAfterResets` returns what is down if the given nodes are reset in addition to `failedNodes`. Repeats until
+ * stable, because each reset removes a vote and may cause further resets.
+ */
+export function simulateFencing(
+  lab: Lab,
+  { guests, needs }: FailoverPolicy,
+  findProviders: ProviderGroupLookup,
+  failedNodes: readonly string[],
+  downAfterResets: (resets: readonly string[]) => ReadonlySet<Id>,
+): FencingResult {
+  const armed = new Set(guests.map(({ guest }) => lab.hosts[guest]?.guest?.node ?? ''))
+  const alive = Object.keys(needs).filter((name) => !failedNodes.includes(name))
+  let resets: readonly string[] = []
+  for (;;) {
+    const away = downAfterResets(resets)
+    const nodes = alive.filter(
+      (name) => !resets.includes(name) && isQuorate(findProviders(needs[name] ?? ''), needs[name] ?? '', away),
+    )
+    const newlyFenced = alive.filter((name) => armed.has(name) && !nodes.includes(name) && !resets.includes(name))
+    if (newlyFenced.length === 0) return { nodes, resets, away }
+    resets = [...resets, ...newlyFenced].toSorted()
+  }
+}
+
+/** Whether `id` is still available on the node and the quorum that provides it holds. */
+function isQuorate(providers: readonly Group[], id: Id, away: ReadonlySet<Id>): boolean {
+  return !away.has(id) && providers.every((group) => meetsGroupMinimum(group, away))
+}

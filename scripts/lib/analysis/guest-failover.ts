@@ -1,0 +1,139 @@
+/** Predicts on which node HA restarts each guest of a failed node, and why some guests cannot start. Pure. */
+import {
+  warningFinding,
+  hostLabPath,
+  networkAttachmentId,
+  type FailoverPolicy,
+  type Finding,
+  type Host,
+  type Id,
+  type Lab,
+  type FailoverGuest,
+} from '../../../renderers/renderer.ts'
+import { formatMebibytes } from '../definition/resolve/mebibytes.ts'
+
+/** A guest that another node has to start. */
+export interface GuestFailover {
+  readonly guest: string
+  readonly from: string
+  /** The node that HA would choose; null if there is none. */
+  readonly to: string | null
+  /** Whether the guest can start there. "unknown" if the lab lacks the information. */
+  readonly runs: 'yes' | 'no' | 'unknown'
+  /**
+   * The most data that can be lost, in minutes, because the disks on the target are replicas. Absent if nothing is
+   * lost.
+   */
+  readonly lossMinutes?: number
+  /** Why the guest cannot start, and where in the lab to fix that; null if it can. */
+  readonly fix: Finding | null
+}
+
+/** The state of the cluster after a failure. */
+export interface SurvivingCluster {
+  /** The nodes that can still start guests. */
+  readonly nodes: readonly string[]
+  readonly away: ReadonlySet<Id>
+}
+
+/**
+ * One entry per HA guest on a failed node, in the order in which guests are placed. Empty if no node is left to start
+ * them.
+ */
+export function predictGuestFailovers(
+  lab: Lab,
+  failover: FailoverPolicy,
+  failedNodes: ReadonlySet<string>,
+  survivors: SurvivingCluster,
+): readonly GuestFailover[] {
+  if (survivors.nodes.length === 0) return []
+  const homeNode = (name: string) => lab.hosts[name]?.guest?.node ?? ''
+  const placement = new Map(failover.guests.map(({ guest }) => [guest, homeNode(guest)]))
+  const found: GuestFailover[] = []
+  for (const haGuest of failover.guests) {
+    const from = homeNode(haGuest.guest)
+    if (!failedNodes.has(from)) continue
+    const to = chooseTargetNode(haGuest, survivors.nodes, [...placement.values()])
+    if (to !== null) placement.set(haGuest.guest, to)
+    const fix = findObstacle(lab, failover, haGuest, to, survivors, placement)
+    const { guest, lossMinutes } = haGuest
+    found.push({
+      guest,
+      from,
+      to,
+      ...(lossMinutes === undefined || fix !== null ? {} : { lossMinutes }),
+      ...(fix ?? { runs: 'yes', fix: null }),
+    })
+  }
+  return found
+}
+
+function chooseTargetNode(
+  { ranks }: FailoverGuest,
+  nodes: readonly string[],
+  placement: readonly string[],
+): string | null {
+  const rank = ranks.map((names) => names.filter((name) => nodes.includes(name))).find((names) => names.length > 0)
+  const load = (name: string) => placement.filter((node) => node === name).length
+  return rank?.toSorted((a, b) => load(a) - load(b) || (a < b ? -1 : 1))[0] ?? null
+}
+
+type FailoverObstacle = Pick<GuestFailover, 'runs' | 'fix'>
+
+const rule = 'not-started-elsewhere'
+
+function findObstacle(
+  lab: Lab,
+  { ownMemoryMiB }: FailoverPolicy,
+  { guest, disks, at, disksAt }: FailoverGuest,
+  to: string | null,
+  { away }: SurvivingCluster,
+  placement: ReadonlyMap<string, string>,
+): FailoverObstacle | null {
+  const blocked = (labPath: typeof at, message: string, help: string): FailoverObstacle => ({
+    runs: 'no',
+    fix: warningFinding(rule, labPath, message, help),
+  })
+  const [host, node] = [lab.hosts[guest], to === null ? undefined : lab.hosts[to]]
+  if (host === undefined) return null
+  if (node === undefined) return blocked(at, `no other node may start ${guest}`, 'allow another node to start it')
+  if (disks === null) {
+    const message = `the lab does not say where the disks of ${guest} are, so it is not known whether ${node.name} can start it`
+    return {
+      runs: 'unknown',
+      fix: warningFinding(rule, disksAt, message, 'name the storage that has them:  storage: …'),
+    }
+  }
+  if (!disks.includes(node.name)) {
+    const help = 'move them to a storage that all nodes share'
+    return blocked(disksAt, `${node.name} would have to start ${guest}, and does not have its disks`, help)
+  }
+  const missingNetwork = Object.keys(host.addresses).find(
+    (name) => node.addresses[name] === undefined || away.has(networkAttachmentId(name, node.name)),
+  )
+  if (missingNetwork !== undefined) {
+    const message = `${node.name} would have to start ${guest}, and is not in its network "${missingNetwork}"`
+    return blocked(hostLabPath(node, 'addresses'), message, `give ${node.name} an address in "${missingNetwork}"`)
+  }
+  const others = Object.values(lab.hosts).filter(
+    ({ name, guest: facts }) => facts !== null && name !== guest && (placement.get(name) ?? facts.node) === node.name,
+  )
+  return checkMemory(host, node, others, ownMemoryMiB)
+}
+
+/** `others` are the guests that already run on the node. */
+function checkMemory(guest: Host, node: Host, others: readonly Host[], ownMemoryMiB: number): FailoverObstacle | null {
+  const unsized = [node, guest, ...others].find(({ memoryMiB }) => memoryMiB === undefined)
+  if (unsized !== undefined) {
+    const what = unsized.kind === 'node' ? `${unsized.name} has` : `${unsized.name} uses`
+    const message = `the lab does not say how much memory ${what}, so it is not known whether ${guest.name} fits on ${node.name}`
+    const help = `add  memory: ${unsized.kind === 'node' ? '64GiB' : '4GiB'}`
+    return { runs: 'unknown', fix: warningFinding(rule, hostLabPath(unsized, 'memory'), message, help) }
+  }
+  const taken = others.reduce((sum, { memoryMiB = 0 }) => sum + memoryMiB, ownMemoryMiB)
+  const [left, needed] = [Math.max(0, (node.memoryMiB ?? 0) - taken), guest.memoryMiB ?? 0]
+  if (left >= needed) return null
+  const message = `${guest.name} needs ${formatMebibytes(needed)}, and ${node.name}, which would have to start it, has ${formatMebibytes(left)} left`
+  const help = `give ${node.name} more memory or fewer guests, or let a node with more room start ${guest.name}`
+  return { runs: 'no', fix: warningFinding(rule, hostLabPath(node, 'memory'), message, help) }
+}

@@ -1,4 +1,0 @@
-/** "pve1 has", "pve1, pve2 have". */
-export function having(names: readonly string[]): string {
-  return `${names.join(', ')} ${names.length === 1 ? 'has' : 'have'}`
-}

@@ -1,0 +1,87 @@
+/**
+ * Analyzes the failure of the link between two nodes that both still reach all other nodes, and finds which voters of a
+ * quorum lose contact. Pure.
+ */
+import {
+  warningFinding,
+  networkLabPath,
+  type OverlayNetwork,
+  type Finding,
+  type Group,
+  type Lab,
+  type GroupMember,
+} from '../../../renderers/renderer.ts'
+import { maxNodesForAllPairs } from './node-pairs.ts'
+
+export interface LinkFailure {
+  readonly ends: readonly [string, string]
+  /**
+   * The networks in which the voters at the two ends lose contact with no alternative path, so that one of them loses
+   * quorum. Sorted.
+   */
+  readonly splitNetworks: readonly string[]
+  /** Empty if there is no third node through which traffic could be rerouted. */
+  readonly fixes: readonly Finding[]
+}
+
+/** One failure per pair of nodes; none if there are more than `maxNodesForAllPairs` nodes. `nodes` must be sorted. */
+export function listLinkFailures(
+  lab: Lab,
+  nodes: readonly string[],
+  groups: readonly Group[],
+  carried: readonly OverlayNetwork[],
+): readonly LinkFailure[] {
+  if (nodes.length > maxNodesForAllPairs) return []
+  const quorums = groups.filter(({ kind }) => kind === 'quorum')
+  return nodes.flatMap((one, index) =>
+    nodes.slice(index + 1).map((other): LinkFailure => {
+      const lost = quorums.flatMap((group) => {
+        const apart = findSplitNetworks(lab, group, one, other, carried)
+        return apart.length === 0 ? [] : [{ group, apart }]
+      })
+      const apart = [...new Set(lost.flatMap((loss) => loss.apart))].toSorted()
+      const fixes = nodes.length < 3 ? [] : lost.map((loss) => noRerouteWarning(loss.group, loss.apart, carried))
+      return { ends: [one, other], splitNetworks: apart, fixes }
+    }),
+  )
+}
+
+/** The networks that two voters share, if a link failure cuts all of them; otherwise none. */
+function findSplitNetworks(
+  lab: Lab,
+  { members }: Group,
+  one: string,
+  other: string,
+  carried: readonly OverlayNetwork[],
+) {
+  const networks = (node: string) =>
+    members.filter(({ host, votes }) => host === node && votes > 0).flatMap(requiredNetworks)
+  const otherNetworks = networks(other)
+  const shared = networks(one).filter((network) => otherNetworks.includes(network))
+  const staysConnected = (name: string) => {
+    const carrier = carried.find(({ network }) => network === name)
+    // A physical network with a shared subnet goes through a switch, so it has no node-to-node links.
+    return carrier === undefined ? (lab.networks[name]?.subnets.length ?? 0) > 0 : carrier.detours
+  }
+  return shared.some(staysConnected) ? [] : shared
+}
+
+function requiredNetworks({ needs }: GroupMember): readonly string[] {
+  return needs.flat().flatMap((id) => (id.startsWith('net:') ? [id.slice('net:'.length, id.indexOf('@'))] : []))
+}
+
+function noRerouteWarning(
+  { id }: Group,
+  splitNetworks: readonly string[],
+  carried: readonly OverlayNetwork[],
+): Finding {
+  const message = `${id} has no way round a broken line between two nodes: one of them loses the quorum`
+  const carrier = carried.find(({ network }) => splitNetworks.includes(network))
+  if (carrier !== undefined) return warningFinding('no-way-round', carrier.at, message, carrier.help)
+  return warningFinding(
+    'no-way-round',
+    networkLabPath(splitNetworks[0] ?? ''),
+    message,
+    'let a VPN with detours connect the nodes',
+  )
+}

@@ -1,0 +1,140 @@
+/** Works out which sources can reach which hosts and ports, and what a change opens and closes. */
+import {
+  anySourceLabel,
+  type Flow,
+  type Host,
+  type Lab,
+  type Renderer,
+  type Traffic,
+} from '../../../renderers/renderer.ts'
+
+/** Every source in `from` can reach every host in `to` on every port in `at`. */
+export interface ReachabilityRule {
+  /** Host names, subnets, addresses, or "anywhere". */
+  readonly from: readonly string[]
+  /** Host names. */
+  readonly to: readonly string[]
+  /** For example "tcp 53", "udp 60000–60050", "vrrp" or "all other ports". */
+  readonly at: readonly string[]
+}
+
+export interface ReachabilityDiff {
+  /** Riskiest first, that is, starting with the most external sources. */
+  readonly opens: readonly ReachabilityRule[]
+  readonly closes: readonly ReachabilityRule[]
+}
+
+/** Compares the traffic that two labs allow. The `renderers` supply each lab's firewall rules. */
+export function diffReachability(before: Lab, after: Lab, renderers: readonly Renderer[]): ReachabilityDiff {
+  const labs = [before, after]
+  const filtered = labs.map((lab) => new Set(packetFilters(lab, renderers).flatMap(({ hosts }) => hosts)))
+  // Ignore hosts that are added or removed, because such a guest is as open as its network. Also ignore the rules of a
+  // new filter, because that traffic was already allowed.
+  const lasting = Object.keys(before.hosts).filter((host) => Object.hasOwn(after.hosts, host))
+  const alwaysFiltered = lasting.filter((host) => filtered.every((hosts) => hosts.has(host)))
+  const [previous, current] = labs.map((lab, side) => {
+    const flows = packetFilters(lab, renderers).flatMap((filter) => filter.flows)
+    const kept = flows.map((flow) => ({ ...flow, to: flow.to.filter((host) => alwaysFiltered.includes(host)) }))
+    const unfiltered = lasting.filter((host) => filtered[side]?.has(host) !== true)
+    return expandFlows(lab, [...(lab.flows ?? []), ...kept], unfiltered)
+  }) as [Permissions, Permissions]
+  return {
+    opens: mergeIntoRules(addedPermissions(previous, current)),
+    closes: mergeIntoRules(addedPermissions(current, previous)),
+  }
+}
+
+/** All traffic that is allowed, including what the services need themselves. */
+export function allowedFlows(lab: Lab, renderers: readonly Renderer[]): readonly Flow[] {
+  return [...(lab.flows ?? []), ...packetFilters(lab, renderers).flatMap(({ flows }) => flows)]
+}
+
+interface Permission {
+  readonly from: string
+  readonly to: string
+  readonly at: string
+}
+
+type Permissions = ReadonlyMap<string, Permission>
+
+export const allOtherPortsLabel = 'all other ports'
+/**
+ * Marks sources that are left out: virtual IPs, whose hosts are already listed, and DHCP clients without an address.
+ */
+const ignoredSource = ''
+
+function packetFilters(lab: Lab, renderers: readonly Renderer[]) {
+  return renderers.flatMap((renderer) => renderer.filtering?.(lab) ?? [])
+}
+
+/** Expands flows to one entry per source, host and port. `unfiltered` lists hosts that accept all traffic. */
+function expandFlows(lab: Lab, flows: readonly Flow[], unfiltered: readonly string[]): Permissions {
+  const names = hostNamesByAddress(lab)
+  const needed = flows.flatMap((flow) => {
+    const sources = flowSources(lab, flow).flatMap((address) => names.get(address) ?? address)
+    const from = [...new Set(sources.filter((source) => source !== ignoredSource))]
+    const at = flow.traffic.flatMap(portLabels)
+    return from.flatMap((source) => flow.to.flatMap((to) => at.map((port) => ({ from: source, to, at: port }))))
+  })
+  const all = [...needed, ...unfiltered.map((to) => ({ from: anySourceLabel, to, at: allOtherPortsLabel }))]
+  return new Map(all.map((permission) => [JSON.stringify([permission.from, permission.to, permission.at]), permission]))
+}
+
+/** If a flow allows any source but only on one network, its sources are that network's subnets. */
+function flowSources(lab: Lab, { from, network }: Flow): readonly string[] {
+  if (from !== null) return from
+  const subnets = network === null ? [] : (lab.networks[network]?.subnets ?? [])
+  return subnets.length === 0 ? [anySourceLabel] : subnets
+}
+
+function hostNamesByAddress({ hosts, networks }: Lab): ReadonlyMap<string, string> {
+  const listAddresses = ({ addresses }: Host) => Object.values(addresses).flatMap((attachment) => attachment.addresses)
+  const hostAddresses = Object.values(hosts).flatMap((host) =>
+    listAddresses(host).map(({ ip }) => [ip, host.name] as const),
+  )
+  const shared = Object.values(networks).flatMap(({ router, virtual }) => [
+    ...router,
+    ...Object.values(virtual ?? {}).flat(),
+  ])
+  return new Map([...['0.0.0.0', '::', ...shared].map((ip) => [ip, ignoredSource] as const), ...hostAddresses])
+}
+
+function portLabels(traffic: Traffic): readonly string[] {
+  if (!('ports' in traffic)) return [traffic.protocol]
+  return traffic.ports.map((port) => `${traffic.protocol} ${typeof port === 'number' ? port : port.join('–')}`)
+}
+
+/** The permissions in `other` that `baseline` lacks. Omits those that `baseline` already grants to any source. */
+function addedPermissions(baseline: Permissions, other: Permissions): readonly Permission[] {
+  const has = (permission: Permission) => baseline.has(JSON.stringify([permission.from, permission.to, permission.at]))
+  return [...other.values()].filter((permission) => !has(permission) && !has({ ...permission, from: anySourceLabel }))
+}
+
+/** Merges permissions into as few equivalent rules as possible. */
+function mergeIntoRules(permissions: readonly Permission[]): readonly ReachabilityRule[] {
+  const unmerged = permissions.map(({ from, to, at }): ReachabilityRule => ({ from: [from], to: [to], at: [at] }))
+  const merged = (['at', 'to', 'from'] as const).reduce(mergeOnField, unmerged)
+  const others = merged.filter(({ from, to }) => from.length > 1 || to.length > 1 || from[0] !== to[0])
+  return others.toSorted(
+    (a, b) => exposureRank(b) - exposureRank(a) || (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1),
+  )
+}
+
+function mergeOnField(rules: readonly ReachabilityRule[], field: keyof ReachabilityRule): readonly ReachabilityRule[] {
+  const found = new Map<string, ReachabilityRule>()
+  for (const rule of rules) {
+    const key = JSON.stringify({ ...rule, [field]: null })
+    const existing = found.get(key)
+    found.set(
+      key,
+      existing === undefined ? rule : { ...existing, [field]: [...existing[field], ...rule[field]].toSorted() },
+    )
+  }
+  return [...found.values()]
+}
+
+/** 2: from anywhere. 1: from an address that belongs to no host. 0: from hosts of the lab. */
+function exposureRank({ from }: ReachabilityRule): number {
+  if (from.includes(anySourceLabel)) return 2
+  return from.some((source) => /[.:]/.test(source)) ? 1 : 0
+}

@@ -1,0 +1,122 @@
+/** The built-in checks that a lab's requirements can use, as described in base.schema.json. */
+import { selectHosts, listNodes, type RequirementVerdict } from '../../../renderers/renderer.ts'
+import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
+import { joinWithHasOrHave } from './has-or-have.ts'
+import { type NetworkRequirement, checkNetworkRequirement, unknownHostVerdict } from './network-requirement.ts'
+import { matchesGroupName, type RequirementContext } from './requirement-context.ts'
+
+/** The argument type of each check. */
+interface CheckArguments {
+  readonly nodes: number | { readonly atLeast: number }
+  readonly hosted: 'external'
+  readonly network: NetworkRequirement
+  readonly quorum: readonly string[]
+  readonly survives: 'any-one-node'
+  readonly replicated: string
+  readonly tagged: string
+  readonly manual: { readonly by: string; readonly on: string }
+}
+
+export const builtinRequirementChecks: {
+  readonly [Name in keyof CheckArguments]: (
+    argument: CheckArguments[Name],
+    scene: RequirementContext,
+  ) => RequirementVerdict
+} = {
+  nodes: checkNodeCount,
+  hosted: checkHosted,
+  network: checkNetworkRequirement,
+  quorum: checkQuorum,
+  survives: checkSurvivesNodeFailure,
+  replicated: checkReplicated,
+  tagged: checkTagged,
+  manual: ({ by, on }) => ({ holds: true, found: `${by} looked on ${on}`, help: '' }),
+}
+
+function checkNodeCount(argument: CheckArguments['nodes'], { lab }: RequirementContext): RequirementVerdict {
+  const count = listNodes(lab).length
+  const holds = typeof argument === 'number' ? count === argument : count >= argument.atLeast
+  const wanted = typeof argument === 'number' ? String(argument) : `${argument.atLeast} or more`
+  const found = `the lab has ${count} ${count === 1 ? 'node' : 'nodes'}`
+  return { holds, found, help: `the requirement wants ${wanted}: add or remove nodes, or change it` }
+}
+
+function checkHosted(_: CheckArguments['hosted'], { lab }: RequirementContext): RequirementVerdict {
+  const { network } = lab.management
+  const privateAddresses = listNodes(lab).flatMap(({ name, addresses }) =>
+    (addresses[network]?.addresses ?? []).filter(({ ip }) => isPrivateAddress(ip)).map(({ ip }) => ({ name, ip })),
+  )
+  const [first] = privateAddresses
+  if (first === undefined)
+    return { holds: true, found: `the nodes have public addresses only in "${network}"`, help: '' }
+  const found = `${first.name} has the private address ${first.ip} in "${network}"`
+  return { holds: false, found, help: 'give it a public address, or have a person check it (manual:)' }
+}
+
+function checkQuorum(argument: CheckArguments['quorum'], { lab, groups }: RequirementContext): RequirementVerdict {
+  const unknown = unknownHostVerdict(lab, argument)
+  if (unknown !== null) return unknown
+  const wanted = selectHosts(lab, argument).map(({ name }) => name)
+  const all = [...groups.values()].filter(({ kind }) => kind === 'quorum')
+  const candidates = all.map(({ id, members }) => {
+    const voters = new Set(members.filter(({ votes }) => votes > 0).map(({ host }) => host))
+    return { id, without: wanted.filter((name) => !voters.has(name)) }
+  })
+  const best = candidates.toSorted((a, b) => a.without.length - b.without.length)[0]
+  if (best === undefined) {
+    return {
+      holds: false,
+      found: 'no service of this lab has a quorum',
+      help: 'add one, such as services/corosync.yaml',
+    }
+  }
+  if (best.without.length === 0) return { holds: true, found: `${wanted.join(', ')} vote in ${best.id}`, help: '' }
+  const help = `let ${best.without.join(', ')} join ${best.id}`
+  return { holds: false, found: `${joinWithHasOrHave(best.without)} no vote in ${best.id}`, help }
+}
+
+function checkSurvivesNodeFailure(
+  _: CheckArguments['survives'],
+  { lab, hostFailures }: RequirementContext,
+): RequirementVerdict {
+  const all = listNodes(lab)
+  if (all.length < 2) return { holds: false, found: 'the lab has no second node', help: 'add one below nodes/' }
+  const outages = hostFailures().filter(({ kind, outcome }) => kind === 'node' && outcome === 'outage')
+  const [first] = outages
+  const [fix] = first?.fixes ?? []
+  if (first === undefined || fix === undefined) {
+    return { holds: true, found: `any one of the ${all.length} nodes may fail`, help: '' }
+  }
+  const failed = first.groups.filter(({ margin }) => margin < 0).map(({ group }) => group)
+  const found = `a failure of ${first.hosts.join(', ')} would stop ${failed.join(', ')}: ${fix.message}`
+  return { holds: false, found, help: `${fix.help} (${fix.at.file}); "quorate failures" shows everything` }
+}
+
+function checkReplicated(
+  argument: CheckArguments['replicated'],
+  { hostFailures }: RequirementContext,
+): RequirementVerdict {
+  const affected = hostFailures().flatMap(({ hosts, groups }) =>
+    groups
+      .filter(({ group }) => matchesGroupName(group, argument))
+      .map((capacity) => ({ ...capacity, host: hosts.join(', ') })),
+  )
+  if (affected.length === 0) {
+    return {
+      holds: false,
+      found: `the lab runs no service "${argument}"`,
+      help: 'name a service that the lab runs',
+    }
+  }
+  const failed = affected.find(({ margin }) => margin < 0)
+  if (failed === undefined) return { holds: true, found: `${argument} keeps running whichever host fails`, help: '' }
+  const found = `a failure of ${failed.host} would stop ${failed.group}`
+  return { holds: false, found, help: 'set it up on another node as well; "quorate failures" shows where' }
+}
+
+function checkTagged(argument: CheckArguments['tagged'], { lab }: RequirementContext): RequirementVerdict {
+  const names = Object.values(lab.hosts).flatMap(({ name, tags }) => (tags.includes(argument) ? [name] : []))
+  const found =
+    names.length === 0 ? `no host has the tag "${argument}"` : `the tag "${argument}" is on ${names.join(', ')}`
+  return { holds: names.length > 0, found, help: `give a host the tag "${argument}"` }
+}

@@ -1,0 +1,24 @@
+import type { Finding, Lab, Renderer } from '../../../renderers/renderer.ts'
+import type { Requirement } from '../definition/requirement.ts'
+import type { NetworkRequirement } from './network-requirement.ts'
+
+/**
+ * Collects the services' recommendations for the lab. If a recommendation needs a second network but a requirement
+ * restricts the service to one, the help text says to remove that requirement. Pure.
+ */
+export function collectServiceAdvice(
+  lab: Lab,
+  requirements: readonly Requirement[],
+  renderers: readonly Renderer[],
+): readonly Finding[] {
+  const running = renderers.filter(({ service }) => Object.hasOwn(lab.services, service))
+  return running.flatMap(({ service, advice }) => {
+    const conflicting = requirements.find(
+      ({ check, asked }) => check === 'network' && (asked as unknown as NetworkRequirement).onlyFor === service,
+    )
+    const cost = conflicting === undefined ? '' : `, and "onlyFor: ${service}" in requirements.yaml has to go`
+    return (advice?.(lab) ?? []).map(({ takesNetwork, ...finding }) =>
+      takesNetwork === true ? { ...finding, help: `${finding.help}${cost}` } : finding,
+    )
+  })
+}

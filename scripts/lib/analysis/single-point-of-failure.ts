@@ -1,0 +1,110 @@
+/** Warnings that explain why a single failure takes a group down, and where in the lab to fix that. */
+import {
+  warningFinding,
+  hostLabPath,
+  labFile,
+  networkLabPath,
+  listNodes,
+  runsProxmox,
+  serviceLabPath,
+  type Finding,
+  type Group,
+  type Host,
+  type Id,
+  type Json,
+  type Lab,
+  type LabPath,
+} from '../../../renderers/renderer.ts'
+import { failureName, type FailureCase } from './failure-case.ts'
+
+const rule = 'single-point-of-failure'
+
+/** `group` must be a group that `failure` alone takes down. */
+export function singlePointOfFailureWarning(lab: Lab, failure: FailureCase, group: Group): Finding {
+  const hosts = group.members.flatMap(({ host }) => lab.hosts[host] ?? [])
+  const [first] = hosts
+  const service = Object.hasOwn(lab.services, group.id.split('.')[0] ?? '')
+    ? groupLabPath(lab, group.id)
+    : workKeyPath(first)
+  if (first !== undefined && group.id === `guest@${first.name}`) {
+    const message = `${first.name} runs on ${first.guest?.node ?? ''} only, and the lab names no other guest that does the same work`
+    const secondGuestHelp = 'set up a second guest on another node, and give both the same word:  work: desktop'
+    const canFailOver =
+      first.guest?.lossMinutes === undefined && listNodes(lab).filter((node) => runsProxmox(node)).length > 1
+    const help = canFailOver
+      ? `add  survives: { node: 15m }  so that another node starts it; or ${secondGuestHelp}`
+      : secondGuestHelp
+    return warningFinding(rule, hostLabPath(first, 'node'), message, help)
+  }
+  if (group.kind === 'quorum') {
+    const help = group.waysOut?.join('; ') ?? 'add a vote: another node, or a quorum device'
+    return warningFinding(
+      rule,
+      service,
+      `${group.id} loses its quorum without the votes of ${failureName(failure)}`,
+      help,
+    )
+  }
+  if (hosts.length === 1 && first !== undefined) {
+    const message = `only ${first.name} provides ${group.id}`
+    return warningFinding(rule, service, message, 'set it up on another node as well')
+  }
+  const guest = hosts.findLast((host) => host.guest !== null)
+  const nodes = new Set(hosts.map(physicalNode))
+  if (guest !== undefined && nodes.size === 1) {
+    const message = `${hosts.map(({ name }) => name).join(' and ')}, which provide ${group.id}, are on the same node`
+    return warningFinding(rule, hostLabPath(guest, 'node'), message, `move ${guest.name} to another node`)
+  }
+  const message = `without ${failureName(failure)}, too few hosts are left for ${group.id}`
+  return warningFinding(rule, service, message, `add hosts that do not depend on ${failureName(failure)}`)
+}
+
+export function singleNodeWarning(node: Host): Finding {
+  const message = `${node.name} is the only node, so everything stops with it`
+  return warningFinding(rule, hostLabPath(node), message, 'add nodes, or keep backups on another machine')
+}
+
+/** `groups` are the groups that go down if the whole network fails. */
+export function singleNetworkWarnings(network: string, groups: readonly Group[]): readonly Finding[] {
+  if (groups.length === 0) return []
+  const names = groups.map(({ id }) => id)
+  const shown = names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
+  const message = `${shown} depend${names.length === 1 ? 's' : ''} only on the network "${network}"`
+  return [
+    warningFinding(
+      rule,
+      networkLabPath(network),
+      message,
+      'add a second network for them, where the service can use one',
+    ),
+  ]
+}
+
+function physicalNode({ name, guest }: Host): string {
+  return guest?.node ?? name
+}
+
+/** For guests that belong to no service, points at the `work` key of the first guest. */
+function workKeyPath(first: Host | undefined): LabPath {
+  return first === undefined ? { file: labFile, path: [] } : hostLabPath(first, 'work')
+}
+
+/**
+ * Where the group is defined. For "keepalived.services" that is the key "services" in services/keepalived.yaml, if it
+ * exists.
+ */
+function groupLabPath({ services }: Lab, group: Id): LabPath {
+  const [service = '', ...name] = group.split('.')
+  return serviceLabPath(service, ...(findKeyPath(services[service] ?? null, name.join('.')) ?? []))
+}
+
+/** The path to the key called `name`, including that key. */
+function findKeyPath(value: Json, name: string): readonly string[] | null {
+  if (value === null || typeof value !== 'object' || Array.isArray(value)) return null
+  if (Object.hasOwn(value, name)) return [name]
+  for (const [key, inner] of Object.entries(value as Readonly<Record<string, Json>>)) {
+    const path = findKeyPath(inner, name)
+    if (path !== null) return [key, ...path]
+  }
+  return null
+}

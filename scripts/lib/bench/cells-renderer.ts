@@ -1,0 +1,99 @@
+/**
+ * A renderer for synthetic labs that gives each cell its own quorum. The corosync renderer supports only one cluster
+ * per lab, so it cannot model many cells. This renderer provides what the planner needs and configures no real daemon.
+ */
+import {
+  networkAttachmentId,
+  serviceDefinition,
+  serviceLabPath,
+  type Lab,
+  type PerHost,
+  type Renderer,
+} from '../../../renderers/renderer.ts'
+
+type CellSettings = { readonly cell: string; readonly network: string; readonly hosts: readonly string[] }
+
+type CellsService = Readonly<Record<string, { readonly network: string; readonly hosts: readonly string[] }>>
+
+export const benchCellsRenderer: Renderer<CellSettings> = {
+  service: 'cells',
+  version: 1,
+  schema: {
+    title: 'cells',
+    description: 'Hosts that vote together, by cell.',
+    type: 'object',
+    additionalProperties: {
+      type: 'object',
+      description: 'One cell.',
+      additionalProperties: false,
+      required: ['network', 'hosts'],
+      properties: {
+        network: { title: 'Network', description: 'What carries its votes.', type: 'string' },
+        hosts: {
+          title: 'Hosts',
+          description: 'Its members.',
+          type: 'array',
+          items: { type: 'string', description: 'A host.' },
+        },
+      },
+    },
+  },
+  problems: () => [],
+  settings,
+  parts: (host, { cell, hosts }) => [
+    {
+      id: 'cells',
+      layer: 8,
+      reach: 'host',
+      files: [
+        {
+          path: '/etc/cells/members.conf',
+          mode: '0644',
+          owner: 'root:root',
+          store: 'disk',
+          text: [`cell ${cell}\n${hosts.map((member) => `member ${member}\n`).join('')}`],
+          from: [serviceLabPath('cells', cell)],
+          onChange: {
+            acts: [{ unit: 'cells.service', do: 'restart' }],
+            interrupts: [`cells.${cell}@${host}`],
+            maxSeconds: 5,
+          },
+        },
+      ],
+      onRemove: { acts: [], interrupts: [`cells.${cell}@${host}`], maxSeconds: 5 },
+      needs: { packages: {}, directories: [] },
+      check: [],
+      probe: [],
+    },
+  ],
+  groups: (all) =>
+    [...new Map(Object.values(all).map((cellSettings) => [cellSettings.cell, cellSettings]))].map(([, cellSettings]) =>
+      quorumGroup(cellSettings),
+    ),
+  transition: () => ({ kind: 'rolling' }),
+}
+
+function settings(lab: Lab): PerHost<CellSettings> {
+  const cells = Object.entries(serviceDefinition<CellsService>(lab, 'cells') ?? {})
+  return Object.fromEntries(
+    cells.flatMap(([cell, { network, hosts }]) => hosts.map((host) => [host, { cell, network, hosts }] as const)),
+  )
+}
+
+function quorumGroup({ cell, network, hosts }: CellSettings) {
+  return {
+    id: `cells.${cell}`,
+    kind: 'quorum' as const,
+    minimum: Math.floor(hosts.length / 2) + 1,
+    soakSeconds: 15,
+    members: hosts.map((host) => ({
+      id: `cells.${cell}@${host}`,
+      host,
+      votes: 1,
+      needs: [[networkAttachmentId(network, host)]],
+      provides: [],
+      up: [],
+    })),
+    agree: [],
+  }
+}

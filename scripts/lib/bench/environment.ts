@@ -1,0 +1,110 @@
+/**
+ * The benchmark environment: real OpenSSH servers on loopback, latency proxies in front of them, and a lab in its own
+ * Git repository.
+ */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir, userInfo } from 'node:os'
+import { dirname, join } from 'node:path'
+import type { BenchEndpoint, BenchKeyFiles } from './ssh-baseline.ts'
+import { generateSingleServiceLab } from './synthetic-labs.ts'
+import { startOpenSshServers } from './openssh-servers.ts'
+import { startLatencyProxy } from './latency-proxy.ts'
+import { runBenchProgram } from './run-program.ts'
+import { createInstalledLauncher } from './installed-launcher.ts'
+
+export interface BenchEnvironment {
+  /** Path of the lab folder. */
+  readonly lab: string
+  readonly folder: string
+  /** Path of the script that the `quorate` command runs. */
+  readonly launcher: string
+  readonly keys: BenchKeyFiles
+  /** The hosts' SSH endpoints, either direct or through the latency proxies. */
+  endpoints(route: BenchRoute): readonly BenchEndpoint[]
+  /** The input for `bench-part`. */
+  sshAccess(route: BenchRoute): BenchSshAccess
+  /** Writes the given edition of the lab and commits it. */
+  commitEdition(edition: 0 | 1): Promise<void>
+  /** The systemctl calls on a host, in order. */
+  systemctlCalls(host: string): readonly string[]
+  /** Total round trips through the proxies so far, for all hosts. */
+  roundTrips(): number
+  close(): Promise<void>
+}
+
+export type BenchRoute = 'straight' | 'delayed'
+
+/** The loopback port for each address in the lab, and the keys needed to connect. */
+export interface BenchSshAccess {
+  readonly ports: Readonly<Record<string, number>>
+  readonly knownHosts: string
+  readonly identity: string
+}
+
+/** Starts the given number of hosts. `delayMs` is added to every message on the delayed route. */
+export async function startBenchEnvironment(hosts: number, delayMs: number): Promise<BenchEnvironment> {
+  const addresses = Object.fromEntries(
+    Array.from({ length: hosts }, (_, index) => [`h${index + 1}`, `192.0.2.${index + 1}`] as const),
+  )
+  const servers = await startOpenSshServers(addresses, ['etc/agent'])
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-bench-'))
+  const proxies = await Promise.all(
+    Object.values(addresses).map((address) => startLatencyProxy(servers.port(address), delayMs)),
+  )
+  const routePorts = (route: BenchRoute): readonly number[] => {
+    if (route === 'straight') return Object.values(addresses).map((address) => servers.port(address))
+    return proxies.map(({ port }) => port)
+  }
+  const cleanUp = () => rmSync(folder, { recursive: true, force: true })
+  process.once('exit', cleanUp)
+  const knownHosts = join(folder, 'known_hosts')
+  writeFileSync(knownHosts, knownHostsByName(servers.knownHosts, addresses))
+  const lab = join(folder, 'repository', 'lab')
+  mkdirSync(lab, { recursive: true })
+  const git = (...args: readonly string[]) =>
+    runBenchProgram('git', ['-c', 'user.name=bench', '-c', 'user.email=bench@localhost', ...args], {
+      cwd: dirname(lab),
+    })
+  await git('init', '-q', '-b', 'main')
+  return {
+    lab,
+    folder,
+    launcher: createInstalledLauncher(folder),
+    keys: { identity: servers.identity, knownHosts },
+    endpoints: (route) =>
+      Object.keys(addresses).map((host, index) => ({
+        host,
+        port: routePorts(route)[index] ?? 0,
+        root: servers.root(host),
+      })),
+    sshAccess: (route) => ({
+      ports: Object.fromEntries(
+        Object.values(addresses).map((address, index) => [address, routePorts(route)[index] ?? 0]),
+      ),
+      knownHosts: servers.knownHosts,
+      identity: servers.identity,
+    }),
+    async commitEdition(edition) {
+      for (const { path, text } of generateSingleServiceLab(addresses, userInfo().username, edition)) {
+        mkdirSync(dirname(join(lab, path)), { recursive: true })
+        writeFileSync(join(lab, path), text)
+      }
+      await git('add', '-A')
+      await git('commit', '-q', '--allow-empty', '-m', `edition ${edition}`)
+    },
+    systemctlCalls: (host) => servers.systemctlCalls(host),
+    roundTrips: () => proxies.reduce((total, proxy) => total + proxy.roundTrips(), 0),
+    async close() {
+      await Promise.all(proxies.map((proxy) => proxy.close()))
+      await servers.close()
+      process.off('exit', cleanUp)
+      cleanUp()
+    },
+  }
+}
+
+/** Rewrites known_hosts to list host names instead of addresses. */
+function knownHostsByName(knownHosts: string, addresses: Readonly<Record<string, string>>): string {
+  const names = new Map(Object.entries(addresses).map(([host, address]) => [address, host]))
+  return knownHosts.replaceAll(/^\S+/gm, (address) => names.get(address) ?? address)
+}

@@ -1,0 +1,198 @@
+/**
+ * Runs one real OpenSSH server per host on loopback. Each host has a folder as its root directory and fake systemd
+ * tools on its PATH.
+ */
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { connect, createServer, type AddressInfo } from 'node:net'
+import { tmpdir, userInfo } from 'node:os'
+import { join } from 'node:path'
+import type { Duplex } from 'node:stream'
+
+export const sshdPath = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSync(path)) ?? null
+
+export interface OpenSshServers {
+  /** Connects to the host that has this address in the lab. */
+  dial(address: string, port: number): Promise<Duplex>
+  /** Maps an address in the lab to its port on 127.0.0.1. */
+  port(address: string): number
+  /** Path of the client's private key. */
+  readonly identity: string
+  readonly knownHosts: string
+  readonly privateKey: string
+  root(host: string): string
+  /** The arguments of the systemctl calls on the host, excluding status queries. */
+  systemctlCalls(host: string): readonly string[]
+  close(): Promise<void>
+}
+
+/** `hosts` maps each host name to its address in the lab. `folders` are created on every host. */
+export async function startOpenSshServers(
+  hosts: Readonly<Record<string, string>>,
+  folders: readonly string[],
+): Promise<OpenSshServers> {
+  const base = mkdtempSync(join(tmpdir(), 'quorate-openssh-'))
+  // sshd refuses logins without this folder, which Debian's unit normally creates. It is never removed, because another
+  // server may need it by then.
+  if (userInfo().uid === 0) mkdirSync('/run/sshd', { mode: 0o755, recursive: true })
+  generateKey(join(base, 'client'))
+  const servers: { readonly child: ChildProcess; readonly gone: Promise<void> }[] = []
+  const ports = new Map<string, number>()
+  let knownHosts = ''
+  // Stop the servers even if this process exits early.
+  const cleanUp = () => {
+    for (const { child } of servers) child.kill()
+    rmSync(base, { recursive: true, force: true })
+  }
+  process.once('exit', cleanUp)
+  for (const [host, address] of Object.entries(hosts)) {
+    const root = join(base, host)
+    for (const folder of ['run/systemd/system', 'etc/systemd/system', ...folders])
+      mkdirSync(join(root, folder), { recursive: true })
+    writeFakePrograms(base, host)
+    generateKey(join(base, `${host}.key`))
+    const port = await findFreePort()
+    writeFileSync(join(base, `${host}.conf`), sshdConfig(base, host, port))
+    const child = spawn(sshdPath ?? '', ['-D', '-e', '-f', join(base, `${host}.conf`)], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    })
+    let errors = ''
+    child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()))
+    servers.push({ child, gone: new Promise((resolve) => child.once('close', () => resolve())) })
+    await waitForSshdPort(port, () => errors)
+    assertSandboxRoot(port, join(base, 'client'), root)
+    ports.set(address, port)
+    knownHosts += `${address} ${readFileSync(join(base, `${host}.key.pub`), 'utf8')}`
+  }
+  return {
+    port: (address) => ports.get(address) ?? 1,
+    identity: join(base, 'client'),
+    dial: (address) =>
+      new Promise((resolve, reject) => {
+        const socket = connect({ host: '127.0.0.1', port: ports.get(address) ?? 1, noDelay: true })
+        socket.once('connect', () => resolve(socket))
+        socket.once('error', reject)
+      }),
+    knownHosts,
+    privateKey: readFileSync(join(base, 'client'), 'utf8'),
+    root: (host) => join(base, host),
+    systemctlCalls: (host) =>
+      existsSync(join(base, `${host}.told`))
+        ? readFileSync(join(base, `${host}.told`), 'utf8')
+            .split('\n')
+            .slice(0, -1)
+        : [],
+    async close() {
+      process.off('exit', cleanUp)
+      for (const { child } of servers) child.kill()
+      await Promise.all(servers.map(({ gone }) => gone))
+      // Retry, because a process started by a session may briefly outlive its server.
+      rmSync(base, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 })
+    },
+  }
+}
+
+function sshdConfig(base: string, host: string, port: number): string {
+  return [
+    `Port ${port}`,
+    'ListenAddress 127.0.0.1',
+    `HostKey ${join(base, `${host}.key`)}`,
+    `AuthorizedKeysFile ${join(base, 'client.pub')}`,
+    'PasswordAuthentication no',
+    'KbdInteractiveAuthentication no',
+    'PermitRootLogin prohibit-password',
+    'StrictModes no',
+    'UsePAM no',
+    'PidFile none',
+    'LogLevel ERROR',
+    'Subsystem sftp internal-sftp',
+    // bash reads ~/.bashrc for every command from sshd, except in a nested shell. SHLVL=1 keeps that file out of the
+    // measurement.
+    `SetEnv SHLVL=1 QUORATE_ROOT=${join(base, host)} PATH=${join(base, `${host}.bin`)}:/usr/bin:/bin`,
+    '',
+  ].join('\n')
+}
+
+/**
+ * Throws unless commands on this server get `root` as their QUORATE_ROOT. Without that variable, the host script would
+ * change the machine that runs the benchmark. Note that sshd ignores every `SetEnv` line except the first.
+ */
+export function assertSandboxRoot(port: number, identity: string, root: string): void {
+  const options = [
+    'BatchMode=yes',
+    'StrictHostKeyChecking=no',
+    'UserKnownHostsFile=/dev/null',
+    'LogLevel=ERROR',
+  ].flatMap((option) => ['-o', option])
+  const actualRoot = execFileSync(
+    'ssh',
+    ['-F', 'none', '-i', identity, '-p', String(port), ...options, '127.0.0.1', 'printf %s "$QUORATE_ROOT"'],
+    { encoding: 'utf8' },
+  )
+  if (actualRoot !== root)
+    throw new Error(
+      `Commands by the sshd on port ${port} have ${actualRoot === '' ? "this machine's own /" : actualRoot} as their root, not ${root}`,
+    )
+}
+
+/** The path of a host's fake systemctl. `root` is the host's root directory. */
+export function fakeSystemctlPath(root: string): string {
+  return `${root}.bin/systemctl`
+}
+
+/** Fakes as much of systemd as a deployment needs. Every unit is healthy, and timers are accepted but never fire. */
+function writeFakePrograms(base: string, host: string): void {
+  const bin = join(base, `${host}.bin`)
+  mkdirSync(bin)
+  const programs = {
+    systemctl: `case $1 in
+is-active | is-enabled) case $2 in missing*) exit 3 ;; esac; exit 0 ;;
+is-failed) echo active; exit 1 ;;
+show) printf '%s\\n' Type=notify ActiveState=active ConditionResult=yes InvocationID=1f; exit 0 ;;
+esac
+echo "$*" >>'${join(base, `${host}.told`)}'`,
+    'systemd-run': 'exit 0',
+    // A rollback must never restore the network settings of the machine that runs these servers.
+    ip: 'exit 0',
+    nft: 'exit 0',
+    wg: 'exit 0',
+  }
+  for (const [name, script] of Object.entries(programs)) {
+    writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`)
+    chmodSync(join(bin, name), 0o755)
+  }
+}
+
+function generateKey(file: string): void {
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', file])
+}
+
+/** Returns an unused TCP port on 127.0.0.1. */
+export function findFreePort(): Promise<number> {
+  return new Promise((resolve) => {
+    const server = createServer().listen(0, '127.0.0.1', () => {
+      const { port } = server.address() as AddressInfo
+      server.close(() => resolve(port))
+    })
+  })
+}
+
+/**
+ * Waits until a port on 127.0.0.1 accepts connections. `errors` supplies the server's error output for the timeout
+ * message.
+ */
+export async function waitForSshdPort(port: number, errors: () => string): Promise<void> {
+  for (let attempt = 0; attempt < 200; attempt += 1) {
+    const open = await new Promise<boolean>((resolve) => {
+      const socket = connect({ host: '127.0.0.1', port })
+      socket.once('connect', () => {
+        socket.destroy()
+        resolve(true)
+      })
+      socket.once('error', () => resolve(false))
+    })
+    if (open) return
+    await new Promise((resolve) => setTimeout(resolve, 25))
+  }
+  throw new Error(`sshd does not answer on port ${port}: ${errors()}`)
+}

@@ -1,0 +1,39 @@
+/**
+ * Times the stages of a preview: checking and rendering both revisions, comparing them, building the diff and planning.
+ */
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { compareRenderings } from '../bundle/compare.ts'
+import { diffChanges } from '../bundle/diff.ts'
+import { renderLab } from '../bundle/render.ts'
+import type { Rendering } from '../bundle/rendering.ts'
+import { buildLabDefinition } from '../definition/definition.ts'
+import type { LabSource } from '../definition/read-sources.ts'
+import { planRollout } from '../rollout/plan.ts'
+
+/** Milliseconds per stage, for both revisions together. */
+export type PreviewStageTimes = Readonly<Record<'check' | 'render' | 'compare' | 'diff' | 'plan', number>>
+
+/** Runs every stage of a preview once. `now` is a monotonic clock in milliseconds. */
+export function timePreviewStages(
+  sides: readonly [before: readonly LabSource[], after: readonly LabSource[]],
+  renderers: readonly Renderer[],
+  now: () => number,
+): PreviewStageTimes {
+  const spent = { check: 0, render: 0, compare: 0, diff: 0, plan: 0 }
+  const measure = <T>(stage: keyof PreviewStageTimes, work: () => T): T => {
+    const start = now()
+    const result = work()
+    spent[stage] += now() - start
+    return result
+  }
+  const [before, after] = sides.map((sources): Rendering => {
+    const { lab, problems, secrets } = measure('check', () => buildLabDefinition(sources, 'lab', renderers))
+    if (lab === null) throw new Error(`the lab is not sound: ${problems[0]?.file}: ${problems[0]?.message}`)
+    return measure('render', () => renderLab(lab, renderers, secrets.fingerprints).rendering)
+  }) as [Rendering, Rendering]
+  const changes = measure('compare', () => compareRenderings(before, after))
+  measure('diff', () => diffChanges(before, after, changes))
+  const result = measure('plan', () => planRollout(before, after, changes, renderers, { last: [] }))
+  if (result.kind !== 'rollout') throw new Error(`there is no rollout: ${result.refusals[0]?.why}`)
+  return spent
+}

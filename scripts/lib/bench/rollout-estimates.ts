@@ -1,0 +1,88 @@
+/** Estimates the steps and duration of typical changes to the example lab, using only the planner and no hosts. */
+import { join } from 'node:path'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { compareRenderings } from '../bundle/compare.ts'
+import { emptyRendering, renderLab } from '../bundle/render.ts'
+import type { Rendering } from '../bundle/rendering.ts'
+import { loadRenderers } from '../definition/load-renderers.ts'
+import { buildLabDefinition } from '../definition/definition.ts'
+import { readLabSources, type LabSource } from '../definition/read-sources.ts'
+import { estimateRolloutSeconds } from '../rollout/duration.ts'
+import { listJumpHosts } from '../rollout/planner-options.ts'
+import { planRollout } from '../rollout/plan.ts'
+import { packageRoot } from '../roots.ts'
+import { hostWorkloads, type HostWorkload } from './workloads.ts'
+
+export interface RolloutEstimate {
+  readonly name: string
+  /** The number of hosts that are written to. */
+  readonly hosts: number
+  readonly steps: number
+  readonly waves: number
+  /** Estimated duration if nothing fails. */
+  readonly seconds: number
+  /** Ansible's time for the same files and units, one host at a time. Absent if not measured. */
+  readonly ansibleSeconds?: number
+}
+
+export interface BenchmarkRollout extends RolloutEstimate {
+  /** One entry for each host that is written to. */
+  readonly workloads: readonly HostWorkload[]
+}
+
+type Edit = (sources: readonly LabSource[]) => readonly LabSource[]
+
+const edits: Readonly<Record<string, Edit>> = {
+  'smaller packets in a VPN': editFile('networks.yaml', (text) => text.replace('mtu: 1400', 'mtu: 1380')),
+  'a kernel variable on all hosts': editFile(
+    'services/sysctl.yaml',
+    (text) => `${text}values: { all: { net.ipv4.tcp_mtu_probing: 1 } }\n`,
+  ),
+  'one more guest': (sources) => [
+    ...sources,
+    ...sources
+      .filter(({ path }) => path === 'guests/vdi2.yaml')
+      .map(({ text }) => ({
+        path: 'guests/vdi3.yaml',
+        text: text.replace('vmid: 122', 'vmid: 123').replace('10.0.1.22', '10.0.1.23'),
+      })),
+  ],
+}
+
+export async function planBenchmarkRollouts(): Promise<readonly BenchmarkRollout[]> {
+  const renderers = await loadRenderers(packageRoot)
+  const sources = readLabSources(join(packageRoot, 'lab'))
+  const current = renderSources(sources, renderers)
+  return [
+    estimateRollout('the first deployment', emptyRendering(current.lab), current, renderers),
+    ...Object.entries(edits).map(([name, edit]) =>
+      estimateRollout(name, current, renderSources(edit(sources), renderers), renderers),
+    ),
+  ]
+}
+
+function editFile(path: string, change: (text: string) => string): Edit {
+  return (sources) =>
+    sources.map((source) => (source.path === path ? { ...source, text: change(source.text) } : source))
+}
+
+function renderSources(sources: readonly LabSource[], renderers: readonly Renderer[]): Rendering {
+  const { lab, problems, secrets } = buildLabDefinition(sources, 'lab', renderers)
+  if (lab === null) throw new Error(`the lab is not sound: ${problems[0]?.file}: ${problems[0]?.message}`)
+  return renderLab(lab, renderers, secrets.fingerprints).rendering
+}
+
+function estimateRollout(
+  name: string,
+  before: Rendering,
+  after: Rendering,
+  renderers: readonly Renderer[],
+): BenchmarkRollout {
+  const result = planRollout(before, after, compareRenderings(before, after), renderers, { last: listJumpHosts(after) })
+  if (result.kind === 'refused') throw new Error(`${name} has no rollout: ${result.refusals[0]?.why}`)
+  const { waves } = result.rollout
+  const steps = waves.flat()
+  const workloads = hostWorkloads(result.rollout, after)
+  const seconds = estimateRolloutSeconds({ waves })
+  return { name, hosts: workloads.length, steps: steps.length, waves: waves.length, seconds, workloads }
+}

@@ -1,0 +1,107 @@
+/**
+ * Baselines for the benchmark: the same work done with plain ssh and sftp on all hosts in parallel, without any safety
+ * checks.
+ */
+import { writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { benchFilesPerHost } from './synthetic-labs.ts'
+import { runBenchProgram } from './run-program.ts'
+
+/** The SSH endpoint of one benchmark host. */
+export interface BenchEndpoint {
+  readonly host: string
+  /** Port on 127.0.0.1. */
+  readonly port: number
+  /** The folder that serves as the host's root directory. */
+  readonly root: string
+}
+
+export interface BenchKeyFiles {
+  /** Path of the private key. */
+  readonly identity: string
+  /** Path of a known_hosts file that lists each host by name. */
+  readonly knownHosts: string
+}
+
+/** Runs `ssh host true` on all hosts in parallel. */
+export async function runSshBaseline(endpoints: readonly BenchEndpoint[], keys: BenchKeyFiles): Promise<void> {
+  await Promise.all(
+    endpoints.map((endpoint) =>
+      runBenchProgram('ssh', [...benchSshOptions(endpoint, keys), '-p', `${endpoint.port}`, '127.0.0.1', 'true']),
+    ),
+  )
+}
+
+const loginScript = `const [library, identity, ...ports] = process.argv.slice(1)
+for (const port of ports) {
+  const client = new (require(library).Client)()
+  client.on('ready', () => client.setNoDelay().exec('true', (_, channel) => channel.resume().on('close', () => client.end())))
+  client.connect({ host: '127.0.0.1', port, username: os.userInfo().username, privateKey: fs.readFileSync(identity) }).setNoDelay()
+}`
+
+/** Runs `true` on all hosts from a minimal Node.js program that uses the same SSH library as quorate. */
+export async function runNodeJsBaseline(
+  endpoints: readonly BenchEndpoint[],
+  { identity }: BenchKeyFiles,
+): Promise<void> {
+  const library = createRequire(import.meta.url).resolve('ssh2')
+  await runBenchProgram(process.execPath, [
+    '-e',
+    loginScript,
+    library,
+    identity,
+    ...endpoints.map(({ port }) => String(port)),
+  ])
+}
+
+/**
+ * Uploads the agent's files with `sftp`, then runs `ssh host systemctl restart`, on all hosts in parallel. The files to
+ * upload are created in `folder`.
+ */
+export async function runUploadBaseline(
+  endpoints: readonly BenchEndpoint[],
+  keys: BenchKeyFiles,
+  folder: string,
+  edition: number,
+): Promise<void> {
+  await Promise.all(
+    endpoints.map(async (endpoint) => {
+      const options = benchSshOptions(endpoint, keys)
+      const puts = Array.from({ length: benchFilesPerHost }, (_, file) => {
+        const path = join(folder, `${endpoint.host}-${file}`)
+        writeFileSync(path, benchFileContent(edition))
+        return `put ${path} ${join(endpoint.root, 'etc/agent', `floor-${file}.conf`)}\n`
+      })
+      await runBenchProgram('sftp', [...options, '-q', '-b', '-', '-P', `${endpoint.port}`, '127.0.0.1'], {
+        stdin: puts.join(''),
+      })
+      await runBenchProgram('ssh', [
+        ...options,
+        '-p',
+        `${endpoint.port}`,
+        '127.0.0.1',
+        'systemctl restart agent.service',
+      ])
+    }),
+  )
+}
+
+/** Content for a baseline upload, about the size of an agent file in the synthetic lab. */
+export function benchFileContent(edition: number): string {
+  return `${'setting = 1\n'.repeat(60)}edition = ${edition}\n`
+}
+
+export function benchSshOptions({ host }: BenchEndpoint, { identity, knownHosts }: BenchKeyFiles): readonly string[] {
+  const settings = {
+    IdentityFile: identity,
+    IdentitiesOnly: 'yes',
+    UserKnownHostsFile: knownHosts,
+    GlobalKnownHostsFile: '/dev/null',
+    HostKeyAlias: host,
+    StrictHostKeyChecking: 'yes',
+    BatchMode: 'yes',
+    LogLevel: 'ERROR',
+  }
+  return ['-F', '/dev/null', ...Object.entries(settings).flatMap(([name, value]) => ['-o', `${name}=${value}`])]
+}

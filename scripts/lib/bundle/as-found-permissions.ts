@@ -1,0 +1,67 @@
+/** Records the modes and owners that the files in as-found/ have on their hosts, because git stores neither. */
+import { asFoundFolder, type Finding } from '../../../renderers/renderer.ts'
+import { warningFinding, errorFinding } from '../../../renderers/shared/model/findings.ts'
+
+export interface FilePermissions {
+  /** Four octal digits. */
+  readonly mode: string
+  /** For example "root:root". */
+  readonly owner: string
+}
+
+/** Cannot collide with a host's folder, because no host has this name. */
+export const permissionsFileName = 'access.txt'
+
+const heading = '# Files that have another mode or owner on their hosts than the lab would give them. They keep it.\n'
+
+/** `permissions` is keyed by host and path, such as "pve1/etc/keepalived/keepalived.conf". */
+export function formatPermissionsFile(permissions: Readonly<Record<string, FilePermissions>>): string {
+  const lines = Object.entries(permissions).map(([name, { mode, owner }]) => `${mode} ${owner} ${name}\n`)
+  return `${heading}${lines.join('')}`
+}
+
+interface PermissionLine {
+  readonly text: string
+  readonly name: string
+  readonly access: FilePermissions | null
+}
+
+function parseLines(text: string): readonly PermissionLine[] {
+  const lines = text.split('\n').map((line) => line.trim())
+  return lines
+    .filter((line) => line !== '' && !line.startsWith('#'))
+    .map((line) => {
+      const [, mode = '', owner = '', name = ''] = /^(0[0-7]{3})\s+([a-z0-9_-]+:[a-z0-9_-]+)\s+(\S+)$/.exec(line) ?? []
+      return { text: line, name, access: name === '' ? null : { mode, owner } }
+    })
+}
+
+const cache = new WeakMap<object, ReadonlyMap<string, FilePermissions>>()
+
+/** Returns the permissions keyed by host and path. */
+export function asFoundPermissions(asFound: Readonly<Record<string, string>>): ReadonlyMap<string, FilePermissions> {
+  const cached = cache.get(asFound)
+  if (cached !== undefined) return cached
+  const lines = parseLines(asFound[permissionsFileName] ?? '')
+  const permissions = new Map(lines.flatMap(({ name, access }) => (access === null ? [] : [[name, access] as const])))
+  cache.set(asFound, permissions)
+  return permissions
+}
+
+/**
+ * Reports malformed lines, and lines about a file that is not deployed to the host. `written` has the host and path of
+ * every deployed file.
+ */
+export function validatePermissionsFile(
+  asFound: Readonly<Record<string, string>>,
+  written: ReadonlySet<string>,
+): readonly Finding[] {
+  const at = { file: `${asFoundFolder}${permissionsFileName}`, path: [] }
+  return parseLines(asFound[permissionsFileName] ?? '').flatMap(({ text, name, access }) => {
+    const help = 'write MODE OWNER HOST/PATH, for example: 0644 root:root pve1/etc/dnsmasq.conf; or remove the line'
+    if (access === null)
+      return [errorFinding('as-found-access', at, `"${text}" does not say a mode, an owner and a file`, help)]
+    if (Object.hasOwn(asFound, name) || written.has(name)) return []
+    return [warningFinding('as-found-access', at, `no service writes "${name}"`, 'remove the line')]
+  })
+}

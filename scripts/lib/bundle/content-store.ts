@@ -1,0 +1,162 @@
+/** Stores each file content and secret of a lab once, and builds the file manifests that refer to them. */
+import {
+  serviceLabPath,
+  type Finding,
+  type EntryOwnership,
+  type SecretPlaceholder,
+  type FileContent,
+} from '../../../renderers/renderer.ts'
+import { compareCodeUnits, canonicalJson, sha256, sortedEntries } from './canonical.ts'
+import { parseConfigEntries, sharedFileFormat } from './entries/format.ts'
+import { onHostKeyFingerprint } from './host-generated-keys.ts'
+import type { DeclaredSecret, FileManifest, PartManifest, Rendering, Sha256 } from './rendering.ts'
+import type { ServiceFile, ServicePart } from './service-part.ts'
+import { normalizeText, secretPlaceholders, textWithPlaceholders } from './text.ts'
+
+export interface ContentStore {
+  /**
+   * Stores a part's contents and secrets, and returns a manifest that refers to them, with its files sorted by path.
+   */
+  add(part: ServicePart): PartManifest
+  /** Copies the contents and secrets that a part of another rendering refers to. */
+  addFromRendering(part: PartManifest, from: Pick<Rendering, 'contents' | 'secrets'>): void
+  /** Returns everything that was stored, sorted. */
+  all(): Pick<Rendering, 'contents' | 'secrets'> & { readonly findings: readonly Finding[] }
+}
+
+/** A secret without a fingerprint is recorded as "unset". */
+export function createContentStore(fingerprints: Readonly<Record<string, string>>): ContentStore {
+  const contents = new Map<Sha256, FileContent>()
+  const secrets = new Map<string, DeclaredSecret>()
+  const findings: Finding[] = []
+  const fingerprint = (id: string) => (Object.hasOwn(fingerprints, id) ? fingerprints[id] : undefined) ?? 'unset'
+  const analyze = createTextAnalyzer(fingerprint)
+  const declare = (part: PartRef, file: FileRef, id: string, secret: DeclaredSecret) => {
+    const before = secrets.get(id)
+    if (before === undefined) secrets.set(id, secret)
+    else if (before.kind !== secret.kind)
+      findings.push(conflictingKindsError(part, file, id, [before.kind, secret.kind]))
+  }
+  const addFile = (part: ServicePart, file: ServiceFile): FileManifest => {
+    const analyzed = analyze(file.text)
+    contents.set(analyzed.content, analyzed.text)
+    for (const placeholder of analyzed.holes)
+      declare(part, file, placeholder.secret, describeSecret(placeholder, fingerprint))
+    return buildFileManifest(file, analyzed)
+  }
+  return {
+    add: (part) => {
+      const files = part.files.map((file) => addFile(part, file))
+      return { ...part, files: files.toSorted((a, b) => compareCodeUnits(a.path, b.path)) }
+    },
+    addFromRendering: (part, from) => {
+      for (const file of part.files) {
+        contents.set(file.content, from.contents[file.content]!)
+        for (const id of Object.keys(file.secrets)) declare(part, file, id, from.secrets[id]!)
+      }
+    },
+    all: () => ({ contents: sortedMap(contents), secrets: sortedMap(secrets), findings }),
+  }
+}
+
+type PartRef = Pick<ServicePart, 'service'>
+type FileRef = Pick<ServiceFile, 'path' | 'from'>
+
+/** Facts about a text that do not depend on the file it belongs to. */
+interface AnalyzedText {
+  readonly text: FileContent
+  readonly content: Sha256
+  readonly holes: readonly SecretPlaceholder[]
+  readonly secrets: FileManifest['secrets']
+  /**
+   * Caches the renderHash for the most recent mode and owner, which are nearly always the same for all files with this
+   * text.
+   */
+  latest: { readonly access: string; readonly renderHash: Sha256 } | null
+}
+
+const noSecrets: FileManifest['secrets'] = Object.freeze({})
+
+/**
+ * Analyzes each text only once, because in a full mesh every host has a file for every other host, and many files are
+ * identical on all hosts.
+ */
+function createTextAnalyzer(fingerprint: (id: string) => string): (text: FileContent) => AnalyzedText {
+  const cache = new Map<FileContent | string, AnalyzedText>()
+  return (given) => {
+    const [first] = given
+    const key = given.length === 1 && typeof first === 'string' ? first : given
+    const cached = cache.get(key)
+    if (cached !== undefined) return cached
+    const text = normalizeText(given)
+    const holes = secretPlaceholders(text)
+    const secrets =
+      holes.length === 0
+        ? noSecrets
+        : Object.fromEntries(
+            holes.map((placeholder) => [placeholder.secret, describeSecret(placeholder, fingerprint).fingerprint]),
+          )
+    const analyzed: AnalyzedText = { text, content: sha256(canonicalJson(text)), holes, secrets, latest: null }
+    cache.set(key, analyzed)
+    return analyzed
+  }
+}
+
+function describeSecret(
+  { secret, kind, madeOn }: SecretPlaceholder,
+  fingerprint: (id: string) => string,
+): DeclaredSecret {
+  if (madeOn === undefined) return { kind, fingerprint: fingerprint(secret) }
+  return { kind, fingerprint: onHostKeyFingerprint, madeOn }
+}
+
+function buildFileManifest(file: ServiceFile, analyzed: AnalyzedText): FileManifest {
+  const { text, content, secrets } = analyzed
+  const { path, mode, owner, store, from, onChange, copy, own, stays, syntax, asFound } = file
+  // pmxcfs derives mode and owner from the path, so they are not hashed for its files.
+  const access = store === 'pmxcfs' ? null : [mode, owner]
+  const key = access === null ? '' : `${mode} ${owner}`
+  if (analyzed.latest?.access !== key)
+    analyzed.latest = { access: key, renderHash: sha256(canonicalJson({ content, access, secrets })) }
+  // Built field by field, because spreading an object is several times slower and a full mesh has very many files.
+  const manifest: { -readonly [Field in keyof FileManifest]: FileManifest[Field] } = {
+    path,
+    mode,
+    owner,
+    store,
+    from,
+    onChange,
+    content,
+    secrets,
+    renderHash: analyzed.latest.renderHash,
+  }
+  if (asFound !== undefined) manifest.asFound = asFound
+  if (syntax !== undefined) manifest.syntax = syntax
+  if (stays !== undefined) manifest.stays = stays
+  if (copy !== undefined) manifest.copy = copy
+  if (own !== undefined) {
+    manifest.own = own
+    manifest.entries = managedEntries(own, text)
+  }
+  return manifest
+}
+
+function managedEntries(own: EntryOwnership, text: FileContent): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    sortedEntries(Object.fromEntries(parseConfigEntries(sharedFileFormat(own), textWithPlaceholders(text)))),
+  )
+}
+
+function conflictingKindsError(part: PartRef, file: FileRef, secret: string, kinds: readonly string[]): Finding {
+  return {
+    rule: 'secret-of-two-kinds',
+    severity: 'error',
+    at: file.from[0] ?? serviceLabPath(part.service),
+    message: `the secret "${secret}" is used as ${kinds.join(' and as ')} (${file.path})`,
+    help: 'use two secrets with different names',
+  }
+}
+
+function sortedMap<T>(map: ReadonlyMap<string, T>): Readonly<Record<string, T>> {
+  return Object.fromEntries([...map.keys()].toSorted().map((key) => [key, map.get(key) as T]))
+}

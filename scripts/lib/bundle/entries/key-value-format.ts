@@ -1,0 +1,59 @@
+/**
+ * The "key: value" format of datacenter.cfg and guest configurations. Everything from the first "[snapshot]" section on
+ * is left to Proxmox VE.
+ */
+import type { SharedFileFormat, ConfigChunk } from './format.ts'
+import { sortCommaList } from './sort-comma-list.ts'
+import { scalarLayout, type FieldLayout } from './field-layout.ts'
+import { splitLinesKeepEnds } from './split-lines.ts'
+
+const keyValueLine = /^[ \t]*([^ \t\r\n:#[][^ \t\r\n:]*)[ \t]*:[ \t]*([^\n]*?)[ \t\r]*\n?$/
+
+const propertyString = { kind: 'list', assign: '=', keepsForeignItems: true } as const
+
+/**
+ * Indexed by key, without its number or anything after a slash. Sources: pve-cluster (DataCenterConfig.pm), qemu-server
+ * and pve-container.
+ */
+const layouts = new Map<string, FieldLayout>([
+  ['audio', { kind: 'list', assign: '=' }],
+  ['bwlimit', propertyString],
+  ['card', { kind: 'list', assign: '=' }],
+  ['features', { ...propertyString, implied: 'fuse=1,keyctl=1,nesting=1' }],
+  ['ha', propertyString],
+  ['memory', { ...propertyString, defaultKey: 'current' }],
+  ['migration', { ...propertyString, defaultKey: 'type' }],
+  ['spice_enhancements', propertyString],
+  ['startup', { ...propertyString, defaultKey: 'order' }],
+  ['tags', { kind: 'list', separator: ';', keepsForeignItems: true }],
+  ['usb', { kind: 'list', assign: '=', defaultKey: 'host' }],
+  ['vga', { ...propertyString, defaultKey: 'type' }],
+])
+
+export const keyValueFormat: SharedFileFormat = {
+  split(text) {
+    const lines = splitLinesKeepEnds(text)
+    const end = lines.findIndex((line) => /^[ \t]*\[/.test(line))
+    const currentLines = end === -1 ? lines : lines.slice(0, end)
+    const rest = lines.slice(currentLines.length).join('')
+    return [...currentLines.map(parseLine), ...(rest === '' ? [] : [{ raw: rest, entries: [] }])]
+  },
+  print: (entries) => entries.map(([, text]) => text).join(''),
+  normalize(text) {
+    const [, key, value = ''] = keyValueLine.exec(text) ?? []
+    return `${key}: ${sortCommaList(value)}`
+  },
+  fields(text) {
+    const [, key = '', value = ''] = keyValueLine.exec(text) ?? []
+    return new Map([[key, value]])
+  },
+  withFields: (_text, changes) => [...changes].map(([key, value = '']) => `${key}: ${value}\n`).join(''),
+  layout: (key) => layouts.get(key.replace(/\d*$|\/.*/, '')) ?? scalarLayout,
+  // Proxmox VE writes the keys in sorted order.
+  follows: (name, other) => other < name,
+}
+
+function parseLine(raw: string): ConfigChunk {
+  const key = keyValueLine.exec(raw)?.[1]
+  return { raw, entries: key === undefined ? [] : [[key, raw.endsWith('\n') ? raw : `${raw}\n`]] }
+}

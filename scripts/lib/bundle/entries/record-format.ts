@@ -1,0 +1,115 @@
+/**
+ * The format of user.cfg: lines of colon-separated fields. Each list item is a separate entry, so adding a user to one
+ * of our groups does not change our entries. Proxmox VE combines several lines about the same object
+ * (pve-access-control, AccessControl.pm parse_user_config), so our entries never need to share a line with others.
+ */
+import type { RecordLayout } from '../../../../renderers/renderer.ts'
+import type { ConfigEntry, SharedFileFormat } from './format.ts'
+import { scalarLayout } from './field-layout.ts'
+import { splitLinesKeepEnds } from './split-lines.ts'
+
+type Kinds = Readonly<Record<string, RecordLayout>>
+type Fields = readonly string[]
+
+const privilegesField = 'role.2'
+
+/** `kinds` is in the order that the file requires: a record comes before the records that refer to it. */
+export function createRecordFormat(kinds: Kinds): SharedFileFormat {
+  const order = Object.keys(kinds)
+  const rank = (name: string) => order.indexOf(name.split(' ')[0] ?? '')
+  return {
+    split: (text) => splitLinesKeepEnds(text).map((raw) => ({ raw, entries: recordEntries(kinds, splitFields(raw)) })),
+    print: (entries) =>
+      joinRecords(
+        kinds,
+        entries.map(([, text]) => splitFields(text)),
+      )
+        .map(formatLine)
+        .join(''),
+    normalize: (text) =>
+      splitFields(text)
+        .map((field) => splitList(field).toSorted().join(','))
+        .join(':')
+        .replace(/:+$/, ''),
+    // The key "group.3" is the fourth field of a group. An empty field counts as not set.
+    fields(text) {
+      const all = splitFields(text)
+      return new Map(all.flatMap((value, index) => (value === '' ? [] : [[`${all[0]}.${index}`, value] as const])))
+    },
+    withFields(text, changes) {
+      const all = [...splitFields(text)]
+      for (const [key, value = ''] of changes) all[Number(key.slice(key.lastIndexOf('.') + 1))] = value
+      return formatLine(all.at(-1) === '' ? all : [...all, ''])
+    },
+    layout: (key) => (key === privilegesField ? { kind: 'list' } : scalarLayout),
+    follows: (name, other) => rank(other) <= rank(name),
+  }
+}
+
+function splitFields(line: string): Fields {
+  return line.split(':').map((field) => field.trim())
+}
+
+function formatLine(fields: Fields): string {
+  return `${fields.join(':')}\n`
+}
+
+/** Equivalent to PVE::Tools::split_list. */
+function splitList(field: string): readonly string[] {
+  return field.split(/[,;\s]+/).filter((item) => item !== '')
+}
+
+function recordEntries(kinds: Kinds, fields: Fields): readonly ConfigEntry[] {
+  const [recordType = ''] = fields
+  const kind = Object.hasOwn(kinds, recordType) ? kinds[recordType] : undefined
+  if (kind === undefined) return []
+  const { name, lists, pairs } = kind
+  const named = `${recordType} ${fields[name] ?? ''}`
+  if (pairs === true) {
+    const choices = lists.reduce<readonly Fields[]>(
+      (all, list) => all.flatMap((some) => splitList(fields[list] ?? '').map((item) => [...some, item])),
+      [[]],
+    )
+    return choices.map((items) => [
+      [named, ...items].join(' '),
+      formatLine(fields.map((field, index) => (lists.includes(index) ? (items[lists.indexOf(index)] ?? '') : field))),
+    ])
+  }
+  const bare = fields.map((field, index) => (lists.includes(index) ? '' : field))
+  const items = lists.flatMap((list) => splitList(fields[list] ?? '').map((item) => ({ list, item })))
+  return [
+    [named, formatLine(bare)],
+    ...items.map(({ list, item }): ConfigEntry => {
+      const alone = fields.map((_, index) =>
+        index === 0 || index === name ? (fields[index] ?? '') : index === list ? item : '',
+      )
+      return [`${named} ${item}`, formatLine(alone)]
+    }),
+  ]
+}
+
+/**
+ * Combines records into as few equivalent lines as possible. Lines are joined if they differ in only one list, or only
+ * add list items to the first line.
+ */
+function joinRecords(kinds: Kinds, lines: readonly Fields[]): readonly Fields[] {
+  const all: Fields[] = []
+  for (const line of lines) {
+    const kind = kinds[line[0] ?? '']
+    const index = all.findIndex((candidate) => kind !== undefined && canJoin(kind, candidate, line))
+    if (index === -1) all.push(line)
+    else
+      all[index] = (all[index] as Fields).map((field, at) => joinField(kind as RecordLayout, at, field, line[at] ?? ''))
+  }
+  return all
+}
+
+function canJoin({ name, lists, pairs }: RecordLayout, one: Fields, other: Fields): boolean {
+  if (one[0] !== other[0] || one[name] !== other[name]) return false
+  if (pairs !== true) return other.every((field, at) => at === 0 || at === name || lists.includes(at) || field === '')
+  return one.length === other.length && one.every((field, at) => at === lists[0] || field === other[at])
+}
+
+function joinField({ lists }: RecordLayout, at: number, one: string, other: string): string {
+  return lists.includes(at) ? [...new Set([...splitList(one), ...splitList(other)])].join(',') : one
+}

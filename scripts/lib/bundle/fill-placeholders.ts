@@ -1,0 +1,123 @@
+/** Replaces a text's placeholders with their values, in memory, when a step is staged. */
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import type { Id, SecretPlaceholder, SecretKind, FileContent } from '../../../renderers/renderer.ts'
+import { FailureError } from '../failure.ts'
+import { isPemKind, isX25519Key, maxSecretBytes } from './text.ts'
+
+/** Provides the values of secrets. */
+export interface SecretSource {
+  /** Returns the value as stored. Throws a FailureError if there is none. */
+  value(id: Id, kind: SecretKind, half: SecretPlaceholder['half']): string
+  /** All values returned so far, longest first. Logs must mask these. */
+  usedValues(): readonly string[]
+  /** Whether the secret has a value. If this method is absent, every requested secret has one. */
+  has?(id: Id): boolean
+  /**
+   * Returns the SHA-256 of a private key that was generated on its host and stays there. Absent if there are no such
+   * keys.
+   */
+  hashOnHost?(id: Id): string
+}
+
+/**
+ * Returns the text that is written to the host. `serials` maps each serial's name to the number to write, which is the
+ * live cluster's value + 1. Throws a FailureError if a value is missing, or would add a line to the file or truncate
+ * it.
+ */
+export function fillPlaceholders(
+  text: FileContent,
+  secrets: SecretSource,
+  serials: Readonly<Record<Id, number>>,
+): string {
+  return text
+    .map((segment, index) => {
+      if (typeof segment === 'string') return segment
+      if ('serial' in segment) return formatSerial(segment.serial, serials)
+      return formatSecret(segment, secrets.value(segment.secret, segment.kind, segment.half), text[index + 1])
+    })
+    .join('')
+}
+
+function formatSerial(id: Id, serials: Readonly<Record<Id, number>>): string {
+  const serial = Object.hasOwn(serials, id) ? serials[id] : undefined
+  if (serial !== undefined && Number.isSafeInteger(serial) && serial > 0) return String(serial)
+  throw new FailureError(
+    {
+      code: 'serial-unknown',
+      what: `the next number of "${id}" is ${serial === undefined ? 'not known' : `no whole number above 0: ${serial}`}`,
+      where: `serial ${id}`,
+      now: 'the file was not written',
+      next: `make sure that the hosts of "${id}" answer, then run again`,
+    },
+    4,
+  )
+}
+
+/** A PEM value ends with exactly one newline, regardless of what follows it in the template. */
+function formatSecret(placeholder: SecretPlaceholder, value: string, after: FileContent[number] | undefined): string {
+  if (!isPemKind(placeholder.kind)) return requireValidSecret(placeholder, value)
+  const pem = requireValidSecret(placeholder, `${value.replaceAll('\r\n', '\n').trim()}\n`)
+  return typeof after === 'string' && after.startsWith('\n') ? pem.slice(0, -1) : pem
+}
+
+function requireValidSecret(placeholder: SecretPlaceholder, value: string): string {
+  const problem = secretValueProblem(placeholder, value)
+  if (problem === null) return value
+  throw new FailureError(
+    {
+      code: 'secret-invalid',
+      what: `the value of secret "${placeholder.secret}" ${problem}; it is not shown here`,
+      where: `secret ${placeholder.secret} (${placeholder.kind}${placeholder.half === 'whole' ? '' : `, ${placeholder.half} half`})`,
+      now: 'no file was written with it',
+      next: `set another value for "${placeholder.secret}" in the lab's secrets.yaml`,
+    },
+    1,
+  )
+}
+
+/** Describes why the value is invalid without revealing it. Returns null if it is valid. */
+function secretValueProblem(placeholder: SecretPlaceholder, value: string): string | null {
+  if (value === '') return 'is empty'
+  if (placeholder.kind === 'rsa-key-pair')
+    return rsaPemPattern(placeholder.half).test(value) ? null : `is not PKCS#1 PEM (${placeholder.half} half)`
+  if (placeholder.kind === 'x25519-key-pair') return isX25519Key(value) ? null : 'is not 32 bytes in base64'
+  if (placeholder.kind === 'certificate-and-key') return certificateProblem(value)
+  if (/[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)) return 'contains a newline or another control character'
+  const forbidden = (placeholder.without ?? '').split('')
+  if (forbidden.some((character) => value.includes(character)))
+    return `contains a character that is not allowed in its file: ${forbidden.join(' ')}`
+  if (placeholder.kind === 'text') return null
+  // keepalived truncates auth_pass to 8 characters. "#" and "!" start a comment, and whitespace ends the value
+  // (keepalived.conf(5)).
+  if (value.length > 8) return `has ${value.length} characters, and VRRP allows 8 at most`
+  return /^[\x21-\x7e]+$/.test(value) && !/[#!"'\\${}]/.test(value)
+    ? null
+    : `contains a character that is not allowed in keepalived.conf (allowed: printable ASCII without space and # ! " ' \\ $ { })`
+}
+
+const base64Lines = '(?:[A-Za-z0-9+/]{1,76}={0,2}\\n)+'
+const certificatePattern = new RegExp(`-----BEGIN CERTIFICATE-----\\n${base64Lines}-----END CERTIFICATE-----\\n`, 'g')
+const privateKeyPattern = new RegExp(
+  `^-----BEGIN ((?:RSA |EC )?PRIVATE KEY)-----\\n${base64Lines}-----END \\1-----\\n$`,
+)
+
+/** Describes why the certificates and key are invalid. Returns null if the key belongs to the first certificate. */
+function certificateProblem(value: string): string | null {
+  if (value.length > maxSecretBytes) return `has more than ${maxSecretBytes} characters`
+  const [first] = value.match(certificatePattern) ?? []
+  const key = value.replaceAll(certificatePattern, '')
+  if (first === undefined) return 'contains no certificate in PEM'
+  if (!privateKeyPattern.test(key))
+    return 'contains no private key in PEM, or one with a passphrase, or other text besides the certificates'
+  try {
+    if (new X509Certificate(first).checkPrivateKey(createPrivateKey(key))) return null
+  } catch {
+    return 'contains a certificate or a key that cannot be read'
+  }
+  return 'contains a key that does not belong to its first certificate'
+}
+
+function rsaPemPattern(half: SecretPlaceholder['half']): RegExp {
+  const label = half === 'public' ? 'RSA PUBLIC KEY' : 'RSA PRIVATE KEY'
+  return new RegExp(`^-----BEGIN ${label}-----\\n(?:[A-Za-z0-9+/]{1,76}={0,2}\\n)+-----END ${label}-----\\n$`)
+}

@@ -1,8 +1,0 @@
-import type { Group } from '../../../renderers/renderer.ts'
-import type { Rendering } from './rendering.ts'
-
-/** Each once, by name. */
-export function groupsOf({ hosts }: Rendering): readonly Group[] {
-  const groups = Object.values(hosts).flatMap((bundle) => bundle.groups)
-  return [...new Map(groups.map((group) => [group.id, group])).values()].toSorted((a, b) => (a.id < b.id ? -1 : 1))
-}

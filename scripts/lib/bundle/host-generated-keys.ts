@@ -1,0 +1,35 @@
+/**
+ * Key pairs that are generated on a host instead of being stored in the lab. In a rendering, they all have the same
+ * constant as their fingerprint. In the manifest of a host that has the pair or its public key, the fingerprint
+ * contains the public key, so later deployments can compare against it.
+ */
+import type { Id, FileContent } from '../../../renderers/renderer.ts'
+
+/** The fingerprint of a host-generated key pair until its public key has been read from the host. */
+export const onHostKeyFingerprint = 'on-host'
+
+/** `publicKey` is PKCS#1 DER in base64. */
+export function publicKeyToFingerprint(publicKey: string): string {
+  return `${onHostKeyFingerprint} ${publicKey}`
+}
+
+/** Extracts the public key from a manifest's fingerprint. Returns null for any other kind of fingerprint. */
+export function publicKeyFromFingerprint(fingerprint: string): string | null {
+  return fingerprint.startsWith(`${onHostKeyFingerprint} `) ? fingerprint.slice(onHostKeyFingerprint.length + 1) : null
+}
+
+/** Returns the ID of the key pair if the text is its host-generated private key, otherwise null. */
+export function findHostGeneratedKey(text: FileContent): Id | null {
+  const placeholder = text.find(
+    (part) => typeof part !== 'string' && 'secret' in part && isHostGeneratedPrivateKey(part),
+  )
+  if (placeholder === undefined || typeof placeholder === 'string' || 'serial' in placeholder) return null
+  if (text.every((part) => part === placeholder || part === '\n')) return placeholder.secret
+  throw new Error(
+    `the private half of "${placeholder.secret}", made on ${placeholder.madeOn}, is in a file with other text`,
+  )
+}
+
+function isHostGeneratedPrivateKey({ half, madeOn }: { readonly half: string; readonly madeOn?: string }): boolean {
+  return madeOn !== undefined && half === 'private'
+}

@@ -1,0 +1,90 @@
+/** Reads, validates and renders a lab folder, and collects all problems. Every command starts here. */
+import { relative, sep } from 'node:path'
+import type { Lab, Renderer } from '../../../renderers/renderer.ts'
+import { buildLabDefinition, type LabDefinition } from '../definition/definition.ts'
+import type { Problem } from '../definition/problem.ts'
+import { formatProblemCounts, formatProblems } from '../definition/format-problems.ts'
+import { vrrpPasswordLengthErrors } from '../definition/secrets-file.ts'
+import { readLabSources, type LabSource } from '../definition/read-sources.ts'
+import { FailureError } from '../failure.ts'
+import { renderLab } from './render.ts'
+import type { Rendering } from './rendering.ts'
+import type { RenderedLab } from './reuse-parts.ts'
+
+/** The output to which problems are reported. */
+export interface ProblemReporter {
+  note(text: string): void
+  readonly colour: boolean
+  /** If false, nothing is printed for a lab that only has warnings. */
+  readonly warnings?: boolean
+  /** Additionally receives the errors. */
+  show?(problems: readonly Problem[]): void
+}
+
+export interface LoadedLab {
+  readonly sources: readonly LabSource[]
+  /** Includes the problems found during rendering. */
+  readonly definition: LabDefinition
+  /** Null if any problem is an error. */
+  readonly rendering: Rendering | null
+}
+
+/**
+ * Reads, validates and renders the lab in a folder. File names in problems are relative to `repoRoot`. For `before`,
+ * see `renderLab`. Throws a FailureError if there is no lab.
+ */
+export async function renderLabFolder(
+  labFolder: string,
+  repoRoot: string,
+  renderers: readonly Renderer[],
+  before?: RenderedLab,
+): Promise<LoadedLab> {
+  const sources = readLabSources(labFolder)
+  const defined = buildLabDefinition(sources, relative(repoRoot, labFolder).split(sep).join('/'), renderers)
+  if (defined.lab === null) return { sources, definition: defined, rendering: null }
+  const { rendering, findings } = renderLab(defined.lab, renderers, defined.secrets.fingerprints, before)
+  const definition = defined.withFindings([
+    ...findings,
+    ...vrrpPasswordLengthErrors(defined.secrets.sizes, rendering.secrets),
+  ])
+  return { sources, definition, rendering: definition.lab === null ? null : rendering }
+}
+
+/** Like `requireValidLab`, but returns only the rendering. */
+export async function requireRendering(
+  labFolder: string,
+  repoRoot: string,
+  renderers: readonly Renderer[],
+  report: ProblemReporter,
+): Promise<Rendering> {
+  return (await requireValidLab(labFolder, repoRoot, renderers, report)).rendering
+}
+
+/**
+ * Like `renderLabFolder`, for commands that need a valid lab. Reports the problems and throws a FailureError (exit 1)
+ * if there are errors.
+ */
+export async function requireValidLab(
+  labFolder: string,
+  repoRoot: string,
+  renderers: readonly Renderer[],
+  report: ProblemReporter,
+  before?: RenderedLab,
+): Promise<LoadedLab & { readonly lab: Lab; readonly rendering: Rendering }> {
+  const { sources, definition, rendering } = await renderLabFolder(labFolder, repoRoot, renderers, before)
+  const silent = definition.problems.length === 0 || (rendering !== null && report.warnings === false)
+  if (!silent) report.note(formatProblems(definition, { colour: report.colour }))
+  if (rendering !== null && definition.lab !== null) return { sources, lab: definition.lab, rendering, definition }
+  const errors = definition.problems.filter(({ severity }) => severity === 'error')
+  report.show?.(errors)
+  throw new FailureError(
+    {
+      code: 'lab-invalid',
+      what: `the lab has ${formatProblemCounts(errors)}`,
+      where: labFolder,
+      now: 'nothing was rendered or changed',
+      next: 'fix what is listed above, then run again',
+    },
+    1,
+  )
+}

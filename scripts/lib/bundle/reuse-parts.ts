@@ -1,0 +1,59 @@
+/** Reuses rendered parts when two labs are compared, because most of their settings are the same. */
+import type { Json, Lab, Renderer } from '../../../renderers/renderer.ts'
+import type { DeclaredSecret, PartManifest, Rendering } from './rendering.ts'
+
+/** A lab and its rendering, which must have been produced by the same renderers and without errors. */
+export interface RenderedLab {
+  readonly lab: Lab
+  readonly rendering: Rendering
+}
+
+/** One service on one host. */
+export interface HostService {
+  readonly renderer: Renderer
+  readonly settings: Json
+  /** The parts reused from the other rendering, or null if they have to be rendered. */
+  readonly reusedParts: readonly PartManifest[] | null
+}
+
+/**
+ * Returns a function that reuses a service's parts if its settings are unchanged. Nothing is reused if either lab has
+ * as-found files or a secret has changed, because equal settings can then give different files.
+ */
+export function createPartReuser(
+  before: RenderedLab | undefined,
+  { asFound }: Lab,
+  fingerprints: Readonly<Record<string, string>>,
+): (host: string, service: HostService) => HostService {
+  if (before === undefined || asFound !== undefined || before.lab.asFound !== undefined)
+    return (_host, current) => current
+  const { hosts, secrets } = before.rendering
+  const isUnchanged = ([id, { madeOn, fingerprint }]: readonly [string, DeclaredSecret]) =>
+    madeOn !== undefined || fingerprint === (Object.hasOwn(fingerprints, id) ? fingerprints[id] : 'unset')
+  if (!Object.entries(secrets).every(isUnchanged)) return (_host, current) => current
+  return (host, current) => {
+    const bundle = Object.hasOwn(hosts, host) ? hosts[host] : undefined
+    const { service } = current.renderer
+    const previous = bundle?.services[service]
+    if (bundle === undefined || previous === undefined || !isEqual(previous.settings, current.settings)) return current
+    return {
+      ...current,
+      settings: previous.settings,
+      reusedParts: bundle.parts.filter((part) => part.service === service),
+    }
+  }
+}
+
+/** Deep equality for JSON values whose keys are sorted. */
+function isEqual(one: unknown, other: unknown): boolean {
+  if (one === other) return true
+  if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false
+  if (Array.isArray(one) !== Array.isArray(other)) return false
+  const [keys, otherKeys] = [Object.keys(one), Object.keys(other)]
+  return (
+    keys.length === otherKeys.length &&
+    keys.every((key, at) => key === otherKeys[at] && isEqual((one as Members)[key], (other as Members)[key]))
+  )
+}
+
+type Members = Readonly<Record<string, unknown>>

@@ -1,0 +1,117 @@
+/** Renders another revision with the quorate version and the renderers of that revision. */
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, rm } from 'node:fs/promises'
+import { join, posix } from 'node:path'
+import { FailureError } from '../../failure.ts'
+import { openGit, type GitRepository } from './git.ts'
+import { renderWithOwnVersion } from './render-with-own-version.ts'
+import { emptyRendering } from '../render.ts'
+import type { Rendering } from '../rendering.ts'
+
+export interface RevisionRenderRequest {
+  /** The absolute path of the repository that contains the lab. */
+  readonly repoRoot: string
+  /** The lab's folder, relative to repoRoot, with "/". */
+  readonly labPath: string
+  /** The running quorate's own folder. */
+  readonly packageRoot: string
+  /** The revision to render. Defaults to the merge base with the main branch. */
+  readonly revision?: string | undefined
+  /** Render with the running quorate, even if the revision used another version. */
+  readonly useRunningVersion?: boolean
+  /** The repository, if it is already open. */
+  readonly git?: GitRepository | null
+  /** The lab's name, used for an empty rendering. */
+  readonly lab: string
+  /** Renders a lab folder with the renderers of the running quorate. Throws if the definition has errors. */
+  readonly render: (labFolder: string) => Promise<Rendering>
+}
+
+export interface RevisionRendering {
+  readonly rendering: Rendering
+  /** The full hash. Null if there is nothing to compare with. */
+  readonly commit: string | null
+  /** A sentence that explains why the rendering is empty. Null if the commit was rendered. */
+  readonly note: string | null
+}
+
+/**
+ * The paths that determine how a lab is rendered. If none of them differs, the running quorate gives the same result.
+ */
+export const rendererCodePaths = ['renderers', 'scripts', 'package.json', 'package-lock.json', 'lab.schema.json']
+
+/**
+ * Renders the lab at a revision, in a temporary worktree below node_modules/.cache/quorate/base. Throws a FailureError
+ * if the revision does not exist (exit 2) or cannot be rendered (exit 1).
+ */
+export async function renderRevision(request: RevisionRenderRequest): Promise<RevisionRendering> {
+  const git = request.git ?? (await openGit(request.repoRoot))
+  if (git === null) return emptyResult(request, null, `${request.repoRoot} is not in a git repository`)
+  const { revision } = request
+  const commit = revision === undefined ? await git.mergeBase() : await git.resolve(revision)
+  if (commit === null) return emptyResult(request, null, 'nothing is committed yet')
+  const unchanged =
+    request.useRunningVersion === true || (await git.changedPaths(commit, rendererCodePaths)).length === 0
+  const worktree = await newWorktreePath(request.repoRoot, git, commit)
+  // If the running quorate does the rendering, only the lab has to be checked out.
+  await git.addWorktree(worktree, commit, unchanged ? posix.join(git.prefix, request.labPath) : undefined)
+  try {
+    return await renderWorktree(request, join(worktree, git.prefix), commit, unchanged)
+  } finally {
+    await git.removeWorktree(worktree)
+  }
+}
+
+/**
+ * Renders the revision with the running quorate. Returns null if the clone lacks the revision or its lab has errors.
+ */
+export async function tryRenderRevision(request: RevisionRenderRequest): Promise<Rendering | null> {
+  try {
+    const { rendering, note } = await renderRevision({ ...request, useRunningVersion: true })
+    return note === null ? rendering : null
+  } catch (error) {
+    if (error instanceof FailureError) return null
+    throw error
+  }
+}
+
+async function renderWorktree(
+  request: RevisionRenderRequest,
+  root: string,
+  commit: string,
+  unchanged: boolean,
+): Promise<RevisionRendering> {
+  const short = commit.slice(0, 7)
+  const lab = join(root, request.labPath)
+  if (!existsSync(lab)) return emptyResult(request, commit, `${short} has no ${request.labPath}/`)
+  if (unchanged) return { rendering: await request.render(lab), commit, note: null }
+  const rendering = await renderWithOwnVersion({ ...request, root, lab, commit })
+  if (rendering === null) return emptyResult(request, commit, `${short} has no quorate to render it with`)
+  return { rendering, commit, note: null }
+}
+
+/** Returns a path that is unique to this process, and removes the worktrees of processes that have exited. */
+async function newWorktreePath(repoRoot: string, git: GitRepository, commit: string): Promise<string> {
+  const base = join(repoRoot, 'node_modules', '.cache', 'quorate', 'base')
+  await mkdir(base, { recursive: true })
+  const stale = (await readdir(base)).filter((name) => !isProcessAlive(Number(name.split('.')[1])))
+  for (const name of stale) await rm(join(base, name), { recursive: true, force: true })
+  if (stale.length > 0) await git.prune()
+  return join(base, `${commit}.${process.pid}.${(worktreeCount += 1)}`)
+}
+
+let worktreeCount = 0
+
+function isProcessAlive(pid: number): boolean {
+  if (!Number.isSafeInteger(pid) || pid <= 0) return false
+  try {
+    process.kill(pid, 0)
+    return true
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
+  }
+}
+
+function emptyResult({ lab }: RevisionRenderRequest, commit: string | null, reason: string): RevisionRendering {
+  return { rendering: emptyRendering(lab), commit, note: `${reason}: compared with an empty lab` }
+}

@@ -1,0 +1,167 @@
+/**
+ * Renders a worktree with the version of quorate it was written for, in a separate process with no secrets in its
+ * environment.
+ */
+import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { cp, mkdir, mkdtemp, readFile, rename, rm, symlink } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { isAbsolute, join, normalize } from 'node:path'
+import { promisify } from 'node:util'
+import { FailureError } from '../../failure.ts'
+import { sha256 } from '../canonical.ts'
+import type { Rendering } from '../rendering.ts'
+import { isRecord } from '../../definition/is-record.ts'
+
+export interface WorktreeRenderRequest {
+  /** The repository whose packages are installed. */
+  readonly repoRoot: string
+  /**
+   * The worktree's counterpart of repoRoot. It is below repoRoot/node_modules, so that Node finds the packages in a
+   * parent folder.
+   */
+  readonly root: string
+  /** The lab's folder in the worktree. */
+  readonly lab: string
+  readonly commit: string
+}
+
+const run = promisify(execFile)
+const renderTimeoutMs = 120_000
+const installTimeoutMs = 600_000
+const maxOutputBytes = 256 * 1024 * 1024
+
+/**
+ * Returns null if the worktree is not quorate itself and does not depend on it. Throws a FailureError (exit 1) if
+ * rendering fails.
+ */
+export async function renderWithOwnVersion(request: WorktreeRenderRequest): Promise<Rendering | null> {
+  const tool = await findLauncher(request.root)
+  if (tool === null) return null
+  await provideNodeModules(request)
+  const script = [request.root, request.repoRoot].map((folder) => join(folder, tool)).find(existsSync)
+  if (script === undefined) throw renderError(request, `${tool} is not there`, 'run npm ci, then run again')
+  const home = await mkdtemp(join(tmpdir(), 'quorate-base-'))
+  try {
+    const env = { PATH: process.env['PATH'], HOME: home, NO_COLOR: '1' }
+    const args = [script, 'render', '--json', '--lab', request.lab]
+    const options = { cwd: request.root, env, timeout: renderTimeoutMs, maxBuffer: maxOutputBytes }
+    const { stdout } = await run(process.execPath, args, options).catch((error: unknown) => {
+      throw renderError(
+        request,
+        `its own quorate says: ${errorOutputTail(error)}`,
+        'name another base with --base REV',
+        error,
+      )
+    })
+    return parseRendering(request, stdout)
+  } finally {
+    await rm(home, { recursive: true, force: true })
+  }
+}
+
+/** Returns the launcher's path, relative to the worktree or to the surrounding repository. */
+async function findLauncher(root: string): Promise<string | null> {
+  const file = join(root, 'package.json')
+  if (!existsSync(file)) return null
+  const { name, dependencies, devDependencies } = JSON.parse(await readFile(file, 'utf8')) as Record<string, unknown>
+  const launcher = join('scripts', 'launcher.js')
+  if (name === 'quorate') return existsSync(join(root, launcher)) ? launcher : null
+  const all = { ...(dependencies as object | undefined), ...(devDependencies as object | undefined) }
+  return Object.hasOwn(all, 'quorate') ? join('node_modules', 'quorate', launcher) : null
+}
+
+/** If the lock files differ, links the worktree to its own packages, which are installed once per lock file. */
+async function provideNodeModules({ repoRoot, root, commit }: WorktreeRenderRequest): Promise<void> {
+  const [worktreeLock, currentLock] = await Promise.all([root, repoRoot].map(readLockFile))
+  if (worktreeLock === null || worktreeLock === undefined || worktreeLock === currentLock) return
+  const installed = join(repoRoot, 'node_modules', '.cache', 'quorate', 'modules', sha256(worktreeLock))
+  if (!existsSync(installed)) await installPackages(root, installed, commit)
+  await symlink(join(installed, 'node_modules'), join(root, 'node_modules'))
+}
+
+/** Installs atomically, by renaming a temporary folder when npm has finished. */
+async function installPackages(root: string, target: string, commit: string): Promise<void> {
+  await mkdir(join(target, '..'), { recursive: true })
+  const tempFolder = await mkdtemp(`${target}-`)
+  try {
+    for (const name of ['package.json', 'package-lock.json', '.npmrc', ...(await localTarballs(root))]) {
+      if (existsSync(join(root, name))) await cp(join(root, name), join(tempFolder, name))
+    }
+    // No package scripts run. HOME is passed so that the user's npm settings select the registry.
+    const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] }
+    const args = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']
+    const options = { cwd: tempFolder, env, timeout: installTimeoutMs, maxBuffer: maxOutputBytes }
+    await run('npm', args, options).catch((error: unknown) => {
+      const next = 'check that its package-lock.json can be installed, or name another base with --base REV'
+      throw renderError({ commit }, `its packages cannot be installed: ${errorOutputTail(error)}`, next, error)
+    })
+    await rename(tempFolder, target).catch((error: unknown) => {
+      // Another process may have finished the same installation first.
+      if (!existsSync(target)) throw error
+    })
+  } finally {
+    await rm(tempFolder, { recursive: true, force: true })
+  }
+}
+
+/** Lists the tarballs in the worktree that the lock file installs from, relative to the worktree. */
+async function localTarballs(root: string): Promise<readonly string[]> {
+  const { packages = {} } = JSON.parse((await readLockFile(root)) ?? '{}') as {
+    readonly packages?: Readonly<Record<string, { readonly resolved?: string }>>
+  }
+  const files = Object.values(packages).flatMap(
+    ({ resolved = '' }) => /^file:(.+\.t(?:ar\.)?gz)$/.exec(resolved)?.[1] ?? [],
+  )
+  return files.map((file) => normalize(file)).filter((file) => !isAbsolute(file) && !file.startsWith('..'))
+}
+
+async function readLockFile(folder: string): Promise<string | null> {
+  const file = join(folder, 'package-lock.json')
+  return existsSync(file) ? await readFile(file, 'utf8') : null
+}
+
+function parseRendering(request: WorktreeRenderRequest, text: string): Rendering {
+  const next = 'name another base with --base REV'
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch (error) {
+    throw renderError(request, 'its own quorate printed no JSON', next, error)
+  }
+  if (isRendering(value)) return value
+  const { format } = (value ?? {}) as { format?: unknown }
+  throw renderError(request, `its own quorate printed a rendering of format ${JSON.stringify(format)}, not 1`, next)
+}
+
+function isRendering(value: unknown): value is Rendering {
+  if (!isRecord(value)) return false
+  const { format, lab, hosts, contents, secrets }: Partial<Record<keyof Rendering, unknown>> = value
+  return format === 1 && typeof lab === 'string' && [hosts, contents, secrets].every(isRecord)
+}
+
+function errorOutputTail(error: unknown): string {
+  const { stderr, message } = error as { stderr?: unknown; message: string }
+  const output = typeof stderr === 'string' && stderr.trim() !== '' ? stderr.trim() : message
+  return output.slice(-2000).replaceAll(/[^\P{Cc}\n]/gu, '')
+}
+
+function renderError(
+  { commit }: Pick<WorktreeRenderRequest, 'commit'>,
+  what: string,
+  next: string,
+  cause?: unknown,
+): FailureError {
+  const where = `revision ${commit.slice(0, 7)}`
+  return new FailureError(
+    {
+      code: 'revision-unrenderable',
+      what: `${where} cannot be rendered: ${what}`,
+      where,
+      now: 'nothing was compared',
+      next,
+    },
+    1,
+    { cause },
+  )
+}

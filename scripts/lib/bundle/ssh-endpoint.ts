@@ -1,0 +1,48 @@
+/** The SSH endpoints at which quorate can log in to a host. */
+import type { SshRoute } from './rendering.ts'
+
+/** An address, port and user for an SSH login. */
+export interface SshEndpoint {
+  readonly address: string
+  readonly port: number
+  readonly user: string
+}
+
+/** Lists all endpoints of a route. The main port comes first, with every address, and then the other ports. */
+export function routeEndpoints({ addresses, port, otherPorts, user }: SshRoute): readonly SshEndpoint[] {
+  return [port, ...(otherPorts ?? [])].flatMap((sshPort) =>
+    addresses.map((address) => ({ address, port: sshPort, user })),
+  )
+}
+
+/** Whether a guest with `create` is no longer reachable at one of its old addresses. */
+export function hasGuestLostAddress(old: SshRoute | undefined, next: SshRoute | undefined): boolean {
+  return next?.guest !== undefined && old?.addresses.some((address) => !next.addresses.includes(address)) === true
+}
+
+/** Returns the endpoints of `list` that are also in `other` ("also"), or that are not in it ("not"). */
+export function filterEndpoints(
+  list: readonly SshEndpoint[],
+  mode: 'also' | 'not',
+  other: readonly SshEndpoint[],
+): readonly SshEndpoint[] {
+  const otherKeys = new Set(other.map(endpointKey))
+  return list.filter((endpoint) => otherKeys.has(endpointKey(endpoint)) === (mode === 'also'))
+}
+
+/**
+ * For example "198.51.100.11, 2001:db8:1::11 port 22 and 198.51.100.11 port 2222". The user is included unless it is
+ * root.
+ */
+export function formatEndpoints(endpoints: readonly SshEndpoint[]): string {
+  const addressesByPort = new Map<string, string[]>()
+  for (const { address, port, user } of endpoints) {
+    const portText = `port ${port}${user === 'root' ? '' : ` as ${user}`}`
+    addressesByPort.set(portText, [...(addressesByPort.get(portText) ?? []), address])
+  }
+  return [...addressesByPort].map(([portText, addresses]) => `${addresses.join(', ')} ${portText}`).join(' and ')
+}
+
+function endpointKey({ address, port, user }: SshEndpoint): string {
+  return JSON.stringify([address, port, user])
+}

@@ -1,0 +1,101 @@
+/** Versioning of the lab's file format. lab.yaml declares the format, and files in an older format can be migrated. */
+import { parseDocument, type Document } from 'yaml'
+import { labFile } from '../../../renderers/shared/model/lab.ts'
+import { errorFinding } from '../../../renderers/shared/model/findings.ts'
+import type { Finding } from '../../../renderers/renderer.ts'
+import { classifyLabFile } from './file-kind.ts'
+import type { LabSource } from './read-sources.ts'
+
+/** The migration from one format to the next. */
+export interface FormatMigration {
+  /** Describes the change for the user who reviews it. */
+  readonly what: string
+  /**
+   * Migrates one file. `def` is the file's schema definition, such as "node" or "tinc". Comments are kept as long as
+   * their values are.
+   */
+  change(document: Document, def: string): void
+}
+
+/** The first entry migrates from format 1 to format 2. None has been needed yet. */
+export const formatMigrations: readonly FormatMigration[] = []
+
+/** The format that a new lab gets. */
+export const currentLabFormat = latestFormat(formatMigrations)
+
+function latestFormat(all: readonly FormatMigration[]): number {
+  return all.length + 1
+}
+
+/** Reads the format from the parsed lab.yaml. Defaults to 1 if it is missing or invalid. */
+function declaredFormat(value: unknown): number {
+  const format = value !== null && typeof value === 'object' && 'format' in value ? value.format : undefined
+  return Number.isSafeInteger(format) && Number(format) > 0 ? Number(format) : 1
+}
+
+/** Returns an error if the lab's format is not the one that this version reads, otherwise null. */
+export function formatMismatchError(lab: unknown, newest = currentLabFormat): Finding | null {
+  const format = declaredFormat(lab)
+  if (format === newest) return null
+  const message = `the lab's files are in format ${format}, and this version of quorate reads format ${newest}`
+  const help =
+    format > newest ? 'install the version that package.json names: npm ci' : 'update the files: npx quorate upgrade'
+  return errorFinding('lab-format', { file: labFile, path: ['format'] }, message, help)
+}
+
+export interface LabMigrationResult {
+  readonly from: number
+  readonly to: number
+  /** The descriptions of the migrations that apply. */
+  readonly changes: readonly string[]
+  /** The files whose text changed. Empty if any file is unreadable, because that file would stay in the old format. */
+  readonly sources: readonly LabSource[]
+  /** Files that block the migration because they are not valid YAML. */
+  readonly unread: readonly string[]
+}
+
+/**
+ * Migrates a lab's files to the current format. Nothing changes if their format is newer than this version knows
+ * (`from` > `to`).
+ */
+export function migrateLabFiles(
+  sources: readonly LabSource[],
+  all: readonly FormatMigration[] = formatMigrations,
+): LabMigrationResult {
+  const to = latestFormat(all)
+  const lab = sources.find(({ path }) => path === labFile)
+  const from = lab === undefined ? to : declaredFormat(parseSource(lab)?.toJS())
+  const pending = all.slice(from - 1)
+  const isYaml = ({ path }: LabSource) => classifyLabFile(path).kind === 'definition'
+  const unread = pending.length === 0 ? [] : sources.filter((source) => isYaml(source) && parseSource(source) === null)
+  const changed =
+    pending.length === 0 || unread.length > 0 ? [] : sources.flatMap((source) => migrateFile(source, pending, to))
+  return {
+    from,
+    to,
+    changes: pending.map(({ what }) => what),
+    sources: changed,
+    unread: unread.map(({ path }) => path),
+  }
+}
+
+function migrateFile(source: LabSource, pending: readonly FormatMigration[], to: number): readonly LabSource[] {
+  const kind = classifyLabFile(source.path)
+  const document = kind.kind === 'definition' ? parseSource(source) : null
+  if (kind.kind !== 'definition' || document === null) return []
+  const before = stringifyDocument(document)
+  for (const migration of pending) migration.change(document, kind.def)
+  if (source.path === labFile) document.set('format', to)
+  const text = stringifyDocument(document)
+  return text === before ? [] : [{ ...source, text }]
+}
+
+function parseSource({ text, fault }: LabSource): Document | null {
+  if (fault !== undefined) return null
+  const document = parseDocument(text, { merge: true })
+  return document.errors.length === 0 ? document : null
+}
+
+function stringifyDocument(document: Document): string {
+  return document.toString({ lineWidth: 0, flowCollectionPadding: true })
+}

@@ -1,0 +1,128 @@
+/** Loads the renderer registry of the lab's repository, or quorate's built-in one. */
+import { createHash, randomUUID } from 'node:crypto'
+import { existsSync, mkdirSync, realpathSync, renameSync, writeFileSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { basename, join, relative, resolve, sep } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { BuildOptions, Plugin } from 'esbuild'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import { FailureError } from '../failure.ts'
+import { packageRoot } from '../roots.ts'
+
+/**
+ * Loads <repoRoot>/renderers/index.ts, or the built-in registry if that file does not exist. A custom registry is
+ * bundled with the user's esbuild into <repoRoot>/node_modules/.cache/quorate/, and its imports of "quorate/renderer"
+ * and "quorate/renderers" resolve to the running quorate. This executes the registry's code, so only call it for a
+ * trusted revision or in an environment without secrets.
+ */
+export async function loadRenderers(repoRoot: string): Promise<readonly Renderer[]> {
+  const registry = join(repoRoot, 'renderers', 'index.ts')
+  if (realpathSync(repoRoot) === realpathSync(packageRoot) || !existsSync(registry)) {
+    return (await import('../../../renderers/index.ts')).renderers
+  }
+  const built = writeToCache(repoRoot, await bundleRegistry(repoRoot, registry))
+  const { renderers } = (await importBuilt(built, registry)) as { renderers?: readonly Renderer[] }
+  if (Array.isArray(renderers)) return renderers
+  throw registryError(registry, 'it exports no list named "renderers"')
+}
+
+async function bundleRegistry(repoRoot: string, registry: string): Promise<Uint8Array> {
+  const bundle = await loadEsbuild(registry)
+  const options = {
+    entryPoints: [registry],
+    absWorkingDir: repoRoot,
+    write: false,
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+    packages: 'external',
+    logLevel: 'silent',
+    plugins: [runningQuoratePlugin, textFilesPlugin(repoRoot)],
+  } satisfies BuildOptions
+  try {
+    const { outputFiles } = await bundle(options)
+    return outputFiles[0]?.contents ?? new Uint8Array()
+  } catch (error) {
+    throw registryError(registry, error instanceof Error ? error.message : String(error), error)
+  }
+}
+
+async function loadEsbuild(registry: string) {
+  try {
+    return (await import('esbuild')).build
+  } catch (error) {
+    throw new FailureError(
+      {
+        code: 'renderers-unusable',
+        what: 'renderers of your own are built with esbuild, and it is not installed',
+        where: registry,
+        now: 'nothing was read or changed',
+        next: 'npm install --save-dev esbuild',
+      },
+      2,
+      { cause: error },
+    )
+  }
+}
+
+/** Writes the file atomically under a content-based name, so that concurrent runs never see a partial file. */
+function writeToCache(repoRoot: string, content: Uint8Array): string {
+  const folder = join(repoRoot, 'node_modules', '.cache', 'quorate')
+  const file = join(folder, `renderers-${createHash('sha256').update(content).digest('hex').slice(0, 16)}.mjs`)
+  if (existsSync(file)) return file
+  mkdirSync(folder, { recursive: true })
+  const tempFile = join(folder, `.half-${randomUUID()}`)
+  writeFileSync(tempFile, content)
+  renameSync(tempFile, file)
+  return file
+}
+
+async function importBuilt(built: string, registry: string): Promise<unknown> {
+  try {
+    return await import(pathToFileURL(built).href)
+  } catch (error) {
+    throw registryError(registry, error instanceof Error ? error.message : String(error), error)
+  }
+}
+
+function registryError(registry: string, reason: string, cause?: unknown): FailureError {
+  return new FailureError(
+    {
+      code: 'renderers-unusable',
+      what: `the registry of renderers cannot be used: ${reason}`,
+      where: registry,
+      now: 'nothing was rendered or changed',
+      next: 'fix the registry; docs/add-a-service.md of quorate shows one',
+    },
+    1,
+    { cause },
+  )
+}
+
+/**
+ * Resolves the renderer API to the running quorate, so that there is only one instance of it. In a build, both modules
+ * are next to the program.
+ */
+const runningQuoratePlugin: Plugin = {
+  name: 'quorate-itself',
+  setup(plugin) {
+    plugin.onResolve({ filter: /^quorate\/renderers?$/ }, ({ path }) => ({
+      path: new URL(`./${basename(path)}.js`, import.meta.url).href,
+      external: true,
+    }))
+  },
+}
+
+function textFilesPlugin(repoRoot: string): Plugin {
+  return {
+    name: 'text-files',
+    setup(plugin) {
+      plugin.onLoad({ filter: /\.(njk|sh|py)$/ }, async ({ path }) => {
+        const name = relative(resolve(repoRoot), path).split(sep).join('/')
+        const file = { name, text: await readFile(path, 'utf8') }
+        return { contents: `export default ${JSON.stringify(file)}`, loader: 'js' }
+      })
+    },
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * Parses each source according to its kind: as YAML that is validated against its schema definition, or as plain text.
+ */
+import { labFile, networksFile } from '../../../renderers/shared/model/lab.ts'
+import type { Finding, Renderer } from '../../../renderers/renderer.ts'
+import { errorFinding } from '../../../renderers/shared/model/findings.ts'
+import { classifyLabFile, nameFromYamlPath } from './file-kind.ts'
+import type { DefinitionFile } from './definition-file.ts'
+import { checkControlCharacters } from './rules/text-rules.ts'
+import { getSchemaValidator, type SchemaValidator } from './schema/schema-validator.ts'
+import { unknownServiceError } from './service-findings.ts'
+import type { LabSource } from './read-sources.ts'
+import type { TextSpan, YamlProblem } from './yaml/yaml-errors.ts'
+import { parseYaml, type ParsedYaml } from './yaml/parse-yaml.ts'
+
+export interface ParsedLabFiles {
+  readonly definitions: readonly DefinitionFile[]
+  readonly byPath: ReadonlyMap<string, LocatableFile>
+  readonly findings: readonly Finding[]
+}
+
+/** The parts of a source that are kept for reporting problems in it. */
+export interface LocatableFile {
+  readonly text: string
+  readonly value: unknown
+  span(finding: Finding): TextSpan
+}
+
+/** Parses all files. An error in one file does not stop the others. */
+export function parseLabFiles(sources: readonly LabSource[], renderers: readonly Renderer[]): ParsedLabFiles {
+  const check = getSchemaValidator(renderers)
+  const cache = lastResults.get(renderers)
+  const results = sources.map((source) => {
+    const cached = source.fault === undefined ? cache?.get(source.path) : undefined
+    return cached !== undefined && cached.file.text === source.text ? cached : parseFile(source, renderers, check)
+  })
+  const readable = results.filter((_, index) => sources[index]!.fault === undefined)
+  lastResults.set(renderers, new Map(readable.map((result) => [result.path, result])))
+  return {
+    definitions: results.flatMap(({ definition }) => (definition === null ? [] : [definition])),
+    byPath: new Map(results.map(({ path, file }) => [path, file])),
+    findings: [...missingFileErrors(sources), ...results.flatMap(({ findings }) => findings)],
+  }
+}
+
+/**
+ * Caches the files of the lab that was parsed last, because the revision it is compared with has nearly the same files.
+ */
+const lastResults = new WeakMap<readonly Renderer[], ReadonlyMap<string, ParseResult>>()
+
+interface ParseResult {
+  readonly path: string
+  readonly file: LocatableFile
+  readonly definition: DefinitionFile | null
+  readonly findings: readonly Finding[]
+}
+
+function parseFile(
+  { path, text, fault }: LabSource,
+  renderers: readonly Renderer[],
+  check: SchemaValidator,
+): ParseResult {
+  const kind = classifyLabFile(path)
+  if (fault !== undefined) {
+    const finding = errorFinding(fault.rule, { file: path, path: [] }, fault.message, fault.help)
+    const definition = kind.kind === 'definition' ? { path, kind, value: undefined, invalidKeys: null } : null
+    return { path, file: wrapText(text), definition, findings: [finding] }
+  }
+  if (kind.kind === 'text') return { path, file: wrapText(text), definition: null, findings: [] }
+  if (kind.kind === 'unexpected')
+    return { path, file: wrapText(text), definition: null, findings: [unexpectedFileWarning(path, kind.meant)] }
+  const { file, faults } = parseYamlFile(path, text)
+  if (kind.kind === 'secrets') return { path, file, definition: null, findings: faults }
+  if (kind.of === 'service' && !renderers.some(({ service }) => service === kind.def)) {
+    const finding = unknownServiceError(path, nameFromYamlPath(path), renderers)
+    return {
+      path,
+      file,
+      definition: { path, kind, value: undefined, invalidKeys: null },
+      findings: [...faults, finding],
+    }
+  }
+  if (faults.length > 0)
+    return { path, file, definition: { path, kind, value: undefined, invalidKeys: null }, findings: faults }
+  if (kind.of === 'guest' && isCommentedOut(text)) return { path, file, definition: null, findings: [] }
+  const { findings, all } = validateValue(path, file.value, kind.def, check)
+  return { path, file, definition: { path, kind, value: file.value, invalidKeys: findInvalidKeys(all) }, findings }
+}
+
+/**
+ * A fully commented-out file is a guest that does not exist yet or any more. An empty file does not count, because it
+ * may have been truncated.
+ */
+function isCommentedOut(text: string): boolean {
+  return text.trim() !== '' && text.split('\n').every((line) => /^\s*(?:#.*)?$/.test(line))
+}
+
+function wrapText(text: string): LocatableFile {
+  return { text, value: undefined, span: () => ({ start: 0, end: 1 }) }
+}
+
+function parseYamlFile(
+  path: string,
+  text: string,
+): { readonly file: LocatableFile; readonly faults: readonly Finding[] } {
+  const yaml = parseYaml(text)
+  const faults = new Map<Finding, YamlProblem>()
+  for (const fault of yaml.faults)
+    faults.set(errorFinding(fault.rule, { file: path, path: [] }, fault.message, fault.help), fault)
+  return { file: { text, value: yaml.value, span: createSpanLocator(text, faults) }, faults: [...faults.keys()] }
+}
+
+/**
+ * Returns a function that locates findings in the text. The YAML is parsed again on first use, because its position
+ * data is many times larger than the text and most files have no findings.
+ */
+function createSpanLocator(text: string, faults: ReadonlyMap<Finding, YamlProblem>): LocatableFile['span'] {
+  let parsed: ParsedYaml | null = null
+  return (finding) => {
+    const fault = faults.get(finding)
+    return fault?.at ?? (parsed ??= parseYaml(text)).locate(finding.at.path, finding.onKey ?? false)
+  }
+}
+
+/**
+ * `findings` omits schema errors at paths that already have a control-character error. `all` includes them, because
+ * they still make the file invalid.
+ */
+function validateValue(path: string, value: unknown, def: string, check: SchemaValidator) {
+  const texts = checkControlCharacters(path, value)
+  const reportedPaths = new Set(texts.map(({ at }) => JSON.stringify(at.path)))
+  const checked = check(def, path, value)
+  const others = checked.filter(({ at }) => !reportedPaths.has(JSON.stringify(at.path)))
+  return { findings: [...texts, ...others], all: [...texts, ...checked] }
+}
+
+function findInvalidKeys(findings: readonly Finding[]): ReadonlySet<string> | null {
+  const keys = findings.map(({ at }) => at.path[0])
+  const affectsWholeFile = ({ rule, at }: Finding) =>
+    at.path.length === 0 ? rule === 'wrong-type' : at.path.length === 1 && rule === 'indented-too-little'
+  return findings.some(affectsWholeFile) ? null : new Set(keys.map((key) => String(key ?? '')))
+}
+
+function unexpectedFileWarning(path: string, suggestion: string | null): Finding {
+  const withoutEnding = path.replace(/\.[^./]*$/, '')
+  const isOtherEnding = suggestion === `${withoutEnding}.yaml`
+  const help = isOtherEnding
+    ? `rename it to ${suggestion}`
+    : suggestion === null
+      ? misplacedFileHelp(path)
+      : `did you mean ${suggestion}?`
+  const message = `quorate does not use ${path}${isOtherEnding ? ': its name does not end in .yaml' : ''}`
+  return { rule: 'unexpected-file', severity: 'warning', at: { file: path, path: [] }, message, help }
+}
+
+function misplacedFileHelp(path: string): string {
+  if (/^[^/]+\.yaml$/.test(path))
+    return 'put a node into nodes/, a guest into guests/ and a service into services/; move everything else out of the lab'
+  return 'move it out of the lab, which has only lab.yaml, networks.yaml, requirements.yaml, secrets.yaml, known_hosts, nodes/, guests/, services/, files/ and as-found/'
+}
+
+function missingFileErrors(sources: readonly LabSource[]): readonly Finding[] {
+  const missing = [labFile, networksFile].filter((file) => !sources.some(({ path }) => path === file))
+  return missing.map((file) => {
+    const help = `write ${file}; "quorate explain ${file.replace('.yaml', '')}" shows an example`
+    return errorFinding('file-missing', { file, path: [] }, `there is no ${file}`, help)
+  })
+}

@@ -1,0 +1,164 @@
+/** Reads the files of a lab's folder as text. */
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { dirname, join, relative, sep } from 'node:path'
+import { FailureError, type Failure } from '../failure.ts'
+import { sanitizeForDisplay } from './display-value.ts'
+
+export interface LabSource {
+  /** Relative to the lab's folder, with "/". */
+  readonly path: string
+  /** Empty if the file could not be read. */
+  readonly text: string
+  /** Why the file could not be read as text. */
+  readonly fault?: SourceReadError
+}
+
+export interface SourceReadError {
+  readonly rule: 'file-name' | 'file-link' | 'file-kind' | 'file-size' | 'file-text'
+  readonly message: string
+  readonly help: string
+}
+
+const maxFileBytes = 1024 * 1024
+const legalName = /^[A-Za-z0-9._@:+-]+$/
+
+/**
+ * Reads every file below the lab's folder, sorted by path. Hidden files are only read below files/. Throws a
+ * FailureError if there is no lab. The reads are synchronous, because nothing else runs meanwhile and concurrent reads
+ * take twice as long.
+ */
+export function readLabSources(labFolder: string): readonly LabSource[] {
+  const root = realpathOrNull(labFolder)
+  if (root === null || !statSync(root).isDirectory() || isParentOfLab(root)) throw noLabError(labFolder)
+  return readFolder(root, '').toSorted((a, b) => (a.path < b.path ? -1 : 1))
+}
+
+/** Whether a file is read as part of the lab. `path` is relative to the lab's folder. */
+export function isLabSourcePath(path: string): boolean {
+  return path.startsWith('files/') || !path.split('/').some((name) => name.startsWith('.'))
+}
+
+function readFolder(root: string, folder: string): readonly LabSource[] {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const { name } = entry
+    const path = folder === '' ? name : `${folder}/${name}`
+    if (!isLabSourcePath(path)) return []
+    if (!legalName.test(name)) return [illegalName(path)]
+    if (entry.isSymbolicLink() && leadsOutside(root, path)) return [linkOutside(path)]
+    return entry.isDirectory() ? readFolder(root, path) : [readSource(root, path)]
+  })
+}
+
+function leadsOutside(root: string, path: string): boolean {
+  const target = realpathOrNull(join(root, path))
+  const relativePath = target === null ? '..' : relative(root, target)
+  return relativePath === '..' || relativePath.startsWith(`..${sep}`)
+}
+
+function readSource(root: string, path: string): LabSource {
+  const stats = statSync(join(root, path))
+  if (!stats.isFile()) return notRegularFile(path)
+  if (stats.size > maxFileBytes) return oversizedFile(path, stats.size)
+  const text = decode(readFileSync(join(root, path)))
+  return text === null ? notUtf8File(path) : { path, text }
+}
+
+function realpathOrNull(path: string): string | null {
+  try {
+    return realpathSync.native(path)
+  } catch {
+    return null
+  }
+}
+
+function decode(bytes: Uint8Array): string | null {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+    return text.includes('\0') ? null : text
+  } catch (error) {
+    if (error instanceof TypeError) return null
+    throw error
+  }
+}
+
+function illegalName(path: string): LabSource {
+  const message = `the file name ${JSON.stringify(sanitizeForDisplay(path))} has characters that are not allowed in a lab`
+  return unreadableSource(sanitizeForDisplay(path), 'file-name', message, 'use letters, digits and . _ @ : + - only')
+}
+
+function linkOutside(path: string): LabSource {
+  const message = `${path} is a link to nothing, or to something outside the lab's folder`
+  return unreadableSource(
+    path,
+    'file-link',
+    message,
+    'put the file itself here, so that git has everything that is deployed',
+  )
+}
+
+function notRegularFile(path: string): LabSource {
+  const help = 'put a normal file here, or a link to a file of the lab'
+  return unreadableSource(path, 'file-kind', `${path} is neither a file nor a folder`, help)
+}
+
+function oversizedFile(path: string, size: number): LabSource {
+  const help =
+    'quorate deploys configuration files only; bring large files to the hosts another way, for example as a package'
+  return unreadableSource(path, 'file-size', `${path} has ${size} bytes, and at most ${maxFileBytes} are allowed`, help)
+}
+
+function notUtf8File(path: string): LabSource {
+  const help = 'save it as UTF-8; binary files cannot be deployed'
+  return unreadableSource(path, 'file-text', `${path} is not UTF-8 text`, help)
+}
+
+function unreadableSource(path: string, rule: SourceReadError['rule'], message: string, help: string): LabSource {
+  return { path, text: '', fault: { rule, message, help } }
+}
+
+/** Whether the folder is the repository that contains lab/, instead of the lab itself. */
+function isParentOfLab(folder: string): boolean {
+  return !isLab(folder) && isLab(join(folder, 'lab'))
+}
+
+function isLab(folder: string): boolean {
+  return existsSync(join(folder, 'lab.yaml'))
+}
+
+function noLabError(labFolder: string): FailureError {
+  const near = findNearbyLab(labFolder)
+  const failure: Failure = {
+    code: 'lab-not-found',
+    what: `there is no lab in ${labFolder}`,
+    where: labFolder,
+    now: 'nothing was read',
+    next:
+      near === null
+        ? 'name the folder that holds lab.yaml with --lab DIR; "quorate init DIR" makes a new lab'
+        : `there is one in ${near}: run this in ${dirname(near)}, or add --lab ${near}`,
+  }
+  return new FailureError(failure, 2)
+}
+
+/**
+ * Suggests a lab if the user is in the wrong folder: an enclosing lab, or the only one in a neighbouring folder or
+ * below it.
+ */
+function findNearbyLab(labFolder: string): string | null {
+  if (isParentOfLab(labFolder)) return join(labFolder, 'lab')
+  const here = dirname(labFolder)
+  for (let folder = here; folder !== dirname(folder); folder = dirname(folder)) {
+    const found = [folder, join(folder, 'lab')].find(isLab)
+    if (found !== undefined) return found
+  }
+  const below = listSubfolders(here).flatMap((name) => [join(here, name), join(here, name, 'lab')].filter(isLab))
+  return below.length === 1 ? below[0]! : null
+}
+
+function listSubfolders(folder: string): readonly string[] {
+  try {
+    return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []))
+  } catch {
+    return []
+  }
+}

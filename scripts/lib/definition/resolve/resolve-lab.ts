@@ -1,0 +1,123 @@
+/** Resolves the files of a lab into a draft. */
+import type { Json, Lab, ManagementAccess, Platform, DebianRelease } from '../../../../renderers/shared/model/lab.ts'
+import type { Finding } from '../../../../renderers/renderer.ts'
+import { parseIpAddress, parseIpRange } from '../ip-address.ts'
+import type { DraftLab } from './draft.ts'
+import { nameFromYamlPath } from '../file-kind.ts'
+import {
+  isValidDefinitionFile,
+  sortEntriesByKey,
+  validTopLevelEntries,
+  type DefinitionFile,
+} from '../definition-file.ts'
+import { resolveHosts } from './resolve-hosts.ts'
+import { resolveNetworks } from './resolve-networks.ts'
+import { sortKeysDeep } from '../sort-keys.ts'
+
+/**
+ * `texts` are the lab's non-YAML files. `knownServices` lists all available services, and `capable` those that can
+ * carry a network. Anything that cannot be resolved is left out of the draft and listed in `unresolved`.
+ */
+export function resolveDraftLab(
+  files: readonly DefinitionFile[],
+  texts: Pick<Lab, 'files' | 'asFound'>,
+  knownServices: readonly string[],
+  capable: readonly string[],
+): { readonly draft: DraftLab; readonly findings: readonly Finding[] } {
+  const services = files.filter(({ kind }) => kind.of === 'service')
+  const enabled = services.map(({ path }) => nameFromYamlPath(path))
+  const carriers = { services: enabled, complete: enabled.every((service) => knownServices.includes(service)), capable }
+  const networks = resolveNetworks(
+    files.find(({ kind }) => kind.of === 'networks'),
+    carriers,
+  )
+  const general = resolveLabSettings(files.find(({ kind }) => kind.of === 'lab'))
+  const hosts = resolveHosts(files, general, networks)
+  const lab: Lab = {
+    name: general.name,
+    domain: general.domain,
+    management: general.management,
+    ...(general.upkeep === undefined ? {} : { upkeep: general.upkeep }),
+    ...(general.packages === undefined ? {} : { packages: general.packages }),
+    networks: networks.networks,
+    hosts: Object.fromEntries(hosts.valid.map(({ host }) => [host.name, host])),
+    services: serviceValues(services.filter(isValidDefinitionFile)),
+    ...texts,
+  }
+  const strings = files.flatMap(({ value }) => collectStrings(value))
+  const draft: DraftLab = {
+    lab,
+    addresses: hosts.valid.flatMap(({ addresses }) => addresses),
+    gateways: hosts.valid.flatMap(({ gateways }) => gateways),
+    routers: networks.routers,
+    mentioned: new Set(strings.flatMap(extractAddresses)),
+    leased: strings.flatMap((text) => parseIpRange(text) ?? []),
+    unresolved: {
+      hosts: hosts.unresolved,
+      networks: networks.unresolved,
+      services: new Set(
+        services.filter((file) => !isValidDefinitionFile(file)).map(({ path }) => nameFromYamlPath(path)),
+      ),
+      tags: new Set(files.filter((file) => hosts.unresolved.has(nameFromYamlPath(file.path))).flatMap(rawTags)),
+      files: new Set(files.filter((file) => !isValidDefinitionFile(file)).map(({ path }) => path)),
+    },
+  }
+  return { draft, findings: [...networks.findings, ...hosts.findings] }
+}
+
+interface LabSettings {
+  readonly name: string
+  readonly domain: string | null
+  readonly platform: Platform
+  readonly debian?: DebianRelease
+  readonly upkeep?: Lab['upkeep']
+  readonly packages?: 'install'
+  readonly management: ManagementAccess
+}
+
+interface RawManagement extends Partial<Omit<ManagementAccess, 'port' | 'otherPorts'>> {
+  readonly port?: number | readonly number[]
+}
+
+/** If lab.yaml has errors, fallback values let the other rules run. Such a lab is never returned to callers. */
+function resolveLabSettings(file: DefinitionFile | undefined): LabSettings {
+  const raw = Object.fromEntries(file === undefined ? [] : validTopLevelEntries(file)) as Partial<
+    Omit<LabSettings, 'management'> & { readonly management: RawManagement }
+  >
+  const [port = 22, ...otherPorts] = [raw.management?.port ?? []].flat()
+  return {
+    name: raw.name ?? 'lab',
+    domain: raw.domain ?? null,
+    platform: raw.platform ?? 'proxmox',
+    ...(raw.debian === undefined ? {} : { debian: raw.debian }),
+    ...(raw.upkeep === undefined ? {} : { upkeep: raw.upkeep }),
+    ...(raw.packages === undefined ? {} : { packages: raw.packages }),
+    management: {
+      user: raw.management?.user ?? 'root',
+      port,
+      ...(otherPorts.length === 0 ? {} : { otherPorts }),
+      network: raw.management?.network ?? '',
+    },
+  }
+}
+
+function rawTags({ value }: DefinitionFile): readonly string[] {
+  const tags = (value as { readonly tags?: unknown } | null | undefined)?.tags
+  return Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string') : []
+}
+
+function collectStrings(value: unknown): readonly string[] {
+  if (value !== null && typeof value === 'object') return Object.values(value).flatMap(collectStrings)
+  return typeof value === 'string' ? [value] : []
+}
+
+function extractAddresses(text: string): readonly string[] {
+  if (!/[.:]/.test(text)) return []
+  return text.split(/[\s,-]+/).flatMap((word) => parseIpAddress(word)?.ip ?? [])
+}
+
+function serviceValues(files: readonly DefinitionFile[]): Lab['services'] {
+  return Object.fromEntries(
+    sortEntriesByKey(files.map(({ path, value }) => [nameFromYamlPath(path), sortKeysDeep(value as Json)] as const)),
+  )
+}

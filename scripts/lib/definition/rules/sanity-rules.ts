@@ -1,0 +1,70 @@
+/**
+ * Checks for values that the schema allows but that cannot work or have no effect. Values that can work in some labs
+ * only give a warning.
+ */
+import type { Finding } from '../../../../renderers/renderer.ts'
+import { hostLabPath, labFile, networkLabPath, listNodes } from '../../../../renderers/shared/model/lab.ts'
+import { warningFinding, errorFinding } from '../../../../renderers/shared/model/findings.ts'
+import type { DraftLab } from '../resolve/draft.ts'
+import { formatMebibytes } from '../resolve/mebibytes.ts'
+
+export function checkMemoryOvercommit({ lab }: DraftLab): readonly Finding[] {
+  const needed = new Map<string, number>()
+  for (const { guest, memoryMiB = 0 } of Object.values(lab.hosts))
+    if (guest !== null) needed.set(guest.node, (needed.get(guest.node) ?? 0) + memoryMiB)
+  return listNodes(lab).flatMap((node) => {
+    const [has = Infinity, needs = 0] = [node.memoryMiB, needed.get(node.name)]
+    if (needs <= has) return []
+    const message = `the guests of ${node.name} may use ${formatMebibytes(needs)} of memory, and it has ${formatMebibytes(has)}`
+    return [warningFinding('memory-overcommitted', hostLabPath(node, 'memory'), message, 'give them less, or move one')]
+  })
+}
+
+export function checkLoopbackInterfaces({ lab }: DraftLab): readonly Finding[] {
+  const message = '"lo" is the loopback interface, which leads to no other host'
+  const networkErrors = Object.values(lab.networks).flatMap((network) =>
+    (['interface', 'bridge'] as const)
+      .filter((key) => network[key] === 'lo')
+      .map((key) =>
+        errorFinding('loopback-interface', networkLabPath(network.name, key), message, 'choose another name'),
+      ),
+  )
+  const ports = listNodes(lab).flatMap((node) =>
+    Object.values(node.addresses)
+      .filter(({ port, addresses }) => port === 'lo' && !addresses.every(({ ip }) => /^(?:127\.|::1$)/.test(ip)))
+      .map(({ network }) => hostLabPath(node, 'addresses', network, 'port')),
+  )
+  return [
+    ...networkErrors,
+    ...ports.map((at) => warningFinding('loopback-interface', at, message, 'name a NIC, as "ip link" lists it')),
+  ]
+}
+
+/** A VLAN cannot have a larger MTU than its parent port. */
+export function checkVlanMtus({ lab }: DraftLab): readonly Finding[] {
+  const mtuOf = (network: string) => lab.networks[network]?.mtu ?? 1500
+  const pairs = listNodes(lab).flatMap((node) => {
+    const all = Object.values(node.addresses)
+    return all.flatMap(({ network, port }) => {
+      const parent = all.find((other) => other.port !== port && other.port === port?.replace(/\.\d+$/, ''))
+      return parent !== undefined && mtuOf(network) > mtuOf(parent.network) ? [[network, parent.network] as const] : []
+    })
+  })
+  return [...new Map(pairs)].map(([network, parent]) => {
+    const message = `"${network}" is a VLAN on the port of "${parent}", whose MTU is only ${mtuOf(parent)}`
+    return warningFinding('mtu-too-large', networkLabPath(network, 'mtu'), message, `write  mtu: ${mtuOf(parent)}`)
+  })
+}
+
+export function checkUnattendedRebootWindow({ lab: { upkeep } }: DraftLab): readonly Finding[] {
+  if (upkeep?.restart !== 'unattended' || upkeep.window !== undefined) return []
+  const message = 'unattended reboots take place only in the window, and there is none'
+  return [
+    warningFinding(
+      'no-effect',
+      { file: labFile, path: ['upkeep', 'restart'] },
+      message,
+      'add  window: Sun 03:00-05:00',
+    ),
+  ]
+}

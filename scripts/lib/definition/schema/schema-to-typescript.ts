@@ -1,0 +1,61 @@
+/** Generates the TypeScript type of the values that a service's schema accepts, for use by its renderer. */
+
+/** The JSON Schema keywords that determine a type. Other keywords only narrow it. */
+export interface SchemaTypeKeywords {
+  readonly type?: string | readonly string[]
+  readonly const?: unknown
+  readonly enum?: readonly unknown[]
+  readonly anyOf?: readonly SchemaTypeKeywords[]
+  readonly items?: SchemaTypeKeywords
+  readonly required?: readonly string[]
+  readonly properties?: Readonly<Record<string, SchemaTypeKeywords>>
+  readonly additionalProperties?: SchemaTypeKeywords | boolean
+}
+
+/**
+ * Returns the unformatted text of `renderers/<service>/schema.ts`. Throws if the schema uses a construct that has no
+ * supported type.
+ */
+export function generateSchemaTypeModule(service: string, schema: SchemaTypeKeywords): string {
+  const name = serviceTypeName(service)
+  return `/** What lab/services/${service}.yaml holds, by schema.json beside this file; written by npm run schema. */\nexport type ${name} = ${toTypeScript(schema)}\n`
+}
+
+/** "node-exporter" becomes NodeExporterService. An identifier cannot start with a digit, so "389-ds" becomes Service389Ds. */
+function serviceTypeName(service: string): string {
+  const words = service.split(/[^A-Za-z0-9]+/).map((word) => word.charAt(0).toUpperCase() + word.slice(1))
+  return /^\d/.test(service) ? `Service${words.join('')}` : `${words.join('')}Service`
+}
+
+function toTypeScript(keywords: SchemaTypeKeywords): string {
+  if (keywords.anyOf !== undefined) return keywords.anyOf.map(toTypeScript).join(' | ')
+  if (keywords.enum !== undefined) return keywords.enum.map((value) => JSON.stringify(value)).join(' | ')
+  if (keywords.const !== undefined) return JSON.stringify(keywords.const)
+  if (typeof keywords.type === 'object')
+    return keywords.type.map((type) => toTypeScript({ ...keywords, type })).join(' | ')
+  switch (keywords.type) {
+    case 'string':
+    case 'boolean':
+      return keywords.type
+    case 'integer':
+    case 'number':
+      return 'number'
+    case 'array':
+      return `readonly (${toTypeScript(keywords.items ?? {})})[]`
+    case 'object':
+      return objectType(keywords)
+    default:
+      throw new Error(`no type for ${JSON.stringify(keywords)}`)
+  }
+}
+
+function objectType({ properties, required = [], additionalProperties }: SchemaTypeKeywords): string {
+  if (properties === undefined && typeof additionalProperties === 'object') {
+    return `{ readonly [name: string]: ${toTypeScript(additionalProperties)} }`
+  }
+  const keys = Object.entries(properties ?? {}).map(
+    ([key, keywords]) =>
+      `readonly ${JSON.stringify(key)}${required.includes(key) ? '' : '?'}: ${toTypeScript(keywords)}`,
+  )
+  return `{ ${keys.join('; ')} }`
+}

@@ -1,0 +1,89 @@
+/** Detects under-indented keys, which are siblings of the key that they should be nested in. */
+import { closestMatch } from '../../../../renderers/shared/did-you-mean.ts'
+import { resolveSchemaRef, type SchemaDefs, type JsonSchemaNode } from './schema-keys.ts'
+import { isRecord } from '../is-record.ts'
+
+export interface UnderIndentedKeys {
+  /** The path of the map that contains both the owner and the keys. */
+  readonly path: readonly string[]
+  /** The key that they should be nested in. */
+  readonly owner: string
+  /** In file order, and never empty. */
+  readonly keys: readonly string[]
+}
+
+/** Only call this for a value that failed schema validation. */
+export function findUnderIndentedKeys(
+  value: unknown,
+  schema: JsonSchemaNode,
+  defs: SchemaDefs,
+  path: readonly string[] = [],
+): readonly UnderIndentedKeys[] {
+  if (!isRecord(value)) return []
+  const shape = mapShape(schema, defs)
+  const found: UnderIndentedKeys[] = []
+  let owner: string | null = null
+  let keys: string[] = []
+  for (const [key, item] of Object.entries(value)) {
+    if (owner !== null && belongsUnderOwner(shape, [owner, value[owner]], [key, keys.length > 0 ? null : item], defs)) {
+      if (keys.push(key) === 1) found.push({ path, owner, keys })
+      continue
+    }
+    ;[owner, keys] = [key, []]
+    const inner = findProperty(shape.properties, key) ?? shape.named
+    if (inner !== null) found.push(...findUnderIndentedKeys(item, inner, defs, [...path, key]))
+  }
+  return found
+}
+
+type Entry = readonly [key: string, value: unknown]
+
+/** Whether a key that follows the owner belongs inside the owner and is not valid at its current level. */
+function belongsUnderOwner(
+  { properties, named }: MapShape,
+  [owner, ownerValue]: Entry,
+  [key, item]: Entry,
+  defs: SchemaDefs,
+): boolean {
+  const isEmpty = ownerValue === null
+  if (!isEmpty && (!isRecord(ownerValue) || Object.hasOwn(ownerValue, key))) return false
+  const ownerSchema = findProperty(properties, owner)
+  if (ownerSchema !== null) {
+    const ownerShape = mapShape(ownerSchema, defs)
+    if (Object.hasOwn(properties, key)) return false
+    if (Object.hasOwn(ownerShape.properties, key)) return true
+    // After an empty owner, a user-chosen name is more likely than two typos in one word: "services" is not a typo of
+    // "survives".
+    return isEmpty && ownerShape.named !== null && closestMatch(key, Object.keys(properties), 1) === null
+  }
+  // In a map of user-chosen names, a key that matches a property of the owner counts as that property, unless its value
+  // would be valid for a name.
+  if (named === null || isRecord(item)) return false
+  return Object.hasOwn(mapShape(named, defs).properties, key) && (isEmpty || !acceptsString(named, defs))
+}
+
+/** The keys that a map allows: `properties` from the schema, and user-chosen keys with the schema `named`. */
+interface MapShape {
+  readonly properties: Readonly<Record<string, JsonSchemaNode>>
+  readonly named: JsonSchemaNode | null
+}
+
+function mapShape(schema: JsonSchemaNode, defs: SchemaDefs): MapShape {
+  const { properties = {}, additionalProperties: others, anyOf = [], oneOf = [] } = resolveSchemaRef(schema, defs)
+  const forms = [...anyOf, ...oneOf].map((form) => mapShape(form, defs))
+  return {
+    properties: Object.fromEntries(
+      [...forms.map((form) => form.properties), properties].flatMap(Object.entries<JsonSchemaNode>),
+    ),
+    named: typeof others === 'object' ? others : (forms.find(({ named }) => named !== null)?.named ?? null),
+  }
+}
+
+function acceptsString(schema: JsonSchemaNode, defs: SchemaDefs): boolean {
+  const { type, anyOf = [], oneOf = [] } = resolveSchemaRef(schema, defs)
+  return [type].flat().includes('string') || [...anyOf, ...oneOf].some((form) => acceptsString(form, defs))
+}
+
+function findProperty(properties: MapShape['properties'], key: string): JsonSchemaNode | null {
+  return Object.hasOwn(properties, key) ? properties[key]! : null
+}

@@ -1,0 +1,112 @@
+/** Parses a YAML file, and maps paths in its value back to positions in the text. */
+import { Composer, Parser } from 'yaml'
+import type { CST, Document } from 'yaml'
+import { sanitizeForDisplay } from '../display-value.ts'
+import { findAliasErrors, findAliasTargets, firstAliasSpan, type YamlAliasTargets } from './yaml-alias.ts'
+import {
+  findDuplicateYamlKeys,
+  findYamlSyntaxError,
+  yamlLimitError,
+  type TextSpan,
+  type YamlProblem,
+} from './yaml-errors.ts'
+import { findExcessiveNesting, checkExpandedYamlSize } from './yaml-limits.ts'
+import { locateYamlPath } from './yaml-locate.ts'
+
+export interface ParsedYaml {
+  /** A JSON value, or undefined if the file has errors. */
+  readonly value: unknown
+  readonly faults: readonly YamlProblem[]
+  /**
+   * Like `value`, but with a Map for each map. This preserves the file's order, whereas an object lists integer keys
+   * first.
+   */
+  toOrderedValue(): unknown
+  /** Locates a value or its key. A missing value is located at its parent. */
+  locate(path: readonly (string | number)[], onKey: boolean): TextSpan
+}
+
+const options = {
+  merge: true,
+  stringKeys: true,
+  resolveKnownTags: false,
+  prettyErrors: false,
+  // findDuplicateYamlKeys() does this check, because yaml compares each key with all others and takes minutes for a
+  // hundred thousand keys.
+  uniqueKeys: false,
+  logLevel: 'error',
+} as const
+
+/** In UTF-16 units. Composing takes seconds per MiB. */
+const maxTextLength = 512 * 1024
+
+/** Parses a single YAML 1.2 document with merge keys. Never throws, whatever the text. */
+export function parseYaml(text: string): ParsedYaml {
+  if (text.length > maxTextLength)
+    return invalidYaml(yamlLimitError(`the file is longer than ${maxTextLength} characters`, { start: 0, end: 1 }))
+  const conflict = text.search(/^<{7}(?: |\r?$)/m)
+  if (conflict >= 0) {
+    const conflictText = {
+      message: 'git left a merge conflict here',
+      help: 'keep one side, and remove the three marker lines',
+    }
+    return invalidYaml({ rule: 'yaml-syntax', at: { start: conflict, end: conflict + 7 }, ...conflictText })
+  }
+  const tokens = [...new Parser().parse(text)]
+  const tooDeepOffset = findExcessiveNesting(tokens)
+  if (tooDeepOffset !== null)
+    return invalidYaml(
+      yamlLimitError('lists and maps are nested more than 64 levels deep', {
+        start: tooDeepOffset,
+        end: tooDeepOffset + 1,
+      }),
+    )
+  const [document, second] = [...new Composer(options).compose(tokens, true, text.length)]
+  if (document === undefined) return invalidYaml(yamlLimitError('there is no document in it', { start: 0, end: 1 }))
+  if (second === undefined) return fromDocument(document, tokens, text)
+  const at = { start: second.range[0], end: second.range[0] + 3 }
+  const help = 'remove this "---" and everything after it'
+  return invalidYaml({
+    rule: 'yaml-syntax',
+    at,
+    message: 'a second YAML document starts here, and a file can have only one',
+    help,
+  })
+}
+
+function fromDocument(document: Document.Parsed, tokens: readonly CST.Token[], text: string): ParsedYaml {
+  const syntax = findYamlSyntaxError(document, tokens, text)
+  if (syntax !== null) return invalidYaml(syntax)
+  // Few files have aliases, and searching for them takes a third of the time.
+  const hasAliases = text.includes('*') || text.includes('<<')
+  const targets: YamlAliasTargets = hasAliases ? findAliasTargets(document) : new Map()
+  const faults = [...findDuplicateYamlKeys(document), ...(hasAliases ? findAliasErrors(document, targets) : [])]
+  if (faults.length > 0) return invalidYaml(...faults)
+  let value: unknown
+  try {
+    value = document.toJS({ maxAliasCount: 100 })
+  } catch (error) {
+    // yaml throws a ReferenceError for "Excessive alias count indicates a resource exhaustion attack".
+    const message =
+      error instanceof ReferenceError
+        ? 'with its aliases (*NAME) written out, the file has too many values'
+        : firstMessageLine(error)
+    return invalidYaml(yamlLimitError(message, firstAliasSpan(document)))
+  }
+  const limitMessage = checkExpandedYamlSize(value)
+  if (limitMessage !== null) return invalidYaml(yamlLimitError(limitMessage, firstAliasSpan(document)))
+  return {
+    value,
+    faults: [],
+    toOrderedValue: () => document.toJS({ mapAsMap: true, maxAliasCount: 100 }) as unknown,
+    locate: (path, onKey) => locateYamlPath(document, targets, path, onKey),
+  }
+}
+
+function invalidYaml(...faults: readonly YamlProblem[]): ParsedYaml {
+  return { value: undefined, faults, toOrderedValue: () => undefined, locate: () => ({ start: 0, end: 1 }) }
+}
+
+function firstMessageLine(error: unknown): string {
+  return sanitizeForDisplay((error instanceof Error ? error.message : String(error)).split('\n')[0]!)
+}

@@ -1,0 +1,106 @@
+/** Errors that make a file invalid as YAML. */
+import { isScalar, visit } from 'yaml'
+import type { CST, Document, Node, YAMLError } from 'yaml'
+import { sanitizeForDisplay, displayValue } from '../display-value.ts'
+import { findUnclosedDelimiter, findMismatchedBracket } from './yaml-unclosed.ts'
+import { findOverIndentedLine, findYamlTypoAtOffset } from './yaml-typo.ts'
+
+export interface YamlProblem {
+  readonly rule: 'yaml-syntax' | 'yaml-duplicate-key' | 'yaml-alias' | 'yaml-tag' | 'yaml-version' | 'yaml-too-much'
+  readonly at: TextSpan
+  readonly message: string
+  readonly help: string
+}
+
+/** Offsets in UTF-16 units. `end` is exclusive. */
+export interface TextSpan {
+  readonly start: number
+  readonly end: number
+}
+
+/** Returns only the first syntax error, because later ones are usually caused by it. */
+export function findYamlSyntaxError(
+  document: Document.Parsed,
+  tokens: readonly CST.Token[],
+  text: string,
+): YamlProblem | null {
+  const version = document.directives.yaml.version
+  if (version !== '1.2') {
+    const message = `the file says that it is YAML ${sanitizeForDisplay(version)}, in which "no" means false; quorate reads YAML 1.2`
+    return { rule: 'yaml-version', at: { start: 0, end: 1 }, message, help: 'remove the %YAML line' }
+  }
+  const errors = [...document.errors, ...document.warnings].toSorted((a, b) => a.pos[0] - b.pos[0])
+  const [first] = errors
+  if (first === undefined) return null
+  const missingCharOffsets = errors.filter(({ code }) => code === 'MISSING_CHAR').map(({ pos }) => pos[0])
+  const unclosed = findUnclosedDelimiter(tokens, missingCharOffsets)
+  if (unclosed !== null) return unclosedError(findMismatchedBracket(text, unclosed))
+  const typo =
+    findYamlTypoAtOffset(text, first.pos[0]) ??
+    (first.code === 'BLOCK_AS_IMPLICIT_KEY' ? findOverIndentedLine(text, first.pos[0]) : null)
+  return typo === null ? fromParserError(first) : { rule: 'yaml-syntax', ...typo }
+}
+
+function unclosedError(start: number): YamlProblem {
+  const message = 'this quote or bracket is not closed, or closed in the wrong place'
+  return { rule: 'yaml-syntax', at: { start, end: start + 1 }, message, help: 'close it, on the same line if possible' }
+}
+
+function fromParserError(error: YAMLError): YamlProblem {
+  const at = { start: error.pos[0], end: error.pos[1] }
+  // Only the first line is used, because the rest repeats the source text.
+  const message = sanitizeForDisplay(error.message.split('\n')[0]!)
+  if (error.code === 'TAG_RESOLVE_FAILED') {
+    const help = 'remove the tag; if the value has to be text, put it in quotes'
+    return { rule: 'yaml-tag', at, message: 'YAML tags such as !!binary are not supported', help }
+  }
+  const { words, help } = messagesByCode[error.code] ?? { help: 'correct the YAML around this place' }
+  return { rule: 'yaml-syntax', at, message: words ?? message, help }
+}
+
+/** Clearer messages than the parser's, for the error codes where one wording is always correct. */
+const messagesByCode: Readonly<Record<string, { readonly words?: string; readonly help: string }>> = {
+  BAD_INDENT: {
+    words: 'this line starts in another column than those that it belongs to',
+    help: 'indent it like its neighbours, two spaces per level',
+  },
+  BLOCK_AS_IMPLICIT_KEY: {
+    words: 'a second "key: value" starts on this line',
+    help: 'put the value in quotes, or start a new line',
+  },
+  NON_STRING_KEY: { help: 'use plain text as the key' },
+  TAB_AS_INDENT: { words: 'this line is indented with a tab', help: 'indent with spaces' },
+}
+
+/**
+ * Uses a set, because yaml's own check compares each key with all others and takes minutes for a hundred thousand keys.
+ */
+export function findDuplicateYamlKeys(document: Document.Parsed): YamlProblem[] {
+  const errors: YamlProblem[] = []
+  visit(document, {
+    Map(_key, map) {
+      const seen = new Set<string>()
+      for (const { key } of map.items) {
+        if (!isScalar(key)) continue
+        const name = String(key.value)
+        if (seen.has(name)) {
+          const help = 'remove one of the two'
+          const message = `the key ${displayValue(name)} is there twice`
+          errors.push({ rule: 'yaml-duplicate-key', at: yamlNodeSpan(key), message, help })
+        }
+        seen.add(name)
+      }
+    },
+  })
+  return errors
+}
+
+/** The error for a file that exceeds a size or complexity limit. */
+export function yamlLimitError(message: string, at: TextSpan): YamlProblem {
+  return { rule: 'yaml-too-much', at, message, help: 'use fewer levels and fewer aliases' }
+}
+
+export function yamlNodeSpan(node: Node | null): TextSpan {
+  const range = node?.range
+  return range === undefined || range === null ? { start: 0, end: 1 } : { start: range[0], end: range[1] }
+}

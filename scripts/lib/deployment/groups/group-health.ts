@@ -1,0 +1,237 @@
+/** Checks whether a group is healthy by running probes on each member's host. */
+import type { AgreementCheck, Group, Id, GroupMember, PerHost } from '../../../../renderers/renderer.ts'
+import type { Bundle } from '../../bundle/rendering.ts'
+import { FailureError } from '../../failure.ts'
+import { updatePeerAddressProbes } from './peer-address-probes.ts'
+import { intermediateMember } from '../state/intermediate-member.ts'
+import { matchWithTimeout } from '../host/regex-timeout.ts'
+import { runBatchedCommands } from '../host/probe.ts'
+import { describeProbeFailure, type CommandResult } from '../host/probe-failure.ts'
+import type { Session } from '../host/session.ts'
+
+/** How far a rollout has progressed between the old and the new state of the lab. */
+export interface RolloutPosition {
+  readonly before: PerHost<Bundle>
+  readonly after: PerHost<Bundle>
+  /** Whether every change to this host is confirmed, so that its members are those of `after`. */
+  isUpdated(host: string): boolean
+  /** Whether at least one change to this host is confirmed. */
+  isTouched(host: string): boolean
+  /** Whether a change to the member itself is confirmed or about to be. */
+  hasBegun(member: Pick<GroupMember, 'id' | 'host'>): boolean
+  /** Whether all new members of the group are present, so that its definition in `after` applies. */
+  isCompleted(group: Id): boolean
+}
+
+export interface GroupView {
+  readonly group: Group
+  readonly members: readonly GroupMember[]
+  /** The agreement checks of hosts that have not changed yet, by host. All other hosts run the group's checks. */
+  readonly agree?: PerHost<readonly AgreementCheck[]>
+  /** Whether the agreed values show that nothing is still running that could fail, so that no soak is needed. */
+  isFinished?(common: GroupHealth['common']): boolean
+  /** Called with each result as it arrives. */
+  onResult?(health: GroupHealth): void
+}
+
+export interface GroupHealth {
+  /** Unhealthy members, with the reason. */
+  readonly down: ReadonlyMap<Id, string>
+  /** Unreachable hosts of members, with the reason. */
+  readonly away: ReadonlyMap<string, string>
+  /** The agreement checks that failed, as messages. */
+  readonly disagree: readonly string[]
+  /** The values that the members agree on, by check title. They must not change during a soak. */
+  readonly common: ReadonlyMap<string, string>
+  /** How long the current failures may be tolerated while the group is monitored. Absent if they are not tolerated. */
+  readonly pausesSeconds?: number
+}
+
+/**
+ * Returns a group with the members to probe at this point of the rollout. Once the group is completed these are all new
+ * members. Until then they are the remaining old ones, because a new member cannot be up before its peers know it. A
+ * probe that comes only from a host's own manifest runs on that host alone, so that one host cannot make another run a
+ * command.
+ */
+export function buildGroupView(id: Id, position: RolloutPosition): GroupView | null {
+  const next = findGroup(position.after, id)
+  const old = findGroup(position.before, id)
+  const group = next ?? old
+  if (group === null) return null
+  const previousMember = ({ id: member, host }: GroupMember) => findMember(position.before[host], id, member)
+  if (next !== null && position.isCompleted(id))
+    return {
+      group,
+      members: next.members.map((member) => updatePeerAddressProbes(member, previousMember(member), member, position)),
+    }
+  const grows = next?.members.some((member) => !old?.members.some((each) => each.id === member.id)) ?? false
+  const hosts = [...(next?.members ?? []), ...(old?.members ?? [])].map((member) => [member.id, member.host] as const)
+  const members = [...new Map(hosts)].flatMap(([member, host]) => {
+    const after = next?.members.find((each) => each.id === member)
+    if (host === '') return after ?? old?.members.find((each) => each.id === member) ?? []
+    const before = findMember(position.before[host], id, member)
+    if (before === undefined) return []
+    const current = currentMemberDefinition(before, after, grows, position)
+    return current === null ? [] : updatePeerAddressProbes(current, before, after, position)
+  })
+  return { group, members, agree: previousAgreementChecks(id, position, members) }
+}
+
+/**
+ * The member's definition for the current state of its host, or null if it has left. `grows` is true if more members
+ * are still to join.
+ */
+function currentMemberDefinition(
+  before: GroupMember,
+  after: GroupMember | undefined,
+  grows: boolean,
+  position: RolloutPosition,
+): GroupMember | null {
+  if (!position.isUpdated(before.host)) return position.hasBegun(before) ? intermediateMember(before, after) : before
+  if (after === undefined) return null
+  return grows ? withCommonProbes(after, before) : after
+}
+
+/**
+ * Hosts that have not changed yet keep their old agreement checks. For example, they are checked for a router's old
+ * address until the router has moved.
+ */
+function previousAgreementChecks(
+  id: Id,
+  position: RolloutPosition,
+  members: readonly GroupMember[],
+): PerHost<readonly AgreementCheck[]> {
+  const waiting = members.filter(
+    (member) => member.host !== '' && !position.isUpdated(member.host) && !position.hasBegun(member),
+  )
+  return Object.fromEntries(
+    waiting.flatMap(({ host }) => {
+      const previousGroup = position.before[host]?.groups.find((group) => group.id === id)
+      return previousGroup === undefined ? [] : [[host, previousGroup.agree]]
+    }),
+  )
+}
+
+/** While members are still to join, runs only the probes that both definitions share, and expects the old results. */
+function withCommonProbes(after: GroupMember, before: GroupMember): GroupMember {
+  const commands = new Set(after.up.map(({ run }) => JSON.stringify(run)))
+  return { ...after, up: before.up.filter(({ run }) => commands.has(JSON.stringify(run))) }
+}
+
+function findGroup(bundles: PerHost<Bundle>, id: Id): Group | null {
+  return Object.values(bundles).flatMap((bundle) => bundle.groups.filter((group) => group.id === id))[0] ?? null
+}
+
+function findMember(bundle: Bundle | undefined, group: Id, member: Id): GroupMember | undefined {
+  return bundle?.groups.find((each) => each.id === group)?.members.find((each) => each.id === member)
+}
+
+/**
+ * Runs the probes and agreement checks of every member. Members on an unreachable host count as down, and hosts in
+ * `lost` are not contacted. A member on an unmanaged host is covered by the other members' probes.
+ */
+export async function checkGroupHealth(
+  view: GroupView,
+  session: Session,
+  lost: ReadonlySet<string>,
+): Promise<GroupHealth> {
+  const agreementChecks = ({ host }: GroupMember) => view.agree?.[host] ?? view.group.agree
+  const members = view.members.filter(({ host }) => host !== '')
+  const results = await Promise.all(
+    members.map(async (member) => {
+      const agreements = agreementChecks(member)
+      if (lost.has(member.host)) return { member, fault: 'counted as lost', picks: null }
+      try {
+        const outputs = await runBatchedCommands(
+          member.host,
+          session,
+          [...member.up, ...agreements].map((each) => each.run),
+        )
+        const failed = member.up.flatMap((probe, index) => {
+          const reason = describeProbeFailure(probe, outputs[index] as CommandResult)
+          return reason === null ? [] : [{ why: reason, pauses: probe.pausesSeconds ?? 0 }]
+        })
+        const faults = failed.map(({ why: reason }) => reason)
+        const pauses = failed.map((each) => each.pauses)
+        const picks = new Map(
+          agreements.map((agreement, index) => [
+            agreement.title,
+            extractAgreementValue(agreement, outputs[member.up.length + index] as CommandResult),
+          ]),
+        )
+        return { member, fault: faults.length > 0 ? faults.join('; ') : null, picks, pauses }
+      } catch (error) {
+        if (!(error instanceof FailureError)) throw error
+        return { member, fault: error.failure.what, picks: null, away: error.failure.what }
+      }
+    }),
+  )
+  const away = new Map(
+    results.flatMap(({ member, away: reason }) => (reason === undefined ? [] : [[member.host, reason] as const])),
+  )
+  const down = new Map(
+    results.flatMap(({ member, fault: reason }) => (reason === null ? [] : [[member.id, reason] as const])),
+  )
+  const answering = results.flatMap(({ member, picks }) => (picks === null ? [] : [{ member, picks }]))
+  const picked = (title: string) =>
+    answering.flatMap(({ member, picks }) => {
+      const found = picks.get(title)
+      return found === undefined ? [] : [{ host: member.host, picked: found }]
+    })
+  const agreements = [
+    ...new Map(
+      (members.length > 0 ? members.flatMap(agreementChecks) : view.group.agree).map((check) => [check.title, check]),
+    ),
+  ].map(([, check]) => check)
+  const disagree = agreements.flatMap((agreement) => describeDisagreement(agreement, picked(agreement.title)) ?? [])
+  const common = new Map(
+    agreements.flatMap(({ title, across }) =>
+      across === 'same' ? [[title, picked(title)[0]?.picked ?? ''] as const] : [],
+    ),
+  )
+  const isOnlyPausing = away.size === 0 && disagree.length === 0 && down.size > 0
+  const pausesSeconds = isOnlyPausing
+    ? Math.min(...results.flatMap(({ pauses = [0], fault: reason }) => (reason === null ? [] : pauses)))
+    : 0
+  const health = { down, away, disagree, common, ...(pausesSeconds > 0 ? { pausesSeconds } : {}) }
+  view.onResult?.(health)
+  return health
+}
+
+/** Returns why the group is unhealthy, or null if it is healthy. Members on lost hosts are ignored. */
+export function describeUnhealthyGroup(view: GroupView, health: GroupHealth, lost: ReadonlySet<string>): string | null {
+  const down = view.members.filter((member) => !lost.has(member.host) && health.down.has(member.id))
+  const reasons = [...down.map((member) => `${member.id}: ${health.down.get(member.id)}`), ...health.disagree]
+  return reasons.length === 0 ? null : reasons.join('; ')
+}
+
+/** Returns a message if the group would fall below its minimum without the `interrupted` members, otherwise null. */
+export function checkGroupMinimum(view: GroupView, health: GroupHealth, interrupted: readonly Id[]): string | null {
+  const remaining = view.members.filter((member) => !health.down.has(member.id) && !interrupted.includes(member.id))
+  const count =
+    view.group.kind === 'quorum' ? remaining.reduce((sum, member) => sum + member.votes, 0) : remaining.length
+  if (count >= view.group.minimum) return null
+  return `${view.group.id} would be left with ${count}, and needs ${view.group.minimum}`
+}
+
+/** Returns an empty string if the pattern does not match or times out. */
+export function extractAgreementValue(agreement: AgreementCheck, result: CommandResult): string {
+  const found = (expression: RegExp, text: string) =>
+    [...text.matchAll(expression)].map((match) => match[1] ?? match[0]).join(' ')
+  return matchWithTimeout(agreement.pick, 'gm', result.stdout, found) ?? ''
+}
+
+function describeDisagreement(
+  agreement: AgreementCheck,
+  picks: readonly { readonly host: string; readonly picked: string }[],
+): string | null {
+  const list = picks.map(({ host, picked }) => `${host}: ${picked === '' ? 'nothing' : picked}`).join(', ')
+  if (agreement.across === 'one') {
+    return picks.filter(({ picked }) => picked !== '').length === 1
+      ? null
+      : `${agreement.title}: not exactly one (${list})`
+  }
+  return picks.every(({ picked }) => picked === picks[0]?.picked && picked !== '')
+    ? null
+    : `${agreement.title}: not the same everywhere (${list})`
+}

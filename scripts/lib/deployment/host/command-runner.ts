@@ -1,0 +1,90 @@
+/** Runs host commands that are not part of a step and may take hours. */
+import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import type { Clock } from '../clock.ts'
+import { truncateOutput } from './truncate-output.ts'
+import type { LineFields } from './script-call.ts'
+import type { CommandResult } from './probe-failure.ts'
+import { HostRefusal } from './host-refusal.ts'
+import type { Session } from './session.ts'
+import { queryTask, runQueryCommand, startTask } from './client/commands.ts'
+import { MalformedReplyError } from './malformed-reply.ts'
+
+/** Both methods throw a FailureError if the host does not report the command's result. */
+export interface HostCommandRunner {
+  /** Runs a read-only command. */
+  query(host: string, argv: LineFields): Promise<CommandResult>
+  /**
+   * Runs a command that changes the host. It requires the lease, and keeps running if the connection breaks or this run
+   * is killed. All its output is in `stdout`.
+   */
+  run(host: string, argv: LineFields): Promise<CommandResult>
+}
+
+const taskTimeoutMs = 12 * 3_600_000
+/** An update may restart the VPN through which its host is reached. */
+const maxUnreachableMs = 300_000
+
+/** `onPoll` is called repeatedly while a command runs. */
+export function createCommandRunner(session: Session, clock: Clock, onPoll: () => Promise<void>): HostCommandRunner {
+  let count = 0
+  return {
+    query: (host, argv) => runQueryCommand(session, host, argv),
+    async run(host, argv) {
+      const name = `${session.fence}-${(count += 1)}`
+      await startTask(session, host, { name, command: argv }).catch((error: unknown) => {
+        // The command may have started even if the response was lost.
+        if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error
+      })
+      const end = await waitForHostTask(session, clock, onPoll, host, name)
+      if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command has not come to its end')
+      return end
+    },
+  }
+}
+
+/**
+ * Waits until no task is running on the host. Returns the result of the named task, or undefined if it did not finish.
+ */
+export async function waitForHostTask(
+  session: Session,
+  clock: Clock,
+  onPoll: () => Promise<void>,
+  host: string,
+  name: string,
+): Promise<CommandResult | undefined> {
+  const startedAt = clock.now()
+  let lastResponseAt = startedAt
+  for (let pause = 100; clock.now() < startedAt + taskTimeoutMs; pause = Math.min(2 * pause, 3000)) {
+    try {
+      const status = await queryTask(session, host, name)
+      if (status.kind !== 'running') return status.kind === 'ended' ? status.result : undefined
+      lastResponseAt = clock.now()
+    } catch (error) {
+      if (error instanceof HostRefusal || error instanceof MalformedReplyError) throw error
+      if (!(error instanceof FailureError) || clock.now() > lastResponseAt + maxUnreachableMs) throw error
+    }
+    await onPoll()
+    await clock.sleep(pause)
+  }
+  throw unfinishedTaskError('command-timeout', host, 'a command has been at work for 12 hours')
+}
+
+/**
+ * Returns the command's stdout, or throws a FailureError if it failed. `what` describes the command, for example "the
+ * backup of wiki".
+ */
+export function requireCommandSuccess(host: string, what: string, { exit, stdout, stderr }: CommandResult): string {
+  if (exit === 0) return stdout
+  const last = (stderr.trim() || stdout.trim()).split('\n').slice(-4).join(' | ')
+  const failure = { what: `${what} failed (exit ${exit}): ${truncateOutput(last, 500)}`, where: host }
+  throw new FailureError(
+    { code: 'command-failed', ...failure, now: 'the run stopped there', next: 'fix what it says, and run again' },
+    4,
+  )
+}
+
+function unfinishedTaskError(code: FailureCode, host: string, what: string): FailureError {
+  const next = 'see /var/lib/quorate/task/log there, and run again'
+  return new FailureError({ code, what, where: host, now: 'how far it got is not known', next }, 4)
+}

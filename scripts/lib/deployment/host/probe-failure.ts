@@ -1,0 +1,61 @@
+/** Evaluates the result of a probe's command and describes a failure. */
+import type { Probe } from '../../../../renderers/renderer.ts'
+import { truncateOutput } from './truncate-output.ts'
+import { matchWithTimeout } from './regex-timeout.ts'
+
+export interface CommandResult {
+  readonly exit: number
+  readonly stdout: string
+  readonly stderr: string
+}
+
+/** The limit for one command. A probe that waits for a condition is retried instead of blocking. */
+export const probeTimeoutSeconds = 10
+
+/** Why a probe is not well; null where it is. `command`: what the message calls the probe's command. */
+export function describeProbeFailure(
+  probe: Probe,
+  result: CommandResult,
+  command = probe.run.join(' '),
+): string | null {
+  const { title, stdout, stderrNot } = probe
+  if (result.exit === 124 || result.exit === 137)
+    return `${title}: no answer from ${command} within ${probeTimeoutSeconds} s`
+  if (!probe.exit.includes(result.exit))
+    return `${title}: ${command} exited with ${result.exit}${outputExcerpt(probe, result)}`
+  const hasExpectedOutput = stdout === undefined || matchWithTimeout(stdout, 'm', result.stdout, isMatch)
+  if (hasExpectedOutput === null) return describeSlowPattern(title, command, stdout)
+  if (!hasExpectedOutput) {
+    const mismatch = probe.quote === undefined ? `did not print /${stdout}/` : 'says that this is not so'
+    return `${title}: ${command} ${mismatch}${outputExcerpt(probe, result)}`
+  }
+  const hasForbiddenOutput = stderrNot !== undefined && matchWithTimeout(stderrNot, 'mi', result.stderr, isMatch)
+  if (hasForbiddenOutput === null) return describeSlowPattern(title, command, stderrNot)
+  return hasForbiddenOutput ? `${title}: ${command} complains${outputExcerpt(probe, result)}` : null
+}
+
+function isMatch(expression: RegExp, text: string): boolean {
+  return expression.test(text)
+}
+
+function describeSlowPattern(title: string, command: string, pattern: string | undefined): string {
+  return `${title}: comparing what ${command} printed with /${pattern}/ takes more than a second: write the pattern without repetitions in one another`
+}
+
+/** The relevant output in parentheses, or an empty string if there is none. */
+function outputExcerpt({ quote }: Probe, { stdout, stderr }: CommandResult): string {
+  const excerpt = lastLine(stderr) ?? (quote === undefined ? lastLine(stdout) : extractMatches(quote, stdout))
+  return excerpt === null ? '' : ` (${excerpt})`
+}
+
+function extractMatches(pattern: string, output: string): string | null {
+  const matches = matchWithTimeout(pattern, 'gm', output, (expression, text) => text.match(expression)) ?? []
+  // Collapse the padding between table columns.
+  const text = matches.map((match) => match.trim().replaceAll(/\s+/g, ' ')).join('; ')
+  return text === '' ? null : truncateOutput(text, 400)
+}
+
+function lastLine(output: string): string | null {
+  const last = output.trim().split('\n').at(-1)?.trim()
+  return last === undefined || last === '' ? null : truncateOutput(last, 200)
+}

@@ -1,0 +1,41 @@
+/**
+ * Matches user-supplied regular expressions with a timeout, because catastrophic backtracking would block the process
+ * that renews the lease.
+ */
+import { createContext, Script } from 'node:vm'
+
+const matchTimeoutMs = 1000
+
+/** Compiles `pattern` with `flags` and returns the result of `match`, or null if that takes longer than a second. */
+export function matchWithTimeout<R>(
+  pattern: string,
+  flags: string,
+  text: string,
+  match: (expression: RegExp, text: string) => R,
+): R | null {
+  const expression = new RegExp(pattern, flags)
+  if (isCheapToMatch(pattern, text)) return match(expression, text)
+  context ??= createContext({}) as Record<string, unknown>
+  context['run'] = () => match(expression, text)
+  try {
+    return script.runInContext(context, { timeout: matchTimeoutMs }) as R
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return null
+    throw error
+  }
+}
+
+// A vm timeout is the only way to interrupt running code in Node.js. The timeout costs 1 ms and creating the context 2
+// ms.
+let context: Record<string, unknown> | undefined
+const script = new Script('run()')
+
+/**
+ * A pattern with few quantifiers cannot backtrack much on a short text, and one without quantifiers or alternatives
+ * cannot backtrack at all. A timeout could then fire only because the machine is busy.
+ */
+function isCheapToMatch(pattern: string, text: string): boolean {
+  const simplified = pattern.replaceAll(/\\.|\[(?:\\.|[^\]\\])*\]/g, 'x').replaceAll('(?', '(')
+  if (!/[*+?{|]/.test(simplified)) return true
+  return text.length <= 300 && !/\)[*+?{]/.test(simplified) && (simplified.match(/[*+?{]/g) ?? []).length <= 2
+}

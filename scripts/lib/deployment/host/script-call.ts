@@ -1,0 +1,92 @@
+/**
+ * Calls the host script. A shell on the host reads the required script parts, the call and its input from stdin, so
+ * none of them appears in process arguments.
+ */
+import { FailureError } from '../../failure.ts'
+import { truncateOutput } from './truncate-output.ts'
+import { partsForVerb } from '../host-script/host-script.ts'
+import type { RemoteHost } from '../ssh/remote.ts'
+import { rootShellCommand } from '../ssh/root-shell.ts'
+
+/** The tab-separated fields of one input or response line. */
+export type LineFields = readonly string[]
+
+export interface HostScriptResponse {
+  /** In order, without the closing "end". */
+  readonly records: readonly LineFields[]
+  /** Why the host script refused the call, or null if it accepted it. */
+  readonly refused: { readonly code: string; readonly text: string } | null
+}
+
+/** The last line of a call. The host script refuses input that lacks it. */
+const endMarker = 'end'
+
+/**
+ * Runs one verb of the host script. Arguments and fields that contain a control character are rejected, not escaped.
+ * Throws a FailureError if the connection is lost or the response is truncated, in which case the call's effect is
+ * unknown.
+ */
+export async function callHostScript(
+  host: string,
+  remote: RemoteHost,
+  verb: string,
+  args: LineFields,
+  input: readonly LineFields[],
+  ms: number,
+): Promise<HostScriptResponse> {
+  const result = await remote.exec(
+    rootShellCommand(remote.entry),
+    formatScriptCall(verb, args, input),
+    ms,
+    partsForVerb(verb),
+  )
+  const lines = result.stdout.split('\n').filter((line) => line !== '')
+  if (lines.at(-1) !== 'end') {
+    throw new FailureError(
+      {
+        code: 'reply-truncated',
+        what: `the answer of ${host} to "${verb}" broke off (exit ${result.exit ?? 'by a signal'}): ${stderrExcerpt(result.stderr)}`,
+        where: host,
+        now: 'how far it got is not known',
+        next: `run again: what was begun is finished or taken back first`,
+      },
+      4,
+    )
+  }
+  const records = lines.slice(0, -1).map((line) => line.split('\t'))
+  const refusal = records.find((record) => record[0] === 'refused')
+  return {
+    records: records.filter((record) => record[0] !== 'refused'),
+    refused: refusal === undefined ? null : { code: refusal[1] ?? '', text: decodeBase64Text(refusal[2]) },
+  }
+}
+
+/** The shell text that follows the script and passes it the call and its input. */
+export function formatScriptCall(verb: string, args: LineFields, input: readonly LineFields[]): string {
+  for (const word of [verb, ...args]) {
+    if (!/^[a-z0-9-]+$/.test(word)) throw new Error(`"${word}" is no word for the host side`)
+  }
+  const lines = input.map((fields) => fields.map(validateField).join('\t'))
+  const call = [[verb, ...args].join(' '), ...lines, endMarker].join('\n')
+  return `main '${call.replaceAll("'", String.raw`'\''`)}'\n`
+}
+
+/** Returns an empty string for undefined. */
+export function decodeBase64Text(base64: string | undefined): string {
+  return Buffer.from(base64 ?? '', 'base64').toString()
+}
+
+function validateField(value: string): string {
+  // An input line cannot be mistaken for the end marker, because its first field is always one of our keywords.
+  if (value === '' || /[\u0000-\u001f\u007f]/.test(value)) {
+    throw new Error(
+      `${JSON.stringify(value.slice(0, 60))} cannot be sent to a host: it is empty or holds a control character`,
+    )
+  }
+  return value
+}
+
+function stderrExcerpt(stderr: string): string {
+  const last = stderr.trim().split('\n').slice(-3).join(' | ')
+  return last === '' ? 'it said nothing' : truncateOutput(last, 400)
+}

@@ -1,0 +1,104 @@
+/**
+ * Installs the packages that a host's services need. If that is not safe, reports the reason and the command to run by
+ * hand.
+ */
+import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import { packagesToInstall } from '../state/needs.ts'
+import { packageFilesMissingError, installFailedError, installRefusedError } from './install-errors.ts'
+import { findInstallRisk } from './install-safety.ts'
+import { parseAptSimulation } from './parse-apt-simulation.ts'
+import { runAptJob, type FinishedAptJob, waitForAptJob, type PackageInstallContext } from './apt-job.ts'
+import { queryFileStatus } from '../host/client/inspection.ts'
+import type { AptJob } from '../host/client/packages.ts'
+
+export interface PackageInstallResult {
+  readonly host: string
+  /** The newly installed packages, including dependencies. */
+  readonly packages: readonly string[]
+  /** The units of these packages that stay stopped until a rollout step deploys their files. */
+  readonly heldBack: readonly string[]
+}
+
+/** The number of attempts if apt's plan changes between the simulation and the installation. */
+const maxAttempts = 3
+/** The exit code of an installation that would differ from the approved plan. */
+const planChangedExitCode = 7
+
+/**
+ * Queries a host of `target` for missing packages and installs them. Can be called at any time while the run holds the
+ * lease, even for a host that was created during the run. Returns null if nothing is missing or the lab leaves packages
+ * to the user. Throws a FailureError if the installation fails; the next call completes a partial installation.
+ */
+export async function installMissingPackages(
+  tools: PackageInstallContext,
+  target: Rendering,
+  host: string,
+): Promise<PackageInstallResult | null> {
+  const bundle = target.hosts[host]
+  if (bundle === undefined) return null
+  let state = await queryMissingPackages(tools, target, bundle)
+  if (state.isHalfDone) {
+    await waitForAptJob(tools, host)
+    state = await queryMissingPackages(tools, target, bundle)
+  }
+  if (!state.isHalfDone && state.lacked.length === 0) return null
+  const installed = await planAndInstall(tools, bundle, state.lacked)
+  const { lacked } = await queryMissingPackages(tools, target, bundle)
+  if (lacked.length > 0) throw packageFilesMissingError(host, lacked)
+  return installed
+}
+
+async function queryMissingPackages({ session }: PackageInstallContext, target: Rendering, { host, parts }: Bundle) {
+  const paths = new Set(parts.flatMap(({ needs }) => Object.values(needs.packages)))
+  const status = await queryFileStatus(session, host, { needs: [...paths] })
+  const missing = status.missing.map(({ path }) => path)
+  return {
+    lacked: packagesToInstall({ host, missing }, target),
+    isHalfDone: status['half-installed'] !== undefined,
+  }
+}
+
+async function planAndInstall(
+  tools: PackageInstallContext,
+  bundle: Bundle,
+  wanted: readonly string[],
+): Promise<PackageInstallResult> {
+  const { host } = bundle
+  for (let attemptsLeft = maxAttempts; ; attemptsLeft -= 1) {
+    const planned = await runAptJob(tools, host, { action: 'plan', packages: wanted })
+    if (planned.exit !== 0) throw installFailedError(host, wanted, planned.log)
+    const simulation = parseAptSimulation(planned.plan)
+    const objection =
+      wanted.length === 0 ? null : findInstallRisk(simulation, wanted, planned, replacedPackages(bundle, wanted))
+    if (objection !== null) throw installRefusedError(host, wanted, objection)
+    const result: FinishedAptJob = await runAptJob(tools, host, {
+      action: 'install',
+      packages: wanted,
+      ...managedUnitsAndPaths(bundle),
+    })
+    if (result.exit === 0) return { host, packages: simulation.installed, heldBack: result.heldBack }
+    if (result.exit !== planChangedExitCode || attemptsLeft <= 1) throw installFailedError(host, wanted, result.log)
+  }
+}
+
+/** Returns the packages that the wanted ones replace. */
+function replacedPackages({ parts }: Bundle, wanted: readonly string[]): readonly string[] {
+  const isWanted = ({ needs }: Bundle['parts'][number]) =>
+    Object.keys(needs.packages).some((name) => wanted.includes(name))
+  return parts.filter(isWanted).flatMap(({ needs }) => needs.replaces ?? [])
+}
+
+/**
+ * Returns the units and files that the lab manages and that a package may also ship. Instances of template units are
+ * skipped, because no package knows about them.
+ */
+function managedUnitsAndPaths({ parts }: Bundle): Pick<AptJob, 'startAtOnce' | 'units' | 'paths'> {
+  const acts = parts
+    // A replacement package must take over from the old one immediately, so its units are not held back.
+    .filter(({ needs }) => needs.replaces === undefined)
+    .flatMap((part) => [part.onRemove, ...part.files.map(({ onChange }) => onChange)].flatMap((effect) => effect.acts))
+  const units = acts.flatMap((act) => ('unit' in act && !act.unit.includes('@') ? [act.unit] : []))
+  const files = parts.flatMap((part) => part.files).filter(({ store, own }) => store === 'disk' && own === undefined)
+  const starting = parts.flatMap(({ needs }) => (needs.replaces === undefined ? [] : Object.keys(needs.packages)))
+  return { startAtOnce: starting, units: [...new Set(units)], paths: [...new Set(files.map(({ path }) => path))] }
+}

@@ -1,0 +1,49 @@
+/** Decides whether packages are safe to install on a host without supervision. Pure. */
+import type { FinishedAptJob } from './apt-job.ts'
+import type { AptSimulation } from './parse-apt-simulation.ts'
+
+/** These packages take over a host's network or resolver configuration, so an error could cause a lockout. */
+const networkPackages =
+  /^(?:ifupdown(?:2|-ng)?|network-manager|netplan\.io|systemd-networkd|systemd-resolved|resolvconf|openresolv|connman|wicd-daemon|dhcpcd5?)$/
+
+/** Proxmox packages restart each other's daemons on upgrade, even packages that have no daemon of their own. */
+const platformPackages = /^(?:lib)?(?:pve|proxmox)/
+
+/** Further facts that the host reports with the plan. See apt-job.ts. */
+type HostState = Pick<FinishedAptJob, 'running' | 'room'>
+
+/**
+ * Returns why the installation is unsafe, for example "would remove exim4", or null if it is safe. `wanted` are the
+ * names passed to apt. `replaced` may be removed, because a wanted package takes over their job. A library may be
+ * upgraded if no daemon from its source package is present, because apt has no other way to install packages that were
+ * built against the new version.
+ */
+export function findInstallRisk(
+  { installed, upgraded, removed }: AptSimulation,
+  wanted: readonly string[],
+  { running, room }: HostState,
+  replaced: readonly string[] = [],
+): string | null {
+  const lost = removed.filter((name) => !replaced.includes(name))
+  if (lost.length > 0) return `would remove ${formatNames(lost)}`
+  const network = installed.filter((name) => networkPackages.test(name))
+  if (network.length > 0) return `would change what the host's network hangs on (${formatNames(network)})`
+  const disturbed = upgraded.filter((name) => running.includes(name) || platformPackages.test(name))
+  if (disturbed.length > 0) return `would also bring another version of ${formatNames(disturbed)}, which runs there`
+  const notInstalled = wanted.filter((name) => !installed.includes(name))
+  if (notInstalled.length > 0)
+    return `would not bring ${formatNames(notInstalled)}, but ${formatNames(installed) || 'nothing'}`
+  // Headroom for what dpkg and the daemons write in addition.
+  const reserveKib = 64 * 1024
+  if (room !== null && room.freeKib < room.neededKib + reserveKib)
+    return `would take ${kibToMib(room.neededKib)} of the ${kibToMib(room.freeKib)} MiB that are free`
+  return null
+}
+
+function formatNames(names: readonly string[]): string {
+  return names.length <= 6 ? names.join(', ') : `${names.slice(0, 5).join(', ')} and ${names.length - 5} more`
+}
+
+function kibToMib(kib: number): number {
+  return Math.ceil(kib / 1024)
+}

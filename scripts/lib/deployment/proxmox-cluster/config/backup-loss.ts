@@ -1,0 +1,170 @@
+/**
+ * Finds existing backups that the lab's backup jobs would prune. After each backup, Proxmox VE applies that job's
+ * retention to all backups of the guest on the storage, no matter what created them (pve-manager 9.2.11, VZDump.pm).
+ */
+import { FailureError } from '../../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { parseApiRows, apiValueToString } from '../pvesh-api.ts'
+import { requireCommandSuccess } from '../../host/command-runner.ts'
+import type { Session } from '../../host/session.ts'
+import { runPveQuery } from '../run-pve-query.ts'
+import { formatTruncatedList, parseUserCfgRecords, parsePveSectionsById, splitPveList } from './config-files.ts'
+import type { PveConfigFiles, PveConfigChange, PveConfigObjection, ClusterConfigSection } from './config-files.ts'
+import {
+  findPrunedBackups,
+  formatRetention,
+  keepsMoreBackups,
+  parseRetention,
+  suggestKeepSetting,
+  type BackupRetention,
+} from './retention.ts'
+import { isStorageOnNode, isSharedStorageSection, parseStorages } from './storages.ts'
+
+/** A guest whose backups on a storage get a new or shorter retention. */
+export interface RetentionChange {
+  readonly vmid: string
+  readonly storage: string
+  readonly job: string
+  readonly retention: BackupRetention
+  /** The retention rules that have applied to these backups until now. */
+  readonly rules: readonly RetentionRule[]
+}
+
+interface RetentionRule {
+  /**
+   * lab: a job of the lab. job: any other job. storage: the storage's own setting, which applies if no job covers the
+   * guest.
+   */
+  readonly kind: 'lab' | 'job' | 'storage'
+  readonly id: string
+  readonly retention: BackupRetention
+}
+
+export interface ExistingBackup {
+  readonly vmid: string
+  readonly volume: string
+  /** Unix time in seconds. */
+  readonly time: number
+}
+
+/** `previousJobs` are the IDs of the jobs that the lab had before this run. */
+export function findRetentionChanges(
+  { before, after, ours }: PveConfigChange,
+  previousJobs: readonly string[],
+): readonly RetentionChange[] {
+  const labJobs = new Set([...previousJobs, ...(ours['jobs.cfg'] ?? [])])
+  const oldJobs = [...parsePveSectionsById(before['jobs.cfg']).values()].filter(({ type }) => type === 'vzdump')
+  const jobs = [...parsePveSectionsById(after['jobs.cfg']).values()].filter(({ id }) => ours['jobs.cfg']?.includes(id))
+  const storages = parseStorages(before['storage.cfg'])
+  return jobs.flatMap((job) => {
+    const [storage, retention] = [jobStorage(job), parseRetention(job.get('prune-backups'))]
+    const storageRetention = storages.get(storage)?.get('prune-backups')
+    return job.list('vmid').flatMap((vmid): readonly RetentionChange[] => {
+      const covering = oldJobs.filter((old) => jobStorage(old) === storage && coversGuest(old, vmid, before))
+      const rules = covering.map(({ id, get }): RetentionRule => {
+        const kept = get('remove') === '0' ? null : parseRetention(get('prune-backups') ?? storageRetention)
+        return { kind: labJobs.has(id) ? 'lab' : 'job', id, retention: kept }
+      })
+      const labRules = rules.filter(({ kind }) => kind === 'lab')
+      if (labRules.length > 0 && !labRules.some((rule) => keepsMoreBackups(rule.retention, retention))) return []
+      const fallback: RetentionRule = { kind: 'storage', id: storage, retention: parseRetention(storageRetention) }
+      return [
+        {
+          vmid,
+          storage,
+          job: job.id,
+          retention,
+          rules: labRules.length > 0 ? labRules : rules.length > 0 ? rules : [fallback],
+        },
+      ]
+    })
+  })
+}
+
+function jobStorage(job: ClusterConfigSection): string {
+  return job.get('storage') ?? 'local'
+}
+
+function coversGuest({ get, isSet, list }: ClusterConfigSection, vmid: string, config: PveConfigFiles): boolean {
+  if (isSet('all')) return !list('exclude').includes(vmid)
+  const pools = parseUserCfgRecords(config['user.cfg'], 'pool').filter(([name]) => name === get('pool'))
+  return [...list('vmid'), ...pools.flatMap(([, , members = '']) => splitPveList(members))].includes(vmid)
+}
+
+/**
+ * Lists the unprotected backups on a storage, across all `nodes` that have the storage. Returns an error message if
+ * they cannot be listed.
+ */
+export async function listUnprotectedBackups(
+  session: Session,
+  nodes: readonly string[],
+  storage: ClusterConfigSection,
+): Promise<readonly ExistingBackup[] | string> {
+  const storageNodes = nodes.filter((node) => isStorageOnNode(storage, node))
+  try {
+    const lists = await mapConcurrently(
+      isSharedStorageSection(storage) ? storageNodes.slice(0, 1) : storageNodes,
+      async (node) => {
+        const command = ['pvesh', 'get', `/nodes/${node}/storage/${storage.id}/content`, '--content', 'backup']
+        const result = await runPveQuery(session, node, [...command, '--output-format', 'json'])
+        return parseApiRows(node, requireCommandSuccess(node, `listing them on ${node}`, result))
+      },
+    )
+    return lists
+      .flat()
+      .filter((row) => !['1', 'true'].includes(JSON.stringify(row['protected'] ?? 0).replaceAll('"', '')))
+      .map((row) => ({
+        vmid: apiValueToString(row['vmid']),
+        volume: apiValueToString(row['volid']),
+        time: Number(row['ctime']) || 0,
+      }))
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    return error.failure.what
+  }
+}
+
+/**
+ * `backups` are the backups on the affected storage, or null if they are unknown. `now` is in milliseconds. Returns
+ * null if no backup is lost.
+ */
+export function findBackupLoss(
+  { vmid, storage, job, retention, rules }: RetentionChange,
+  backups: readonly ExistingBackup[] | null,
+  now: number,
+): PveConfigObjection | null {
+  const guestBackups = backups?.filter((backup) => backup.vmid === vmid).toSorted((a, b) => a.time - b.time)
+  const pruned = findPrunedBackups([...(guestBackups ?? []).map(({ time }) => time), Math.floor(now / 1000)], retention)
+  const prunedNextRun = guestBackups?.filter(({ time }) => pruned.includes(time)) ?? []
+  const longer = rules.filter((rule) => keepsMoreBackups(rule.retention, retention))
+  // Another job is always at risk, because it keeps creating backups. Keep-all on a storage is the default, so it does
+  // not suggest that backups exist.
+  const isAtRisk = (rule: RetentionRule) =>
+    rule.kind === 'job' ||
+    (guestBackups === undefined ? rule.kind === 'lab' || rule.retention !== null : guestBackups.length > 0)
+  const isManual = rules[0]?.kind === 'storage' && guestBackups !== undefined && guestBackups.length > 0
+  if (prunedNextRun.length === 0 && !isManual && !longer.some(isAtRisk)) return null
+  const keep = longer.length === 0 ? null : suggestKeepSetting([retention, ...longer.map((rule) => rule.retention)])
+  const what = [
+    `the job ${job} would prune all backups of guest ${vmid} on "${storage}" to ${formatRetention(retention)}`,
+    ...longer.map(describeRule),
+    ...listVolumes('its next run would remove', prunedNextRun),
+    ...listVolumes('later runs would remove', guestBackups?.filter((backup) => !prunedNextRun.includes(backup)) ?? []),
+  ]
+  const fixes = [
+    ...(keep === null ? [] : [`write  keep: ${keep}  under "backups" in services/proxmox.yaml`]),
+    'protect the backups that have to stay (Backup, Change Protection)',
+    'back up to another storage',
+  ]
+  return { what: what.join('; '), fix: fixes.join(', or '), accept: `backups@${vmid}` }
+}
+
+function describeRule({ kind, id, retention }: RetentionRule): string {
+  const subject = { lab: 'until now the lab had', job: `the job ${id} has`, storage: `the storage has` }[kind]
+  return `${subject} ${formatRetention(retention)}`
+}
+
+function listVolumes(prefix: string, backups: readonly ExistingBackup[]): readonly string[] {
+  const volumes = backups.map(({ volume }) => volume)
+  return volumes.length === 0 ? [] : [`${prefix} ${formatTruncatedList(volumes, 20)}`]
+}

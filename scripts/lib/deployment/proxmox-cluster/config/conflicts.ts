@@ -1,0 +1,91 @@
+/**
+ * Finds entries of the lab that conflict with unmanaged entries. The API would reject them, and Proxmox VE's file
+ * parsers ignore one or both. Pure.
+ */
+import {
+  parseUserCfgRecords,
+  parsePveSectionsById,
+  splitPveList,
+  type PveConfigFiles,
+  type PveConfigChange,
+} from './config-files.ts'
+import type { PveConfigObjection } from './config-files.ts'
+
+type ManagedEntries = PveConfigChange['ours']
+
+export function findPveConfigConflicts(config: PveConfigFiles, ours: ManagedEntries): readonly PveConfigObjection[] {
+  return [
+    ...findRuleConflicts(config, ours),
+    ...findPoolConflicts(config, ours),
+    ...findDefaultRealmConflicts(config, ours),
+    ...findMissingGroups(config),
+  ]
+}
+
+/** Source: pve-ha-manager 5.2.0, Rules/NodeAffinity.pm. */
+function findRuleConflicts(
+  config: PveConfigFiles,
+  { 'ha/rules.cfg': ours = [] }: ManagedEntries,
+): readonly PveConfigObjection[] {
+  const rules = [...parsePveSectionsById(config['ha/rules.cfg']).values()].filter(
+    ({ type, isSet }) => type === 'node-affinity' && !isSet('disable'),
+  )
+  const others = rules.filter(({ id }) => !ours.includes(id))
+  return rules
+    .filter(({ id }) => ours.includes(id))
+    .flatMap((rule) =>
+      others.flatMap((other) => {
+        const both = rule.list('resources').filter((resource) => other.list('resources').includes(resource))
+        if (both.length === 0) return []
+        const what = `${both.join(', ')} is already in the HA rule "${other.id}", and Proxmox VE would ignore both that rule and the lab's "${rule.id}"`
+        return [{ what, fix: `remove ${both.join(', ')} from "${other.id}" (Datacenter, HA, Affinity Rules)` }]
+      }),
+    )
+}
+
+/** Source: pve-access-control 9.1.1, AccessControl.pm parse_user_config. */
+function findPoolConflicts(
+  config: PveConfigFiles,
+  { 'user.cfg': ours = [] }: ManagedEntries,
+): readonly PveConfigObjection[] {
+  const members = parseUserCfgRecords(config['user.cfg'], 'pool').flatMap(([pool = '', , vmids = '']) =>
+    splitPveList(vmids).map((vmid) => ({ pool, vmid })),
+  )
+  return members
+    .filter(({ pool, vmid }) => ours.includes(`pool ${pool} ${vmid}`))
+    .flatMap(({ pool, vmid }) => {
+      const other = members.find((each) => each.vmid === vmid && each.pool !== pool)?.pool
+      if (other === undefined) return []
+      const what = `guest ${vmid} is already in the pool "${other}", and cannot be in "${pool}" as well`
+      return [{ what, fix: `remove it from "${other}" (Datacenter, Permissions, Pools), or from "${pool}" in the lab` }]
+    })
+}
+
+/** Source: pve-access-control 9.1.1, Auth/Plugin.pm parse_config. */
+function findDefaultRealmConflicts(
+  config: PveConfigFiles,
+  { 'domains.cfg': ours = [] }: ManagedEntries,
+): readonly PveConfigObjection[] {
+  const defaults = [...parsePveSectionsById(config['domains.cfg']).values()].filter(({ isSet }) => isSet('default'))
+  const labRealm = defaults.find(({ id }) => ours.includes(id))
+  const other = defaults.find(({ id }) => !ours.includes(id))
+  if (labRealm === undefined || other === undefined) return []
+  const what = `the realm "${other.id}" is already the default, and "${labRealm.id}" cannot be as well`
+  return [
+    {
+      what,
+      fix: `clear Default for "${other.id}" (Datacenter, Permissions, Realms), or remove "default" from the lab`,
+    },
+  ]
+}
+
+/** Proxmox VE 8 refuses to delete an HA group that is in use. */
+function findMissingGroups(config: PveConfigFiles): readonly PveConfigObjection[] {
+  const groups = parsePveSectionsById(config['ha/groups.cfg'])
+  return [...parsePveSectionsById(config['ha/resources.cfg']).values()].flatMap(({ id, type, get }) => {
+    const group = get('group')
+    if (group === undefined || groups.has(group)) return []
+    const what = `the HA group "${group}" would not exist, and ${type}:${id} uses it`
+    return [{ what, fix: `keep the placement "${group}" in the lab, or take ${type}:${id} out of the group` }]
+  })
+}

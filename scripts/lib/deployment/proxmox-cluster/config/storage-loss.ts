@@ -1,0 +1,77 @@
+/** Finds guests and backup jobs that would lose their storage through a change to storage.cfg. */
+import type { Session } from '../../host/session.ts'
+import {
+  formatTruncatedList,
+  parsePveSectionsById,
+  type PveConfigChange,
+  type PveConfigObjection,
+  type ClusterConfigSection,
+} from './config-files.ts'
+import { isStorageOnNode, parseStorages, storageLocation } from './storages.ts'
+import { queryGuestVolumes } from '../../host/client/proxmox-guests.ts'
+
+/** A volume that a guest's configuration, or one of its snapshots, refers to. */
+export interface GuestVolume {
+  readonly node: string
+  readonly vmid: string
+  /** The volume ID, for example "tank:vm-200-disk-0". */
+  readonly volume: string
+  /** The content type that the guest needs. Null for an ISO image. */
+  readonly content: 'images' | 'rootdir' | null
+}
+
+/** Lists the volumes of all guests in the node's cluster, including guests outside the lab. */
+export async function listGuestVolumes(session: Session, node: string): Promise<readonly GuestVolume[]> {
+  return (await queryGuestVolumes(session, node)).map(({ folder, ...found }) => {
+    const { volume } = found
+    const content = volume.includes(':iso/') ? null : folder === 'lxc' ? 'rootdir' : 'images'
+    return { ...found, content }
+  })
+}
+
+export function findStorageLosses(
+  change: PveConfigChange,
+  volumes: readonly GuestVolume[],
+): readonly PveConfigObjection[] {
+  const after = parseStorages(change.after['storage.cfg'])
+  const jobs = [...parsePveSectionsById(change.after['jobs.cfg']).values()]
+  return [...parseStorages(change.before['storage.cfg'])].flatMap(([id, old]): readonly PveConfigObjection[] => {
+    const storage = after.get(id)
+    const lost = volumes.flatMap((each) => {
+      const why = each.volume.startsWith(`${id}:`) ? cutOffReason(old, storage, each) : null
+      return why === null ? [] : [{ why, user: `guest ${each.vmid} on ${each.node} (${each.volume})` }]
+    })
+    const hasNoBackups = storage === undefined || (allowsContent(old, 'backup') && !allowsContent(storage, 'backup'))
+    const broken = jobs
+      .filter(({ get }) => hasNoBackups && get('storage') === id)
+      .map((job) => ({
+        why: storage === undefined ? removedReason : 'hold no backups',
+        user: `the backup job ${job.id}`,
+      }))
+    const all = [...lost, ...broken]
+    if (all[0] === undefined) return []
+    const users = formatTruncatedList([...new Set(all.map(({ user }) => user))], 10)
+    const what = `the storage "${id}" would ${all[0].why}, and it is used by ${users}`
+    const fix = `keep "${id}" as it was in services/proxmox.yaml, or first move what uses it to another storage`
+    return [{ what, fix, accept: `storage@${id}` }]
+  })
+}
+
+const removedReason = 'be removed'
+
+function cutOffReason(
+  old: ClusterConfigSection,
+  storage: ClusterConfigSection | undefined,
+  { node, content }: GuestVolume,
+): string | null {
+  if (storage === undefined) return removedReason
+  if (storageLocation(storage) !== storageLocation(old)) return `point to ${storageLocation(storage)}`
+  if (isStorageOnNode(old, node) && !isStorageOnNode(storage, node)) return `no longer be on ${node}`
+  return content !== null && allowsContent(old, content) && !allowsContent(storage, content)
+    ? `lose the content "${content}"`
+    : null
+}
+
+function allowsContent({ list }: ClusterConfigSection, content: string): boolean {
+  return list('content').includes(content)
+}

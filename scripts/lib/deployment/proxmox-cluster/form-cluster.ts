@@ -1,0 +1,125 @@
+/** Forms a Proxmox VE cluster. One node creates it, and the others join one at a time. */
+import { FailureError } from '../../failure.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import type { DeployEventListener } from '../event.ts'
+import { inspectHost } from '../state/inspect.ts'
+import type { ClusterMembershipPlan } from './plan-membership.ts'
+import { joinCluster, pvecmNodeArgs, type ClusterJoinContext } from './join-cluster.ts'
+import { saveSettingsBeforeJoin } from './join-settings.ts'
+import { leaveCluster } from './leave-cluster.ts'
+import { startClusterJob, closeClusterJob, preserveDeployerKey } from '../host/client/proxmox-cluster.ts'
+import { waitForClusterJob } from './wait-for-cluster-job.ts'
+import { findReadOnlyPmxcfsNodes } from './pmxcfs-read-only.ts'
+import { waitForStableQuorum } from './wait-for-quorum.ts'
+
+const quorumTimeoutMs = 300_000
+
+/** Throws a FailureError that lists the members so far. The next run continues from there. */
+export async function formCluster(
+  tools: ClusterJoinContext & { readonly report: DeployEventListener; readonly begins: () => void },
+  formation: ClusterMembershipPlan,
+): Promise<void> {
+  const { session, report } = tools
+  const { cluster, founder, peer, joins, inside, leaves } = formation
+  // Do this first, so that replacing /etc/pve cannot lock the deployer out.
+  await mapConcurrently([peer.host, ...joins.map(({ host }) => host), ...leaves], (host) =>
+    preserveDeployerKey(session, host),
+  )
+  tools.begins()
+  if (founder !== null) {
+    report({ kind: 'waiting', detail: `${founder.host} makes the cluster "${cluster.name}"` })
+    await createCluster(tools, formation)
+  }
+  // The first joining node logs in through the peer's authorized_keys for root, which is stored in /etc/pve.
+  if (founder === null && joins.length > 0) await requireWritablePmxcfs(tools, [peer.host])
+  const members = founder === null ? inside.map(({ host }) => host) : [founder.host]
+  const otherNodeCount = cluster.nodes.length - joins.length - members.length
+  for (const node of joins) {
+    report({ kind: 'waiting', detail: `${node.host} joins ${members.join(', ')} in the cluster "${cluster.name}"` })
+    if (formation.joinPlan !== undefined) await saveSettingsBeforeJoin(session, node.host, formation.joinPlan)
+    await joinCluster(tools, node, peer, members)
+    members.push(node.host)
+    await requireStableQuorum(tools, members, Math.max(0, otherNodeCount))
+    await mapConcurrently(members, (host) => closeClusterJob(session, host))
+  }
+  for (const host of leaves) {
+    report({ kind: 'waiting', detail: `${host} leaves the cluster "${cluster.name}"` })
+    await leaveCluster(tools, host, { peer: peer.host, inside: members, as: 'member' })
+    await requireStableQuorum(tools, members, Math.max(0, otherNodeCount))
+  }
+  const are = members.length === 1 ? 'is' : 'are'
+  report({ kind: 'waiting', detail: `${members.join(', ')} ${are} one cluster, and quorate` })
+}
+
+async function createCluster(tools: ClusterJoinContext, { cluster, peer }: ClusterMembershipPlan): Promise<void> {
+  const { session, clock, keepLease } = tools
+  await startClusterJob(session, peer.host, [
+    'pvecm',
+    'create',
+    cluster.name,
+    ...addLinkPriorities(pvecmNodeArgs(peer), peer),
+  ])
+  const { output } = await waitForClusterJob(session, clock, peer.host, keepLease)
+  // Check the result, because pvecm exits with 0 even if its task failed.
+  const { pve } = await inspectHost(peer.host, session)
+  if (pve === null || pve.cluster === null) {
+    throw new FailureError(
+      {
+        code: 'cluster-create-failed',
+        what: `${peer.host} did not make the cluster "${cluster.name}": ${output}`,
+        where: peer.host,
+        now: 'no other node was touched for it',
+        next: `fix what pvecm says on ${peer.host}, and run quorate deploy again: it goes on from here`,
+      },
+      4,
+    )
+  }
+  await requireStableQuorum(tools, [peer.host], 0)
+  await closeClusterJob(session, peer.host)
+}
+
+/** Link priorities are passed only to "pvecm create", not to "pvecm add". */
+function addLinkPriorities(args: readonly string[], { links }: ClusterMembershipPlan['peer']): readonly string[] {
+  const linkValues = new Map(
+    links.map(({ number, address, priority }) => [
+      `--link${number}`,
+      priority === null ? address : `${address},priority=${priority}`,
+    ]),
+  )
+  return args.map((arg, index) => linkValues.get(args[index - 1] ?? '') ?? arg)
+}
+
+/** Waits until /etc/pve is writable, which happens a few seconds after corosync reaches quorum. */
+async function requireWritablePmxcfs(tools: ClusterJoinContext, members: readonly string[]): Promise<void> {
+  const readOnlyNodes = await findReadOnlyPmxcfsNodes(tools, members)
+  if (readOnlyNodes.size === 0) return
+  throw new FailureError(
+    {
+      code: 'pmxcfs-unavailable',
+      what: [...readOnlyNodes].map(([node, reason]) => `${node} takes no change in /etc/pve: ${reason}`).join('; '),
+      where: [...readOnlyNodes.keys()].join(', '),
+      now: 'no further node was let in',
+      next: 'see there with "pvecm status" and "systemctl status pve-cluster corosync" what is missing, and run quorate deploy again: it goes on from here',
+    },
+    4,
+  )
+}
+
+async function requireStableQuorum(
+  tools: ClusterJoinContext,
+  members: readonly string[],
+  otherNodeCount: number,
+): Promise<void> {
+  const reason = await waitForStableQuorum(tools.session, tools.clock, members, otherNodeCount, quorumTimeoutMs)
+  if (reason === null) return await requireWritablePmxcfs(tools, members)
+  throw new FailureError(
+    {
+      code: 'cluster-not-quorate',
+      what: `${members.join(', ')} are in one cluster, and did not become quorate together within ${quorumTimeoutMs / 1000} s: ${reason}`,
+      where: members.join(', '),
+      now: 'no further node was let in',
+      next: 'see on each: corosync-cfgtool -s and journalctl -u corosync; when all see each other, run quorate deploy again: it goes on from here',
+    },
+    4,
+  )
+}

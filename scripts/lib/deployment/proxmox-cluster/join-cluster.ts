@@ -1,0 +1,130 @@
+/** Joins one node to a Proxmox VE cluster, and rolls the join back if it fails. */
+import type { ProxmoxClusterMember } from '../../../../renderers/renderer.ts'
+import { FailureError } from '../../failure.ts'
+import type { Clock } from '../clock.ts'
+import { inspectFiles } from '../state/inspect.ts'
+import type { Session } from '../host/session.ts'
+import { runPveQuery } from './run-pve-query.ts'
+import { startClusterJob, authorizeRootKey, ensureRootKey, setJoinHostKeys } from '../host/client/proxmox-cluster.ts'
+import { waitForClusterJob } from './wait-for-cluster-job.ts'
+import { leaveCluster } from './leave-cluster.ts'
+
+export interface ClusterJoinContext {
+  readonly session: Session
+  readonly clock: Clock
+  readonly keepLease: () => Promise<void>
+}
+
+/**
+ * `inside` lists the current members, and `peer` is the member to join through. Throws a FailureError on failure; the
+ * node is then standalone again, unless the message says otherwise.
+ */
+export async function joinCluster(
+  { session, clock, keepLease }: ClusterJoinContext,
+  node: ProxmoxClusterMember,
+  peer: ProxmoxClusterMember,
+  inside: readonly string[],
+): Promise<void> {
+  const address = peer.links[0]?.address ?? ''
+  await setUpRootLogin({ session, clock }, node.host, peer.host, address)
+  await startClusterJob(session, node.host, ['pvecm', 'add', address, '--use_ssh', '1', ...pvecmNodeArgs(node)])
+  const { move, output } = await waitForClusterJob(session, clock, node.host, keepLease)
+  if (move === 'running') throw joinTimeoutError(node.host, peer.host)
+  if (!isJoinSuccessOutput(output)) {
+    await leaveCluster({ session, clock }, node.host, { peer: peer.host, inside, as: 'joined' })
+    throw new FailureError(
+      {
+        code: 'cluster-join-failed',
+        what: `${node.host} did not join the cluster of ${peer.host}: ${output}`,
+        where: node.host,
+        now: `${node.host} is in no cluster, as before; ${inside.join(', ')} ${inside.length === 1 ? 'is' : 'are'} in one`,
+        next: `fix what pvecm says on ${node.host}, and run quorate deploy again: it goes on from here`,
+      },
+      4,
+    )
+  }
+  await clearJoinHostKeys(session, node.host)
+}
+
+/** Checks pvecm's final message, because pvecm exits with 0 even if its task failed (PVE/CLI/pvecm.pm). */
+export function isJoinSuccessOutput(output: string): boolean {
+  return output.includes('successfully added node')
+}
+
+/** Returns the pvecm options for a node's ID, votes and links. */
+export function pvecmNodeArgs({ id, votes, links }: ProxmoxClusterMember): readonly string[] {
+  return [
+    '--nodeid',
+    String(id),
+    '--votes',
+    String(votes),
+    ...links.flatMap(({ number, address }) => [`--link${number}`, address]),
+  ]
+}
+
+const maxAttempts = 3
+const retryDelayMs = 3000
+
+/**
+ * Sets up and tests the non-interactive root login on the peer that "pvecm add --use_ssh" needs. Runs before anything
+ * in the cluster changes.
+ */
+async function setUpRootLogin(
+  { session, clock }: Pick<ClusterJoinContext, 'session' | 'clock'>,
+  node: string,
+  peer: string,
+  address: string,
+): Promise<void> {
+  const key = await ensureRootKey(session, node)
+  const hostKeys = (await readHostKeys(session, peer)).map(([type, hostKey]) => ({ address, type, key: hostKey }))
+  await setJoinHostKeys(session, node, hostKeys)
+  const login = ['ssh', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=8', '-i', '/root/.ssh/id_rsa', `root@${address}`]
+  let output = ''
+  for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
+    if (attempt > 0) await clock.sleep(retryDelayMs)
+    // Authorize the key on every attempt, because writes can be lost while the peer's /etc/pve is coming back.
+    await authorizeRootKey(session, peer, key)
+    const result = await runPveQuery(session, node, [...login, 'pvecm', 'apiver'])
+    if (result.exit === 0) return
+    output = result.stderr.trim().split('\n').at(-1) ?? ''
+  }
+  await clearJoinHostKeys(session, node)
+  throw new FailureError(
+    {
+      code: 'cluster-login-failed',
+      what: `root of ${node} cannot log in to ${peer} (${address}), which Proxmox VE needs to join: ${output}`,
+      where: node,
+      now: `${node} is in no cluster, as before`,
+      next: `let root in on ${peer} at ${address} port 22 with a key (PermitRootLogin, AllowUsers, firewall), and run quorate deploy again`,
+    },
+    4,
+  )
+}
+
+const keyFiles = ['ed25519', 'ecdsa', 'rsa'].map((kind) => `/etc/ssh/ssh_host_${kind}_key.pub`)
+
+/** Returns the type and public key of each SSH host key, read on the host itself. */
+async function readHostKeys(session: Session, host: string): Promise<readonly (readonly [string, string])[]> {
+  const { texts } = await inspectFiles(host, session, [], keyFiles)
+  return keyFiles.flatMap((file) => {
+    const [kind, key] = (texts[file] ?? '').trim().split(/\s+/)
+    return kind === undefined || key === undefined ? [] : [[kind, key] as const]
+  })
+}
+
+async function clearJoinHostKeys(session: Session, node: string): Promise<void> {
+  await setJoinHostKeys(session, node, [])
+}
+
+function joinTimeoutError(node: string, peer: string): FailureError {
+  return new FailureError(
+    {
+      code: 'cluster-join-timeout',
+      what: `${node} has been joining the cluster of ${peer} for five minutes, and has not ended`,
+      where: node,
+      now: `it goes on by itself on ${node} (quorate-cluster.service); until it is in, ${peer} may have no quorum`,
+      next: `see on ${node}: cat /var/lib/quorate/move.log; then run quorate deploy again: it waits for the end, or takes the join back`,
+    },
+    4,
+  )
+}

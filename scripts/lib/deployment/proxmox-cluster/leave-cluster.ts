@@ -1,0 +1,114 @@
+/**
+ * Removes a node from its cluster. A node that leaves, or whose join failed, is cleaned up on both sides. A permanently
+ * dead node is removed only on the remaining members.
+ */
+import { FailureError } from '../../failure.ts'
+import type { Clock } from '../clock.ts'
+import { inspectHost, inspectFiles } from '../state/inspect.ts'
+import type { Session } from '../host/session.ts'
+import { closeClusterJob, revokeNodeKey, runPvecm, separateNode } from '../host/client/proxmox-cluster.ts'
+
+export interface ClusterLeaveContext {
+  readonly session: Session
+  readonly clock: Pick<Clock, 'sleep'>
+}
+
+export interface ClusterLeaveOptions {
+  /** The member on which the node is deleted. Null if no member lists the node. */
+  readonly peer: string | null
+  /** The members of the cluster. */
+  readonly inside: readonly string[]
+  /**
+   * 'joined' means that the node was added by a join that failed. Any guests under its name in /etc/pve then belong to
+   * the server that it replaces.
+   */
+  readonly as: 'member' | 'joined'
+}
+
+/**
+ * First makes the node standalone, which proves that its corosync is stopped, and only then deletes it from the
+ * cluster. The order matters because a deleted node must never reconnect.
+ */
+export async function leaveCluster(
+  tools: ClusterLeaveContext,
+  node: string,
+  { peer, inside, as }: ClusterLeaveOptions,
+): Promise<void> {
+  const { session } = tools
+  const { pve } = await inspectHost(node, session)
+  if (pve === null || pve.cluster !== null || pve.nodes.length > 0 || !pve.isMounted)
+    await separateNode(session, node, { afterFailedJoin: as === 'joined' })
+  if (peer !== null && (await isInNodeList(session, peer, node))) {
+    const now = `${node} is in no cluster, its corosync is stopped, and ${peer} still counts on it`
+    // The remaining node has one of two votes, so /etc/pve would be read-only. With more members, lowering the expected
+    // votes could turn a partition into a split brain.
+    if (inside.length === 1) await runPvecmWithRetries(tools, peer, ['expected', '1'], now)
+    await revokeRootKey(session, node, peer)
+    await deleteNode(tools, peer, node, now)
+  }
+  await closeClusterJob(session, node)
+}
+
+/**
+ * Deletes a node that is permanently off. The node cannot be checked, so this relies on the user's word. The other
+ * members must be quorate without it.
+ */
+export async function removeDeadNode(tools: ClusterLeaveContext, node: string, peer: string): Promise<void> {
+  await deleteNode(tools, peer, node, `the cluster of ${peer} runs on as before, and still counts on ${node}`)
+}
+
+/**
+ * Must run before the node is deleted, so that the next run still finds the node and repeats this step if the run is
+ * killed in between.
+ */
+async function revokeRootKey(session: Session, node: string, peer: string): Promise<void> {
+  const path = '/root/.ssh/id_rsa.pub'
+  const key = (await inspectFiles(node, session, [], [path])).texts[path]?.split(/\s+/)[1] ?? ''
+  await revokeNodeKey(session, peer, { node, rootKey: /^[A-Za-z0-9+/=]+$/.test(key) ? key : null })
+}
+
+async function isInNodeList(session: Session, peer: string, node: string): Promise<boolean> {
+  return (await inspectHost(peer, session)).pve?.nodes.includes(node) === true
+}
+
+/** Older versions of pvecm remove an offline node but still exit with an error ("Could not kill node"). */
+async function deleteNode(tools: ClusterLeaveContext, peer: string, node: string, now: string): Promise<void> {
+  await runPvecmWithRetries(
+    tools,
+    peer,
+    ['delnode', node],
+    now,
+    async () => !(await isInNodeList(tools.session, peer, node)),
+  )
+}
+
+/** Retries are needed because /etc/pve may not respond right after the quorum is lost. */
+const maxAttempts = 3
+const retryDelayMs = 5000
+
+/** `isDone` checks whether the command had the intended effect despite an error. */
+async function runPvecmWithRetries(
+  { session, clock }: ClusterLeaveContext,
+  peer: string,
+  args: readonly string[],
+  now: string,
+  isDone: () => Promise<boolean> = () => Promise.resolve(false),
+): Promise<void> {
+  let lastOutput = ''
+  for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
+    if (attempt > 0) await clock.sleep(retryDelayMs)
+    const { exit, output } = await runPvecm(session, peer, args)
+    if (exit === 0 || (await isDone())) return
+    lastOutput = output
+  }
+  throw new FailureError(
+    {
+      code: 'cluster-leave-failed',
+      what: `pvecm ${args.join(' ')} failed on ${peer}: ${lastOutput}`,
+      where: peer,
+      now,
+      next: `on ${peer}: pvecm ${args.join(' ')}; then run quorate again`,
+    },
+    4,
+  )
+}

@@ -1,0 +1,78 @@
+/**
+ * Detects that a supposedly dead server is still up. Its corosync may be stopped or disconnected while its guests keep
+ * running.
+ */
+import { runRefusedError } from '../../failure.ts'
+import { inspectFiles } from '../state/inspect.ts'
+import { runBatchedCommands } from '../host/probe.ts'
+import type { CommandResult } from '../host/probe-failure.ts'
+import type { Session } from '../host/session.ts'
+import type { NodeReplacement } from './check-node-replacement.ts'
+
+const corosyncConfPath = '/etc/pve/corosync.conf'
+
+/**
+ * Throws a FailureError if an online node can still reach the old server at one of its corosync addresses. The server
+ * is identified by the SSH host key that Proxmox VE has stored. `newServerAddresses` are skipped, because the new
+ * server may have been given the old key.
+ */
+export async function refuseIfOldServerRuns(
+  session: Session,
+  { node, onlineNodes }: Pick<NodeReplacement, 'node' | 'onlineNodes'>,
+  newServerAddresses: readonly string[],
+): Promise<void> {
+  const { texts } = await inspectFiles(onlineNodes[0] ?? '', session, [], [corosyncConfPath])
+  const addresses = parseCorosyncNodeAddresses(texts[corosyncConfPath] ?? '', node).filter(
+    (address) => !newServerAddresses.includes(address),
+  )
+  const attempts = onlineNodes.map(async (peer) => {
+    const results = await runBatchedCommands(
+      peer,
+      session,
+      addresses.map((address) => sshLoginCommand(node, address)),
+    )
+    return addresses.flatMap((address, index) => (hasReachedServer(results[index]) ? [{ peer, address }] : []))
+  })
+  const [first] = (await Promise.all(attempts)).flat()
+  if (first === undefined) return
+  throw runRefusedError(
+    'node-still-running',
+    `the old ${node} still runs: it answers ${first.peer} at ${first.address}, with its own SSH host key`,
+    first.address,
+    `if it can be saved, start its corosync again (on it: journalctl -u corosync); else switch it off for good, where it is rented or stands, and run again`,
+  )
+}
+
+/** Returns the ringN_addr values of one node in corosync.conf. */
+export function parseCorosyncNodeAddresses(text: string, node: string): readonly string[] {
+  const nodes = [...text.matchAll(/\bnode\s*\{([^{}]*)\}/g)].map(([, body = '']) =>
+    body.split('\n').map((line) => {
+      const [, key = '', value = ''] = /^\s*(\w+)\s*:\s*(\S+)\s*$/.exec(line) ?? []
+      return { key, value }
+    }),
+  )
+  const nodeSettings =
+    nodes.find((settings) => settings.some(({ key, value }) => key === 'name' && value === node)) ?? []
+  return nodeSettings.flatMap(({ key, value }) =>
+    /^ring\d_addr$/.test(key) && /^[\w:][\w.:-]*$/.test(value) ? [value] : [],
+  )
+}
+
+/**
+ * Logs in the way that nodes log in to each other (PVE/SSHInfo.pm). Also reads the known_hosts file of older versions.
+ */
+function sshLoginCommand(node: string, address: string): readonly string[] {
+  const knownHostsFiles = `/etc/pve/nodes/${node}/ssh_known_hosts /etc/pve/priv/known_hosts`
+  const options = ['BatchMode=yes', 'ConnectTimeout=5', 'StrictHostKeyChecking=yes', `HostKeyAlias=${node}`]
+  const all = [...options, `UserKnownHostsFile=${knownHostsFiles}`, 'GlobalKnownHostsFile=/dev/null']
+  return ['ssh', ...all.flatMap((option) => ['-o', option]), `root@${address}`, 'true']
+}
+
+/**
+ * ssh(1) attempts a login only after it has verified the host key, and ConnectTimeout covers everything before that. A
+ * command that hits the probe timeout (exit 124) has therefore reached a server with a slow login, for example one
+ * whose /etc/pve hangs.
+ */
+function hasReachedServer(result: CommandResult | undefined): boolean {
+  return result !== undefined && ([0, 124].includes(result.exit) || result.stderr.includes('Permission denied'))
+}

@@ -1,0 +1,299 @@
+/**
+ * Plans which Proxmox VE nodes create, join or leave the cluster, and in which order. The plan starts from what the
+ * nodes report, not from the lab. Pure.
+ */
+import type { ProxmoxClusterMember, ProxmoxCluster, Renderer } from '../../../../renderers/renderer.ts'
+import type { Rendering } from '../../bundle/rendering.ts'
+import { runRefusedError, FailureError } from '../../failure.ts'
+import type { HostFacts } from '../state/facts.ts'
+import type { PveFacts } from '../state/pve-facts.ts'
+import type { JoinCarryOverPlan } from './join-settings.ts'
+
+export interface ClusterMembershipPlan {
+  /** The service whose files define the cluster's membership. */
+  readonly service: string
+  readonly cluster: ProxmoxCluster
+  /** The node that creates the cluster. Null if the cluster already exists. */
+  readonly founder: ProxmoxClusterMember | null
+  /** The member through which the other nodes join. */
+  readonly peer: ProxmoxClusterMember
+  /** The nodes that are already members. */
+  readonly inside: readonly ProxmoxClusterMember[]
+  /** The nodes that join, in order. */
+  readonly joins: readonly ProxmoxClusterMember[]
+  /** The members that the lab has removed from the cluster, in the order in which they leave. */
+  readonly leaves: readonly string[]
+  /** The settings that the joining nodes carry over. Absent until their settings have been read. */
+  readonly joinPlan?: JoinCarryOverPlan
+}
+
+/** A cluster member of the lab, with the state that the node reports. */
+interface NodeState extends PveFacts {
+  readonly member: ProxmoxClusterMember
+}
+
+/**
+ * Returns null if the cluster already has exactly the desired members. `before` is the rendering that is deployed on
+ * the hosts. Throws a FailureError, before anything is changed, if the nodes cannot form one cluster.
+ */
+export function planClusterMembership(
+  before: Rendering,
+  target: Rendering,
+  renderers: readonly Renderer[],
+  facts: ReadonlyMap<string, HostFacts>,
+): ClusterMembershipPlan | null {
+  for (const renderer of renderers) {
+    const cluster = renderedCluster(target, renderer)
+    if (cluster === null) continue
+    const nodeStates = cluster.nodes.flatMap((member): readonly NodeState[] => {
+      const pve = facts.get(member.host)?.pve ?? null
+      return pve === null ? [] : [{ ...pve, member }]
+    })
+    const outside = nodeStates.filter((node) => node.cluster === null)
+    const leaves = findLeavingNodes(renderedCluster(before, renderer), cluster, nodeStates, facts)
+    if (outside.length === 0 && leaves.length === 0) continue
+    return { service: renderer.service, cluster, ...planJoinOrder(cluster, nodeStates, outside, facts), leaves }
+  }
+  return null
+}
+
+/** Throws a FailureError (exit 2) if --only excludes a node that would join or leave. */
+export function refusePartialMembershipChange(plan: ClusterMembershipPlan | null, only: readonly string[]): void {
+  if (plan === null || only.length === 0) return
+  const { founder, joins, leaves } = plan
+  const affected = [...(founder === null ? [] : [founder.host]), ...joins.map(({ host }) => host), ...leaves]
+  const excluded = affected.filter((host) => !only.includes(host))
+  if (excluded.length === 0) return
+  const names = excluded.join(', ')
+  throw runRefusedError(
+    'node-excluded',
+    `${names} would join or leave the cluster, and --only leaves ${excluded.length === 1 ? 'it' : 'them'} out`,
+    '--only',
+    `deploy without --only, or name ${names} too`,
+    2,
+  )
+}
+
+/**
+ * Returns the nodes that the lab has removed but that are still members. Throws a FailureError if one of them cannot be
+ * removed.
+ */
+function findLeavingNodes(
+  old: ProxmoxCluster | null,
+  { nodes }: ProxmoxCluster,
+  nodeStates: readonly NodeState[],
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly string[] {
+  const listed = new Set(nodeStates.flatMap((node) => (node.cluster === null ? [] : node.nodes)))
+  const removed = (old?.nodes ?? []).flatMap(({ host }) =>
+    nodes.some((node) => node.host === host) || !listed.has(host) ? [] : [host],
+  )
+  const peer = nodeStates[0]?.member.host ?? ''
+  const unreachable = removed.filter((host) => !facts.has(host))
+  if (unreachable.length > 0) {
+    const names = unreachable.join(', ')
+    throw runRefusedError(
+      'node-excluded',
+      `${names} ${unreachable.length === 1 ? 'leaves' : 'leave'} the cluster, and cannot be asked: with its old corosync it must never come back`,
+      names,
+      `when ${names} is off for good, on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')}`,
+    )
+  }
+  const nodesWithGuests = removed.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)
+  if (nodesWithGuests.length > 0) {
+    const names = nodesWithGuests.join(', ')
+    throw runRefusedError(
+      'node-has-guests',
+      `${names} ${nodesWithGuests.length === 1 ? 'leaves' : 'leave'} the cluster, and has guests: they would be in no cluster any more`,
+      names,
+      `move them to another node (qm migrate, pct migrate), and run quorate deploy again`,
+    )
+  }
+  return removed
+}
+
+/**
+ * Returns the services whose cluster membership has changed since the last deployment and already matches the lab,
+ * because quorate or a person following its instructions changed it. The files of these services have changed as a
+ * result.
+ */
+export function servicesWithAppliedMembership(
+  before: Rendering,
+  target: Rendering,
+  renderers: readonly Renderer[],
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly string[] {
+  return renderers.flatMap((renderer) => {
+    const [old, next] = [renderedCluster(before, renderer), renderedCluster(target, renderer)]
+    if (old === null || next === null || isEqualSet(memberNames(old), memberNames(next))) return []
+    const live = next.nodes.flatMap(({ host }) => {
+      const pve = facts.get(host)?.pve ?? null
+      return pve === null || pve.cluster === null ? [] : [pve.nodes]
+    })
+    return live.length > 0 && live.every((nodes) => isEqualSet(nodes, memberNames(next))) ? [renderer.service] : []
+  })
+}
+
+function memberNames({ nodes }: ProxmoxCluster): readonly string[] {
+  return nodes.map(({ host }) => host)
+}
+
+function isEqualSet(one: readonly string[], other: readonly string[]): boolean {
+  return one.length === other.length && one.every((name) => other.includes(name))
+}
+
+function renderedCluster({ hosts }: Rendering, { service, cluster }: Renderer): ProxmoxCluster | null {
+  const settings = Object.entries(hosts).flatMap(([host, { services }]) =>
+    services[service] === undefined ? [] : [[host, services[service].settings] as const],
+  )
+  return settings.length === 0 || cluster === undefined ? null : cluster(Object.fromEntries(settings))
+}
+
+function planJoinOrder(
+  cluster: ProxmoxCluster,
+  nodeStates: readonly NodeState[],
+  outside: readonly NodeState[],
+  facts: ReadonlyMap<string, HostFacts>,
+): Pick<ClusterMembershipPlan, 'founder' | 'peer' | 'inside' | 'joins'> {
+  const inside = nodeStates.filter((node) => node.cluster !== null)
+  refuseUninspectedNodes(cluster, nodeStates, inside)
+  refuseUnreadyNodes(nodeStates, inside)
+  // A node with guests cannot join a cluster, but it can create one.
+  const founder = inside.length > 0 ? null : (outside.find(hasGuests) ?? outside[0]!)
+  const joins = outside.filter((node) => node !== founder)
+  const nodesWithGuests = joins.filter(hasGuests)
+  if (nodesWithGuests.length > 0) throw nodesHaveGuestsError(nodesWithGuests, founder ?? inside[0]!)
+  const peer = founder ?? inside[0]!
+  refuseFencingRisk(peer, inside, facts)
+  refuseQuorumLoss(inside, joins)
+  if (founder !== null) refuseLongClusterName(cluster)
+  const members = (nodes: readonly NodeState[]) => nodes.map(({ member }) => member)
+  return { founder: founder?.member ?? null, peer: peer.member, inside: members(inside), joins: members(joins) }
+}
+
+/**
+ * Refuses nodes that were not inspected and are not members yet, because the cluster would expect votes from a node
+ * that never joined.
+ */
+function refuseUninspectedNodes(
+  { nodes }: ProxmoxCluster,
+  nodeStates: readonly NodeState[],
+  inside: readonly NodeState[],
+): void {
+  const known = [...nodeStates.map(({ member }) => member.host), ...inside.flatMap((node) => node.nodes)]
+  const missing = nodes.filter(({ host }) => !known.includes(host))
+  if (missing.length === 0) return
+  const names = missing.map(({ host }) => host).join(', ')
+  throw runRefusedError(
+    'node-excluded',
+    `${names} ${missing.length === 1 ? 'is' : 'are'} to be in the cluster, and ${missing.length === 1 ? 'was' : 'were'} not asked, or ${missing.length === 1 ? 'has' : 'have'} no Proxmox VE`,
+    names,
+    'let all nodes take part in this run, or take those that are gone out of the lab',
+  )
+}
+
+function refuseUnreadyNodes(nodeStates: readonly NodeState[], inside: readonly NodeState[]): void {
+  const down = nodeStates.filter(({ isMounted }) => !isMounted)
+  if (down.length > 0) {
+    const names = formatNodeNames(down)
+    throw runRefusedError(
+      'pmxcfs-unavailable',
+      `/etc/pve is not there on ${names}`,
+      names,
+      `on ${names}: systemctl start pve-cluster`,
+    )
+  }
+  const clusters = new Set(inside.map(({ cluster }) => cluster))
+  if (clusters.size > 1) {
+    const descriptions = inside.map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`).join('; ')
+    throw runRefusedError(
+      'cluster-mismatch',
+      `the nodes are in different clusters (${descriptions}), and a node cannot change its cluster`,
+      formatNodeNames(inside),
+      'keep one cluster, and install the nodes of the other one anew',
+    )
+  }
+  // A corosync.conf was written by hand into the /etc/pve of a standalone node. After its next restart the node would
+  // expect the listed members and lack quorum.
+  const withStrayConf = nodeStates.filter(({ cluster, nodes }) => cluster === null && nodes.length > 0)
+  if (withStrayConf.length > 0) {
+    const names = formatNodeNames(withStrayConf)
+    throw runRefusedError(
+      'cluster-mismatch',
+      `${names} ${withStrayConf.length === 1 ? 'is' : 'are'} in no cluster, and has a corosync.conf in /etc/pve that names ${withStrayConf[0]?.nodes.join(', ')}: after the next restart /etc/pve would be read-only`,
+      names,
+      `on ${names}, before anything restarts there: rm /etc/pve/corosync.conf`,
+    )
+  }
+}
+
+/** Refuses if HA is active, because the first node has only one of two votes while the second node joins. */
+function refuseFencingRisk(
+  { member, nodes }: NodeState,
+  inside: readonly NodeState[],
+  facts: ReadonlyMap<string, HostFacts>,
+) {
+  const ha = facts.get(member.host)?.ha
+  if (inside.length > 0 && nodes.length > 1) return
+  if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return
+  throw runRefusedError(
+    'quorum-at-risk',
+    `HA is ${ha} on ${member.host}, which has no quorum while the second node joins: after a minute without one its watchdog would reset it`,
+    member.host,
+    `on ${member.host}: ha-manager crm-command disarm-ha freeze; and ha-manager crm-command arm-ha when the nodes are one cluster`,
+  )
+}
+
+/**
+ * Refuses a join that would cost the quorum. A node raises the expected votes as soon as it is added, but votes only
+ * once its corosync runs. The second node of a cluster is exempt, because the loss is unavoidable there.
+ */
+function refuseQuorumLoss(inside: readonly NodeState[], joins: readonly NodeState[]): void {
+  const listed = new Set(inside.flatMap(({ nodes }) => nodes)).size
+  if (listed < 2 || joins.length === 0) return
+  const needed = Math.floor((listed + 1) / 2) + 1
+  if (inside.length >= needed) return
+  throw runRefusedError(
+    'quorum-at-risk',
+    `${inside.length} of ${listed} nodes are there, and the cluster would have no quorum while ${joins[0]?.member.host} joins: it needs ${needed} then`,
+    formatNodeNames(inside),
+    'bring the missing nodes back first',
+  )
+}
+
+/** Source: PVE/API2/ClusterConfig.pm, create. */
+const maxClusterNameLength = 15
+
+function refuseLongClusterName({ name }: ProxmoxCluster): void {
+  if (name.length <= maxClusterNameLength) return
+  throw runRefusedError(
+    'cluster-name-invalid',
+    `Proxmox VE makes no cluster of the name "${name}": it has ${name.length} characters, and ${maxClusterNameLength} are the most`,
+    'services/corosync.yaml',
+    'give it a shorter name there (cluster:)',
+  )
+}
+
+function nodesHaveGuestsError(nodesWithGuests: readonly NodeState[], first: NodeState): FailureError {
+  const names = formatNodeNames(nodesWithGuests)
+  const counts = nodesWithGuests.map((node) => `${countGuests(node)} on ${node.member.host}`).join(', ')
+  return runRefusedError(
+    'node-has-guests',
+    `${names} cannot join the cluster of ${first.member.host}: Proxmox VE takes no node that has guests (${counts}), for it replaces all of their /etc/pve`,
+    names,
+    'back these guests up, remove them there, run quorate deploy, and restore them when the node is in the cluster',
+  )
+}
+
+/** Counts the guests in the node's entire /etc/pve, as pvecm does. */
+function countGuests({ guests }: NodeState): number {
+  return Object.values(guests).reduce((sum, count) => sum + count, 0)
+}
+
+function hasGuests(node: NodeState): boolean {
+  return countGuests(node) > 0
+}
+
+function formatNodeNames(nodes: readonly NodeState[]): string {
+  return nodes.map(({ member }) => member.host).join(', ')
+}

@@ -1,0 +1,60 @@
+/** Checks whether /etc/pve is writable. A node without quorum keeps its files but rejects all writes. */
+import type { Clock } from '../clock.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { inspectFiles } from '../state/inspect.ts'
+import type { HostFacts } from '../state/facts.ts'
+import type { Session } from '../host/session.ts'
+import { hostsSharingPmxcfs } from '../state/pmxcfs-sharing.ts'
+
+/** pmxcfs starts before corosync and tries to connect to it every 6 s (loop.c, pve-cluster 9.1.6). */
+const timeoutMs = 15_000
+const membersPath = '/etc/pve/.members'
+const corosyncConfPath = '/etc/pve/corosync.conf'
+
+/** Returns the nodes that receive what the `writers` write to /etc/pve. */
+export function nodesSharingPmxcfs(
+  facts: ReadonlyMap<string, HostFacts>,
+  writers: readonly string[],
+): readonly string[] {
+  const all = writers.flatMap((host) => hostsSharingPmxcfs(facts, host)).filter(({ pve }) => pve !== null)
+  // If pmxcfs is not mounted on any of them, there is nothing to check.
+  return all.some(({ pve }) => pve?.isMounted === true) ? [...new Set(all.map(({ host }) => host))] : []
+}
+
+/**
+ * Returns, by node, why /etc/pve is read-only. Empty if it is writable on all nodes, or becomes writable within the
+ * timeout.
+ */
+export async function findReadOnlyPmxcfsNodes(
+  { session, clock }: { readonly session: Session; readonly clock: Clock },
+  nodes: readonly string[],
+): Promise<ReadonlyMap<string, string>> {
+  const deadline = clock.now() + timeoutMs
+  for (;;) {
+    const reasons = await mapConcurrently(
+      nodes,
+      async (node) => [node, await queryReadOnlyReason(session, node)] as const,
+    )
+    const readOnlyNodes = new Map(
+      reasons.flatMap(([node, reason]) => (reason === null ? [] : [[node, reason] as const])),
+    )
+    if (readOnlyNodes.size === 0 || clock.now() >= deadline) return readOnlyNodes
+    await clock.sleep(1000)
+  }
+}
+
+async function queryReadOnlyReason(session: Session, node: string): Promise<string | null> {
+  const { paths, texts } = await inspectFiles(node, session, [corosyncConfPath], [membersPath])
+  return pmxcfsReadOnlyReason(texts[membersPath] ?? '', paths[corosyncConfPath]?.kind === 'file')
+}
+
+/**
+ * `text` is /etc/pve/.members in the format of pmxcfs 9.1.6 (status.c). The file has no quorum field on a standalone
+ * node, which needs no quorum, nor on a cluster member until pmxcfs has connected to corosync. Returns null if /etc/pve
+ * is writable.
+ */
+export function pmxcfsReadOnlyReason(text: string, isInCluster: boolean): string | null {
+  if (text === '') return 'pve-cluster.service does not run there'
+  if (/"quorate":\s*0/.test(text)) return 'it has no quorum'
+  return isInCluster && !/"quorate":\s*1/.test(text) ? 'pve-cluster.service has not found corosync there' : null
+}

@@ -1,0 +1,83 @@
+/** Completes or rolls back a "pvecm create" or "pvecm add" that a killed run left behind. */
+import { FailureError } from '../../failure.ts'
+import type { DeployEventListener } from '../event.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { inspectHost } from '../state/inspect.ts'
+import { isJoinSuccessOutput, type ClusterJoinContext } from './join-cluster.ts'
+import { waitForClusterJob } from './wait-for-cluster-job.ts'
+import { closeClusterJob, restartClusterServices } from '../host/client/proxmox-cluster.ts'
+import { leaveCluster } from './leave-cluster.ts'
+import { waitForStableQuorum } from './wait-for-quorum.ts'
+
+/** Returns whether there was anything to recover. Throws a FailureError if a job cannot be completed. */
+export async function recoverClusterJobs(
+  tools: ClusterJoinContext & { readonly report: DeployEventListener },
+  facts: readonly HostFacts[],
+): Promise<boolean> {
+  const interrupted = facts.filter(({ pve }) => pve !== null && pve.move !== 'none')
+  // Handle the nodes that are already in a cluster first, so that the node that created it comes before those that join
+  // it.
+  const inOrder = interrupted.toSorted((a, b) => Number(b.pve?.cluster !== null) - Number(a.pve?.cluster !== null))
+  for (const { host } of inOrder) await recoverNode(tools, host, facts)
+  return interrupted.length > 0
+}
+
+/** Describes the cluster jobs that a killed run left behind. Used by read-only runs. */
+export function describeInterruptedClusterJobs(facts: readonly HostFacts[]): readonly string[] {
+  return facts.flatMap(({ host, pve }) =>
+    pve === null || pve.move === 'none' ? [] : [`${host}: it was making or joining a cluster (${pve.move})`],
+  )
+}
+
+async function recoverNode(
+  tools: ClusterJoinContext & { readonly report: DeployEventListener },
+  host: string,
+  facts: readonly HostFacts[],
+): Promise<void> {
+  const { session, clock, report, keepLease } = tools
+  const { move, output } = await waitForClusterJob(session, clock, host, keepLease)
+  if (move === 'running') throw jobStillRunningError(host)
+  const { pve } = await inspectHost(host, session)
+  if (pve === null) return
+  const others = facts.filter((each) => each.host !== host && each.pve?.cluster !== null && each.pve !== null)
+  const peer = others.find((each) => each.pve?.nodes.includes(host)) ?? null
+  const reportRecovery = (detail: string) => report({ kind: 'recovered', host, detail })
+  if (peer === null && pve.nodes.length <= 1) {
+    // This node was creating the cluster and is its only member. Once corosync.conf is written, only the restart of the
+    // services remains.
+    if (pve.nodes.length === 1 && pve.cluster === null) await restartClusterServices(session, host)
+    await closeClusterJob(session, host)
+    reportRecovery(
+      pve.nodes.length === 1
+        ? 'it makes a cluster, as an earlier run began'
+        : 'an earlier run began to make a cluster: nothing of that is there',
+    )
+    return
+  }
+  const inside = others.map((each) => each.host)
+  // If pvecm completed, the node is a member, however long it takes to vote. Only a node whose join was interrupted is
+  // removed again.
+  const isMember =
+    pve.cluster !== null &&
+    (isJoinSuccessOutput(output) || (await waitForStableQuorum(session, clock, [...inside, host], 0, 60_000)) === null)
+  if (isMember) await closeClusterJob(session, host)
+  else await leaveCluster(tools, host, { peer: peer?.host ?? null, inside, as: 'joined' })
+  reportRecovery(
+    isMember
+      ? 'it has joined the cluster, as an earlier run began'
+      : 'it did not get into the cluster, and is in none again',
+  )
+}
+
+function jobStillRunningError(host: string): FailureError {
+  return new FailureError(
+    {
+      code: 'host-busy',
+      what: `${host} is still making or joining a cluster, as an earlier run began`,
+      where: host,
+      now: 'it goes on by itself (quorate-cluster.service), and nothing else was changed',
+      next: `see on ${host}: cat /var/lib/quorate/move.log; systemctl stop quorate-cluster ends it, and the next run takes it back`,
+    },
+    4,
+  )
+}

@@ -1,0 +1,65 @@
+/** Handles a new or reinstalled server that has the name of a node that the cluster still lists. */
+import { runRefusedError } from '../../failure.ts'
+import type { HostFacts } from '../state/facts.ts'
+import type { DeployRequest } from '../request.ts'
+
+/**
+ * Throws a FailureError if there is such a server. Must run before other checks, because the server would look like a
+ * host that has lost its keys and files. Interrupted joins are recovered before this check.
+ */
+export function refuseReinstalledMember(
+  facts: ReadonlyMap<string, HostFacts>,
+  { target, renderers }: Pick<DeployRequest, 'target' | 'renderers'>,
+): void {
+  const clustered = [...facts.values()].filter(({ pve }) => pve !== null && pve.cluster !== null)
+  const members = new Set(clustered.flatMap(({ pve }) => pve?.nodes ?? []))
+  const clusterServices = renderers.filter(({ cluster }) => cluster !== undefined).map(({ service }) => service)
+  const reinstalled = [...facts.values()].find(
+    ({ host, pve }) =>
+      pve !== null &&
+      pve.cluster === null &&
+      pve.move === 'none' &&
+      members.has(host) &&
+      clusterServices.some((service) => target.hosts[host]?.services[service] !== undefined),
+  )
+  if (reinstalled === undefined) return
+  const others = clustered.map(({ host }) => host)
+  throw runRefusedError(
+    'node-needs-replace',
+    `${others.join(', ')} ${others.length === 1 ? 'counts' : 'count'} on ${reinstalled.host}, and the server in its place is in no cluster: it is a new one, or was installed anew`,
+    reinstalled.host,
+    `where the old one is gone for good: quorate replace ${reinstalled.host}`,
+  )
+}
+
+/** Predicts what the other nodes will report once the node has been deleted from the cluster. */
+export function predictFactsAfterNodeRemoval(
+  facts: ReadonlyMap<string, HostFacts>,
+  removedNode: string,
+): ReadonlyMap<string, HostFacts> {
+  const entries = [...facts].map(([host, fact]): readonly [string, HostFacts] => {
+    if (fact.pve === null) return [host, fact]
+    return [host, { ...fact, pve: { ...fact.pve, nodes: fact.pve.nodes.filter((node) => node !== removedNode) } }]
+  })
+  return new Map(entries)
+}
+
+/**
+ * Does not count the quorum device's certificates as missing on the new server if a member has them, because `replace`
+ * copies them.
+ */
+export function assumeQdeviceCertificatesCopied(
+  facts: ReadonlyMap<string, HostFacts>,
+  node: string | undefined,
+): ReadonlyMap<string, HostFacts> {
+  const nodeFacts = facts.get(node ?? '')
+  const isCertificate = (path: string) => path.startsWith('/etc/corosync/qdevice/net/nssdb/')
+  const hasSource = [...facts.values()].some(
+    ({ host, pve, missing }) => host !== node && (pve?.cluster ?? null) !== null && !missing.some(isCertificate),
+  )
+  if (nodeFacts === undefined || !hasSource) return facts
+  return new Map(facts).set(nodeFacts.host, {
+    ...nodeFacts,
+    missing: nodeFacts.missing.filter((path) => !isCertificate(path)),
+  })
+}

@@ -1,0 +1,40 @@
+/**
+ * Waits for "pvecm create" or "pvecm add". They run in their own systemd unit on the host, which outlives the SSH
+ * connection and this run.
+ */
+import type { Clock } from '../clock.ts'
+import type { Session } from '../host/session.ts'
+import type { PvecmStatus } from '../state/pve-facts.ts'
+import { queryClusterJob } from '../host/client/proxmox-cluster.ts'
+
+/** The last known state of the job and the end of its output. */
+export interface ClusterJobResult {
+  readonly move: PvecmStatus
+  readonly output: string
+}
+
+const pollIntervalMs = 2000
+/**
+ * Longer than a slow machine needs to generate its keys and certificates. pvecm itself waits for quorum indefinitely.
+ */
+const timeoutMs = 300_000
+
+/**
+ * Polls until the job has ended. Gives up after five minutes and returns the state `running`. `onPoll` is called
+ * between polls.
+ */
+export async function waitForClusterJob(
+  session: Session,
+  clock: Clock,
+  host: string,
+  onPoll: () => Promise<void>,
+): Promise<ClusterJobResult> {
+  const deadline = clock.now() + timeoutMs
+  for (;;) {
+    const { state, output } = await queryClusterJob(session, host)
+    const result = { move: state, output: output.trim() }
+    if (result.move !== 'running' || clock.now() > deadline) return result
+    await onPoll()
+    await clock.sleep(pollIntervalMs)
+  }
+}

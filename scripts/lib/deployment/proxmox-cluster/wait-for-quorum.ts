@@ -1,0 +1,73 @@
+/** Waits until the members of a cluster see each other and are quorate. */
+import type { Clock } from '../clock.ts'
+import { inspectFiles } from '../state/inspect.ts'
+import { runBatchedCommands } from '../host/probe.ts'
+import type { Session } from '../host/session.ts'
+
+const pollIntervalMs = 1000
+/** The number of consecutive polls in which all nodes must be healthy and in the same ring. */
+const requiredStablePolls = 3
+
+/**
+ * Returns null once all `hosts` are quorate in one stable ring with exactly `otherNodeCount` further nodes, and pmxcfs
+ * has distributed corosync.conf to each host. Otherwise returns the reason after `timeoutMs`.
+ */
+export async function waitForStableQuorum(
+  session: Session,
+  clock: Clock,
+  hosts: readonly string[],
+  otherNodeCount: number,
+  timeoutMs: number,
+): Promise<string | null> {
+  const deadline = clock.now() + timeoutMs
+  let [ring, stablePolls] = ['', 0]
+  for (;;) {
+    const statuses = await Promise.all(hosts.map((host) => queryQuorumStatus(session, host)))
+    const problem = findQuorumProblem(statuses, hosts.length + otherNodeCount)
+    stablePolls = problem !== null ? 0 : statuses[0]?.ring === ring ? stablePolls + 1 : 1
+    ring = statuses[0]?.ring ?? ''
+    if (stablePolls >= requiredStablePolls) return null
+    if (clock.now() > deadline) return problem ?? 'the ring does not hold still'
+    await clock.sleep(pollIntervalMs)
+  }
+}
+
+interface QuorumStatus {
+  readonly host: string
+  readonly isQuorate: boolean
+  readonly nodes: number
+  readonly ring: string
+  /** The hashes of corosync.conf in /etc/pve and in /etc/corosync. Empty for a missing file. */
+  readonly confs: readonly string[]
+}
+
+const corosyncConfPaths = ['/etc/pve/corosync.conf', '/etc/corosync/corosync.conf']
+
+/** Parses the output of "corosync-quorumtool -s" (version 3.1). */
+async function queryQuorumStatus(session: Session, host: string): Promise<QuorumStatus> {
+  const [[result], { paths }] = await Promise.all([
+    runBatchedCommands(host, session, [['corosync-quorumtool', '-s']]),
+    inspectFiles(host, session, corosyncConfPaths),
+  ])
+  const text = result?.stdout ?? ''
+  return {
+    host,
+    isQuorate: /^Quorate:\s+Yes\s*$/m.test(text),
+    nodes: Number(/^Nodes:\s+(\d+)\s*$/m.exec(text)?.[1] ?? 0),
+    ring: /^Ring ID:\s+(\S+)/m.exec(text)?.[1] ?? '',
+    confs: corosyncConfPaths.map((path) => (paths[path]?.kind === 'file' ? paths[path].content : '')),
+  }
+}
+
+function findQuorumProblem(statuses: readonly QuorumStatus[], expectedNodes: number): string | null {
+  const conf = statuses[0]?.confs[0] ?? ''
+  for (const { host, isQuorate, nodes, ring, confs } of statuses) {
+    if (nodes !== expectedNodes)
+      return `${host} sees ${nodes} of ${expectedNodes} nodes${isQuorate ? '' : ', and has no quorum'}`
+    if (!isQuorate) return `${host} has no quorum`
+    if (ring !== statuses[0]?.ring) return `${host} is in another ring than ${statuses[0]?.host}`
+    if (conf === '' || confs.some((each) => each !== conf))
+      return `${host} has not got the corosync.conf that all share`
+  }
+  return null
+}

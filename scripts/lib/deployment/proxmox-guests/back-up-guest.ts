@@ -1,0 +1,39 @@
+/** Backs up a guest immediately, before a change that cannot be rolled back. */
+import { FailureError } from '../../failure.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import {
+  queryPveApi,
+  bandwidthLimitArgs,
+  listClusterGuests,
+  apiValueToString,
+  type PveApiRow,
+} from '../proxmox-cluster/pvesh-api.ts'
+
+/**
+ * Uses the storage of the guest's regular backup job, and prunes no existing backups. `node` is any node of the
+ * cluster.
+ */
+export async function backUpGuest(commands: HostCommandRunner, node: string, vmid: number): Promise<void> {
+  const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
+  const job = (await queryPveApi(commands, node, '/cluster/backup')).find((each) => coversGuest(each, String(vmid)))
+  if (guest === undefined || job === undefined) {
+    const what = `no backup job says where a backup of guest ${vmid} goes`
+    const next = "deploy  backup: daily  in the guest's file first, or do without --backup-first"
+    throw new FailureError({ code: 'backup-job-missing', what, where: node, now: 'the guest was not changed', next }, 4)
+  }
+  const options = ['--storage', apiValueToString(job['storage']) || 'local', '--mode', 'snapshot', '--remove', '0']
+  const args = ['vzdump', String(vmid), ...options, ...(await bandwidthLimitArgs(commands, node))]
+  const log = requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, await commands.run(guest.node, args))
+  // vzdump skips a guest that has just migrated, and still exits with 0.
+  if (!log.includes(`Finished Backup of VM ${vmid} `))
+    requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, {
+      exit: 1,
+      stdout: 'vzdump did not make one',
+      stderr: '',
+    })
+}
+
+function coversGuest({ vmid, all, exclude }: PveApiRow, id: string): boolean {
+  const isListed = (list: unknown) => apiValueToString(list).split(',').includes(id)
+  return Number(all) === 1 ? !isListed(exclude) : isListed(vmid)
+}

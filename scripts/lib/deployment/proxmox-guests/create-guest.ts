@@ -1,0 +1,201 @@
+/** Creates a guest on its node, starts it, and waits until it is reachable over SSH. */
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import type { Clock } from '../clock.ts'
+import type { DeployEventListener } from '../event.ts'
+import { createCommandRunner, type HostCommandRunner } from '../host/command-runner.ts'
+import { runBatchedCommands } from '../host/probe.ts'
+import type { Session } from '../host/session.ts'
+import { disableHostKeyRegeneration } from './vm-host-keys.ts'
+import { formatGuestLabel } from './missing-guests.ts'
+import { queryImageSizeBytes, listVmidVolumes } from './volumes.ts'
+import {
+  queryGuestCreation,
+  shutDownNewGuest,
+  startGuestCreation,
+  type GuestRecord,
+} from '../host/client/proxmox-guests.ts'
+
+export interface GuestCreationContext {
+  readonly session: Session
+  readonly clock: Clock
+  readonly report: DeployEventListener
+  readonly keepLease: () => Promise<void>
+}
+
+/** Allows for downloading a template of several hundred MiB over a slow link. */
+const creationTimeoutMs = 1_800_000
+/** The time to wait for a new guest's sshd, which generates its keys at the first boot. */
+const bootTimeoutMs = 180_000
+
+/**
+ * If `exists` is set, the guest is only started. Throws a FailureError on failure. The node then reports how far the
+ * creation got, and the next run continues from there.
+ */
+export async function createAndStartGuest(
+  tools: GuestCreationContext,
+  host: string,
+  guest: GuestCreationPlan,
+  exists: boolean,
+): Promise<void> {
+  const { session, report } = tools
+  const { node } = guest
+  const startedAt = tools.clock.now()
+  if (!exists) {
+    const commands = createCommandRunner(session, tools.clock, tools.keepLease)
+    await refuseLeftoverVolumes(commands, host, guest)
+    await refuseLargeImage(commands, host, guest)
+    await tools.keepLease()
+  }
+  report({ kind: 'guest', host, detail: exists ? `is started on ${node}` : `is made: ${guest.title}` })
+  await startGuestCreation(session, host, guest)
+  await waitForCreation(tools, host, guest)
+  session.reconnect(host)
+  await waitForSsh(tools, host, guest)
+  if (guest.tool === 'qm') await disableHostKeyRegeneration(session, host)
+  report({ kind: 'guest', host, detail: `answers after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
+}
+
+/** Stops a new guest to which the run has deployed nothing. The guest is not deleted. */
+export async function stopUnusedNewGuest(
+  { session, report }: GuestCreationContext,
+  host: string,
+  guest: GuestCreationPlan,
+): Promise<void> {
+  const { node } = guest
+  await shutDownNewGuest(session, host, guest)
+  const detail = `was made by this run, and holds nothing: it is stopped, and stays on ${node} as ${formatGuestLabel(guest)} for the next one`
+  report({ kind: 'guest', host, detail })
+}
+
+async function waitForCreation(
+  { session, clock, keepLease }: GuestCreationContext,
+  host: string,
+  guest: GuestCreationPlan,
+): Promise<void> {
+  const { node, vmid } = guest
+  const startedAt = clock.now()
+  for (;;) {
+    const { state, output, guest: found } = await queryGuestCreation(session, guest)
+    if (state === 0) return
+    if (state !== 'running') throw creationFailedError(host, guest, output.trim(), found)
+    if (clock.now() > startedAt + creationTimeoutMs) {
+      const next = `see on ${node}: cat /var/lib/quorate/making/${vmid}.log; then deploy again: it waits for the end`
+      throw guestError(
+        'guest-create-timeout',
+        host,
+        `${node} is still making ${host} after half an hour`,
+        `it goes on there by itself`,
+        next,
+      )
+    }
+    await keepLease()
+    await clock.sleep(pollIntervalMs(clock.now() - startedAt))
+  }
+}
+
+function creationFailedError(
+  host: string,
+  guest: GuestCreationPlan,
+  output: string,
+  found: GuestRecord | undefined,
+): FailureError {
+  const what = `${guest.node} did not make ${host} (${formatGuestLabel(guest)}): ${output}; ${describeGuestState(guest, found)}`
+  const next = `fix that in guests/${host}.yaml or on ${guest.node}, and deploy again`
+  return guestError('guest-create-failed', host, what, `nothing was deployed to ${host}`, next)
+}
+
+function describeGuestState(guest: GuestCreationPlan, fact: GuestRecord | undefined): string {
+  if (fact === undefined)
+    return `whether ${formatGuestLabel(guest)} exists is not known, because /etc/pve is not mounted on ${guest.node}`
+  if (fact.node === null) return `${formatGuestLabel(guest)} does not exist`
+  const lock = fact.lock === null ? '' : `, and is locked (${fact.lock})`
+  return `${formatGuestLabel(guest)} exists on ${fact.node}${lock}`
+}
+
+/**
+ * Refuses an image that is larger than the disk, because Proxmox VE would create the VM, fail to shrink the disk, and
+ * exit with 0.
+ */
+async function refuseLargeImage(
+  commands: HostCommandRunner,
+  host: string,
+  { node, image }: GuestCreationPlan,
+): Promise<void> {
+  if (image === undefined) return
+  const gibibytes = Math.ceil((await queryImageSizeBytes(commands, node, image.volume)) / 2 ** 30)
+  if (gibibytes <= image.diskGiB) return
+  const what = `the image ${image.volume} needs ${gibibytes} GiB, and the disk of ${host} has ${image.diskGiB} GiB`
+  throw guestError(
+    'guest-create-failed',
+    host,
+    what,
+    'nothing was created',
+    `write  disk: ${gibibytes}GiB  or more under "create" in guests/${host}.yaml`,
+  )
+}
+
+/**
+ * Refuses volumes left by an earlier guest with the same VMID, because restoring or deleting the new guest would treat
+ * them as its own.
+ */
+async function refuseLeftoverVolumes(
+  commands: HostCommandRunner,
+  host: string,
+  guest: GuestCreationPlan,
+): Promise<void> {
+  const { node, vmid } = guest
+  const volumes = await listVmidVolumes(commands, node, vmid)
+  if (volumes.length === 0) return
+  const volumeList =
+    volumes.length > 3 ? `${volumes.slice(0, 3).join(', ')} and ${volumes.length - 3} more` : volumes.join(', ')
+  throw guestError(
+    'guest-conflict',
+    host,
+    `${host} is to have the number ${vmid}, and an earlier guest with it has left ${volumeList}`,
+    'nothing was made',
+    `give ${host} another number in guests/${host}.yaml (quorate next vmid), or restore that guest, or remove what it left: on ${node}: pvesm free VOLUME`,
+  )
+}
+
+/** Retries, because the guest's sshd generates its keys at the first boot. */
+async function waitForSsh(
+  { session, clock, keepLease }: GuestCreationContext,
+  host: string,
+  guest: GuestCreationPlan,
+): Promise<void> {
+  const startedAt = clock.now()
+  for (;;) {
+    try {
+      await runBatchedCommands(host, session, [['true']])
+      return
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+      if (clock.now() > startedAt + bootTimeoutMs) {
+        const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
+        const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
+        const next = `see on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again`
+        throw guestError(
+          'guest-unreachable',
+          host,
+          `${host} was made, and does not answer: ${error.failure.what}`,
+          now,
+          next,
+        )
+      }
+    }
+    await keepLease()
+    await clock.sleep(pollIntervalMs(clock.now() - startedAt))
+    session.reconnect(host)
+  }
+}
+
+/** The interval grows, because a container is ready within seconds, but a download takes minutes. */
+function pollIntervalMs(waitedMs: number): number {
+  return Math.min(2000, 200 + waitedMs / 20)
+}
+
+function guestError(code: FailureCode, host: string, what: string, now: string, next: string): FailureError {
+  return new FailureError({ code, what, where: host, now, next }, 4)
+}

@@ -1,0 +1,270 @@
+/** Determines from the cluster's state which guests a deployment still has to create. */
+import type { GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
+import type { Rendering, SshRoute } from '../../bundle/rendering.ts'
+import { runRefusedError, FailureError } from '../../failure.ts'
+import type { NewestBackups } from '../proxmox-cluster/newest-backups.ts'
+import type { GuestFact } from '../state/guest-facts.ts'
+import type { HostFacts } from '../state/facts.ts'
+import type { HostSurvey } from '../state/survey.ts'
+
+/** A guest that the lab can create, with what the cluster reports about it. */
+interface DeclaredGuest {
+  readonly host: string
+  readonly guest: GuestCreationPlan
+  /** The report of a node that has the guest, or else of any node. Null if no node was queried. */
+  readonly fact: GuestFact | null
+}
+
+export interface GuestCheckInput {
+  readonly target: Rendering
+  /** The hosts that are excluded from the run. */
+  readonly without: readonly string[]
+  /** The SSH routes of the hosts before this run. */
+  readonly former: PerHost<SshRoute>
+  /** The newest backups of lost guests. Absent if no node was queried. */
+  readonly backups?: NewestBackups
+}
+
+/**
+ * Returns the survey with the guests that are yet to be created listed as empty hosts instead of unreachable ones.
+ * Throws a FailureError (exit 4) if a guest has been lost, if its VMID belongs to another guest, or if it is half
+ * created or its existence is unknown.
+ */
+export function addUncreatedGuests(survey: HostSurvey, input: GuestCheckInput): HostSurvey {
+  const declared = declaredGuests(survey, input)
+  const undetermined = declared.filter(
+    ({ host, guest, fact }) => fact === null && survey.facts.has(guest.node) && !survey.facts.has(host),
+  )
+  if (undetermined.length > 0) throw existenceUnknownError(undetermined)
+  const changed = declared.filter((each) => hasChangedIdentity(each, survey, input))
+  if (changed.length > 0) throw identityChangedError(changed, input.former)
+  const lost = declared.filter((each) => isLost(each, input.former))
+  if (lost.length > 0) throw lostGuestsError(lost, input.backups ?? { newest: new Map(), queryErrors: [] })
+  const taken = declared.filter(isVmidTaken)
+  if (taken.length > 0) throw vmidTakenError(taken)
+  const halfCreated = declared.filter(
+    ({ fact }) => fact?.lock === 'create' && fact.note === 'making' && !fact.isCreating,
+  )
+  if (halfCreated.length > 0) throw halfCreatedError(halfCreated)
+  const uncreated = declared.filter(({ fact }) => fact !== null && (fact.node === null || isCreationUnfinished(fact)))
+  if (uncreated.length === 0) return survey
+  refuseManualPackages(uncreated, input.target)
+  const names = new Set(uncreated.map(({ host }) => host))
+  const withoutUncreated = <T>(map: ReadonlyMap<string, T>) => new Map([...map].filter(([host]) => !names.has(host)))
+  const facts = [
+    ...withoutUncreated(survey.facts),
+    ...uncreated.map(({ host }) => [host, emptyHostFacts(input.target, host)] as const),
+  ]
+  return {
+    facts: new Map(facts.toSorted(([a], [b]) => (a < b ? -1 : 1))),
+    unreachable: withoutUncreated(survey.unreachable),
+    reachableErrors: withoutUncreated(survey.reachableErrors),
+  }
+}
+
+/** Returns the guests that once existed and that no node has any more. */
+export function findLostGuests(survey: HostSurvey, input: GuestCheckInput): PerHost<GuestCreationPlan> {
+  const lost = declaredGuests(survey, input).filter((each) => isLost(each, input.former))
+  return Object.fromEntries(lost.map(({ host, guest }) => [host, guest]))
+}
+
+function declaredGuests({ facts }: HostSurvey, { target, without }: GuestCheckInput): readonly DeclaredGuest[] {
+  const reported = [...facts.values()].flatMap(({ guests = [] }) => guests)
+  return Object.entries(target.guests ?? {}).flatMap(([host, guest]) => {
+    if (without.includes(host)) return []
+    const matching = reported.filter(({ vmid }) => vmid === guest.vmid)
+    const fact =
+      matching.find(({ isCreating }) => isCreating) ?? matching.find(({ node }) => node !== null) ?? matching[0] ?? null
+    return [{ host, guest, fact }]
+  })
+}
+
+function isCreationUnfinished({ note }: GuestFact): boolean {
+  return note === 'making' || note === 'stopped'
+}
+
+/**
+ * A guest without a record also counts as lost if the previous lab had no instructions to create it, because it must
+ * have existed.
+ */
+function isLost({ host, fact }: DeclaredGuest, former: PerHost<SshRoute>): boolean {
+  const previous = former[host]
+  const mustExist = previous !== undefined && previous.guest === undefined
+  return fact !== null && fact.node === null && (fact.note === 'made' || (fact.note === null && mustExist))
+}
+
+/** Whether the lab changes the guest's VMID or type. Either change would create a second guest next to the old one. */
+function hasChangedIdentity(
+  { host, guest, fact }: DeclaredGuest,
+  survey: HostSurvey,
+  { former, without }: GuestCheckInput,
+): boolean {
+  const previous = former[host]?.guest
+  const differs = previous !== undefined && (previous.vmid !== guest.vmid || previous.tool !== guest.tool)
+  const isOther = differs && (without.length > 0 || !wasNeverCreated(host, previous.vmid, survey))
+  return isOther || (fact?.tool != null && fact.note !== null && fact.tool !== guest.tool)
+}
+
+/** True if an earlier run was refused before it created the guest. The lab may then still change the VMID. */
+function wasNeverCreated(host: string, vmid: number, { facts }: HostSurvey): boolean {
+  const guests = [...facts.values()].flatMap((each) => each.guests ?? [])
+  return !facts.has(host) && !guests.some((fact) => fact.vmid === vmid && fact.note !== null)
+}
+
+function identityChangedError(changed: readonly DeclaredGuest[], former: PerHost<SshRoute>): FailureError {
+  const messages = changed.map(({ host, guest, fact }) => {
+    const previous = former[host]?.guest ?? { vmid: guest.vmid, tool: fact?.tool ?? guest.tool }
+    return `${host} is ${formatGuestLabel(previous)}, and cannot turn into ${formatGuestLabel(guest)}`
+  })
+  const names = changed.map(({ host }) => host).join(', ')
+  return runRefusedError(
+    'guest-conflict',
+    messages.join('; '),
+    names,
+    `leave its number and type as they were; or, for a new guest beside the old one, give the new one a name of its own`,
+  )
+}
+
+/**
+ * Compares names only for guests without a record, because a guest that quorate created may have been renamed since.
+ */
+function isVmidTaken({ host, fact }: DeclaredGuest): boolean {
+  if (fact === null || fact.node === null || fact.note !== null) return false
+  // Derive the name as an import does, from the first label of the guest's name, or from the VMID if it has no name.
+  const importedName = fact.name?.split('.')[0]?.toLowerCase() ?? `guest-${fact.vmid}`
+  return importedName !== host
+}
+
+/** A node reports no guests while its /etc/pve is not mounted. */
+function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureError {
+  const nodes = [...new Set(undetermined.map(({ guest }) => guest.node))].join(', ')
+  const names = undetermined.map(({ host }) => host).join(', ')
+  return runRefusedError(
+    'pmxcfs-unavailable',
+    `${names} cannot be reached, and nobody can tell whether it exists: /etc/pve is not mounted on ${nodes}`,
+    nodes,
+    `on ${nodes}: systemctl status pve-cluster; when it runs again, deploy again`,
+  )
+}
+
+function lostGuestsError(lost: readonly DeclaredGuest[], backups: NewestBackups): FailureError {
+  const names = lost.map(({ host }) => host).join(', ')
+  const ids = lost.map(({ guest }) => guest.vmid)
+  const restore = lost.map(({ guest }) => restoreInstructions(guest, backups))
+  return runRefusedError(
+    'guest-missing',
+    `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} existed, and no node has ${lost.length === 1 ? 'it' : 'them'} any more: quorate does not make a guest anew and empty`,
+    names,
+    `${restore.join('; ')}; and deploy again; where a new and empty one is wanted, on any node: rm -f ${ids.map((id) => `/etc/pve/quorate/guests/${id}`).join(' ')}`,
+  )
+}
+
+/**
+ * Passes --storage, because pct would otherwise restore to "local", which does not allow containers on a default
+ * installation.
+ */
+function restoreInstructions(
+  { tool, vmid, node, storage }: GuestCreationPlan,
+  { newest, queryErrors }: NewestBackups,
+): string {
+  const backup = newest.get(String(vmid))
+  const queryErrorNote =
+    queryErrors.length === 0 ? '' : ` (these could not be asked, and may have a newer one: ${queryErrors.join('; ')})`
+  if (backup === undefined)
+    return `restore its newest backup; none was found${queryErrorNote}: pvesm list STORAGE --vmid ${vmid}`
+  const command = tool === 'pct' ? `pct restore ${vmid} ${backup.volume}` : `qmrestore ${backup.volume} ${vmid}`
+  const target = storage === undefined ? '' : ` --storage ${storage}`
+  return `restore its newest backup${queryErrorNote}: on ${backup.on ?? node}: ${command}${target} && ${tool} start ${vmid}`
+}
+
+/**
+ * Returns the guests that exist on a node and need not be created or started, whether or not anything has been deployed
+ * to them.
+ */
+export function listExistingGuests(
+  facts: ReadonlyMap<string, HostFacts>,
+  { guests = {} }: Rendering,
+): readonly string[] {
+  const all = [...facts.values()].flatMap((each) => each.guests ?? [])
+  const vmids = new Set(all.filter((fact) => fact.node !== null && !isCreationUnfinished(fact)).map(({ vmid }) => vmid))
+  return Object.entries(guests).flatMap(([host, { vmid }]) => (vmids.has(vmid) ? [host] : []))
+}
+
+function vmidTakenError(taken: readonly DeclaredGuest[]): FailureError {
+  const names = taken.map(({ host }) => host).join(', ')
+  const messages = taken.map(
+    ({ host, guest, fact }) =>
+      `${formatGuestLabel(guest)}, which ${host} is to be, is "${fact?.name ?? 'without a name'}" on ${fact?.node}`,
+  )
+  return runRefusedError(
+    'guest-conflict',
+    messages.join('; '),
+    names,
+    `give ${names} another number in guests/${taken[0]?.host}.yaml (quorate next vmid), or, where it is the same guest, the same name on its node`,
+  )
+}
+
+function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
+  const names = halfCreated.map(({ host }) => host).join(', ')
+  const commands = halfCreated.map(
+    ({ guest: { tool, vmid }, fact }) => `on ${fact?.node}: ${tool} unlock ${vmid} && ${tool} destroy ${vmid}`,
+  )
+  return runRefusedError(
+    'guest-half-created',
+    `${names} was being made when its node went down, and is half made`,
+    names,
+    `remove what there is, which nobody has used yet: ${commands.join('; ')}; then deploy again`,
+  )
+}
+
+export function formatGuestLabel({ tool, vmid }: Pick<GuestCreationPlan, 'tool' | 'vmid'>): string {
+  return `${tool === 'pct' ? 'container' : 'VM'} ${vmid}`
+}
+
+/**
+ * Refuses new guests that need packages unless quorate may install them. The user cannot install packages before the
+ * guest exists, so the run would fail halfway.
+ */
+function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, packages }: Rendering): void {
+  if (packages === 'install') return
+  const needingPackages = uncreated.flatMap(({ host }) => {
+    const names = hosts[host]?.parts.flatMap(({ needs }) => Object.keys(needs.packages)) ?? []
+    return names.length === 0 ? [] : [{ host, names: [...new Set(names)].toSorted() }]
+  })
+  if (needingPackages.length === 0) return
+  throw runRefusedError(
+    'prerequisite-missing',
+    needingPackages.map(({ host, names }) => `${host} is to be made, and will need ${names.join(', ')}`).join('; '),
+    needingPackages.map(({ host }) => host).join(', '),
+    'write  packages: install  in lab/lab.yaml, and deploy again',
+  )
+}
+
+/** Returns the facts to assume for a guest that does not exist yet. */
+function emptyHostFacts({ hosts }: Rendering, host: string): HostFacts {
+  const bundle = hosts[host]
+  const paths = bundle?.parts.flatMap(({ files }) => files.map(({ path }) => path)) ?? []
+  return {
+    host,
+    root: '/',
+    clock: { uptimeSeconds: 0, boot: '' },
+    fence: 0,
+    lease: null,
+    manifest: null,
+    deployed: null,
+    generations: [],
+    freeKib: Infinity,
+    debian: bundle?.debian === undefined ? '' : String(bundle.debian),
+    interfacesNew: false,
+    ha: 'none',
+    canDisarm: false,
+    pve: null,
+    managed: [],
+    paths: Object.fromEntries(paths.map((path) => [path, { kind: 'absent' }])),
+    texts: {},
+    missing: [],
+    serials: {},
+    keys: {},
+    unmade: true,
+  }
+}

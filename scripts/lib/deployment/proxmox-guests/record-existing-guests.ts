@@ -1,0 +1,38 @@
+/**
+ * Records existing guests that no deployment created, so that quorate never recreates one of them empty after it is
+ * lost.
+ */
+import type { Rendering } from '../../bundle/rendering.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import type { Session } from '../host/session.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { recordExistingGuests } from '../host/client/proxmox-guests.ts'
+
+/** Returns, by node, the VMID and name of each guest that has no record yet or is recorded under an old name. */
+export function findUnrecordedGuests(
+  facts: ReadonlyMap<string, HostFacts>,
+  { guests = {} }: Pick<Rendering, 'guests'>,
+): ReadonlyMap<string, readonly (readonly [vmid: number, name: string])[]> {
+  const found = Object.entries(guests).flatMap(([name, { vmid }]) => {
+    const reported = [...facts.values()].flatMap((fact) => fact.guests ?? []).filter((each) => each.vmid === vmid)
+    const existing = reported.find(({ node }) => node !== null && facts.has(node))
+    const isRecorded = reported.some(
+      ({ note, recordedName }) => note !== null && (note !== 'made' || recordedName === name),
+    )
+    return existing?.node == null || isRecorded ? [] : [[existing.node, vmid, name] as const]
+  })
+  const nodes = [...new Set(found.map(([node]) => node))]
+  return new Map(
+    nodes.map((node) => [
+      node,
+      found.flatMap(([guestNode, vmid, name]) => (guestNode === node ? [[vmid, name] as const] : [])),
+    ]),
+  )
+}
+
+export async function recordGuestsOnNodes(
+  session: Session,
+  unrecorded: ReturnType<typeof findUnrecordedGuests>,
+): Promise<void> {
+  await mapConcurrently([...unrecorded], ([node, guests]) => recordExistingGuests(session, node, guests))
+}

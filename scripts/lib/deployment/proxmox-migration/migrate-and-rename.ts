@@ -1,0 +1,255 @@
+/** Renames and migrates guests before the first step. No rollback timer runs meanwhile, and no rollback undoes it. */
+import { listGroups } from '../../bundle/list-groups.ts'
+import { FailureError, runRefusedError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { findRenameRefusals } from '../../rollout/rename-refusals.ts'
+import { createHostDowntimeModel } from '../../rollout/safety/host-downtime.ts'
+import {
+  queryPveApi,
+  bandwidthLimitArgs,
+  listClusterGuests,
+  querySpareMemoryBytes,
+  type ClusterGuest,
+} from '../proxmox-cluster/pvesh-api.ts'
+import { readPveConfigFiles } from '../proxmox-cluster/config/config-files.ts'
+import { disableHostKeyRegeneration } from '../proxmox-guests/vm-host-keys.ts'
+import { createCommandRunner, requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import { waitUntilUnblocked } from '../host/wait-until-clear.ts'
+import { isSelectedByOnly } from '../host-selection.ts'
+import { reportWarnings } from '../run/report-warnings.ts'
+import type { LockedRun, DeploymentRun } from '../run/run.ts'
+import { findGuestEdits, guestRenames, type GuestEdit } from '../state/guest-edits.ts'
+import { deployedRendering } from '../state/deployed-rendering.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { createGroupHealthCheck } from '../upkeep/health-gates.ts'
+import { findMigrationObstacles, type MigrationFacts } from './migration-obstacles.ts'
+
+export interface GuestRelocation extends GuestEdit {
+  readonly live: ClusterGuest
+  readonly restarts: boolean
+}
+
+/** A read-only run does not hold the lease. */
+type MaybeLockedRun = DeploymentRun & Partial<Pick<LockedRun, 'keepLease'>>
+type AllFacts = ReadonlyMap<string, HostFacts>
+
+/** Changes nothing. Throws a FailureError (exit 4) if a migration or rename is not safe. */
+export async function planGuestRelocations(run: MaybeLockedRun, facts: AllFacts): Promise<readonly GuestRelocation[]> {
+  const renames = guestRenames(facts)
+  const [refusal] = renames.size === 0 ? [] : findRenameRefusals(renames, deployedLab(run, facts).hosts, run.renderers)
+  if (refusal !== undefined)
+    throw runRefusedError('guest-rename-refused', refusal.why, refusal.host, refusal.waysOut.join('; or '))
+  const edits = run.relocatesGuests === true ? findGuestEdits(facts, run.target) : []
+  const commands = createCommandRunner(run.session, run.clock, () => Promise.resolve())
+  const relocations: GuestRelocation[] = []
+  const selected = edits.filter(({ host, node, guest }) =>
+    [host, node, guest.node].some((name) => isSelectedByOnly(run, name)),
+  )
+  for (const edit of selected) {
+    await run.keepLease?.()
+    const { host, guest, node } = edit
+    const live = [node, guest.node].every((name) => facts.has(name))
+      ? await findClusterGuest(commands, node, edit)
+      : undefined
+    if (live === undefined)
+      throw runRefusedError(
+        'node-excluded',
+        `${host} cannot be moved or renamed without ${node} and ${guest.node}`,
+        host,
+        'bring them back, or undo that edit',
+      )
+    const relocation = applyRestartPolicy(run, edit, live)
+    refuseOutage(run, facts, relocation)
+    if (relocation.needsMove) await refuseObstacles(run, commands, relocation, relocations)
+    relocations.push(relocation)
+  }
+  return relocations
+}
+
+function deployedLab({ target }: DeploymentRun, facts: AllFacts) {
+  return deployedRendering(target.lab, facts.values())
+}
+
+async function findClusterGuest(
+  commands: HostCommandRunner,
+  node: string,
+  { guest }: GuestEdit,
+): Promise<ClusterGuest | undefined> {
+  return (await listClusterGuests(commands, node)).find(({ vmid }) => vmid === guest.vmid)
+}
+
+function migrateCommand({ guest: { tool, vmid, node } }: GuestEdit): readonly string[] {
+  return [tool, 'migrate', String(vmid), node, ...(tool === 'pct' ? ['--restart'] : ['--online', '--with-local-disks'])]
+}
+
+/**
+ * Skips the restart, with a warning, if restarts are postponed or the guest must keep running. A container needs a
+ * restart to migrate, and a VM needs one to get its new name.
+ */
+function applyRestartPolicy(run: DeploymentRun, edit: GuestEdit, live: ClusterGuest): GuestRelocation {
+  const { host, guest, node } = edit
+  const restarts = live.isRunning && (guest.tool === 'pct' ? edit.needsMove : edit.needsRename)
+  if (!restarts || (run.postponeRestarts !== true && guest.keepsRunning !== true)) return { ...edit, live, restarts }
+  const command = guest.tool === 'pct' ? migrateCommand(edit).join(' ') : `qm reboot ${guest.vmid}`
+  const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
+  reportWarnings(run, [`${host} is not restarted, so it ${what}. When it suits you, run on ${node}: ${command}`])
+  return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }
+}
+
+function listGroupMargins(run: DeploymentRun, facts: AllFacts, { host, node }: GuestEdit) {
+  return createHostDowntimeModel(listGroups(deployedLab(run, facts)), { [host]: node }, run.without)(host).groups
+}
+
+function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestRelocation): void {
+  const { host, restarts } = relocation
+  const margins = restarts ? listGroupMargins(run, facts, relocation) : []
+  const belowMin = margins.filter(({ group, during, needs }) => during < needs && !run.acceptOutage.includes(group))
+  if (belowMin.length === 0) return
+  const groups = belowMin.map(({ group }) => group).join(' ')
+  throw runRefusedError(
+    'group-below-minimum',
+    `the restart of ${host} would take ${groups} below its minimum`,
+    host,
+    `--accept-outage ${groups}`,
+  )
+}
+
+/** `earlier` are the relocations planned so far. Guests that migrate to the same node also need memory there. */
+async function refuseObstacles(
+  { session }: DeploymentRun,
+  commands: HostCommandRunner,
+  { host, guest, node, live }: GuestRelocation,
+  earlier: readonly GuestRelocation[],
+): Promise<void> {
+  const read = async (on: string, script: string, path: string) =>
+    requireCommandSuccess(
+      on,
+      `reading ${path}`,
+      await commands.query(on, ['sh', '-c', `${script} "\${QUORATE_ROOT-}$1"`, 'sh', path]),
+    )
+  const arriving = earlier.filter((each) => each.needsMove && each.guest.node === guest.node && each.live.isRunning)
+  const reservedBytes = arriving.reduce((sum, each) => sum + each.live.memoryBytes, 0)
+  const folder = guest.tool === 'pct' ? 'lxc' : 'qemu-server'
+  const facts: MigrationFacts = {
+    guest: live,
+    definition: await read(node, 'cat', `/etc/pve/nodes/${node}/${folder}/${guest.vmid}.conf`),
+    config: await readPveConfigFiles(session, node),
+    jobs: await queryPveApi(commands, node, `/nodes/${node}/replication`),
+    target: {
+      name: guest.node,
+      storages: await queryPveApi(commands, guest.node, `/nodes/${guest.node}/storage`, '--enabled', '1'),
+      interfaces: (await read(guest.node, 'ls', '/sys/class/net')).split('\n'),
+      spareMemoryBytes: (await querySpareMemoryBytes(commands, guest.node)) - reservedBytes,
+    },
+  }
+  const obstacles = findMigrationObstacles(facts)
+  if (obstacles.length === 0) return
+  const next = `write  node: ${node}  in guests/${host}.yaml again, fix that in a deployment of its own, and then move it`
+  throw runRefusedError(
+    'guest-migration-blocked',
+    `${host} cannot migrate to ${guest.node}: ${obstacles.join('; ')}`,
+    host,
+    next,
+  )
+}
+
+/** Records the relocation for the run's outcome. */
+export function recordGuestRelocation({ progress }: DeploymentRun, relocation: GuestRelocation): void {
+  if (!relocation.needsMove && !relocation.needsRename) return
+  progress.relocated = { ...progress.relocated, [relocation.host]: describeRelocation(relocation) }
+}
+
+function describeRelocation({ host, guest, node, needsMove, needsRename, restarts }: GuestRelocation): string {
+  const actions = [
+    ...(needsRename ? [`is renamed to ${host} in Proxmox VE`] : []),
+    ...(needsMove ? [`migrates from ${node} to ${guest.node}`] : []),
+  ]
+  return `${actions.join(' and ')}${restarts ? ', with a restart' : ''}`
+}
+
+/**
+ * Call for one guest at a time. Throws a FailureError on failure. After a failed or killed run, the next run does the
+ * remaining work.
+ */
+export async function migrateOrRenameGuest(
+  run: DeploymentRun,
+  commands: HostCommandRunner,
+  facts: AllFacts,
+  relocation: GuestRelocation,
+): Promise<void> {
+  const { host, guest, node, needsMove, needsRename, restarts, live } = relocation
+  if (!needsMove && !needsRename) return
+  const call = async (...args: readonly string[]) =>
+    requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+  const touched = new Set(listGroupMargins(run, facts, relocation).map(({ group }) => group))
+  const groups = listGroups(deployedLab(run, facts)).filter(
+    ({ id }) => touched.has(id) && !run.acceptOutage.includes(id),
+  )
+  const waitForHealth = (what: string, seconds: number) =>
+    waitOrFail('guest-relocation-timeout', run, host, what, seconds, async () =>
+      live.isRunning ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
+    )
+  await waitForHealth(`it is not safe to move or restart ${host}`, 60)
+  run.report({ kind: 'guest', host, detail: describeRelocation(relocation) })
+  const vmid = String(guest.vmid)
+  if (needsRename && guest.tool === 'pct') await call('pct', 'set', vmid, '--hostname', host)
+  if (needsRename && guest.tool === 'qm') {
+    await disableHostKeyRegeneration(run.session, host)
+    await call('qm', 'set', vmid, '--name', host)
+    if (restarts) await call('qm', 'reboot', vmid, '--timeout', '60')
+  }
+  // A container with an unknown status counts as stopped. If it is running after all, pct refuses to migrate it without
+  // --restart.
+  const migration = migrateCommand(relocation).filter((word) => restarts || word !== '--restart')
+  if (needsMove) await call(...migration, ...(await bandwidthLimitArgs(commands, node)))
+  const destination = needsMove ? guest.node : node
+  // For an HA guest the command only queues the migration.
+  await waitOrFail(
+    'guest-relocation-timeout',
+    run,
+    host,
+    `${host} has not arrived on ${destination}`,
+    live.ha === '' ? 120 : 3600,
+    async () => {
+      const now = await findClusterGuest(commands, destination, relocation)
+      const isSettled = now?.lock === '' && now.isRunning === live.isRunning && !/migrate|relocate/.test(now.ha)
+      return now?.node === destination && isSettled
+        ? null
+        : `it is on ${now?.node ?? 'no node'}; see the task log of ${node}`
+    },
+  )
+  recordGuestRelocation(run, relocation)
+  run.session.reconnect(host)
+  if (facts.has(host) && live.isRunning) await waitForLogin(run, commands, host)
+  await waitForHealth(`the services of ${host} are not healthy on ${destination}`, 180)
+}
+
+async function waitForLogin(run: DeploymentRun, commands: HostCommandRunner, host: string): Promise<void> {
+  await waitOrFail('guest-unreachable', run, host, `${host} does not answer`, 300, () =>
+    commands.query(host, ['true']).then(
+      () => null,
+      (error: unknown) => {
+        if (!(error instanceof FailureError)) throw error
+        run.session.reconnect(host)
+        return error.failure.what
+      },
+    ),
+  )
+}
+
+async function waitOrFail(
+  code: FailureCode,
+  run: MaybeLockedRun,
+  host: string,
+  what: string,
+  seconds: number,
+  obstacle: () => Promise<string | null>,
+): Promise<void> {
+  const reason = await waitUntilUnblocked(run.clock, seconds, async () => {
+    await run.keepLease?.()
+    return await obstacle()
+  })
+  if (reason === null) return
+  const now = 'no step was begun, and a guest that has moved stays where it is'
+  throw new FailureError({ code, what: `${what}: ${reason}`, where: host, now, next: 'fix that, and deploy again' }, 4)
+}

@@ -1,0 +1,99 @@
+/** Tests that the newest backup of a guest can be restored, that it boots, and that its services work. */
+import type { Host } from '../../../../renderers/renderer.ts'
+import type { Rendering } from '../../bundle/rendering.ts'
+import { FailureError, type Failure } from '../../failure.ts'
+import { listClusterGuests, type ClusterGuest } from '../proxmox-cluster/pvesh-api.ts'
+import type { LockedContext } from '../run/lease/with-lock.ts'
+import {
+  restoreTestTagPrefix,
+  destroyTestGuest,
+  restoreBackupAsTestGuest,
+  isolateAndStartTestGuest,
+  guestCliTool,
+} from './test-guest.ts'
+import { findRestorableBackup } from './find-backup.ts'
+import { probeRestoredGuest } from './probe-test-guest.ts'
+
+export interface RestoreTestRequest extends LockedContext {
+  readonly target: Rendering
+  readonly apply: boolean
+  /** A random value that is unique to this run. */
+  readonly token: string
+  reportProgress(host: string, detail: string): void
+}
+
+export interface RestoreTestResult {
+  readonly guest: string
+  /** The volume ID of the backup. Null if no backup was found or the node lacks the resources to restore it. */
+  readonly backup: string | null
+  /** The probes that the restored guest passed. Empty without `apply`. */
+  readonly passed: readonly string[]
+  /** Probes that were not run, because the VM has no guest agent; may be empty. Absent for all other guests. */
+  readonly skipped?: readonly string[]
+  readonly failure: Failure | null
+}
+
+/** Far above the VMIDs that people choose and that Proxmox VE suggests. */
+const firstTestVmid = 900_000_000
+
+export async function runRestoreTest(request: RestoreTestRequest, host: Host): Promise<RestoreTestResult> {
+  const { commands, target, reportProgress } = request
+  let result: RestoreTestResult = { guest: host.name, backup: null, passed: [], failure: null }
+  try {
+    const clusterGuests = await listClusterGuests(commands, host.guest?.node ?? '')
+    const guest = findOriginalGuest(host, clusterGuests, target)
+    const backup = await findRestorableBackup(commands, guest)
+    result = { ...result, backup: backup.volume }
+    if (backup.offline.length > 0)
+      reportProgress(host.name, `${backup.offline.join(', ')} is offline, and may have a newer backup`)
+    if (!request.apply) return result
+    const usedVmids = new Set(clusterGuests.map(({ vmid }) => vmid))
+    const testGuest = { ...guest, vmid: firstTestVmid, tag: `${restoreTestTagPrefix}${request.token}` }
+    while (usedVmids.has(testGuest.vmid)) testGuest.vmid += 1
+    reportProgress(host.name, `${backup.volume} is restored as guest ${testGuest.vmid} on ${testGuest.node}`)
+    try {
+      await restoreBackupAsTestGuest(commands, testGuest, backup)
+      await isolateAndStartTestGuest(commands, testGuest)
+      reportProgress(host.name, 'its copy runs, without a network')
+      return {
+        ...result,
+        ...(await probeRestoredGuest(request, testGuest, host, target.hosts[host.name]?.parts ?? [])),
+      }
+    } finally {
+      await destroyTestGuest(commands, testGuest)
+    }
+  } catch (error) {
+    if (!(error instanceof FailureError) || error.exit === 5) throw error
+    return { ...result, failure: error.failure }
+  }
+}
+
+function findOriginalGuest(host: Host, clusterGuests: readonly ClusterGuest[], { hosts }: Rendering): ClusterGuest {
+  const now = 'nothing was restored'
+  const leftover = clusterGuests.find(({ tags }) => tags.some((tag) => tag.startsWith(restoreTestTagPrefix)))
+  if (leftover !== undefined) {
+    const next = `if nobody needs it: ${guestCliTool(leftover)} stop ${leftover.vmid}; ${guestCliTool(leftover)} destroy ${leftover.vmid}`
+    throw new FailureError(
+      {
+        code: 'restore-unsafe',
+        what: `guest ${leftover.vmid} is a copy that an earlier test left`,
+        where: leftover.node,
+        now,
+        next,
+      },
+      4,
+    )
+  }
+  const guest = clusterGuests.find(({ vmid, node }) => vmid === host.guest?.vmid && hosts[node]?.kind === 'node')
+  if (guest !== undefined) return guest
+  throw new FailureError(
+    {
+      code: 'guest-missing',
+      what: `no node of the lab has ${host.name}`,
+      where: host.name,
+      now,
+      next: 'see "quorate status"',
+    },
+    4,
+  )
+}

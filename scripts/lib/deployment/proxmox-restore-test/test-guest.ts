@@ -1,0 +1,160 @@
+/**
+ * Restores, isolates and destroys the temporary guest of a restore test. This is the only kind of guest that quorate
+ * ever destroys.
+ */
+import { FailureError } from '../../failure.ts'
+import { bandwidthLimitArgs, type ClusterGuest } from '../proxmox-cluster/pvesh-api.ts'
+import { requireCommandSuccess, type HostCommandRunner } from '../host/command-runner.ts'
+import { parseGuestConfigEntries, findNonIsolatedKeys, type GuestConfigEntries } from './guest-config.ts'
+import type { RestorableBackup } from './find-backup.ts'
+
+export interface RestoreTestGuest extends Pick<ClusterGuest, 'node' | 'type' | 'vmid'> {
+  /** A Proxmox VE tag that is unique to this run. */
+  readonly tag: string
+}
+
+export const restoreTestTagPrefix = 'quorate-restore-test-'
+
+export function guestCliTool({ type }: Pick<ClusterGuest, 'type'>): string {
+  return type === 'lxc' ? 'pct' : 'qm'
+}
+
+/**
+ * Omits --force, so the restore fails if the VMID has been taken in the meantime. For a container, --unique would
+ * discard the NICs given here, and without --rootfs its bind mounts would be restored into the original's directories
+ * (pve-container 6.1.10, API2/LXC.pm).
+ */
+export async function restoreBackupAsTestGuest(
+  commands: HostCommandRunner,
+  testGuest: RestoreTestGuest,
+  backup: RestorableBackup,
+): Promise<void> {
+  const { node, type, vmid, tag } = testGuest
+  const { volume, storage, diskGiB, config } = backup
+  const nicArgs = config
+    .filter(([key]) => /^net\d+$/.test(key))
+    .flatMap(([key, value]) => {
+      const nic = type === 'lxc' ? `name=eth${key.slice(3)}` : 'virtio'
+      return [`--${key}`, [nic, ...(/bridge=[^,]+/.exec(value) ?? []), 'link_down=1'].join(',')]
+    })
+  const command =
+    type === 'lxc'
+      ? ['pct', 'restore', String(vmid), volume, '--rootfs', `${storage}:${diskGiB}`]
+      : ['qm', 'create', String(vmid), '--archive', volume, '--storage', storage, '--unique', '1']
+  const args = [
+    ...command,
+    ...nicArgs,
+    '--onboot',
+    '0',
+    '--protection',
+    '0',
+    '--tags',
+    tag,
+    ...(await bandwidthLimitArgs(commands, node)),
+  ]
+  const result = await commands.run(node, args)
+  if (result.exit !== 0 && !result.stdout.includes(`${vmid} already exists`))
+    await removeEmptyConfig(commands, testGuest)
+  requireCommandSuccess(node, `the restore of ${volume}`, result)
+}
+
+/**
+ * A failed VM restore leaves a configuration file that is empty or contains only "memory: 128" (qemu-server 9.2.6).
+ * That file lacks this run's tag and refers to no disk.
+ */
+async function removeEmptyConfig(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
+  const { exit, stdout } = await commands.query(testGuest.node, ['cat', configPath(testGuest)])
+  if (
+    exit !== 0 ||
+    parseGuestConfigEntries(stdout).some(([key, value]) => key !== 'lock' && `${key}: ${value}` !== 'memory: 128')
+  )
+    return
+  await commands.run(testGuest.node, ['rm', '-f', configPath(testGuest)])
+}
+
+/**
+ * Edits the file directly, because no Proxmox VE command can remove raw LXC options. $1 is the file, and $2 is a
+ * pattern for the lines to delete.
+ */
+const deleteLinesScript = String.raw`sed -E -e '/^\[/,$d' -e "/$2/d" "$1" >"$1.tmp.quorate" && mv "$1.tmp.quorate" "$1"`
+
+/**
+ * Starts the guest only after rereading its configuration confirms that it has no access to the node or any network.
+ */
+export async function isolateAndStartTestGuest(
+  commands: HostCommandRunner,
+  testGuest: RestoreTestGuest,
+): Promise<void> {
+  const { node, vmid } = testGuest
+  const config = parseGuestConfigEntries(await readTaggedConfig(commands, testGuest))
+  await deleteCloudInitDrive(commands, testGuest, config)
+  const keys = findNonIsolatedKeys(config, vmid)
+  const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
+  requireCommandSuccess(
+    node,
+    'isolating the copy',
+    await commands.run(node, ['sh', '-c', deleteLinesScript, 'sh', configPath(testGuest), pattern]),
+  )
+  const remaining = findNonIsolatedKeys(parseGuestConfigEntries(await readTaggedConfig(commands, testGuest)), vmid)
+  if (remaining.length > 0)
+    throw testGuestError(testGuest, `the copy still has ${remaining.join(', ')}`, 'it was not started')
+  requireCommandSuccess(
+    node,
+    'the start of the copy',
+    await commands.run(node, [guestCliTool(testGuest), 'start', String(vmid)]),
+  )
+}
+
+/**
+ * Uses qm, which also frees the volume. Otherwise the volume would outlast the restored VM, and the next restore with
+ * this VMID would fail.
+ */
+async function deleteCloudInitDrive(
+  commands: HostCommandRunner,
+  { node, vmid }: RestoreTestGuest,
+  config: GuestConfigEntries,
+): Promise<void> {
+  const [drive] =
+    config.find(([key, value]) => /^(ide|sata|scsi)\d+$/.test(key) && value.includes(`vm-${vmid}-cloudinit`)) ?? []
+  if (drive === undefined) return
+  const args = ['qm', 'set', String(vmid), '--delete', drive]
+  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+}
+
+export async function destroyTestGuest(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<void> {
+  const { node, vmid } = testGuest
+  // A failed restore leaves nothing to destroy.
+  if ((await commands.query(node, ['test', '-e', configPath(testGuest)])).exit === 1) return
+  await readTaggedConfig(commands, testGuest)
+  // Ignore the result, because stopping fails for a stopped guest, and destroying fails for a running one anyway.
+  await commands.run(node, [guestCliTool(testGuest), 'stop', String(vmid)])
+  const args = [guestCliTool(testGuest), 'destroy', String(vmid)]
+  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+}
+
+async function readTaggedConfig(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<string> {
+  const text = requireCommandSuccess(
+    testGuest.node,
+    'reading the copy',
+    await commands.query(testGuest.node, ['cat', configPath(testGuest)]),
+  )
+  if (parseGuestConfigEntries(text).some(([key, value]) => key === 'tags' && value === testGuest.tag)) return text
+  throw testGuestError(testGuest, `guest ${testGuest.vmid} does not have the mark of this run`, 'it is left as it is')
+}
+
+function configPath({ node, type, vmid }: RestoreTestGuest): string {
+  return `/etc/pve/nodes/${node}/${type === 'lxc' ? 'lxc' : 'qemu-server'}/${vmid}.conf`
+}
+
+function testGuestError(testGuest: RestoreTestGuest, what: string, now: string): FailureError {
+  return new FailureError(
+    {
+      code: 'restore-unsafe',
+      what,
+      where: testGuest.node,
+      now,
+      next: `see who else is at work on guest ${testGuest.vmid}, and run again`,
+    },
+    4,
+  )
+}

@@ -1,0 +1,195 @@
+/** Removes a permanently failed node from its cluster, so that a new server can join under the same name. */
+import type { Id } from '../../../renderers/shared/model/lab.ts'
+import { runRefusedError, FailureError, nothingChanged } from '../failure.ts'
+import { inspectHost } from './state/inspect.ts'
+import type { HostFacts } from './state/facts.ts'
+import { defaultDeployOptions, type DeployRequest } from './request.ts'
+import type { Session } from './host/session.ts'
+import { findChangedKeyPairs } from './step/files/generated-keys.ts'
+import { openRun, type DeploymentRun } from './run/run.ts'
+import { inspectBeforeLease, lockAndStartRun } from './run/start.ts'
+import { surveyHosts } from './state/survey.ts'
+import { removeDeadNode } from './proxmox-cluster/leave-cluster.ts'
+import { readMembersFile } from './proxmox-cluster/members-file.ts'
+import { planGuestRescue, rescueStrandedGuests, type GuestRescuePlan } from './proxmox-cluster/rescue-guests.ts'
+import { refuseIfOldServerRuns } from './proxmox-cluster/old-server-check.ts'
+import { checkNodeReplacement, type NodeReplacement } from './proxmox-cluster/check-node-replacement.ts'
+import { waitForStableQuorum } from './proxmox-cluster/wait-for-quorum.ts'
+import { exportQdeviceCertificates, importQdeviceCertificates } from './host/client/proxmox-cluster.ts'
+import { queryHostStatus } from './host/client/inspection.ts'
+import { refuseIfCheckFails } from './run/preflight.ts'
+
+type SharedRequestKeys =
+  'target' | 'renderers' | 'apply' | 'without' | 'connect' | 'clock' | 'report' | 'owner' | 'run' | 'token'
+
+export interface ReplaceRequest extends Pick<DeployRequest, SharedRequestKeys | 'isInHistory'> {
+  readonly node: string
+  /** The administrator confirms that the old server is off and will never boot from its old disks again. */
+  readonly isOff: boolean
+}
+
+export interface ReplacementPlan extends GuestRescuePlan {
+  /** The node's cluster membership at the time of planning. */
+  readonly vacancy: NodeReplacement
+  /** The hosts that the replacement must skip: the node's unreachable guests and the hosts named with --without. */
+  readonly without: readonly string[]
+  /** Key pairs that the old server generated. The new server generates different ones. */
+  readonly otherKeys: readonly Id[]
+}
+
+/**
+ * Checks which hosts are reachable and what the old server left behind. Writes nothing on any host. Throws a
+ * FailureError if the node may not be replaced.
+ */
+export async function planNodeReplacement(request: ReplaceRequest): Promise<ReplacementPlan> {
+  const { node, apply, isOff } = request
+  const run = openReplacementRun(request, request.without)
+  const { session } = run
+  try {
+    await refuseUnreachable(session, node)
+    const without = [...new Set([...request.without, ...(await findUnreachableGuests(session, request))])]
+    const facts = await inspectBeforeLease({ ...run, without })
+    await refuseIfCheckFails('ownership', { request, facts, pullAdvice: '"git pull", then run again' })
+    const found = await inspectReplacement(session, node, facts, request)
+    if (apply && found.vacancy.place === 'taken' && !isOff) throw notConfirmedOffError(node)
+    return { ...found, without, otherKeys: findChangedKeyPairs(node, run, facts) }
+  } finally {
+    session.close()
+  }
+}
+
+/**
+ * Prepares the cluster for the new server. An ordinary deployment then joins the server and deploys its services.
+ * Throws a FailureError if the replacement is refused. Safe to run again after an interruption.
+ */
+export async function prepareNodeReplacement(
+  request: ReplaceRequest,
+  { vacancy: found, without }: ReplacementPlan,
+): Promise<void> {
+  if (found.place === 'joined') return
+  const run = openReplacementRun(request, without)
+  const { session } = run
+  try {
+    const lockedRun = await lockAndStartRun(run)
+    try {
+      // Inspect again, because another run may have made changes before the lease was taken.
+      const { vacancy, guests } = await inspectReplacement(session, request.node, lockedRun.facts, request)
+      if (vacancy.place === 'joined') return
+      await copyDeviceCertificates(session, vacancy)
+      await rescueStrandedGuests(session, vacancy, guests)
+      if (vacancy.place !== 'taken') return
+      const detail = `${vacancy.onlineNodes[0]} takes the old ${vacancy.node} out of the cluster`
+      request.report({ kind: 'waiting', detail })
+      await removeOldNode(run, vacancy)
+    } finally {
+      await lockedRun.release()
+    }
+  } finally {
+    session.close()
+  }
+}
+
+function openReplacementRun(request: ReplaceRequest, without: readonly string[]): DeploymentRun {
+  return openRun({
+    ...defaultDeployOptions,
+    ...request,
+    without,
+    secrets: null,
+    commit: null,
+    last: [],
+    replacing: request.node,
+  })
+}
+
+/**
+ * With these certificates the quorum device can stay in the cluster, so the other nodes keep quorum while the new
+ * server joins.
+ */
+async function copyDeviceCertificates(session: Session, { node, onlineNodes }: NodeReplacement): Promise<void> {
+  const archive = await exportQdeviceCertificates(session, onlineNodes[0] ?? '')
+  if (archive !== null) await importQdeviceCertificates(session, node, archive)
+}
+
+async function removeOldNode(run: DeploymentRun, { node, onlineNodes }: NodeReplacement): Promise<void> {
+  await removeDeadNode(run, node, onlineNodes[0] ?? '')
+  const reason = await waitForStableQuorum(run.session, run.clock, onlineNodes, 0, quorumTimeoutMs)
+  if (reason === null) return
+  throw new FailureError(
+    {
+      code: 'cluster-not-quorate',
+      what: `${node} is out of the cluster, and ${onlineNodes.join(', ')} did not become quorate without it within ${quorumTimeoutMs / 1000} s: ${reason}`,
+      where: onlineNodes.join(', '),
+      now: 'no new server was let in',
+      next: 'see on each: corosync-cfgtool -s and journalctl -u corosync; when all see each other, run quorate replace again: it goes on from here',
+    },
+    4,
+  )
+}
+
+const quorumTimeoutMs = 120_000
+
+async function inspectReplacement(
+  session: Session,
+  node: string,
+  facts: ReadonlyMap<string, HostFacts>,
+  { target }: Pick<ReplaceRequest, 'target'>,
+) {
+  const nodes = [...facts.values()].filter(({ pve }) => pve !== null).map(({ host }) => host)
+  const texts = await Promise.all(nodes.map(async (host) => [host, await readMembersFile(session, host)] as const))
+  const peer = [...facts.values()].find(({ host, pve }) => host !== node && (pve?.cluster ?? null) !== null)
+  const replacedEntries = peer === undefined ? [] : await listReplacedEntries(session, peer.host)
+  const vacancy = checkNodeReplacement(node, {
+    facts,
+    members: new Map(texts),
+    isMarked: replacedEntries.includes(node),
+  })
+  if (vacancy.place === 'taken') await refuseIfOldServerRuns(session, vacancy, target.hosts[node]?.way.addresses ?? [])
+  return { vacancy, ...(await planGuestRescue(session, vacancy, replacedEntries)) }
+}
+
+/** Lists /etc/pve/replaced. */
+async function listReplacedEntries(session: Session, host: string): Promise<readonly string[]> {
+  const { replaced } = await queryHostStatus(session, host, {})
+  return replaced.map(({ path }) => path)
+}
+
+/** The lab's guests on the replaced node that do not respond. */
+async function findUnreachableGuests(session: Session, { node, target }: ReplaceRequest): Promise<readonly string[]> {
+  const guests = Object.values(target.hosts).filter(
+    ({ kind, way, parts }) => kind === 'guest' && way.via[0] === node && parts.length > 0,
+  )
+  const { unreachable } = await surveyHosts(
+    session,
+    target,
+    guests.map(({ host }) => host),
+  )
+  return [...unreachable.keys()]
+}
+
+async function refuseUnreachable(session: Session, node: string): Promise<void> {
+  try {
+    await inspectHost(node, session)
+  } catch (error) {
+    if (!(error instanceof FailureError) || error.exit === 5) throw error
+    throw new FailureError(
+      {
+        code: error.failure.code,
+        what: `the new server for ${node} cannot be asked: ${error.failure.what}`,
+        where: node,
+        now: nothingChanged,
+        next: `install Proxmox VE on it with the host name ${node}, write its address into nodes/${node}.yaml, pin its key (quorate trust ${node}=SHA256:… --replace ${node}), and run again`,
+      },
+      4,
+      { cause: error },
+    )
+  }
+}
+
+function notConfirmedOffError(node: string): FailureError {
+  return runRefusedError(
+    'replace-unconfirmed',
+    `nobody has said that the old ${node} is off for good: if it ever started again with its old disks, it could tear the cluster apart`,
+    node,
+    `switch it off where it is rented or stands, see to it that it stays off, and run again with --off-for-good`,
+  )
+}

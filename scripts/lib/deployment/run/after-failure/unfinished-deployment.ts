@@ -1,0 +1,124 @@
+/** Decides whether a deployment may start while the previous one is unfinished. */
+import { unfinishedRef, type GitRepository } from '../../../bundle/revisions/git.ts'
+import type { CommitsSinceDeployment } from '../../../bundle/revisions/since-deployed.ts'
+import { type Failure, nothingChanged } from '../../../failure.ts'
+import type { UnfinishedDeployment, DeployOutcome } from '../../outcome.ts'
+
+/**
+ * Returns the unfinished deployment that blocks this commit according to git, or null. The unfinished commit itself may
+ * be retried. A commit identical to the deployed one, such as a revert, is also allowed, because it includes no other
+ * changes.
+ */
+export async function findDeploymentHold(
+  git: GitRepository,
+  commit: string,
+  unfinished: string | null,
+  since: CommitsSinceDeployment | null,
+): Promise<UnfinishedDeployment | null> {
+  if (unfinished === null || unfinished === commit) return null
+  const deployed = since?.deployed ?? null
+  if (deployed !== null && (await git.haveSameTree(deployed, commit))) return null
+  return { unfinished, deployed, carries: since?.ahead ?? [] }
+}
+
+/**
+ * The outcome of a deployment that was blocked. `reason` is a sentence on why the commit is not deployed automatically.
+ */
+export function buildHeldOutcome(
+  lab: string,
+  commit: string,
+  held: UnfinishedDeployment,
+  reason: string,
+): DeployOutcome {
+  return {
+    format: 1,
+    lab,
+    rollout: null,
+    commit,
+    exit: 4,
+    hosts: {},
+    steps: [],
+    failure: buildHoldFailure(commit, held, reason),
+    held,
+  }
+}
+
+/** Whether the run started a step and then rolled everything back. */
+export function wasRunRolledBack({ exit, steps }: Pick<DeployOutcome, 'exit' | 'steps'>): boolean {
+  return exit === 3 && hasStartedStep(steps)
+}
+
+/** If the run left the deployment unfinished, adds a hint on how to deploy the next commit. */
+export function addNextCommitHint(outcome: DeployOutcome): DeployOutcome {
+  const { failure, failedFiles = [] } = outcome
+  if (failure === null || !isLeftUnfinished(outcome)) return outcome
+  const next = failedFiles.length === 0 ? 'to deploy another commit, name it with --at' : fixCommitHint(failedFiles)
+  return { ...outcome, failure: { ...failure, next: `${failure.next}; ${next}` } }
+}
+
+/**
+ * Records after a run whether another commit may be deployed automatically, and returns a message about it.
+ * `isFullyDeployed` is true if all hosts are at the commit. `previous` is the commit that was unfinished before the
+ * run, and remains so if this run started no step.
+ */
+export async function updateUnfinishedRef(
+  git: GitRepository,
+  outcome: DeployOutcome,
+  isFullyDeployed: boolean,
+  previous: string | null,
+): Promise<string> {
+  if (isFullyDeployed) {
+    await git.setUnfinished(null)
+    return previous === null ? '' : `${unfinishedRef} is gone (for others: git push origin :${unfinishedRef})\n`
+  }
+  if (isLeftUnfinished(outcome)) {
+    const exception = outcome.failedFiles === undefined ? '' : ', unless it changes what failed'
+    return `${unfinishedRef} is at ${shortHash(outcome.commit ?? '')}: no other commit is deployed until somebody names it with --at${exception} (for others: git push --force origin ${unfinishedRef})\n`
+  }
+  await git.setUnfinished(previous)
+  return ''
+}
+
+/** Shortens a long list, for example to "n1:/etc/a, n2:/etc/a and 4 more". */
+export function abbreviateFileList(files: readonly string[]): string {
+  return files.length <= 3 ? files.join(', ') : `${files.slice(0, 2).join(', ')} and ${files.length - 2} more`
+}
+
+function fixCommitHint(failedFiles: readonly string[]): string {
+  return `a commit that changes what failed (${abbreviateFileList(failedFiles)}) is deployed like any other, and one that does not has to be named with --at`
+}
+
+function isLeftUnfinished({ exit, steps }: DeployOutcome): boolean {
+  return (exit === 3 || exit === 4) && hasStartedStep(steps)
+}
+
+function hasStartedStep(steps: DeployOutcome['steps']): boolean {
+  return steps.some(({ outcome }) => outcome !== 'not-started' && outcome !== 'nothing-to-do')
+}
+
+function buildHoldFailure(
+  commit: string,
+  { unfinished, deployed, carries }: UnfinishedDeployment,
+  reason: string,
+): Failure {
+  const [first] = carries
+  const includedCommits =
+    first === undefined
+      ? 'whatever came since'
+      : `${carries.length} ${carries.length === 1 ? 'commit' : 'commits'} of the lab (${carries
+          .map(({ commit: hash }) => shortHash(hash))
+          .slice(0, 5)
+          .join(', ')}${carries.length > 5 ? ', …' : ''})`
+  const rollbackHint = deployed === null ? '' : `, back with --at ${shortHash(deployed)}`
+  return {
+    code: 'deployment-held',
+    what: `the deployment of ${shortHash(unfinished)} has not ended with all hosts there, and ${reason}; this one would carry along ${includedCommits}`,
+    where: unfinishedRef,
+    now: nothingChanged,
+    next: `look at what happened, then go on with "quorate deploy --apply --at ${shortHash(commit)}"${rollbackHint}; "quorate status" says what each host is at`,
+  }
+}
+
+function shortHash(commit: string): string {
+  return commit.slice(0, 7)
+}

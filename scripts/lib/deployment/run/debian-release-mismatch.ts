@@ -1,0 +1,37 @@
+/**
+ * Compares each host's Debian release with the one in the lab, because rehearsal hosts are built with the lab's
+ * release.
+ */
+import { defaultDebianRelease, type DebianRelease } from '../../../../renderers/shared/model/lab.ts'
+import type { Bundle } from '../../bundle/rendering.ts'
+import type { HostFacts } from '../state/facts.ts'
+
+export interface DebianReleaseMismatch {
+  /** The major version that the host runs, for example "13". */
+  readonly runs: string
+  readonly lab: DebianRelease
+}
+
+/** Returns null if the releases match or the host does not report one. */
+export function findReleaseMismatch(
+  { debian }: Pick<HostFacts, 'debian'>,
+  bundle: Bundle | undefined,
+): DebianReleaseMismatch | null {
+  const lab = bundle?.debian ?? defaultDebianRelease
+  const runs = /^\d+/.exec(debian)?.[0]
+  return bundle === undefined || runs === undefined || runs === String(lab) ? null : { runs, lab }
+}
+
+/** Returns one message for all hosts, or null if there is no mismatch. */
+export function describeReleaseMismatches(
+  facts: Iterable<HostFacts>,
+  hosts: Readonly<Record<string, Bundle>>,
+): string | null {
+  const found = [...facts].flatMap((fact) => {
+    const mismatch = findReleaseMismatch(fact, hosts[fact.host])
+    return mismatch === null ? [] : [{ host: fact.host, ...mismatch }]
+  })
+  if (found.length === 0) return null
+  const list = found.map(({ host, runs, lab }) => `${host} runs Debian ${runs} (the lab: ${lab})`).join(', ')
+  return `${list}: a rehearsal tries changes on the lab's. "debian:" in lab.yaml, or in a host's own file, says what it runs`
+}

@@ -1,0 +1,45 @@
+/** Determines whether a deployment has brought every host of the lab to its commit. */
+import { isSelectedByOnly } from '../host-selection.ts'
+import type { DeployOutcome } from '../outcome.ts'
+import type { DeployRequest } from '../request.ts'
+
+export type DeploymentCoverage =
+  | { readonly kind: 'whole' }
+  /**
+   * `why` is a sentence on why the lab cannot be considered at the commit. It is null if the outcome already explains
+   * that.
+   */
+  | { readonly kind: 'partial'; readonly why: string | null }
+
+/**
+ * `hosts` are the hosts in the lab definition, which excludes a failed host that is being removed and was skipped. A
+ * host counts if it was inspected and is up to date.
+ */
+export function checkDeploymentCoverage(
+  outcome: DeployOutcome,
+  request: Pick<DeployRequest, 'apply' | 'only' | 'without'>,
+  hosts: readonly string[],
+): DeploymentCoverage {
+  if (!request.apply || outcome.exit !== 0) return { kind: 'partial', why: null }
+  const leftOut = hosts.filter((host) => request.without.includes(host) || !isSelectedByOnly(request, host))
+  const unknown = hosts.filter((host) => !leftOut.includes(host) && !isUpToDate(outcome, host))
+  const reasons = [
+    ...(leftOut.length === 0
+      ? []
+      : [`${abbreviateHostList(leftOut)} ${leftOut.length === 1 ? 'was' : 'were'} left out`]),
+    ...(unknown.length === 0
+      ? []
+      : [`what ${abbreviateHostList(unknown)} ${unknown.length === 1 ? 'holds' : 'hold'} is not known`]),
+  ]
+  return reasons.length === 0 ? { kind: 'whole' } : { kind: 'partial', why: reasons.join('; ') }
+}
+
+/** Shortens a long list, for example to "n1, n2, n3, n4 and 8 more". */
+export function abbreviateHostList(hosts: readonly string[]): string {
+  return hosts.length > 5 ? `${hosts.slice(0, 4).join(', ')} and ${hosts.length - 4} more` : hosts.join(', ')
+}
+
+function isUpToDate({ hosts }: DeployOutcome, host: string): boolean {
+  const result = hosts[host]?.outcome
+  return result === 'applied' || result === 'unchanged'
+}

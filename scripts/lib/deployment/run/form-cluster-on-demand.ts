@@ -1,0 +1,95 @@
+/** Forms the Proxmox VE cluster during a rollout, just before the first step that needs it. */
+import type { Rendering } from '../../bundle/rendering.ts'
+import type { Step } from '../../rollout/rollout.ts'
+import { liveSerials } from '../state/assess.ts'
+import type { HostFacts } from '../state/facts.ts'
+import { withManuallyAppliedGroups } from '../state/assumed-state.ts'
+import { surveyHosts } from '../state/survey.ts'
+import { isPmxcfsPath } from '../proxmox-cluster/predict-joined-facts.ts'
+import { formCluster } from '../proxmox-cluster/form-cluster.ts'
+import type { ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
+import type { RolloutState } from '../step/rollout-state.ts'
+import type { LockedRun, DeploymentRun } from './run.ts'
+
+export interface OnDemandClusterFormation {
+  /**
+   * Returns the rollout state for this step. If the step writes shared files, the cluster is formed first. Throws a
+   * FailureError if that fails.
+   */
+  prepareStep(step: Pick<Step, 'writes'>): Promise<RolloutState>
+  /** Why confirmed steps can no longer be rolled back, or null if the cluster has not been changed yet. */
+  rollbackBlocker(): string | null
+}
+
+export function formClusterOnDemand(run: LockedRun, state: RolloutState): OnDemandClusterFormation {
+  const { formation } = state
+  let formed: Promise<RolloutState> | null = null
+  let hasBegun = false
+  const begins = () => void (hasBegun = true)
+  return {
+    prepareStep(step) {
+      if (formation === null || !needsCluster(step, formation)) return formed ?? Promise.resolve(state)
+      formed ??= formCluster({ ...run, begins }, formation).then(() =>
+        refreshStateAfterFormation(run, state, formation),
+      )
+      return formed
+    },
+    rollbackBlocker: () =>
+      hasBegun ? 'nodes come into one cluster by this run, and it needs what these steps brought' : null,
+  }
+}
+
+/**
+ * A joining node receives the existing shared files. So a step that writes only to current members waits neither for
+ * that node nor for the network over which it joins.
+ */
+function needsCluster({ writes }: Pick<Step, 'writes'>, { cluster, inside, leaves }: ClusterMembershipPlan): boolean {
+  const shared = writes.some(({ changes }) => changes.some(({ path }) => isPmxcfsPath(path)))
+  const nodeWrites = writes.filter(({ host }) => cluster.nodes.some((node) => node.host === host))
+  const isSettled = leaves.length === 0 && nodeWrites.every(({ host }) => inside.some((member) => member.host === host))
+  return shared && nodeWrites.length > 0 && !isSettled
+}
+
+/**
+ * Rereads corosync.conf, because pvecm has written it. The rollout state already has the expected content of everything
+ * else.
+ */
+async function refreshStateAfterFormation(
+  { session }: DeploymentRun,
+  state: RolloutState,
+  { service }: ClusterMembershipPlan,
+): Promise<RolloutState> {
+  const { facts: fresh } = await surveyHosts(session, state.target, [...state.facts.keys()])
+  const servicePaths = sharedServicePaths(state.target, service)
+  const facts = new Map(
+    [...state.facts].map(([host, planned]) => [host, mergeFreshFacts(planned, fresh.get(host), servicePaths)] as const),
+  )
+  const ids = Object.fromEntries(Object.entries(state.serialPaths).map(([path, { id }]) => [path, id]))
+  const assumed = withManuallyAppliedGroups({ ...state.target, hosts: state.assumed }, state.target, [service]).hosts
+  return { ...state, facts, assumed, serials: { ...state.serials, ...liveSerials(fresh, ids) }, formation: null }
+}
+
+function sharedServicePaths({ hosts }: Rendering, service: string): ReadonlySet<string> {
+  const parts = Object.values(hosts).flatMap((bundle) => bundle.parts.filter((part) => part.service === service))
+  return new Set(parts.flatMap(({ files }) => files.map(({ path }) => path)).filter(isPmxcfsPath))
+}
+
+function mergeFreshFacts(
+  planned: HostFacts,
+  fresh: HostFacts | undefined,
+  servicePaths: ReadonlySet<string>,
+): HostFacts {
+  if (fresh === undefined) return planned
+  const freshPaths = Object.entries(fresh.paths).filter(([path]) => servicePaths.has(path))
+  const managed = [
+    ...planned.managed.filter(({ path }) => !servicePaths.has(path)),
+    ...fresh.managed.filter(({ path }) => servicePaths.has(path)),
+  ]
+  return {
+    ...planned,
+    pve: fresh.pve,
+    ha: fresh.ha,
+    paths: { ...planned.paths, ...Object.fromEntries(freshPaths) },
+    managed,
+  }
+}

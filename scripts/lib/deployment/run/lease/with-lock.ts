@@ -1,0 +1,73 @@
+/** Runs other work on the hosts under the deployment lock, so that it never overlaps with a deployment. */
+import type { Rendering } from '../../../bundle/rendering.ts'
+import { FailureError } from '../../../failure.ts'
+import type { Clock } from '../../clock.ts'
+import { createCommandRunner, waitForHostTask, type HostCommandRunner } from '../../host/command-runner.ts'
+import type { Session } from '../../host/session.ts'
+import { inspectHost } from '../../state/inspect.ts'
+import { describeUnfinishedWork } from '../after-failure/finish-killed-run.ts'
+import { keepLeaseAlive } from './keep-lease.ts'
+import { raiseFencingNumber, takeLease } from './lease.ts'
+import type { LeaseHolder } from '../../host/client/lease.ts'
+
+export interface LockedContext {
+  readonly commands: HostCommandRunner
+  /** Sleeping on this clock renews the lock. */
+  readonly clock: Clock
+}
+
+/**
+ * Locks each host before its first command, and waits for any task that a killed run started there. Throws a
+ * FailureError (exit 5) if another run holds the lock.
+ */
+export async function withDeploymentLock<T>(
+  {
+    session,
+    clock,
+    target,
+    holder,
+  }: { readonly session: Session; readonly clock: Clock; readonly target: Rendering; readonly holder: LeaseHolder },
+  work: (context: LockedContext) => Promise<T>,
+): Promise<T> {
+  const nodes = Object.keys(target.hosts).filter((host) => target.hosts[host]?.kind === 'node')
+  const lease = await takeLease(session, nodes, holder)
+  if (lease.kind === 'wait') throw unfinishedDeploymentError(lease.host)
+  session.setFence(lease.fence)
+  const { keep, release } = keepLeaseAlive(session, clock, lease.hosts, nodes.length, holder)
+  // Tolerates a missing majority, because there is none while one of two nodes reboots.
+  const tryRenewLease = () =>
+    keep().catch((error: unknown) => {
+      if (!(error instanceof FailureError) || error.exit === 5) throw error
+    })
+  const rawCommands = createCommandRunner(session, clock, tryRenewLease)
+  const lockedHosts = new Set<string>()
+  const lockHost = async (host: string) => {
+    if (lockedHosts.has(host)) return
+    await raiseFencingNumber(session, host, lease.fence, holder)
+    await waitForHostTask(session, clock, tryRenewLease, host, 'none')
+    if (describeUnfinishedWork([await inspectHost(host, session)]).length > 0) throw unfinishedDeploymentError(host)
+    lockedHosts.add(host)
+  }
+  const commands: HostCommandRunner = {
+    query: (host, args) =>
+      lockHost(host)
+        .then(tryRenewLease)
+        .then(() => rawCommands.query(host, args)),
+    run: (host, args) =>
+      lockHost(host)
+        .then(keep)
+        .then(() => rawCommands.run(host, args)),
+  }
+  try {
+    for (const node of lease.hosts) await lockHost(node)
+    return await work({ commands, clock: { ...clock, sleep: (ms) => tryRenewLease().then(() => clock.sleep(ms)) } })
+  } finally {
+    await release()
+  }
+}
+
+function unfinishedDeploymentError(host: string): FailureError {
+  const what = `a deployment has not come to its end on ${host}`
+  const next = '"quorate deploy --apply" finishes it or takes it back; then run again'
+  return new FailureError({ code: 'step-pending', what, where: host, now: 'nothing was changed there', next }, 4)
+}

@@ -1,0 +1,58 @@
+/** Detects hosts at a commit that the checkout does not contain, usually because of a forgotten "git pull". */
+import { FailureError, nothingChanged } from '../../../failure.ts'
+import { abbreviateHostList } from '../deployment-coverage.ts'
+import type { HostFacts } from '../../state/facts.ts'
+import { isManifestCurrent } from '../record-manifests.ts'
+import type { DeployRequest } from '../../request.ts'
+
+/** The commit deployed on a host. */
+export interface HostCommit {
+  readonly host: string
+  /** The full hash, or null if the host is not at any commit. */
+  readonly commit: string | null
+}
+
+/** Returns the hosts whose commit is not in the history of the checkout. */
+export async function findHostsAheadOfCheckout<T extends HostCommit>(
+  all: readonly T[],
+  isInHistory: (commit: string) => Promise<boolean>,
+): Promise<readonly T[]> {
+  const commits = new Set(all.flatMap(({ commit }) => commit ?? []))
+  const results = await Promise.all([...commits].map(async (commit) => [commit, await isInHistory(commit)] as const))
+  const newer = new Set(results.flatMap(([commit, isKnown]) => (isKnown ? [] : [commit])))
+  return all.filter(({ commit }) => commit !== null && newer.has(commit))
+}
+
+/** For example "n1, n2 are at 1234567, which …". Requires at least one host. */
+export function describeHostsAhead(newer: readonly HostCommit[]): string {
+  const commits = [...new Set(newer.map(({ commit }) => commit))]
+  const texts = commits.map((commit) => {
+    const hosts = newer.filter((entry) => entry.commit === commit).map(({ host }) => host)
+    return `${abbreviateHostList(hosts)} ${hosts.length === 1 ? 'is' : 'are'} at ${commit?.slice(0, 7)}`
+  })
+  return `${texts.join('; ')}, which is not in the history of what is checked out here`
+}
+
+/**
+ * Throws a FailureError (exit 4) if the run would revert hosts from a commit that this clone does not contain. A dry
+ * run only reports it. Hosts that are already up to date are ignored, whatever their commit.
+ */
+export async function refuseStaleCheckout(
+  facts: ReadonlyMap<string, HostFacts>,
+  { target, apply, report, isInHistory }: Pick<DeployRequest, 'target' | 'apply' | 'report' | 'isInHistory'>,
+  next = '"git pull", then deploy again; to go back on purpose: quorate deploy --apply --at HEAD',
+): Promise<void> {
+  if (isInHistory === undefined) return
+  const all = [...facts.values()].map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
+  const newer = await findHostsAheadOfCheckout(all, isInHistory)
+  const changing = newer.filter(({ host, fact }) => !isManifestCurrent(fact, target.hosts[host]))
+  if (changing.length === 0) return
+  const what = describeHostsAhead(changing)
+  const where = changing.map(({ host }) => host)
+  if (apply)
+    throw new FailureError(
+      { code: 'hosts-ahead', what, where: abbreviateHostList(where), now: nothingChanged, next },
+      4,
+    )
+  report({ kind: 'waiting', detail: `${what}: --apply would not begin (${next})` })
+}

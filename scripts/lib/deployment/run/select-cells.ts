@@ -1,0 +1,81 @@
+/**
+ * Restricts a deployment to some cells of the lab, so that it can run alongside others. A cell shares no host, group or
+ * step with the rest.
+ */
+import type { Renderer } from '../../../../renderers/renderer.ts'
+import { compareRenderings } from '../../bundle/compare.ts'
+import { deployedRef } from '../../bundle/revisions/git.ts'
+import { restrictRenderingToHosts } from '../../bundle/select-hosts.ts'
+import type { Rendering } from '../../bundle/rendering.ts'
+import { renderRevision, type RevisionRenderRequest } from '../../bundle/revisions/render-revision.ts'
+import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { partitionHostsIntoCells } from '../../rollout/ordering/partition-hosts.ts'
+import { listJumpHosts } from '../../rollout/planner-options.ts'
+import { planRollout } from '../../rollout/plan.ts'
+
+export interface CellSelectionInput {
+  readonly target: Rendering
+  readonly renderers: readonly Renderer[]
+  /** The commit that is deployed on all hosts. */
+  readonly deployed: string | null
+  /** Another commit whose deployment did not finish, so that some hosts may be at it. */
+  readonly unfinished: string | null
+  /** The options for rendering the deployed commit. */
+  readonly renderRequest: Omit<RevisionRenderRequest, 'revision'>
+}
+
+/**
+ * Returns the target with only the hosts of the named cells. A cell is named by any of its hosts, and cells are
+ * computed from the last fully deployed commit. Throws a FailureError with exit 2 if that commit is unknown or a name
+ * is not a host, and with exit 4 if a deployment is unfinished or no safe order exists.
+ */
+export async function restrictToCells(
+  names: readonly string[],
+  { target, renderers, deployed, unfinished, renderRequest }: CellSelectionInput,
+): Promise<Rendering> {
+  if (deployed === null)
+    throw cellsError(
+      'deployed-commit-unknown',
+      `nothing says what all hosts are at: there is no ${deployedRef}`,
+      'deploy to all of them first',
+      2,
+    )
+  if (unfinished !== null) {
+    const what = `the deployment of ${unfinished.slice(0, 7)} has not ended, and nothing says which hosts are there`
+    throw cellsError('deployment-held', what, 'deploy to all hosts', 4)
+  }
+  const { rendering: before } = await renderRevision({ ...renderRequest, revision: deployed })
+  const result = planRollout(before, target, compareRenderings(before, target), renderers, {
+    last: listJumpHosts(target),
+  })
+  if (result.kind === 'refused') {
+    const [first] = result.refusals
+    throw cellsError(
+      'no-safe-order',
+      `no safe order exists: ${first?.why}`,
+      'see "quorate plan", and deploy to all hosts',
+      4,
+    )
+  }
+  const cells = Object.values(partitionHostsIntoCells(before.hosts, target, result.strands))
+  const wanted = names.flatMap((name) => {
+    const cell = cells.find((hosts) => hosts.includes(name))
+    if (cell !== undefined) return cell
+    throw cellsError(
+      'unknown-host',
+      `"${name}" is not a host of the lab`,
+      'name a cell by one of its hosts, as "quorate plan --json" does',
+      2,
+    )
+  })
+  // A guest that was removed from the lab is no longer managed.
+  return restrictRenderingToHosts(
+    target,
+    [...new Set(wanted)].filter((host) => Object.hasOwn(target.hosts, host)),
+  )
+}
+
+function cellsError(code: FailureCode, what: string, next: string, exit: 2 | 4): FailureError {
+  return new FailureError({ code, what, where: '--cells', now: 'no host was contacted', next }, exit)
+}

@@ -1,0 +1,64 @@
+/** The encodings in which a secret can appear in a text: verbatim, line by line, JSON, URL and base64. */
+
+export interface EncodedSecret {
+  readonly text: string
+  /** In base64, the neighbouring characters may contain some bits of the secret. */
+  readonly isBase64: boolean
+}
+
+/** Shorter strings occur everywhere by chance, so masking them would reveal more than it hides. */
+export const minMaskableLength = 4
+
+/**
+ * Returns the distinct encodings of at least `minMaskableLength` characters. Each line of a multi-line value, such as a
+ * key, is also encoded separately. Base64 is included for byte offsets 0, 1 and 2, because its characters depend on the
+ * alignment.
+ */
+export function secretEncodings(value: string): readonly EncodedSecret[] {
+  const lines = value
+    .split(/\r?\n/)
+    .map((line) => line.trim())
+    .filter(isDistinctive)
+  const plain = lines.flatMap((line) => [line, jsonEncoding(line), ...urlEncodings(line)])
+  const encoded = [value, value.trim(), ...lines].filter(isDistinctive).flatMap(base64Encodings)
+  return [...new Set(plain)]
+    .filter(isDistinctive)
+    .map((text): EncodedSecret => ({ text, isBase64: false }))
+    .concat([...new Set(encoded)].map((text) => ({ text, isBase64: true })))
+}
+
+/** Excludes PEM header and footer lines, which are the same for all keys. */
+function isDistinctive(part: string): boolean {
+  return part.length >= minMaskableLength && !/^-----[^\n]*$/.test(part)
+}
+
+function jsonEncoding(part: string): string {
+  return JSON.stringify(part).slice(1, -1)
+}
+
+/** Path and form encoding, each with upper-case and lower-case hex digits. */
+function urlEncodings(part: string): string[] {
+  // Converting to a Buffer and back replaces lone surrogates, which cannot be URL-encoded.
+  const encoded = encodeURIComponent(Buffer.from(part).toString())
+  const formEncoded = new URLSearchParams([['', part]]).toString().slice(1)
+  return [encoded, formEncoded].flatMap((text) => [
+    text,
+    text.replaceAll(/%[0-9A-F]{2}/g, (code) => code.toLowerCase()),
+  ])
+}
+
+/**
+ * Covers the standard and URL-safe alphabets, and omits the characters that depend on neighbouring bytes. Results under
+ * six characters are dropped, because they occur by chance.
+ */
+function base64Encodings(part: string): string[] {
+  const bytes = Buffer.from(part)
+  const whole = bytes.toString('base64').replaceAll('=', '')
+  const shifted = [0, 1, 2].map((shift) => {
+    const text = Buffer.concat([Buffer.alloc(shift), bytes]).toString('base64')
+    return text.slice(Math.ceil((shift * 8) / 6), Math.floor(((shift + bytes.length) * 8) / 6))
+  })
+  return [whole, ...shifted]
+    .filter((text) => text.length >= 6)
+    .flatMap((text) => [text, text.replaceAll('+', '-').replaceAll('/', '_')])
+}

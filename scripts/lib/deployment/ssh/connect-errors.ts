@@ -1,0 +1,157 @@
+/** SSH connection errors, each with a hint on how to fix it. */
+import type { SshRoute } from '../../bundle/rendering.ts'
+import { ReachableHostError } from './reachable-host-error.ts'
+import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import { knownHostsName, sshKeyFingerprint } from './known-hosts.ts'
+import { retryLaterHint } from './refusal-banner.ts'
+
+/** The endpoint has no pinned key or presented a different one, so the server's identity is unverified. */
+export class HostKeyError extends ReachableHostError {}
+
+/** One address of a host gave no connection. */
+class UnreachableError extends FailureError {
+  readonly #host: string
+  readonly #address: string
+  readonly #why: string
+
+  constructor(code: FailureCode, host: string, address: string, reason: string, cause?: unknown) {
+    const failure = {
+      code,
+      what: `${host} (${address}) cannot be reached: ${reason}`,
+      where: `${host} (${address})`,
+      now: 'what it does now is not known',
+      next: `look whether ${host} is up and its sshd answers`,
+    }
+    super(failure, 4, cause === undefined ? undefined : { cause })
+    this.#host = host
+    this.#address = address
+    this.#why = reason
+  }
+
+  reasonAt(host: string, address: string): string {
+    return host === this.#host && address === this.#address ? this.#why : this.failure.what
+  }
+}
+
+/** sshd responded but is temporarily rejecting connections. */
+export class SshdRejectedError extends UnreachableError {}
+
+export function loginError(host: string, address: string, user: string, error: unknown): FailureError {
+  const { level } = error as { level?: string }
+  const text = errorMessageOrCode(error)
+  if (level === 'client-authentication' || text.includes('authentication methods failed')) {
+    return new ReachableHostError(
+      {
+        code: 'ssh-login-refused',
+        what: `${host} (${address}) refuses the key for ${user}`,
+        where: host,
+        now: 'nothing was changed on it',
+        next: `add the public key to ~${user}/.ssh/authorized_keys on ${host}, or name another one with --identity`,
+      },
+      4,
+      { cause: error, host },
+    )
+  }
+  if (text.includes('Too many authentication failures')) {
+    return new ReachableHostError(
+      {
+        code: 'ssh-too-many-keys',
+        what: `${host} (${address}) refuses the first keys that it was shown for ${user}, and looks at no more (MaxAuthTries in its sshd_config)`,
+        where: host,
+        now: 'nothing was changed on it',
+        next: 'name the key that it lets in with --identity FILE, or take others out of the ssh-agent: ssh-add -d FILE',
+      },
+      4,
+      { cause: error, host },
+    )
+  }
+  return endpointUnreachableError(host, address, text, error)
+}
+
+const hostKeyCodes = {
+  known: 'host-key-changed',
+  unknown: 'host-key-unpinned',
+  changed: 'host-key-changed',
+  revoked: 'host-key-revoked',
+} as const
+
+export function untrustedHostKeyError(
+  host: string,
+  address: string,
+  port: number,
+  key: Buffer | null,
+  judgement: 'known' | 'changed' | 'unknown' | 'revoked' = 'unknown',
+): HostKeyError {
+  const endpoint = knownHostsName(address, port)
+  const presented = key === null ? '' : `, it shows ${sshKeyFingerprint(key)}`
+  const what = {
+    known: `the key of ${host} (${endpoint}) was not accepted`,
+    unknown: `the key of ${host} (${endpoint}) is not pinned${presented}`,
+    changed: `the key of ${host} (${endpoint}) is not the pinned one${presented}: it was installed anew, or somebody stands in between`,
+    revoked: `the key of ${host} (${endpoint}) is revoked${presented}`,
+  }[judgement]
+  return new HostKeyError(
+    {
+      code: hostKeyCodes[judgement],
+      what,
+      // Without a pinned key the caller tries the next address. A mismatching key is attributed to the host, which
+      // stops further attempts.
+      where: key === null ? endpoint : host,
+      now: 'nothing was sent to it',
+      next: `compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's own console, then pin it: quorate trust ${host}=SHA256:…`,
+    },
+    4,
+    key === null ? undefined : { host },
+  )
+}
+
+export function endpointUnreachableError(host: string, address: string, reason: string, cause?: unknown): FailureError {
+  return new UnreachableError('host-unreachable', host, address, reason, cause)
+}
+
+export function sshdRejectedError(host: string, address: string, reason: string): SshdRejectedError {
+  return new SshdRejectedError('ssh-throttled', host, address, reason)
+}
+
+/** Why a connection to this address failed, for a message that already names the host and the address. */
+export function connectionFailureReason(error: FailureError, host: string, address: string): string {
+  return error instanceof UnreachableError ? error.reasonAt(host, address) : error.failure.what
+}
+
+/** `causes`: the error of each address or node that was tried. */
+export function hostUnreachableError(
+  host: string,
+  route: SshRoute,
+  reason: string,
+  causes: readonly FailureError[] = [],
+): FailureError {
+  const what = `${host} cannot be reached: ${reason}`
+  const where = `${host} (${route.addresses.join(', ')})`
+  const code = causes.find((cause) => cause instanceof HostKeyError)?.failure.code
+  if (code !== undefined)
+    return new HostKeyError({ code, what, where, now: 'nothing was sent to it', next: pinHostKeysHint }, 4)
+  const isThrottled = causes.some(({ failure }) => failure.code === 'ssh-throttled')
+  return new FailureError(
+    {
+      code: isThrottled ? 'ssh-throttled' : 'host-unreachable',
+      what,
+      where,
+      now: 'what it does now is not known',
+      next: isThrottled
+        ? retryLaterHint
+        : `look whether ${host} is up and its sshd answers; a host that is lost for good is left out with --without ${host}`,
+    },
+    4,
+  )
+}
+
+/** The hint for errors that concern several keys. */
+export const pinHostKeysHint =
+  'compare the keys that "quorate trust" shows with what the hosts’ own consoles say, and pin them with it'
+
+export function errorMessageOrCode(error: unknown): string {
+  return error instanceof Error && error.message !== ''
+    ? error.message
+    : String((error as { code?: string }).code ?? error)
+}

@@ -1,0 +1,119 @@
+/** Fetches SSH host keys like ssh-keyscan(1). */
+import { loadSsh2 } from './load-ssh2.ts'
+import type { OrderedSshRoute } from './routes.ts'
+import { type SshEndpoint, routeEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { ConnectOptions } from './remote.ts'
+import {
+  withLoginThrottle,
+  withDialer,
+  type SocketDialer,
+  type ThrottledConnectOptions,
+  connectWithRetry,
+  dialWithTimeout,
+} from './connector.ts'
+import {
+  hostUnreachableError,
+  connectionFailureReason,
+  errorMessageOrCode,
+  endpointUnreachableError,
+  sshdRejectedError,
+} from './connect-errors.ts'
+import { knownHostsName } from './known-hosts.ts'
+import { FailureError } from '../../failure.ts'
+import { listenForSshdRefusal } from './refusal-banner.ts'
+
+/** The host keys presented at one endpoint. */
+export interface KeyScanResult {
+  readonly entry: SshEndpoint
+  /** Public keys, at most one per type. */
+  readonly keys: readonly Buffer[]
+  /** Why the endpoint did not respond, or null if it did. */
+  readonly why: string | null
+}
+
+/**
+ * The scanner fetches the keys from each of a host's endpoints and logs in only to the jump node. It throws a
+ * FailureError if no endpoint responds. It opens as few connections as possible, because since OpenSSH 9.8 a server
+ * temporarily blocks clients that often disconnect without a login (sshd_config(5), PerSourcePenalties).
+ */
+export function createKeyScanner(
+  baseOptions: ConnectOptions,
+): (host: string, route: OrderedSshRoute) => Promise<readonly KeyScanResult[]> {
+  const options = withLoginThrottle(baseOptions)
+  return (host, route) =>
+    withDialer(host, route, options, async (dial, hangUp) => {
+      const answers = await Promise.all(routeEndpoints(route).map((entry) => scanEndpoint(host, entry, dial, options)))
+      const results = answers.map(({ entry, keys, why }) => ({ entry, keys, why }))
+      if (results.some(({ why }) => why === null)) {
+        hangUp()
+        return results
+      }
+      throw hostUnreachableError(
+        host,
+        route,
+        results.map(({ entry, why }) => `${knownHostsName(entry.address, entry.port)}: ${why}`).join('; '),
+        answers.flatMap(({ error }) => error ?? []),
+      )
+    })
+}
+
+/** The key types of ssh-keyscan(1). A server has one key per type. */
+const algorithmsByKeyType = [
+  ['ssh-ed25519'],
+  ['ecdsa-sha2-nistp256', 'ecdsa-sha2-nistp384', 'ecdsa-sha2-nistp521'],
+  ['rsa-sha2-512', 'rsa-sha2-256'],
+]
+
+async function scanEndpoint(
+  host: string,
+  entry: SshEndpoint,
+  dial: SocketDialer,
+  options: ThrottledConnectOptions,
+): Promise<KeyScanResult & { readonly error?: FailureError }> {
+  try {
+    const scan = (algorithms: readonly string[]) => scanKey(host, entry, dial, algorithms, options)
+    const keys = await Promise.all(
+      algorithmsByKeyType.map((algorithms) => connectWithRetry(entry, options, () => scan(algorithms))),
+    )
+    return { entry, keys: keys.filter((key) => key !== null), why: null }
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    return { entry, keys: [], why: connectionFailureReason(error, host, entry.address), error }
+  }
+}
+
+/** Disconnects as soon as the server presents its key. Returns null if the server has no key for these algorithms. */
+async function scanKey(
+  host: string,
+  entry: SshEndpoint,
+  dial: SocketDialer,
+  algorithms: readonly string[],
+  { connectMs: ms = 15_000 }: ConnectOptions,
+): Promise<Buffer | null> {
+  const sock = await dialWithTimeout(host, entry, dial, ms)
+  const ssh = new (loadSsh2().Client)()
+  let presentedKey: Buffer | null = null
+  const end = new Promise<string>((resolve) => {
+    ssh.on('error', (error: Error) => resolve(errorMessageOrCode(error)))
+    ssh.on('close', () => resolve('the connection was closed'))
+  })
+  ssh.connect({
+    sock,
+    username: entry.user,
+    readyTimeout: ms,
+    algorithms: { serverHostKey: algorithms as never },
+    hostVerifier: (key: Buffer) => {
+      presentedKey = key
+      return false
+    },
+  })
+  const refusalReason = listenForSshdRefusal(sock)
+  const closeReason = await end
+  ssh.destroy()
+  sock.destroy()
+  if (presentedKey !== null || closeReason.includes('no matching host key format')) return presentedKey
+  const reason = refusalReason()
+  throw reason === null
+    ? endpointUnreachableError(host, entry.address, closeReason)
+    : sshdRejectedError(host, entry.address, reason)
+}

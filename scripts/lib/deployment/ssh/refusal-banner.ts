@@ -1,0 +1,26 @@
+/**
+ * Detects the line that sshd sends before the protocol starts when it rejects a client. The SSH library discards that
+ * line.
+ */
+import type { Duplex } from 'node:stream'
+
+export const retryLaterHint = 'wait a minute, and run again'
+
+/** Observed with OpenSSH 9.2 and 10.0. The newer version sends the same text for both causes. */
+const refusalBanners = ['Not allowed at this time', 'Exceeded MaxStartups']
+
+const explanation = `its sshd lets nobody in from here at the moment, because several connections from here ended without a login (PerSourcePenalties in sshd_config), or too many are on their way in (MaxStartups): ${retryLaterHint}`
+
+/**
+ * Call this in the same event loop turn in which the library starts reading the socket. The returned function gives the
+ * reason for the rejection, or null if sshd sent none.
+ */
+export function listenForSshdRefusal(sock: Duplex): () => string | null {
+  let received = ''
+  const onData = (chunk: Buffer) => {
+    received += chunk.toString('latin1', 0, 100)
+    if (received.includes('SSH-') || received.length >= 100) sock.off('data', onData)
+  }
+  sock.on('data', onData)
+  return () => (refusalBanners.some((text) => received.startsWith(text)) ? explanation : null)
+}

@@ -1,0 +1,62 @@
+/** Builds the desired content of a bundle's files by filling their placeholders, in memory only. */
+import type { Id, SerialPlaceholder, FileContent } from '../../../../renderers/renderer.ts'
+import { fillPlaceholders, type SecretSource } from '../../bundle/fill-placeholders.ts'
+import { findHostGeneratedKey } from '../../bundle/host-generated-keys.ts'
+import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
+import { desiredSharedContent, isSharedFile, sha256Hex, type LiveSharedFile } from './shared-entries.ts'
+
+export interface DesiredFile {
+  readonly file: FileManifest
+  /** The content, or its location on the host ("keys/ID.pem"). */
+  readonly source: Buffer | string
+  /** SHA-256 of the content. It is stored only on the host, because a short secret could be guessed from it. */
+  readonly hash: string
+  /** Set for a file with a serial number, which may only increase. */
+  readonly serial: FileSerial | null
+  /**
+   * The existing file is hand-written but equivalent. `hash` is that of the existing content, which is kept
+   * permanently.
+   */
+  readonly theirs?: true
+}
+
+export interface FileSerial {
+  readonly id: Id
+  /** The text before the number on its line. */
+  readonly prefix: string
+}
+
+/**
+ * `serials` has the serial numbers to write, by ID. `live` is the current content, needed for a file that other
+ * programs also write.
+ */
+export function buildDesiredFile(
+  rendering: Pick<Rendering, 'contents'>,
+  file: FileManifest,
+  secrets: SecretSource,
+  serials: Readonly<Record<Id, number>>,
+  live: LiveSharedFile,
+): DesiredFile {
+  if (isSharedFile(file)) {
+    const merged = desiredSharedContent(file, live)
+    return { file, source: merged, hash: sha256Hex(merged), serial: null }
+  }
+  const content = rendering.contents[file.content]
+  if (content === undefined) throw new Error(`the rendering holds no content for ${file.path}`)
+  const key = findHostGeneratedKey(content)
+  if (key !== null && secrets.hashOnHost !== undefined)
+    return { file, source: `keys/${key}.pem`, hash: secrets.hashOnHost(key), serial: null }
+  const bytes = Buffer.from(fillPlaceholders(content, secrets, serials))
+  return { file, source: bytes, hash: sha256Hex(bytes), serial: findFileSerial(content) }
+}
+
+/** Returns null if the content has no serial number. */
+export function findFileSerial(content: FileContent): FileSerial | null {
+  const index = content.findIndex((segment) => typeof segment !== 'string' && 'serial' in segment)
+  if (index < 0) return null
+  const before = content[index - 1]
+  const prefix = typeof before === 'string' ? (before.split('\n').at(-1) ?? '') : ''
+  if (prefix.trim() === '')
+    throw new Error('a serial must stand behind a word on its own line, or nobody can find it again')
+  return { id: (content[index] as SerialPlaceholder).serial, prefix }
+}

@@ -1,0 +1,54 @@
+/** Finds units on adopted hosts that were started by hand and would not start at the next boot. */
+import type { HostEffect } from '../../../../renderers/renderer.ts'
+import type { Rendering } from '../../bundle/rendering.ts'
+import { FailureError, nothingChanged } from '../../failure.ts'
+import type { Rollout } from '../../rollout/rollout.ts'
+import type { AdoptedFile } from './adopted.ts'
+import { runBatchedCommands } from '../host/probe.ts'
+import type { Session } from '../host/session.ts'
+
+/**
+ * No step enables the units of files that are adopted unchanged. If such a unit is disabled, throws a FailureError with
+ * the command that enables it. Hosts without adopted files are not queried.
+ */
+export async function refuseDisabledUnits(
+  session: Session,
+  { hosts }: Rendering,
+  rollout: Rollout,
+  adopted: readonly AdoptedFile[],
+): Promise<void> {
+  const queries = [...new Set(adopted.map(({ host }) => host))].map(async (host) => {
+    const paths = new Set(adopted.filter((file) => file.host === host).map(({ path }) => path))
+    const files = hosts[host]?.parts.flatMap((part) => part.files).filter(({ path }) => paths.has(path)) ?? []
+    const hostWrites = rollout.waves.flat().flatMap(({ writes }) => writes.filter((write) => write.host === host))
+    const enabledByRollout = enabledUnits(hostWrites)
+    const units = [...enabledUnits(files.map(({ onChange }) => onChange))]
+      .filter((unit) => !enabledByRollout.has(unit))
+      .toSorted()
+    const results = await runBatchedCommands(
+      host,
+      session,
+      units.map((unit) => ['systemctl', 'is-enabled', unit]),
+    )
+    return units.filter((_, index) => results[index]?.exit !== 0).map((unit) => ({ host, unit }))
+  })
+  const disabled = (await Promise.all(queries)).flat()
+  if (disabled.length === 0) return
+  throw new FailureError(
+    {
+      code: 'unit-disabled',
+      what: disabled
+        .map(({ host, unit }) => `${unit} is not enabled on ${host}: after a boot it would be gone`)
+        .join('; '),
+      where: [...new Set(disabled.map(({ host }) => host))].join(', '),
+      now: nothingChanged,
+      next: disabled.map(({ host, unit }) => `on ${host}: systemctl enable --now ${unit}`).join('; '),
+    },
+    4,
+  )
+}
+
+function enabledUnits(effects: readonly Pick<HostEffect, 'acts'>[]): ReadonlySet<string> {
+  const acts = effects.flatMap((effect) => effect.acts)
+  return new Set(acts.flatMap((act) => ('unit' in act && act.do === 'enable' ? [act.unit] : [])))
+}

@@ -1,0 +1,27 @@
+import type { HostStatusReply } from '../host/client/inspection.ts'
+
+/** The problems on a host that need an administrator, one sentence each. */
+export function describeHostProblems(status: HostStatusReply): readonly string[] {
+  const describe = (kind: keyof typeof sentences) => (status[kind] === undefined ? [] : [sentences[kind]])
+  const pin = status['kernel-pin']
+  return [
+    ...describe('task-running'),
+    ...describe('upkeep-open'),
+    ...(pin === undefined ? [] : [describeKernelPin(pin.pinned, pin.failed)]),
+    ...(status.troubles?.lines.split('\n').filter((line) => line !== '') ?? []),
+    ...describe('troubles-unknown'),
+  ]
+}
+
+const sentences = {
+  'task-running': 'an update, a migration or a backup is at work: see /var/lib/quorate/task/log',
+  'upkeep-open': 'its update is not finished: "quorate upkeep --apply" goes on with it',
+  'troubles-unknown': 'copies, backups and disks were not looked at lately: systemctl start quorate-health.service',
+}
+
+function describeKernelPin(pinned: string | null, failed: string | null): string {
+  const pin = `quorate has pinned ${pinned === null ? 'the old kernel' : `the kernel ${pinned}`}`
+  return failed === null
+    ? `${pin} until a newer one has booted: "quorate upkeep --apply" tries it`
+    : `${pin}, because ${failed} did not boot: "quorate upkeep --apply --retry-kernel" tries it again`
+}

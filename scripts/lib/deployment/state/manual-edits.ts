@@ -1,0 +1,228 @@
+/**
+ * Diffs for files that quorate would overwrite but did not write in their current form, so that the user can decide
+ * what to do.
+ */
+import { unifiedDiff } from '../../bundle/diff.ts'
+import type { SecretSource } from '../../bundle/fill-placeholders.ts'
+import type { FileManifest, Rendering } from '../../bundle/rendering.ts'
+import { secretPlaceholders, textWithPlaceholders } from '../../bundle/text.ts'
+import { FailureError } from '../../failure.ts'
+import {
+  desiredSharedContent,
+  isSharedFile,
+  liveSharedFile,
+  affectedEntryNames,
+  formatRedactedEntries,
+} from './shared-entries.ts'
+import type { FileDrift } from './assess.ts'
+import { findFileManifest } from './bundle-lookup.ts'
+import type { HostFacts } from './facts.ts'
+import { maskSecrets } from '../secrets/mask.ts'
+import type { Session } from '../host/session.ts'
+import { readFileVersions } from '../host/client/inspection.ts'
+
+export interface ManualEdit {
+  readonly host: string
+  readonly path: string
+  /**
+   * "foreign" if quorate never wrote the file. Otherwise how it changed since: other content, other mode or owner, or
+   * removed.
+   */
+  readonly kind: FileDrift['kind'] | 'foreign'
+  /**
+   * The base of the diff: the deployed content or, if that is no longer available, the desired content. Null if there
+   * is no diff.
+   */
+  readonly from: 'deployed' | 'wanted' | null
+  /** A unified diff from the base to the file on the host, with 3 lines of context. Null if it is not shown. */
+  readonly hunks: string | null
+  /** Why there is no diff, or null if there is one. */
+  readonly why: string | null
+}
+
+/** A file to diff. */
+export type ConflictingFile = Pick<ManualEdit, 'host' | 'path' | 'kind'> & {
+  /** A known explanation that is more useful than the diff. */
+  readonly why?: string
+}
+
+/** The live and the last written version of a file, as its host reports them. */
+interface HostContents {
+  readonly live: { readonly mode: string; readonly owner: string; readonly text: string | null } | null
+  readonly written: string | null
+}
+
+/**
+ * Reads the files from the hosts and diffs them. The result never contains a secret. There is no diff if a file
+ * contains a secret or is not world-readable, or if `secrets` is null. In all other diffs the lab's secrets are masked.
+ * Throws a FailureError if a host is unreachable.
+ */
+export async function diffManualEdits(
+  session: Session,
+  facts: ReadonlyMap<string, HostFacts>,
+  target: Rendering,
+  files: readonly ConflictingFile[],
+  secrets: SecretSource | null,
+): Promise<readonly ManualEdit[]> {
+  const secretValues = secretValuesToMask(target, secrets)
+  const hosts = [...new Set(files.map(({ host }) => host))]
+  const queries = hosts.map(async (host) => {
+    const hostFiles = files
+      .filter((file) => file.host === host)
+      .map((file) => ({ file, sides: fileSides(facts.get(host), target, file) }))
+    const contents = await readContents(
+      session,
+      host,
+      hostFiles.map(({ file, sides }) => ({ path: file.path, withContent: !hasSecrets(sides) })),
+    )
+    return hostFiles.map(({ file, sides: wholeFile }): ManualEdit => {
+      const onHost = contents.get(file.path) ?? { live: null, written: null }
+      const { sides, answer } = narrowToManagedEntries(facts, file, wholeFile, onHost)
+      const why = file.why ?? reasonToHideDiff(file, sides, answer, secretValues)
+      if (why !== null) return { ...file, from: null, hunks: null, why }
+      return { ...file, ...maskedDiff(sides, answer, secretValues ?? []) }
+    })
+  })
+  return (await Promise.all(queries)).flat()
+}
+
+/** The deployed version of a file, from its host's manifest, and the desired version. */
+interface FileSides {
+  readonly deployed: FileManifest | null
+  readonly wanted: FileManifest | null
+  /** The text with placeholders, or null if it is unavailable. */
+  readonly deployedText: string | null
+  readonly wantedText: string | null
+}
+
+function fileSides(
+  fact: HostFacts | undefined,
+  target: Rendering,
+  { host, path }: Pick<ManualEdit, 'host' | 'path'>,
+): FileSides {
+  const bundle = target.hosts[host]
+  const wanted = bundle === undefined ? null : findFileManifest(bundle, path)
+  const deployed = fact?.manifest === null || fact === undefined ? null : findFileManifest(fact.manifest, path)
+  const content = wanted === null ? undefined : target.contents[wanted.content]
+  const wantedText = content === undefined ? null : textWithPlaceholders(content)
+  return { deployed, wanted, wantedText, deployedText: deployed?.content === wanted?.content ? wantedText : null }
+}
+
+/** For a shared file only our entries are shown, each including the foreign settings that it would keep. */
+function narrowToManagedEntries(
+  facts: ReadonlyMap<string, HostFacts>,
+  { host, path, kind }: ConflictingFile,
+  sides: FileSides,
+  answer: HostContents,
+): { readonly sides: FileSides; readonly answer: HostContents } {
+  const files = [sides.deployed, sides.wanted].filter((file) => file !== null).filter(isSharedFile)
+  const own = files[0]?.own
+  const onHost = facts.get(host)?.texts[path]
+  if (own === undefined || onHost === undefined) return { sides, answer }
+  const names = new Set(files.flatMap(affectedEntryNames))
+  const managedText = (file: FileManifest | null) =>
+    file !== null && isSharedFile(file)
+      ? formatRedactedEntries(
+          own,
+          desiredSharedContent(file, liveSharedFile(facts, host, file)).toString('latin1'),
+          names,
+        )
+      : null
+  const live = { mode: '', owner: '', ...answer.live, text: formatRedactedEntries(own, onHost, names) }
+  // A foreign entry was never deployed, even if other entries of its file were.
+  const written = kind === 'foreign' ? null : managedText(sides.deployed)
+  return { sides: { ...sides, deployedText: null, wantedText: managedText(sides.wanted) }, answer: { live, written } }
+}
+
+/** Returns null if the diff may be shown. */
+function reasonToHideDiff(
+  { kind }: Pick<ManualEdit, 'kind'>,
+  { deployed, wanted }: FileSides,
+  { live }: HostContents,
+  secretValues: readonly string[] | null,
+): string | null {
+  if (kind === 'missing') return 'it was removed'
+  const sides = [deployed, wanted].filter((file) => file !== null)
+  if (kind === 'mode') return `its bytes are as deployed, its mode and owner are not: ${describeMode(live, deployed)}`
+  if (hasSecrets({ deployed, wanted })) {
+    const isComparable = secretValues !== null || kind !== 'foreign'
+    return isComparable
+      ? 'it differs; it holds secrets, and is not shown'
+      : 'without the secrets in it nobody can tell whether it differs'
+  }
+  if (live === null) return 'it differs; it is no regular file, or too long to be shown'
+  const modes = sides.some(({ store }) => store === 'pmxcfs') ? [] : [live.mode, ...sides.map(({ mode }) => mode)]
+  const isPrivate = modes.some((mode) => (Number.parseInt(mode, 8) & 0o004) === 0)
+  if (isPrivate || sides.some(({ path }) => path.startsWith('/etc/pve/priv/')))
+    return 'it differs; not everybody may read it, and it is not shown'
+  if (live.text === null) return 'it differs; it is not text'
+  return secretValues === null ? 'it differs; without the secrets nobody can tell whether one is in it' : null
+}
+
+function hasSecrets({ deployed, wanted }: Pick<FileSides, 'deployed' | 'wanted'>): boolean {
+  return [deployed, wanted].some((file) => file !== null && Object.keys(file.secrets).length > 0)
+}
+
+function describeMode(live: HostContents['live'], deployed: FileManifest | null): string {
+  const actual = live === null ? 'not known' : `${live.mode} ${live.owner}`
+  return deployed === null ? actual : `${actual} instead of ${deployed.mode} ${deployed.owner}`
+}
+
+function maskedDiff(
+  sides: FileSides,
+  { live, written }: HostContents,
+  values: readonly string[],
+): Pick<ManualEdit, 'from' | 'hunks' | 'why'> {
+  const deployed = written ?? sides.deployedText
+  const base = deployed ?? sides.wantedText
+  const hunks = unifiedDiff(base, live?.text ?? null, 3)
+  if (hunks === null)
+    return { from: null, hunks, why: 'it differs too much to be shown, or nobody has what was deployed' }
+  return { from: deployed === null ? 'wanted' : 'deployed', hunks: maskSecrets(hunks, values), why: null }
+}
+
+async function readContents(
+  session: Session,
+  host: string,
+  files: readonly { readonly path: string; readonly withContent: boolean }[],
+): Promise<ReadonlyMap<string, HostContents>> {
+  const versions = await readFileVersions(session, host, files)
+  return new Map(
+    files.map(({ path }) => {
+      const live = versions.live.find((file) => file.path === path)
+      const written = versions.written.find((file) => file.path === path)
+      return [
+        path,
+        {
+          live: live === undefined ? null : { mode: live.mode, owner: live.owner, text: plainText(live.content) },
+          written: written === undefined ? null : plainText(written.content),
+        },
+      ]
+    }),
+  )
+}
+
+/** Returns null if the content is not UTF-8 text. */
+function plainText(content: Buffer): string | null {
+  const decoded = content.toString()
+  return /[\0\uFFFD]/.test(decoded) ? null : decoded
+}
+
+/** Returns all of the lab's secret values, or null if any is unavailable. */
+function secretValuesToMask(
+  { contents, secrets: declared }: Rendering,
+  secrets: SecretSource | null,
+): readonly string[] | null {
+  if (Object.keys(declared).length === 0) return []
+  const placeholders = Object.values(contents)
+    .flatMap(secretPlaceholders)
+    .filter(({ madeOn }) => madeOn === undefined)
+  if (secrets === null || placeholders.some(({ secret }) => secrets.has?.(secret) === false)) return null
+  try {
+    for (const { secret, kind, half } of placeholders) secrets.value(secret, kind, half)
+    return secrets.usedValues()
+  } catch (error) {
+    if (error instanceof FailureError) return null
+    throw error
+  }
+}

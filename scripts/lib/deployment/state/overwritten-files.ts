@@ -1,0 +1,42 @@
+/** Finds the files in which a rollout overwrote content that quorate had not written. */
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import type { Bundle } from '../../bundle/rendering.ts'
+import type { Step } from '../../rollout/rollout.ts'
+import { isSharedFile } from './shared-entries.ts'
+import { findDrift, isForeignFile } from './assess.ts'
+import { hostsSharingPmxcfs } from './pmxcfs-sharing.ts'
+import { findFileManifest } from './bundle-lookup.ts'
+import type { HostFacts } from './facts.ts'
+
+/**
+ * Returns the files of these steps that were adopted or had been edited by hand, as sorted "host:path". `facts` is the
+ * hosts' state before the rollout, and `target` the desired state.
+ */
+export function overwrittenUnmanagedFiles(
+  facts: ReadonlyMap<string, HostFacts>,
+  target: PerHost<Bundle>,
+  steps: readonly Step[],
+): readonly string[] {
+  const drifted = new Set(findDrift(facts).map(({ host, path }) => `${host}:${path}`))
+  const changes = steps.flatMap(({ writes }) => writes.flatMap((write) => write.changes))
+  return changes
+    .filter(({ host, path }) => drifted.has(`${host}:${path}`) || isAdopted(facts, target[host], host, path))
+    .map(({ host, path }) => `${host}:${path}`)
+    .toSorted()
+}
+
+/** A file on pmxcfs is managed if any node that shares it has it on record. */
+function isAdopted(
+  facts: ReadonlyMap<string, HostFacts>,
+  bundle: Bundle | undefined,
+  host: string,
+  path: string,
+): boolean {
+  const file = bundle === undefined ? null : findFileManifest(bundle, path)
+  if (file !== null && isSharedFile(file)) return isForeignFile(facts, file, host)
+  const pathKind = facts.get(host)?.paths[path]?.kind ?? 'absent'
+  const managed = hostsSharingPmxcfs(facts, host).flatMap((fact) =>
+    fact.managed.filter(({ store }) => fact.host === host || store === 'pmxcfs'),
+  )
+  return pathKind !== 'absent' && !managed.some((record) => record.path === path)
+}

@@ -1,0 +1,55 @@
+/**
+ * Updates the removal rules of parts that are about to be removed, because a manifest from an earlier version may not
+ * say which files the host still needs.
+ */
+import type { Renderer } from '../../../../renderers/renderer.ts'
+import type { Bundle, PartManifest, Rendering } from '../../bundle/rendering.ts'
+
+/**
+ * For each deployed part that is not in `target`, takes the removal actions and the files to keep from the current
+ * renderer, using the deployed settings.
+ */
+export function refreshRemovalRules(deployed: Rendering, target: Rendering, renderers: readonly Renderer[]): Rendering {
+  const hosts = Object.entries(deployed.hosts).map(([host, bundle]) => {
+    const remaining = new Set(target.hosts[host]?.parts.map(({ id }) => id))
+    const leaving = bundle.parts.filter(({ id }) => !remaining.has(id))
+    if (leaving.length === 0) return [host, bundle] as const
+    const currentParts = renderCurrentParts(bundle, new Set(leaving.map(({ service }) => service)), renderers)
+    const parts = bundle.parts.map((part) =>
+      remaining.has(part.id) ? part : applyRemovalRules(part, currentParts.get(part.id)),
+    )
+    return [host, { ...bundle, parts }] as const
+  })
+  return { ...deployed, hosts: Object.fromEntries(hosts) }
+}
+
+type CurrentPart = ReturnType<Renderer['parts']>[number]
+
+/** The parts as the current renderers produce them, by ID. */
+function renderCurrentParts(
+  { host, services }: Bundle,
+  leaving: ReadonlySet<string>,
+  renderers: readonly Renderer[],
+): ReadonlyMap<string, CurrentPart> {
+  const affected = renderers.filter(({ service }) => leaving.has(service) && Object.hasOwn(services, service))
+  const parts = affected.flatMap((renderer) => {
+    try {
+      return renderer.parts(host, services[renderer.service]?.settings ?? null)
+    } catch {
+      // Settings from another version may have a different shape. The manifest's own rules are then used.
+      return []
+    }
+  })
+  return new Map(parts.map((part) => [part.id, part]))
+}
+
+function applyRemovalRules(part: PartManifest, current: CurrentPart | undefined): PartManifest {
+  if (current === undefined) return part
+  const staysByPath = new Map(current.files.map(({ path, stays }) => [path, stays]))
+  const files = part.files.map((file) => {
+    const stays = staysByPath.get(file.path) ?? file.stays
+    return stays === undefined ? file : { ...file, stays }
+  })
+  const { onRemove, afterwards } = current
+  return { ...part, onRemove, files, ...(afterwards === undefined ? {} : { afterwards }) }
+}

@@ -1,0 +1,12 @@
+/** The dependencies that every phase of a step uses. */
+import type { Session } from '../host/session.ts'
+import type { Clock } from '../clock.ts'
+import type { DeployEventListener } from '../event.ts'
+
+export interface StepContext {
+  readonly session: Session
+  readonly clock: Clock
+  readonly report: DeployEventListener
+  /** Called when everything that a step changed is healthy and only the soak remains. */
+  readonly soaks?: () => void
+}

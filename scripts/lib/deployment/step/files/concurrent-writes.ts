@@ -1,0 +1,85 @@
+/** Handles files in /etc/pve that others can write at any time, and retries a step that conflicts with such a write. */
+import type { EntryOwnership } from '../../../../../renderers/renderer.ts'
+import type { DeployedEntryVersions } from '../../../bundle/entries/merge-file.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { hasSameEntries } from '../../state/shared-entries.ts'
+import { inspectFiles } from '../../state/inspect.ts'
+import { HostRefusal } from '../../host/host-refusal.ts'
+import type { Session } from '../../host/session.ts'
+import type { StepResult } from '../step-result.ts'
+import type { StepContext } from '../context.ts'
+
+/** A step's write to a file that others also write. */
+export interface SharedFileWrite {
+  readonly host: string
+  readonly path: string
+  readonly own: EntryOwnership
+  /** The names of the entries that the step sets or removes. */
+  readonly names: readonly string[]
+  readonly ours: DeployedEntryVersions
+  /** The whole file before the step. */
+  readonly before: string
+  /** The whole file as the step writes it. */
+  readonly text: string
+}
+
+/** Slightly longer than any process can hold the lock on such a file (pve-cluster 9.1.6, memdb.c). */
+const retryTimeoutMs = 130_000
+/** The pause doubles with each attempt, so that a step is tried at most eight times. */
+const firstPauseMs = 2000
+const maxPauseMs = 40_000
+
+/**
+ * Whether the host reported a conflict with another writer of a shared file. In that case it wrote none of the step's
+ * changes there.
+ */
+export function isConcurrentWriteError(error: unknown): boolean {
+  return error instanceof HostRefusal && ['shared', 'held'].includes(error.reason)
+}
+
+/**
+ * Retries a step on top of the other writer's changes if it failed because of them and was fully rolled back. `attempt`
+ * receives the number of previous attempts.
+ */
+export async function retryOnConcurrentWrite(
+  { clock, report }: Omit<StepContext, 'session'>,
+  attempt: (previousAttempts: number) => Promise<StepResult>,
+): Promise<StepResult> {
+  const until = clock.now() + retryTimeoutMs
+  for (let previousAttempts = 0; ; previousAttempts += 1) {
+    const result = await attempt(previousAttempts)
+    if (!canRetry(result) || clock.now() >= until) return result
+    report({ kind: 'waiting', detail: `${result.why}; the step is carried out again, with what is there now` })
+    await clock.sleep(Math.min(firstPauseMs * 2 ** previousAttempts, maxPauseMs))
+  }
+}
+
+function canRetry(result: StepResult): result is Exclude<StepResult, { readonly kind: 'confirmed' }> {
+  if (result.kind === 'confirmed' || result.disturbed !== true || result.ha?.kind === 'disarmed') return false
+  return result.kind === 'not-started' || Object.values(result.hosts).every(({ state }) => state === 'reverted')
+}
+
+/**
+ * A writer that ignores the lock may have undone the step's changes. Returns a message that names those files, or null
+ * if all changes are intact.
+ */
+export async function detectOverwrittenEntries(
+  session: Session,
+  files: readonly SharedFileWrite[],
+): Promise<string | null> {
+  const hosts = [...new Set(files.map(({ host }) => host))]
+  const changed = await mapConcurrently(hosts, async (host) => {
+    const hostFiles = files.filter((file) => file.host === host)
+    const paths = hostFiles.map(({ path }) => path)
+    const { texts } = await inspectFiles(host, session, [], paths)
+    return hostFiles.filter(({ path, own: format, names, ours, text }) => {
+      const current = texts[path] ?? ''
+      const isGone = current === '' && format.by === 'keys' && format.waits === true
+      return !isGone && !hasSameEntries(format, current, text, names, ours)
+    })
+  })
+  const paths = changed.flat().map(({ path }) => path)
+  return paths.length === 0
+    ? null
+    : `somebody else has written ${paths.join(', ')} since, and our entries are not as the step left them`
+}

@@ -1,0 +1,222 @@
+/**
+ * Manages the key pairs that are generated on their hosts: reads them, compares them with what was deployed, and
+ * generates those that never existed.
+ */
+import type { Id } from '../../../../../renderers/shared/model/lab.ts'
+import type { SecretSource } from '../../../bundle/fill-placeholders.ts'
+import {
+  publicKeyToFingerprint,
+  publicKeyFromFingerprint,
+  findHostGeneratedKey,
+} from '../../../bundle/host-generated-keys.ts'
+import type { Bundle, Rendering } from '../../../bundle/rendering.ts'
+import { runRefusedError } from '../../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { isSelectedByOnly } from '../../host-selection.ts'
+import { unavailableSecrets } from '../../state/assess.ts'
+import { parseKeyPairRecords } from '../../state/key-pairs.ts'
+import type { HostFacts, HostGeneratedKey } from '../../state/facts.ts'
+import { sshKeyFingerprint } from '../../ssh/known-hosts.ts'
+import type { DeployRequest } from '../../request.ts'
+import type { StepContext } from '../context.ts'
+import { generateKeyPairs, type KeyPairRequest } from '../../host/client/host-state.ts'
+
+/** A key pair that the target's files need. */
+interface RequiredKeyPair {
+  readonly id: Id
+  readonly host: string
+  /** Null if the host has no such key or is lost. */
+  readonly found: HostGeneratedKey | null
+  /**
+   * The public keys that are deployed on the hosts. There is only one, unless a run was killed while deploying another.
+   */
+  readonly deployed: readonly string[]
+}
+
+/** The parts of a run that key handling needs. */
+type KeyPairRun = DeployRequest & Pick<StepContext, 'session'>
+
+/**
+ * Returns the run with the public keys added to its secrets and manifests. A dry run generates no keys and continues
+ * without the missing ones. Throws a FailureError (exit 4) if a host's key is missing or differs from the deployed one
+ * and that was not accepted, or if the public key of a lost host is unknown.
+ */
+export async function resolveGeneratedKeys<R extends KeyPairRun>(
+  run: R,
+  facts: ReadonlyMap<string, HostFacts>,
+): Promise<R> {
+  const required = listRequiredKeyPairs(run, facts)
+  const changed = required.filter((pair) => facts.has(pair.host) && differsFromDeployed(pair))
+  refuseInvalidAcceptKey(run, changed)
+  refuseChangedKeys(changed.filter(({ id }) => !run.acceptKey.includes(id)))
+  if (required.length === 0) return run
+  const keys = new Map(required.flatMap((pair) => existingKey(pair, facts) ?? []))
+  if (run.apply) {
+    const missing = required.filter(({ id }) => !keys.has(id))
+    for (const [id, key] of await generateMissingKeys(run, missing, facts)) keys.set(id, key)
+  }
+  return { ...run, target: pinPublicKeys(run.target, keys), secrets: addKeysToSecrets(run, keys) }
+}
+
+/** The host's key pairs that differ from the deployed ones. The user must accept them to continue. */
+export function findChangedKeyPairs(
+  host: string,
+  request: DeployRequest,
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly Id[] {
+  return listRequiredKeyPairs(request, facts).flatMap((pair) =>
+    pair.host === host && differsFromDeployed(pair) ? [pair.id] : [],
+  )
+}
+
+function listRequiredKeyPairs(
+  request: DeployRequest,
+  facts: ReadonlyMap<string, HostFacts>,
+): readonly RequiredKeyPair[] {
+  const { target } = request
+  const all = Object.keys(target.secrets).filter((id) => target.secrets[id]?.madeOn !== undefined)
+  if (all.length === 0) return []
+  const bundles = Object.values(target.hosts).filter(({ host }) => isSelectedByOnly(request, host))
+  const needed = new Set(bundles.flatMap(listBundleSecrets).map(([id]) => id))
+  const ids = all.filter((id) => needed.has(id))
+  const deployed = new Map(ids.map((id) => [id, new Set<string>()]))
+  for (const { manifest } of facts.values()) {
+    for (const [id, fingerprint] of manifest === null ? [] : listBundleSecrets(manifest)) {
+      const half = publicKeyFromFingerprint(fingerprint)
+      if (half !== null) deployed.get(id)?.add(half)
+    }
+  }
+  return ids.map((id) => {
+    const host = target.secrets[id]?.madeOn ?? ''
+    return { id, host, found: facts.get(host)?.keys[id] ?? null, deployed: [...(deployed.get(id) ?? [])].toSorted() }
+  })
+}
+
+function listBundleSecrets({ parts }: Bundle): readonly (readonly [Id, string])[] {
+  return parts.flatMap(({ files }) => files.flatMap(({ secrets }) => Object.entries(secrets)))
+}
+
+function differsFromDeployed({ found, deployed }: RequiredKeyPair): boolean {
+  return deployed.some((half) => half !== found?.publicHalf)
+}
+
+/** Returns null if the key does not exist yet. For a lost host, uses the public key that is deployed on its peers. */
+function existingKey({ id, host, found, deployed }: RequiredKeyPair, facts: ReadonlyMap<string, HostFacts>) {
+  if (facts.has(host)) return found === null ? null : [[id, found] as const]
+  const [half, ...more] = deployed
+  if (half !== undefined && more.length === 0) return [[id, { publicHalf: half, hash: '' }] as const]
+  const what = `${host} is left out, and ${half === undefined ? 'nobody has' : 'its peers do not agree on'} the public half of its key "${id}"`
+  const next = `bring ${host} back; or, if it is lost for good, take it out of the lab`
+  throw runRefusedError('generated-key-unknown', what, host, next, 4)
+}
+
+async function generateMissingKeys(
+  { session, report, target }: KeyPairRun,
+  missing: readonly RequiredKeyPair[],
+  facts: ReadonlyMap<string, HostFacts>,
+): Promise<readonly (readonly [Id, HostGeneratedKey])[]> {
+  const hosts = [...new Set(missing.map(({ host }) => host))]
+  const all = await mapConcurrently(hosts, async (host) => {
+    const ids = missing.filter((pair) => pair.host === host).map(({ id }) => id)
+    const requests = ids.map((id): KeyPairRequest => ({
+      id,
+      algorithm: target.secrets[id]?.kind === 'x25519-key-pair' ? 'x25519' : 'rsa',
+      adoptFrom: findAdoptableKeyFile(id, facts.get(host), target),
+    }))
+    const generated = parseKeyPairRecords(host, await generateKeyPairs(session, host, requests))
+    return ids.map((id) => {
+      const key = generated[id]
+      if (key === undefined) throw new Error(`${host} does not say which key "${id}" it made`)
+      report({ kind: 'made', host, key: id, fingerprint: publicKeyFingerprint(key.publicHalf) })
+      return [id, key] as const
+    })
+  })
+  return all.flat()
+}
+
+/**
+ * The path of an existing key on an adopted host, which is reused because the peers know that key. Files that quorate
+ * wrote are excluded, because their key was stored in the lab.
+ */
+function findAdoptableKeyFile(id: Id, fact: HostFacts | undefined, { hosts, contents }: Rendering): string | null {
+  const files = hosts[fact?.host ?? '']?.parts.flatMap((part) => part.files) ?? []
+  const path = files.find(
+    ({ secrets, content }) => id in secrets && findHostGeneratedKey(contents[content] ?? []) === id,
+  )?.path
+  if (path === undefined || fact?.paths[path]?.kind !== 'file') return null
+  return fact.managed.some((file) => file.path === path) ? null : path
+}
+
+/** Records in each file's manifest the public keys that the file refers to. */
+function pinPublicKeys(target: Rendering, keys: ReadonlyMap<Id, HostGeneratedKey>): Rendering {
+  const pins = new Map([...keys].map(([id, { publicHalf }]) => [id, publicKeyToFingerprint(publicHalf)]))
+  const pin = (secrets: Readonly<Record<Id, string>>) =>
+    Object.fromEntries(Object.entries(secrets).map(([id, fingerprint]) => [id, pins.get(id) ?? fingerprint]))
+  const hosts = Object.values(target.hosts).map((bundle) => {
+    const parts = bundle.parts.map((part) => ({
+      ...part,
+      files: part.files.map((file) => ({ ...file, secrets: pin(file.secrets) })),
+    }))
+    return [bundle.host, { ...bundle, parts }] as const
+  })
+  return { ...target, hosts: Object.fromEntries(hosts) }
+}
+
+function addKeysToSecrets({ secrets, target }: DeployRequest, keys: ReadonlyMap<Id, HostGeneratedKey>): SecretSource {
+  const labSecrets = secrets ?? unavailableSecrets
+  const requireKey = (id: Id) => {
+    const key = keys.get(id)
+    if (key === undefined) throw new Error(`the key "${id}" is not made yet`)
+    return key
+  }
+  const isGenerated = (id: Id) => target.secrets[id]?.madeOn !== undefined
+  return {
+    value(id, kind, half) {
+      if (!isGenerated(id)) return labSecrets.value(id, kind, half)
+      if (half === 'public')
+        return kind === 'x25519-key-pair' ? requireKey(id).publicHalf : formatRsaPublicPem(requireKey(id).publicHalf)
+      throw new Error(`the private half of "${id}" stays on its host`)
+    },
+    usedValues: labSecrets.usedValues,
+    has: (id) => (isGenerated(id) ? keys.has(id) : secrets !== null),
+    hashOnHost: (id) => requireKey(id).hash,
+  }
+}
+
+/** Uses the PKCS#1 format, as OpenSSL writes it. */
+function formatRsaPublicPem(publicHalf: string): string {
+  const lines = publicHalf.match(/.{1,64}/g) ?? []
+  return ['-----BEGIN RSA PUBLIC KEY-----', ...lines, '-----END RSA PUBLIC KEY-----', ''].join('\n')
+}
+
+function refuseInvalidAcceptKey({ acceptKey, only }: DeployRequest, changed: readonly RequiredKeyPair[]): void {
+  if (acceptKey.length > 0 && only.length > 0) {
+    const next = 'leave --only out: whoever has the public half of the old key has to get that of the new one'
+    throw runRefusedError('usage', 'another key cannot be accepted on some hosts alone', '--accept-key', next, 2)
+  }
+  const needless = acceptKey.filter((id) => !changed.some((pair) => pair.id === id))
+  if (needless.length === 0) return
+  const next = 'leave it out: only a key that is another one than was deployed has to be accepted'
+  throw runRefusedError('usage', `there is no other key to accept for ${needless.join(', ')}`, '--accept-key', next, 2)
+}
+
+function refuseChangedKeys(changed: readonly RequiredKeyPair[]): void {
+  if (changed.length === 0) return
+  const what = changed.map(({ id, host, found, deployed }) => {
+    const deployedFingerprints = deployed
+      .filter((half) => half !== found?.publicHalf)
+      .map(publicKeyFingerprint)
+      .join(' and ')
+    if (found === null) return `${host} has lost its key "${id}", which was deployed as ${deployedFingerprints}`
+    return `${host} has another key "${id}" than was deployed: ${publicKeyFingerprint(found.publicHalf)} instead of ${deployedFingerprints}`
+  })
+  const locations = changed.map(({ id, host }) => `${host}:/var/lib/quorate/keys/${id}.pem`)
+  const accepted = changed.map(({ id }) => `--accept-key ${id}`).join(' ')
+  const next = `find out why: if the host was set up anew, or you removed the key to get another one, deploy with  ${accepted}; else somebody may stand in for the host, or a backup of the file has to be put back`
+  throw runRefusedError('generated-key-changed', what.join('; '), locations.join(', '), next, 4)
+}
+
+/** The fingerprint in the form "SHA256:…". */
+function publicKeyFingerprint(publicHalf: string): string {
+  return sshKeyFingerprint(Buffer.from(publicHalf, 'base64'))
+}

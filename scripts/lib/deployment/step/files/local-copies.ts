@@ -1,0 +1,112 @@
+/**
+ * Finds the hosts that need a rollback timer although the step does not write to them, because they keep a local copy
+ * of a file that pmxcfs distributes.
+ */
+import type { HostAction, NodeLocalCopy } from '../../../../../renderers/renderer.ts'
+import { FailureError } from '../../../failure.ts'
+import { findFileManifest } from '../../state/bundle-lookup.ts'
+import { inspectFiles } from '../../state/inspect.ts'
+import type { Session } from '../../host/session.ts'
+import type { StageRequest, StagedFile } from '../../host/client/stage.ts'
+import type { RolloutState } from '../rollout-state.ts'
+
+type PutFile = Extract<StagedFile, { readonly op: 'put' }>
+
+/** A file that is about to change on pmxcfs, with each host's local copy of it. */
+interface ReplicatedFile {
+  readonly file: PutFile & { readonly serial: NonNullable<PutFile['serial']> }
+  readonly copies: ReadonlyMap<string, NodeLocalCopy>
+}
+
+/**
+ * Adds the local copies to the stages, and adds stages for hosts that have only a copy. Those come first, so that they
+ * are confirmed while the writing host can still restore the old content for all. Throws a FailureError if a copy
+ * differs from pmxcfs, because the result of a rollback would then be unknown.
+ */
+export async function addLocalCopyStages(
+  session: Session,
+  state: RolloutState,
+  stages: readonly StageRequest[],
+): Promise<readonly StageRequest[]> {
+  const replicated = stages.flatMap(({ files }) => files.flatMap((file) => findReplicatedFile(state, file) ?? []))
+  if (replicated.length === 0) return stages
+  const hosts = [...new Set(replicated.flatMap(({ copies }) => [...copies.keys()]))].toSorted()
+  const copies = new Map(
+    await Promise.all(hosts.map(async (host) => [host, await stageLocalCopies(session, host, replicated)] as const)),
+  )
+  const writerStages = stages.map((stage) => {
+    const local = copies.get(stage.host)
+    return local === undefined ? stage : { ...stage, files: [...stage.files, ...local.files], copied: local.copied }
+  })
+  const generation = stages[0]?.generation ?? ''
+  const copyOnlyStages = hosts
+    .filter((host) => !stages.some((stage) => stage.host === host))
+    .map((host) => ({ host, generation, acts: [], record: null, ...(copies.get(host) as LocalCopyStage) }))
+  return [...copyOnlyStages, ...writerStages]
+}
+
+/** A file that is new on pmxcfs has no local copies yet that anything could depend on. */
+function findReplicatedFile(state: RolloutState, file: StagedFile): ReplicatedFile | null {
+  if (file.op !== 'put' || file.store !== 'pmxcfs' || file.serial === null || file.expect === 'absent') return null
+  // A node that has left the cluster no longer has a copy.
+  const members = [...state.facts.values()].filter(({ host, pve }) => !state.lost.has(host) && pve?.cluster !== null)
+  const hosts = members.map(({ host }) => host)
+  const copies = hosts.flatMap((host) => {
+    const bundles = [state.target.hosts[host], state.before[host]]
+    const copy = bundles.flatMap((bundle) =>
+      bundle === undefined ? [] : (findFileManifest(bundle, file.path)?.copy ?? []),
+    )[0]
+    return copy === undefined ? [] : [[host, copy] as const]
+  })
+  return copies.length === 0 ? null : { file: { ...file, serial: file.serial }, copies: new Map(copies) }
+}
+
+type LocalCopyStage = Pick<StageRequest, 'files' | 'copied'>
+
+async function stageLocalCopies(
+  session: Session,
+  host: string,
+  replicated: readonly ReplicatedFile[],
+): Promise<LocalCopyStage> {
+  const local = replicated.flatMap(({ file, copies }) => {
+    const copy = copies.get(host)
+    return copy === undefined ? [] : [{ file, copy }]
+  })
+  const { paths } = await inspectFiles(
+    host,
+    session,
+    local.map(({ copy }) => copy.path),
+  )
+  const files = local.map(({ file, copy }): StagedFile => {
+    const fact = paths[copy.path]
+    if (fact?.kind !== 'file' || fact.content !== file.expect) throw copyMismatchError(host, copy.path, file.path)
+    const { path, mode, owner } = copy
+    const hash = file.hash === '-' ? null : file.hash
+    return {
+      path,
+      mode,
+      owner,
+      store: 'disk',
+      expect: fact.content,
+      op: 'copy',
+      hash,
+      of: file.path,
+      serial: file.serial,
+    }
+  })
+  const acts = local.flatMap(({ copy }) => copy.acts)
+  return { files, copied: [...new Map(acts.map((act: HostAction) => [JSON.stringify(act), act])).values()] }
+}
+
+function copyMismatchError(host: string, path: string, shared: string): FailureError {
+  return new FailureError(
+    {
+      code: 'shared-file-differs',
+      what: `${path} on ${host} is not what ${shared} holds`,
+      where: `${host}:${path}`,
+      now: 'the step was not begun',
+      next: `see on ${host} why pmxcfs has not copied it ("journalctl -u pve-cluster" tells of a newer one), make them equal, and run again`,
+    },
+    4,
+  )
+}

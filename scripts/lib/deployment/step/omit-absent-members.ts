@@ -1,0 +1,31 @@
+/** Removes the members that are known to be absent from a group view. */
+import type { Id } from '../../../../renderers/renderer.ts'
+import type { GroupView } from '../groups/group-health.ts'
+import type { RemovedGroupMember } from './removed-members.ts'
+
+export interface AbsentMembers {
+  readonly missing: readonly Id[]
+  readonly gone: readonly RemovedGroupMember[]
+  /** The hosts that are considered down. */
+  readonly lost: ReadonlySet<string>
+}
+
+/**
+ * Omits missing and removed members, and the other members' probes that depend on them. Members on lost hosts stay in
+ * the view and count as down.
+ */
+export function omitAbsentMembers(view: GroupView, { missing, gone, lost }: AbsentMembers): GroupView {
+  const removed = gone.filter(({ group }) => group === view.group.id)
+  const all = [...view.group.members, ...view.members, ...removed]
+  const ids = new Set([...missing, ...removed.map(({ id }) => id)])
+  // A lost host that is being removed may no longer be a member but still appear in the other members' old probes.
+  const absentHosts = new Set([...all.filter(({ id }) => ids.has(id)).map(({ host }) => host), ...lost])
+  if (absentHosts.size === 0) return view
+  const members = view.members
+    .filter(({ id, host }) => lost.has(host) || !ids.has(id))
+    .map((member) => ({
+      ...member,
+      up: member.up.filter(({ peers = [] }) => !peers.some((peer) => absentHosts.has(peer))),
+    }))
+  return { ...view, members }
+}

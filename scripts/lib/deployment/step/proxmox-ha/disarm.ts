@@ -1,0 +1,236 @@
+/**
+ * Disarms HA for a step that could not finish before a watchdog resets a node, and rearms it whatever the step's
+ * result.
+ */
+import { FailureError, type Failure } from '../../../failure.ts'
+import type { FailureCode } from '../../../failure-codes.ts'
+import type { MergedStep } from '../../../rollout/steps/merge-steps.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import { rearmHa, haStillDisarmedFailure } from './rearm.ts'
+import { estimateReadBackSeconds } from '../../proxmox-cluster/config/api-read-back.ts'
+import { guestUpdateSeconds } from '../../state/guest-options.ts'
+import { computeStepDeadline, isQuorumAtRisk, type StepDeadline } from '../deadline.ts'
+import { hostsWithActiveWatchdog, readCurrentHaStates, type HostHaState } from './read-state.ts'
+import { HostRefusal } from '../../host/host-refusal.ts'
+import { type StepJob, stepEventNumbers } from '../job.ts'
+import type { StepResult } from '../step-result.ts'
+import type { StepContext } from '../context.ts'
+import type { RunFailure } from '../../outcome.ts'
+import { cancelHaRearm, requestHaDisarm, scheduleHaRearm } from '../../host/client/proxmox-ha.ts'
+
+export type HaRearmResult = { readonly kind: 'armed-again' } | { readonly kind: 'disarmed'; readonly failure: Failure }
+
+/** How long the step may stay unconfirmed, and for how much of that time the groups must stay stable. In seconds. */
+export type StepTiming = Pick<Extract<StepDeadline, { readonly kind: 'armed' }>, 'seconds' | 'soak'>
+
+export interface HaDisarmWindow {
+  /**
+   * Disarms HA for a step that takes `seconds` and would otherwise be refused because of `why`. Throws a FailureError
+   * if HA stays armed.
+   */
+  open(facts: readonly HostHaState[], why: string, seconds: number): Promise<void>
+  isOpen(): boolean
+  /** Throws a FailureError if so much time has passed that HA could be rearmed in the middle of the step. */
+  refuseLate(): void
+}
+
+/**
+ * Each node's resource manager needs one 10 s cycle to see the request, and the master needs another to see that all
+ * have (PVE/HA/Manager.pm, handle_disarm).
+ */
+const disarmTimeoutSeconds = 60
+/** The time for scheduling the rearm, disarming, and checking the gate afterwards. */
+const leadSeconds = disarmTimeoutSeconds + 90
+/** The time for arming the rollback timers and for a rollback after the deadline, in addition to the unit actions. */
+const trailSeconds = 90
+const pollIntervalMs = 2000
+
+/** Runs a step, and rearms HA if the step disarmed it, even if the step throws. */
+export async function withHaDisarmWindow(
+  context: StepContext,
+  job: StepJob,
+  execute: (ha: HaDisarmWindow) => Promise<StepResult>,
+): Promise<StepResult> {
+  const window = createDisarmWindow(context, job)
+  let result: StepResult
+  try {
+    result = await execute(window)
+  } catch (error) {
+    await window.close()
+    throw error
+  }
+  const ha = await window.close()
+  return ha === null ? result : { ...result, ha }
+}
+
+/**
+ * Returns the step's deadline and soak time. If the step is too long only because HA is armed, HA is disarmed for it.
+ */
+export async function resolveStepTiming(
+  { session, clock }: StepContext,
+  job: StepJob,
+  ha: HaDisarmWindow,
+): Promise<StepTiming> {
+  const facts = isQuorumAtRisk(job.step) ? await readCurrentHaStates(session, job.haHosts) : []
+  const options = {
+    views: [...job.hostViews, ...job.verifyViews],
+    pace: clock.pace ?? 1,
+    guestSeconds: guestUpdateSeconds(job.shared) + estimateReadBackSeconds(job.readBacks),
+  }
+  const deadline = computeStepDeadline(job.step, { ...options, fencing: hostsWithActiveWatchdog(facts) })
+  if (deadline.kind === 'armed') return deadline
+  const withoutHa = computeStepDeadline(job.step, { ...options, fencing: [] })
+  if (withoutHa.kind === 'refused') throw haArmedError('step-too-long', withoutHa.why)
+  refuseUnknownHaState(facts)
+  await ha.open(facts, deadline.why, withoutHa.seconds)
+  return withoutHa
+}
+
+/** A node whose HA state could not be read may have an active watchdog, but the advice to disarm HA could be wrong. */
+function refuseUnknownHaState(facts: readonly HostHaState[]): void {
+  const unknown = facts.filter(({ ha }) => ha === 'unknown')
+  if (unknown.length === 0) return
+  const names = unknown.map(({ host }) => host).join(', ')
+  const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed or took more than 15 s'))]
+  const what = `the state of HA on ${names} could not be read (${reasons.join('; ')}), and this step is too long if HA is armed`
+  const next = `deploy again when "ha-manager status" answers on ${names}`
+  throw new FailureError({ code: 'ha-state-unknown', what, where: 'gate', now: 'the step was not begun', next }, 4)
+}
+
+/**
+ * The exit code and message of a run that leaves HA disarmed. An administrator must check first, whatever the step's
+ * result.
+ */
+export function haLeftDisarmedExit(
+  { id }: MergedStep,
+  ending: RunFailure | null,
+  haFailure: Failure,
+): { readonly ending: RunFailure; readonly hold: string } {
+  const hold = 'while HA is not seen armed nothing else is touched'
+  if (ending === null) {
+    return { ending: { failure: { ...haFailure, now: `step ${id} is confirmed; ${haFailure.now}` }, exit: 4 }, hold }
+  }
+  const { what, where, now, next } = ending.failure
+  const failure: Failure = {
+    code: haFailure.code,
+    what: `${what}; and ${haFailure.what}`,
+    where,
+    now: `${now}; ${haFailure.now}`,
+    next: `${haFailure.next}; then: ${next}`,
+  }
+  return { ending: { failure, exit: 4 }, hold }
+}
+
+function createDisarmWindow(context: StepContext, job: StepJob) {
+  const { session, clock, report } = context
+  const { step, haHosts } = job
+  const name = job.stages[0]?.generation ?? ''
+  const paceAllowance = Math.ceil((clock.pace ?? 1) - 1)
+  /** When the first host may rearm HA on its own, or null while no rearm is scheduled. */
+  let autoRearmAt: number | null = null
+  let latestStart = 0
+  let isDisarmRequested = false
+
+  const reportHa = (ha: 'disarmed' | 'armed-again', detail: string) =>
+    report({ kind: 'ha', ...stepEventNumbers(job), ha, detail })
+
+  /** The rearm may be scheduled on a host even if this call fails. */
+  const scheduleRearm = async (seconds: number) => {
+    autoRearmAt = clock.now() + seconds * 1000
+    await mapConcurrently(haHosts, (host) => scheduleHaRearm(session, host, { step: name, seconds }))
+  }
+
+  /** One host is enough, because the request applies to the whole cluster. */
+  const disarm = async (neededSeconds: number): Promise<string | null> => {
+    const affectedRank = (host: string) => (step.affects.includes(host) ? 1 : 0)
+    const faults: string[] = []
+    for (const host of haHosts.toSorted((a, b) => affectedRank(a) - affectedRank(b))) {
+      try {
+        const error = await requestHaDisarm(session, host, { step: name, neededSeconds })
+        isDisarmRequested = true
+        if (error === null) return null
+        faults.push(`${host}: ${error}`)
+      } catch (error) {
+        if (!(error instanceof FailureError)) throw error
+        // It is unknown whether the host processed the request. Polling the HA state will show.
+        if (!(error instanceof HostRefusal)) {
+          isDisarmRequested = true
+          return null
+        }
+        faults.push(error.failure.what)
+      }
+    }
+    return faults.join('; ')
+  }
+
+  /** Returns the hosts on which HA is still not disarmed at the timeout. */
+  const waitUntilDisarmed = async (): Promise<readonly HostHaState[]> => {
+    const deadline = clock.now() + disarmTimeoutSeconds * 1000
+    for (;;) {
+      const notDisarmed = (await readCurrentHaStates(session, haHosts)).filter(({ ha }) => ha !== 'disarmed')
+      if (notDisarmed.length === 0 || clock.now() > deadline) return notDisarmed
+      await clock.sleep(clock.maxPollIntervalMs ?? pollIntervalMs)
+    }
+  }
+
+  return {
+    isOpen: () => isDisarmRequested,
+    refuseLate() {
+      if (autoRearmAt !== null && clock.now() > latestStart)
+        throw haArmedError(
+          'step-too-long',
+          'HA was disarmed for this step too slowly: it would be armed again before the step is over',
+        )
+    },
+    async open(facts: readonly HostHaState[], why: string, seconds: number): Promise<void> {
+      if (!facts.every(({ ha, canDisarm }) => ha === 'armed' && canDisarm)) throw haArmedError('step-too-long', why)
+      latestStart = clock.now() + (leadSeconds + paceAllowance) * 1000
+      const totalSeconds = leadSeconds + paceAllowance + seconds + step.maxSeconds + trailSeconds
+      try {
+        await scheduleRearm(totalSeconds)
+      } catch (error) {
+        if (!(error instanceof FailureError)) throw error
+        throw haArmedError('ha-disarm-failed', `${why}; and HA was not disarmed for it: ${error.failure.what}`)
+      }
+      const failed = await disarm(totalSeconds - leadSeconds - paceAllowance + disarmTimeoutSeconds)
+      if (failed !== null)
+        throw haArmedError('ha-disarm-failed', `${why}; and HA could not be disarmed for it: ${failed}`)
+      const notDisarmed = await waitUntilDisarmed()
+      if (notDisarmed.length > 0) {
+        const states = notDisarmed.map(({ host, ha }) => `${ha} on ${host}`).join(', ')
+        throw haArmedError(
+          'ha-disarm-failed',
+          `${why}; and HA was told to disarm, but after ${disarmTimeoutSeconds} s is still ${states}`,
+        )
+      }
+      reportHa(
+        'disarmed',
+        `HA disarmed for this step; ${haHosts.join(', ')} arm it again by themselves in ${totalSeconds} s`,
+      )
+    },
+    /** Returns null if disarming was never requested. */
+    async close(): Promise<HaRearmResult | null> {
+      if (autoRearmAt === null) return null
+      if (!isDisarmRequested) {
+        await mapConcurrently(haHosts, (host) =>
+          cancelHaRearm(session, host, name).catch((error: unknown) => {
+            if (!(error instanceof FailureError)) throw error
+          }),
+        )
+        return null
+      }
+      const why = await rearmHa(context, name, haHosts)
+      if (why === null) {
+        reportHa('armed-again', 'HA armed again')
+        return { kind: 'armed-again' }
+      }
+      const seconds = Math.max(0, Math.ceil((autoRearmAt - clock.now()) / 1000))
+      return { kind: 'disarmed', failure: haStillDisarmedFailure(why, haHosts, `within ${seconds} s`) }
+    },
+  }
+}
+
+function haArmedError(code: FailureCode, what: string): FailureError {
+  const next = 'disarm HA first ("ha-manager crm-command disarm-ha freeze"), and arm it again afterwards'
+  return new FailureError({ code, what, where: 'gate', now: 'the step was not begun', next }, 4)
+}

@@ -1,0 +1,100 @@
+/** Rearms HA after it was disarmed for a step, and verifies that it is armed. */
+import { FailureError, type Failure } from '../../../failure.ts'
+import { mapConcurrently } from '../../map-concurrently.ts'
+import type { HostFacts } from '../../state/facts.ts'
+import type { StepContext } from '../context.ts'
+import { completeHaRearm, requestHaArm } from '../../host/client/proxmox-ha.ts'
+
+/** The HA master reads its commands every 10 s (PVE/HA/CRM.pm). */
+const rearmTimeoutSeconds = 60
+/** After HA is seen armed, how long to wait for the other hosts, which only have to cancel their scheduled rearm. */
+const cleanupTimeoutSeconds = 15
+const pollIntervalMs = 2000
+
+/**
+ * `step` is the name under which `hosts` have scheduled the rearm. Returns null if a host with quorum saw HA armed,
+ * otherwise the reason. A host whose rearm is still scheduled keeps trying on its own.
+ */
+export async function rearmHa(
+  { session, clock }: StepContext,
+  step: string,
+  hosts: readonly string[],
+): Promise<string | null> {
+  const startedAt = clock.now()
+  const remaining = new Set(hosts)
+  const faults = new Map<string, FailureError>()
+  let armedAt: number | null = null
+  const call = async (host: string, send: typeof requestHaArm): Promise<boolean> => {
+    try {
+      await send(session, host, step)
+      faults.delete(host)
+      return true
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+      faults.set(host, error)
+      return false
+    }
+  }
+  for (;;) {
+    if (armedAt !== null || (await trySequentially(hosts, (host) => call(host, requestHaArm)))) {
+      await mapConcurrently([...remaining], async (host) => {
+        if (!(await call(host, completeHaRearm))) return
+        remaining.delete(host)
+        armedAt ??= clock.now()
+      })
+    }
+    if (remaining.size === 0) return null
+    if (armedAt !== null && clock.now() > armedAt + cleanupTimeoutSeconds * 1000) return null
+    const all = [...faults.values()]
+    // Another run has taken over, and will rearm HA before anything else.
+    const isFenced = all.some(({ exit }) => exit === 5)
+    if (armedAt === null && (isFenced || clock.now() > startedAt + rearmTimeoutSeconds * 1000)) {
+      return all.map(({ failure }) => failure.what).join('; ')
+    }
+    await clock.sleep(clock.maxPollIntervalMs ?? pollIntervalMs)
+  }
+}
+
+/** The failure that a run reports if it leaves HA disarmed. */
+export function haStillDisarmedFailure(reason: string, hosts: readonly string[], when: string): Failure {
+  return {
+    code: 'ha-left-disarmed',
+    what: `HA was disarmed, and could not be armed again: ${reason}`,
+    where: hosts.join(', '),
+    now: `as long as HA is disarmed nothing is recovered and no node is fenced, in the whole cluster; ${hosts.join(', ')} will arm it by themselves, ${when}, and try every 10 s until it is armed`,
+    next: 'see with "ha-manager status" whether HA is armed; where it is not, run "ha-manager crm-command arm-ha" on a node that has quorum',
+  }
+}
+
+/**
+ * Rearms HA if a killed run left it disarmed, and returns whether that was the case. Throws a FailureError if it cannot
+ * be armed.
+ */
+export async function rearmHaAfterKilledRun(context: StepContext, facts: readonly HostFacts[]): Promise<boolean> {
+  const scheduled = facts.flatMap(({ host, rearm }) => (rearm === undefined ? [] : [{ host, ...rearm }]))
+  for (const step of new Set(scheduled.map((entry) => entry.step))) {
+    const stepEntries = scheduled.filter((entry) => entry.step === step)
+    const hosts = stepEntries.map(({ host }) => host)
+    const reason = await rearmHa(context, step, hosts)
+    if (reason !== null) {
+      const seconds = Math.max(...stepEntries.map(({ leftSeconds }) => leftSeconds))
+      throw new FailureError(haStillDisarmedFailure(reason, hosts, `within ${seconds} s`), 4)
+    }
+    for (const host of hosts)
+      context.report({
+        kind: 'recovered',
+        host,
+        detail: `HA was disarmed by an earlier run for its step ${step}: armed again`,
+      })
+  }
+  return scheduled.length > 0
+}
+
+/** Tries the hosts in order, and returns whether one succeeded. */
+async function trySequentially(
+  hosts: readonly string[],
+  attempt: (host: string) => Promise<boolean>,
+): Promise<boolean> {
+  for (const host of hosts) if (await attempt(host)) return true
+  return false
+}

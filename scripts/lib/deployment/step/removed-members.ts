@@ -1,0 +1,56 @@
+/** Tracks the members that a rollout removes from their group. */
+import type { Id, GroupMember } from '../../../../renderers/renderer.ts'
+import type { GroupView } from '../groups/group-health.ts'
+import { isPartOfMember } from '../state/intermediate-member.ts'
+import type { RolloutState } from './rollout-state.ts'
+
+export interface RemovedGroupMember extends Pick<GroupMember, 'id' | 'host'> {
+  readonly group: Id
+}
+
+/**
+ * Finds the members that are no longer in the lab and that a confirmed step has removed from their host or disconnected
+ * from another host. They can no longer be probed, directly or through their peers, although the peers' files may still
+ * list them.
+ */
+export function findRemovedMembers({ rollout, assumed, target, done }: RolloutState): readonly RemovedGroupMember[] {
+  const remaining = new Set(listMembers(target.hosts).map(memberKey))
+  const steps = rollout.waves
+    .flat()
+    .filter(({ part, writes }) => writes.every(({ host }) => done.get(host)?.has(part) === true))
+  const isShutDown = ({ id, host }: RemovedGroupMember) =>
+    steps.some(({ interrupts, part, writes }) => {
+      const hostWrites = writes.filter((write) => write.host === host)
+      // When one of several routers is removed, the part itself remains.
+      return interrupts.includes(id) && (isPartOfMember(part, id) || hostWrites.every(() => !hasPart(host, part)))
+    })
+  return listMembers(assumed).filter((member) => !remaining.has(memberKey(member)) && isShutDown(member))
+
+  function hasPart(host: string, part: string): boolean {
+    return target.hosts[host]?.parts.some(({ id }) => id === part) ?? false
+  }
+}
+
+/**
+ * Whether a group that is being removed from the lab has already ceased to work, because it has no members left or its
+ * quorum has no majority.
+ */
+export function isGroupDissolved(
+  { group: { id, kind, minimum }, members }: GroupView,
+  { target }: Pick<RolloutState, 'target'>,
+  removed: readonly RemovedGroupMember[],
+): boolean {
+  const isInTarget = Object.values(target.hosts).some(({ groups }) => groups.some((group) => group.id === id))
+  if (isInTarget) return false
+  const remaining = members.filter((member) => !removed.some((entry) => entry.group === id && entry.id === member.id))
+  return remaining.length === 0 || (kind === 'quorum' && remaining.reduce((sum, { votes }) => sum + votes, 0) < minimum)
+}
+
+function listMembers(bundles: RolloutState['assumed']): readonly RemovedGroupMember[] {
+  const groups = Object.values(bundles).flatMap((bundle) => bundle.groups)
+  return groups.flatMap(({ id: group, members }) => members.map(({ id, host }) => ({ group, id, host })))
+}
+
+function memberKey({ group, id }: RemovedGroupMember): string {
+  return `${group} ${id}`
+}

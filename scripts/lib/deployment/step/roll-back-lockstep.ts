@@ -1,0 +1,91 @@
+/**
+ * Rolls back a lockstep step: the followers are stopped, the leader rolls back, and then the followers roll back and
+ * start.
+ */
+import { FailureError } from '../../failure.ts'
+import type { LockstepPlan } from '../../rollout/rollout.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { assignLockstepRoles } from './lockstep.ts'
+import { rollBackStepHosts, readGenerationState, type HostRollbackOutcome } from './roll-back-step.ts'
+import { HostRefusal } from '../host/host-refusal.ts'
+import type { StageRequest } from '../host/client/stage.ts'
+import type { StepJob } from './job.ts'
+import type { StepContext } from './context.ts'
+import { confirmGeneration, stopGenerationUnits } from '../host/client/generation.ts'
+
+/**
+ * Returns the result for each host. If any host is unreachable, none is touched, because all timers fire together at
+ * `until`. If the leader turns out to be confirmed, the followers are confirmed too.
+ */
+export async function rollBackLockstep(
+  context: StepContext,
+  job: StepJob,
+  lockstep: LockstepPlan,
+  until: number,
+): Promise<Readonly<Record<string, HostRollbackOutcome>>> {
+  const { leader, followers } = assignLockstepRoles(job, lockstep)
+  const state = await readGenerationState(context, leader)
+  const isConfirmed = state === 'confirmed' || state === 'done'
+  const canProceed =
+    isConfirmed ||
+    (state !== null && (await mapConcurrently(followers, (stage) => stopFollowerUnits(context, stage))).every(Boolean))
+  if (!canProceed) await waitForRollbackTimers(context, until + lockstep.apartSeconds * 1000)
+  const leaderResult = await rollBackStepHosts(context, { ...job, stages: [leader] }, until)
+  const leaderState = leaderResult[leader.host]?.state
+  if (leaderState === 'reverted')
+    return { ...leaderResult, ...(await rollBackStepHosts(context, { ...job, stages: followers }, until)) }
+  const resolveFollower = leaderState === 'confirmed' ? confirmFollower : checkFollower
+  const rest = await mapConcurrently(
+    followers,
+    async (stage) => [stage.host, await resolveFollower(context, stage, leader.host)] as const,
+  )
+  return { ...leaderResult, ...Object.fromEntries(rest) }
+}
+
+/** Returns whether the host's units are stopped or it has already rolled back. */
+async function stopFollowerUnits({ session }: StepContext, stage: StageRequest): Promise<boolean> {
+  try {
+    await stopGenerationUnits(session, stage)
+    return true
+  } catch (error) {
+    if (error instanceof HostRefusal) return true
+    if (error instanceof FailureError) return false
+    throw error
+  }
+}
+
+async function waitForRollbackTimers({ clock, report }: StepContext, at: number): Promise<void> {
+  const wait = Math.max(0, at - clock.now())
+  const seconds = Math.ceil(wait / 1000)
+  const detail = `not all hosts answer, and none may go back alone; their own timers take the step back together within ${seconds} s`
+  report({ kind: 'waiting', detail })
+  await clock.sleep(wait)
+}
+
+async function confirmFollower(
+  { session }: StepContext,
+  stage: StageRequest,
+  leader: string,
+): Promise<HostRollbackOutcome> {
+  try {
+    await confirmGeneration(session, stage)
+    return { state: 'confirmed', detail: `confirmed, as ${leader} is` }
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    return undecidedFollowerResult(stage, leader)
+  }
+}
+
+async function checkFollower(context: StepContext, stage: StageRequest, leader: string): Promise<HostRollbackOutcome> {
+  const state = await readGenerationState(context, stage)
+  return state === 'reverted' ? { state, detail: 'reverted by its own timer' } : undecidedFollowerResult(stage, leader)
+}
+
+/**
+ * A follower whose units were not stopped before the leader changed keeps them running, with its new files in place.
+ */
+function undecidedFollowerResult({ host, inTurn }: StageRequest, leader: string): HostRollbackOutcome {
+  const isStopped = (inTurn?.first.length ?? 0) > 0
+  const state = isStopped ? `the units of ${host} are stopped` : `${host} keeps its new files`
+  return { state: 'unknown', detail: `${state} until it is known what ${leader} holds: the next run finds out` }
+}

@@ -1,0 +1,215 @@
+/** Rolls back a step on its hosts. The deployer requests the rollback, and unreachable hosts rely on their timers. */
+import { FailureError } from '../../failure.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import { inspectHost } from '../state/inspect.ts'
+import type { GenerationState } from '../state/facts.ts'
+import { HostRefusal } from '../host/host-refusal.ts'
+import { stuckRollbackRemedy, describeStuckHost, describeRollbackRetries } from '../state/stuck-rollback.ts'
+import { type StepJob, stepEventNumbers } from './job.ts'
+import {
+  type GenerationRef,
+  rollBackGeneration,
+  type CompletedRollback,
+  type StuckRollback,
+} from '../host/client/generation.ts'
+import type { StepContext } from './context.ts'
+
+export interface HostRollbackOutcome {
+  readonly state: 'reverted' | 'confirmed' | 'unknown'
+  /** A sentence on what is known about the host. */
+  readonly detail: string
+  /** The generation whose rollback the host keeps retrying. Absent if it is not stuck. */
+  readonly stuck?: string
+}
+
+/** How long a timer's rollback may take, including its unit actions, before the host's state counts as unknown. */
+const graceSeconds = 30
+const pollIntervalMs = 3000
+const rolledBackByTimer: HostRollbackOutcome = { state: 'reverted', detail: 'reverted by its own timer' }
+
+/**
+ * Returns the outcome for each host. `until` is when the timers fire, and an unreachable host is checked again after
+ * that.
+ */
+export async function rollBackStepHosts(
+  context: StepContext,
+  job: StepJob,
+  until: number,
+): Promise<Readonly<Record<string, HostRollbackOutcome>>> {
+  const outcomes = await mapConcurrently(job.stages, async (stage) => {
+    const { host } = stage
+    const outcome = await rollBackStepOnHost(context, stage, until)
+    context.report({ kind: 'reverted', ...stepEventNumbers(job), host, detail: outcome.detail })
+    return [host, outcome] as const
+  })
+  return Object.fromEntries(
+    outcomes.map(([host, outcome]) => [host, resolveCopyOnlyHost(job, outcomes, host, outcome)]),
+  )
+}
+
+/**
+ * A host that was armed only for its local copy counts as rolled back even if it was already confirmed, because it
+ * receives the content that the writing host restored on pmxcfs.
+ */
+function resolveCopyOnlyHost(
+  job: StepJob,
+  outcomes: readonly (readonly [string, HostRollbackOutcome])[],
+  host: string,
+  outcome: HostRollbackOutcome,
+): HostRollbackOutcome {
+  const isWriter = (name: string) => job.stages.some((stage) => stage.host === name && stage.record !== null)
+  const areWritersRolledBack = outcomes.every(([name, { state }]) => !isWriter(name) || state === 'reverted')
+  if (outcome.state !== 'confirmed' || isWriter(host) || !areWritersRolledBack) return outcome
+  return { state: 'reverted', detail: 'it has what was put back on pmxcfs' }
+}
+
+/** `until` is when the host's rollback timer fires. */
+export async function rollBackStepOnHost(
+  context: StepContext,
+  stage: GenerationRef,
+  until: number,
+): Promise<HostRollbackOutcome> {
+  const { clock, report, session } = context
+  const { host } = stage
+  const response = await requestRollback(context, stage)
+  if (response !== null) return response.state === 'stuck' ? waitForHostRetries(context, stage, response.why) : response
+  const wait = Math.max(0, until - clock.now())
+  const deadline = clock.now() + wait + graceSeconds * 1000
+  const seconds = Math.ceil(wait / 1000)
+  report({
+    kind: 'waiting',
+    detail: `${host} does not answer; its own timer takes the step back within ${seconds} s, and it is asked again then, for ${graceSeconds} s`,
+  })
+  await clock.sleep(wait)
+  let state: GenerationState | null = null
+  while (clock.now() < deadline) {
+    await clock.sleep(pollIntervalMs)
+    session.reconnect(host)
+    state = await readGenerationState(context, stage)
+    if (state !== null && state !== 'reverting') {
+      // Asks even if the host has already rolled back, because the response lists what could not be restored.
+      const retry = await requestRollback(context, stage)
+      if (retry !== null && retry.state !== 'stuck') return retry
+      return state === 'reverted' ? rolledBackByTimer : unknownOutcome(host, state)
+    }
+  }
+  // The host is reachable again but its rollback has not finished, so ask what remains.
+  const last = state === 'reverting' ? await requestRollback(context, stage) : null
+  if (last === null) return unknownOutcome(host, state)
+  return last.state === 'stuck' ? stuckOutcome(stage, last.why) : last
+}
+
+/** Waits while the host retries on its own. The obstacle, such as another ifreload or a lost quorum, may clear soon. */
+async function waitForHostRetries(
+  context: StepContext,
+  stage: GenerationRef,
+  stuck: StuckRollback,
+): Promise<HostRollbackOutcome> {
+  const { clock, report } = context
+  const { host } = stage
+  const deadline = clock.now() + graceSeconds * 1000
+  const detail = `${host} cannot take the step back yet: ${stuck.problem}; ${describeRollbackRetries(host, stuck)}`
+  report({ kind: 'waiting', detail })
+  let isRolledBack = false
+  while (!isRolledBack && clock.now() < deadline) {
+    await clock.sleep(pollIntervalMs)
+    isRolledBack = (await readGenerationState(context, stage)) === 'reverted'
+  }
+  // The host may stop retrying only after a later login, because it might need the rollback to become reachable.
+  const last = (await requestRollback(context, stage)) ?? (isRolledBack ? rolledBackByTimer : null)
+  if (last?.state === 'reverted' && isRolledBack) return { ...last, detail: `${last.detail}, not at the first try` }
+  if (last !== null && last.state !== 'stuck') return last
+  return stuckOutcome(stage, last?.why ?? stuck)
+}
+
+function stuckOutcome({ host, generation }: GenerationRef, why: StuckRollback): HostRollbackOutcome {
+  return {
+    state: 'unknown',
+    stuck: generation,
+    detail: `cannot be taken back yet: ${why.problem}; ${describeStuckHost(why)}; ${describeRollbackRetries(host, why)}. ${stuckRollbackRemedy(host, why)}`,
+  }
+}
+
+/** A rollback that the host could not complete. */
+interface StuckResponse {
+  readonly state: 'stuck'
+  readonly why: StuckRollback
+}
+
+/** Returns null if the host is unreachable. */
+async function requestRollback(
+  context: StepContext,
+  stage: GenerationRef,
+): Promise<HostRollbackOutcome | StuckResponse | null> {
+  const { host } = stage
+  for (let attempt = 0; attempt < 2; attempt += 1) {
+    try {
+      const result = await rollBackGeneration(context.session, stage)
+      if (result.kind === 'stuck') return { state: 'stuck', why: result }
+      const exceptions = describeIncompleteRollback(host, result)
+      if (exceptions !== null) return { state: 'unknown', detail: `reverted, but for ${exceptions}` }
+      return result.wasAlreadyDone ? rolledBackByTimer : { state: 'reverted', detail: 'reverted by the deployer' }
+    } catch (error) {
+      if (error instanceof HostRefusal) return outcomeFromGenerationState(context, stage, error)
+      if (!(error instanceof FailureError)) throw error
+      context.session.reconnect(host)
+    }
+  }
+  return null
+}
+
+/** Describes what a rollback could not restore on a host. Returns null if it restored everything. */
+export function describeIncompleteRollback(host: string, rollback: CompletedRollback): string | null {
+  const { conflictingFiles: conflicting, unrestorableFiles: unrestorable } = rollback
+  const texts = [
+    ...(conflicting.length === 0
+      ? []
+      : [
+          `our entries in ${conflicting.join(', ')}: somebody else wrote there at the same time, and it was left as it is`,
+        ]),
+    ...(unrestorable.length === 0
+      ? []
+      : [
+          `${unrestorable.join(', ')}: the copy of what stood there is damaged, and the new ${unrestorable.length === 1 ? 'file stays' : 'files stay'} in place until a deployment writes ${unrestorable.length === 1 ? 'it' : 'them'} anew, with ${unrestorable.map((path) => `--override ${host}:${path}`).join(' ')}`,
+        ]),
+  ]
+  return texts.length === 0 ? null : texts.join('; ')
+}
+
+/** The host refused the rollback request, so the state of its generation determines the outcome. */
+async function outcomeFromGenerationState(
+  context: StepContext,
+  stage: GenerationRef,
+  refusal: FailureError,
+): Promise<HostRollbackOutcome | StuckResponse> {
+  const state = await readGenerationState(context, stage)
+  if (state === 'staged' || state === 'open') return { state: 'reverted', detail: 'nothing was put in place' }
+  if (state === 'confirmed' || state === 'done')
+    return { state: 'confirmed', detail: 'confirmed before it could be taken back' }
+  if (state === 'reverted') return rolledBackByTimer
+  if (state === 'reverting')
+    return { state: 'stuck', why: { problem: refusal.failure.what, on: 'files', retrySeconds: 10 } }
+  return { state: 'unknown', detail: refusal.failure.what }
+}
+
+/** Returns null if the host is unreachable. */
+export async function readGenerationState(
+  { session }: StepContext,
+  { host, generation }: GenerationRef,
+): Promise<GenerationState | null> {
+  try {
+    const facts = await inspectHost(host, session)
+    return facts.generations.find(({ name }) => name === generation)?.state ?? 'open'
+  } catch (error) {
+    if (error instanceof FailureError) return null
+    throw error
+  }
+}
+
+function unknownOutcome(host: string, state: GenerationState | null): HostRollbackOutcome {
+  const detail =
+    state === null
+      ? 'does not answer; it takes the step back by itself, at the latest when it boots'
+      : `the step is ${state} there`
+  return { state: 'unknown', detail: `${host} ${detail}` }
+}

@@ -1,0 +1,92 @@
+/** The state of one pass through a rollout, either forward or as a rollback. */
+import type { MergedStep } from '../../rollout/steps/merge-steps.ts'
+import type { Rollout, Step } from '../../rollout/rollout.ts'
+import type { StepStrand } from '../../rollout/ordering/strands.ts'
+import type { PveReadBackCheck } from '../proxmox-cluster/config/api-read-back.ts'
+import type { ClusterMembershipPlan } from '../proxmox-cluster/plan-membership.ts'
+import type { PerHost, Id } from '../../../../renderers/shared/model/lab.ts'
+import type { Bundle, Rendering, SshRoute } from '../../bundle/rendering.ts'
+import type { RunningPartsByHost } from '../state/running-parts.ts'
+import type { SecretSource } from '../../bundle/fill-placeholders.ts'
+import type { FileSerial, DesiredFile } from '../state/desired-file.ts'
+import type { HostFacts } from '../state/facts.ts'
+import type { RolloutPosition } from '../groups/group-health.ts'
+import type { SharedFileWrite } from './files/concurrent-writes.ts'
+import { isPartOfMember } from '../state/intermediate-member.ts'
+
+export interface RolloutState {
+  readonly rollout: Rollout
+  /** The same steps, split into independent ordered sequences. A slow step in one strand does not delay the others. */
+  readonly strands: readonly StepStrand[]
+  /**
+   * The Proxmox VE cluster that nodes must join before shared files are written, or null if they are already members.
+   */
+  readonly formation: ClusterMembershipPlan | null
+  readonly before: PerHost<Bundle>
+  /**
+   * `before`, plus the services running on adopted hosts and the files of lost hosts. It determines which members are
+   * probed for group health.
+   */
+  readonly assumed: PerHost<Bundle>
+  /** The SSH routes at the last deployed commit, including those of guests without files. */
+  readonly formerWays?: PerHost<SshRoute>
+  readonly running: RunningPartsByHost
+  readonly target: Rendering
+  readonly secrets: SecretSource
+  /** The serial numbers that are currently live, by id. */
+  readonly serials: Readonly<Record<Id, number>>
+  /** The files that contain a serial number, by path. */
+  readonly serialPaths: Readonly<Record<string, FileSerial>>
+  /** Each host's facts from before this pass. */
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** The files that are already correct and only need to be recorded, by host. */
+  readonly kept: Readonly<Record<string, readonly DesiredFile[]>>
+  readonly lost: ReadonlySet<string>
+  /**
+   * In a rollback, the location on the host of each file's previous version, by "host:path". Null in a forward rollout.
+   */
+  readonly rollbackSources: ReadonlyMap<string, string> | null
+  /** In a rollback, what the confirmed steps wrote to shared files, in order. */
+  readonly sharedWrites?: readonly SharedFileWrite[]
+  /** The checks to run through Proxmox VE's API after a step has written one of its files. */
+  readonly readBacks?: readonly PveReadBackCheck[]
+  readonly commit: string | null
+  readonly done: ConfirmedParts
+  /** The deployment's timestamp, in ISO 8601. */
+  readonly at: string
+}
+
+/** The parts whose step is confirmed, by host. */
+export type ConfirmedParts = ReadonlyMap<string, ReadonlySet<string>>
+
+export function withStepConfirmed(
+  state: RolloutState,
+  { writes, parts }: Pick<MergedStep, 'writes' | 'parts'>,
+): RolloutState {
+  const done = new Map(state.done)
+  for (const { host } of writes) done.set(host, new Set([...(done.get(host) ?? []), ...parts]))
+  return { ...state, done }
+}
+
+export function currentRolloutPosition(state: RolloutState): RolloutPosition {
+  const { done } = state
+  const changed = changedPartsByHost(state.rollout)
+  const isDone = ({ writes, part }: Step) => writes.every(({ host }) => done.get(host)?.has(part) === true)
+  const completed = new Set(state.rollout.waves.flat().flatMap((step) => (isDone(step) ? step.completes : [])))
+  return {
+    before: state.assumed,
+    after: state.target.hosts,
+    isUpdated: (host) => [...(changed.get(host) ?? [])].every((part) => done.get(host)?.has(part) === true),
+    isTouched: (host) => (done.get(host)?.size ?? 0) > 0,
+    hasBegun: ({ id, host }) => [...(done.get(host) ?? [])].some((part) => isPartOfMember(part, id)),
+    isCompleted: (group) => completed.has(group),
+  }
+}
+
+export function changedPartsByHost(rollout: Rollout): ReadonlyMap<string, ReadonlySet<string>> {
+  const parts = new Map<string, Set<string>>()
+  for (const step of rollout.waves.flat()) {
+    for (const { host } of step.writes) parts.set(host, (parts.get(host) ?? new Set()).add(step.part))
+  }
+  return parts
+}

@@ -1,0 +1,158 @@
+/** Verifies SSH access with new connections before and after a step that affects how a host is reached. */
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import type { Bundle } from '../../bundle/rendering.ts'
+import { type SshEndpoint, filterEndpoints, routeEndpoints, formatEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { FailureError } from '../../failure.ts'
+import type { FailureCode } from '../../failure-codes.ts'
+import type { SshAccessChange } from '../../rollout/safety/ssh-access.ts'
+import type { Rollout, Step } from '../../rollout/rollout.ts'
+import { mapConcurrently } from '../map-concurrently.ts'
+import type { Session } from '../host/session.ts'
+import { HostKeyError } from '../ssh/connect-errors.ts'
+import type { StepContext } from './context.ts'
+
+/** The endpoints at which each host must accept the deployer after the step. */
+export type RequiredSshEndpoints = readonly { readonly host: string; readonly entries: readonly SshEndpoint[] }[]
+
+/** How long a new address or a restarted daemon may take to respond. */
+const loginTimeoutMs = 10_000
+const retryIntervalMs = 1000
+
+/**
+ * Returns the endpoints that must work after the step: those that work now and are kept, and those that the step opens.
+ * Throws a FailureError if the step would leave no working endpoint, or if the host key at a new endpoint cannot be
+ * verified.
+ */
+export async function endpointsToVerify(session: Session, { ways }: Pick<Step, 'ways'>): Promise<RequiredSshEndpoints> {
+  return mapConcurrently(ways, async (change) => {
+    const { host, keeps, opens, closes } = change
+    const results = await testLogins(session, host, [...keeps, ...opens, ...closes])
+    refuseHostKeyErrors(host, results, opens)
+    const working = [...results].filter(([, failure]) => failure === null).map(([endpoint]) => endpoint)
+    const remaining = filterEndpoints(keeps, 'also', working)
+    if (keeps.length > 0 && remaining.length === 0)
+      throw sshAccessError(
+        'ssh-lockout',
+        host,
+        `${describeLoginFailure(host, keeps, results)}, which is all that the step would leave`,
+        `see why ${host} does not answer there, and run again`,
+      )
+    return { host, entries: [...remaining, ...testableNewEndpoints(change, working)] }
+  })
+}
+
+/**
+ * Returns a message for each host that rejects the deployer at a required endpoint. Retries for a while, but not past
+ * `until`.
+ */
+export async function unreachableEndpoints(
+  { session, clock }: StepContext,
+  required: RequiredSshEndpoints,
+  until: number,
+): Promise<readonly string[]> {
+  const deadline = Math.min(until, clock.now() + loginTimeoutMs)
+  const problems = await mapConcurrently(required, async ({ host, entries }) => {
+    let results = await testLogins(session, host, entries)
+    while (failedEndpoints(results).length > 0 && clock.now() < deadline) {
+      await clock.sleep(retryIntervalMs)
+      results = new Map([...results, ...(await testLogins(session, host, failedEndpoints(results)))])
+    }
+    const closed = failedEndpoints(results)
+    return closed.length === 0 ? [] : [describeLoginFailure(host, closed, results)]
+  })
+  return problems.flat()
+}
+
+/**
+ * Throws a FailureError for the first endpoint that a later step opens and whose host key could not be verified. The
+ * pinned keys alone show this, so no step starts until it is fixed.
+ */
+export async function refuseUnpinnedEndpoints(session: Session, { waves }: Rollout): Promise<void> {
+  const opening = waves.flat().flatMap(({ ways }) => ways.filter(({ opens }) => opens.length > 0))
+  await mapConcurrently(opening, async ({ host, opens }) =>
+    refuseHostKeyErrors(host, await testLogins(session, host, opens), opens),
+  )
+}
+
+function refuseHostKeyErrors(host: string, results: LoginResults, entries: readonly SshEndpoint[]): void {
+  const unpinned = entries.map((endpoint) => results.get(endpoint)).find((failure) => failure instanceof HostKeyError)
+  if (unpinned !== undefined)
+    throw sshAccessError(unpinned.failure.code, host, unpinned.failure.what, unpinned.failure.next)
+}
+
+/**
+ * Checks the hosts whose SSH route changes in the lab without a step that sets it up. Their new endpoints must already
+ * work. Throws a FailureError before any change if one does not.
+ */
+export async function refuseUnreachableNewEndpoints(
+  session: Session,
+  rollout: Rollout,
+  before: PerHost<Bundle>,
+  after: PerHost<Bundle>,
+): Promise<void> {
+  const handledByStep = new Set(rollout.waves.flat().flatMap(({ ways }) => ways.map(({ host }) => host)))
+  const changed = Object.values(after).flatMap(({ host, way }): Step['ways'] => {
+    const old = before[host]?.way
+    // The addresses of a guest that quorate created are set by its node, in a step of this rollout.
+    if (old === undefined || handledByStep.has(host) || way.guest !== undefined) return []
+    const [nextEndpoints, oldEndpoints] = [routeEndpoints(way), routeEndpoints(old)]
+    const opens = filterEndpoints(nextEndpoints, 'not', oldEndpoints)
+    if (opens.length === 0) return []
+    return [
+      {
+        host,
+        keeps: filterEndpoints(nextEndpoints, 'also', oldEndpoints),
+        opens,
+        closes: filterEndpoints(oldEndpoints, 'not', nextEndpoints),
+        carriers: [],
+      },
+    ]
+  })
+  await mapConcurrently(changed, async (way) => {
+    const results = await testLogins(session, way.host, [...way.keeps, ...way.opens, ...way.closes])
+    const working = [...results].filter(([, failure]) => failure === null).map(([endpoint]) => endpoint)
+    const wanted = testableNewEndpoints(way, working)
+    const closed = wanted.filter((endpoint) => results.get(endpoint) !== null)
+    if (closed.length === 0) return
+    const next = `no step of this rollout makes ${way.host} answer there: let it do so first (sshd, firewall and interfaces), beside the old way, or put the old way back into the definition`
+    throw sshAccessError('ssh-lockout', way.host, describeLoginFailure(way.host, closed, results), next)
+  })
+}
+
+type LoginResults = ReadonlyMap<SshEndpoint, FailureError | null>
+
+async function testLogins(session: Session, host: string, entries: readonly SshEndpoint[]): Promise<LoginResults> {
+  return new Map(
+    await mapConcurrently(entries, async (endpoint) => [endpoint, await session.testLogin(host, endpoint)] as const),
+  )
+}
+
+function failedEndpoints(results: LoginResults): readonly SshEndpoint[] {
+  return [...results].filter(([, failure]) => failure !== null).map(([endpoint]) => endpoint)
+}
+
+/**
+ * The new endpoints in the address families that are known to work from this machine, which may have no IPv6. Returns
+ * all new endpoints if nothing else would remain.
+ */
+function testableNewEndpoints(
+  { opens, keeps }: SshAccessChange,
+  working: readonly SshEndpoint[],
+): readonly SshEndpoint[] {
+  const families = new Set(working.map(addressFamily))
+  const testable = opens.filter((endpoint) => families.has(addressFamily(endpoint)))
+  return testable.length === 0 && filterEndpoints(keeps, 'also', working).length === 0 ? opens : testable
+}
+
+function addressFamily({ address }: SshEndpoint): 4 | 6 {
+  return address.includes(':') ? 6 : 4
+}
+
+function describeLoginFailure(host: string, entries: readonly SshEndpoint[], results: LoginResults): string {
+  const reasons = entries.map((endpoint) => results.get(endpoint)?.failure.what ?? '')
+  return `${host} does not let the deployer in at ${formatEndpoints(entries)} (${[...new Set(reasons)].join('; ')})`
+}
+
+function sshAccessError(code: FailureCode, host: string, what: string, next: string): FailureError {
+  return new FailureError({ code, what, where: host, now: 'nothing was changed for it', next }, 4)
+}

@@ -1,0 +1,69 @@
+/** Splits a flow into its clients and the destination addresses that each client uses. Pure. */
+import type { LabAddress, LabTraffic, ServiceFlow } from '../../../bundle/lab-traffic.ts'
+import { groupByKey } from '../../../rollout/group-by-key.ts'
+import { canonicalAddressKey, isWithinSubnet } from '../address-and-port-ranges.ts'
+
+/** A client of a flow: a host of the lab with its addresses, a subnet, or anywhere. */
+export interface FlowClient {
+  readonly kind: 'host' | 'subnet' | 'anywhere'
+  /** The host's name, the subnet, or "anywhere". */
+  readonly name: string
+  readonly sources: readonly FlowSourceAddress[]
+}
+
+export interface FlowSourceAddress {
+  /** An address or a subnet. */
+  readonly text: string
+  /** The lab's entry for the address, if it has one. */
+  readonly address: LabAddress | null
+}
+
+export interface FlowPathResolver {
+  listClients(flow: ServiceFlow): readonly FlowClient[]
+  /** Returns the addresses at which a source may reach a host. At least one of them must be reachable. */
+  listDestinations(flow: ServiceFlow, source: FlowSourceAddress, host: string): readonly LabAddress[]
+}
+
+export function createFlowPathResolver({ addresses, networks }: LabTraffic): FlowPathResolver {
+  const byKey = new Map(addresses.map((address) => [canonicalAddressKey(address.ip), address]))
+  const byHost = groupByKey(addresses, ({ host }) => host)
+  return {
+    listClients({ from }) {
+      if (from === null)
+        return [
+          {
+            kind: 'anywhere',
+            name: 'anywhere',
+            sources: ['0.0.0.0/0', '::/0'].map((text) => ({ text, address: null })),
+          },
+        ]
+      const all = [...new Set(from)].map((text) => ({
+        text,
+        address: text.includes('/') ? null : (byKey.get(canonicalAddressKey(text)) ?? null),
+      }))
+      // Skip virtual IPs, which flows list only because the kernel may choose one as the source address.
+      const fixed = all.filter(({ address }) => address?.host !== null)
+      return Array.from(
+        groupByKey(fixed.length > 0 ? fixed : all, ({ text, address }) => address?.host ?? text),
+        ([name, sources]) => ({
+          kind: typeof sources[0]?.address?.host === 'string' ? 'host' : 'subnet',
+          name,
+          sources,
+        }),
+      )
+    },
+    listDestinations({ network }, { text, address }, host) {
+      const hostAddresses = (byHost.get(host) ?? []).filter(({ ip }) => ip.includes(':') === text.includes(':'))
+      const isNear = (each: LabAddress): boolean =>
+        each.network === address?.network ||
+        (networks[each.network] ?? []).some((subnet) => isWithinSubnet(text, subnet))
+      const near = hostAddresses.filter(network === null ? isNear : (each) => each.network === network)
+      return (near.length > 0 || network !== null ? near : hostAddresses).flatMap((each) => [
+        each,
+        ...(byHost.get(null) ?? [])
+          .filter((virtual) => virtual.network === each.network && virtual.ip.includes(':') === text.includes(':'))
+          .map(({ ip }) => ({ ...each, ip })),
+      ])
+    },
+  }
+}

@@ -1,0 +1,81 @@
+/** Determines whether dropped traffic is new in this run or was already part of the lab. Pure. */
+import type { Renderer } from '../../../../../renderers/renderer.ts'
+import type { ServiceFlow } from '../../../bundle/lab-traffic.ts'
+import type { RolloutState } from '../../step/rollout-state.ts'
+import { settingNumbersAndAddresses } from '../deployed-flows.ts'
+import { bundlePacketFilter } from '../filter-changes.ts'
+import { matchingAcceptRules } from '../filter-rules.ts'
+import { containsPorts, isWithinSubnet, toPortRange } from '../address-and-port-ranges.ts'
+import type { FlowDrop } from './dropped-flows.ts'
+
+/** `deployedFlows` are the flows of the commits that are deployed on the hosts, or null if they are unknown. */
+export function createNewTrafficPredicate(
+  state: RolloutState,
+  renderers: readonly Renderer[],
+  deployedFlows: readonly ServiceFlow[] | null,
+): (drop: FlowDrop) => boolean {
+  const predicates = new Map<string, (drop: FlowDrop) => boolean>()
+  for (const renderer of renderers) {
+    if (state.rollout.waves.flat().some(({ service }) => service === renderer.service)) {
+      predicates.set(renderer.service, createServicePredicate(state, renderer, deployedFlows))
+    }
+  }
+  return (drop) => predicates.get(drop.flow.service)?.(drop) ?? false
+}
+
+function createServicePredicate(
+  state: RolloutState,
+  renderer: Renderer,
+  deployedFlows: readonly ServiceFlow[] | null,
+): (drop: FlowDrop) => boolean {
+  const { service } = renderer
+  const steps = state.rollout.waves.flat().filter((step) => step.service === service)
+  const written = new Set(steps.flatMap(({ writes }) => writes.map(({ host }) => host)))
+  // Includes hosts that ran the service before quorate managed them.
+  const members = new Set(
+    Object.values(state.assumed)
+      .filter(({ parts }) => parts.some((part) => part.service === service))
+      .map(({ host }) => host),
+  )
+  const isNewMember = (host: string): boolean => written.has(host) && !members.has(host)
+  const [before, after] = [state.before, state.target.hosts].map((hosts) =>
+    settingNumbersAndAddresses(Object.values(hosts), service),
+  )
+  return (drop) => {
+    const { to, client, source, destination, protocol, ports } = drop
+    if (renderer.packetFilter !== undefined) {
+      const filter = bundlePacketFilter(state.before[to], renderer)
+      if (filter === null || !written.has(to)) return isNewMember(to)
+      const from = client.kind === 'anywhere' ? null : source.text
+      if (ports !== null)
+        return matchingAcceptRules(filter.rules, { protocol, source: from, ports, interfaces: null }).length === 0
+    } else if (members.size === 0 || isNewMember(to) || (client.kind === 'host' && isNewMember(client.name)))
+      return true
+    if (deployedFlows !== null) return !deployedFlows.some((flow) => includesDrop(flow, drop))
+    // Without the deployed commit, traffic counts as new if its port or address is new in the service's settings.
+    const values = [...firstPorts(drop), source.text.replace(/\/.*/, ''), destination]
+    return (
+      before !== null &&
+      before !== undefined &&
+      values.some((value) => after?.has(value) === true && !before.has(value))
+    )
+  }
+}
+
+function includesDrop(flow: ServiceFlow, { to, source, protocol, ports }: FlowDrop): boolean {
+  return (
+    flow.to.includes(to) &&
+    (flow.from === null || flow.from.some((from) => isWithinSubnet(source.text, from))) &&
+    flow.traffic.some(
+      (each) => each.protocol === protocol && (ports === null || ('ports' in each && containsPorts(each.ports, ports))),
+    )
+  )
+}
+
+/** Returns the first port of each range of the flow that contains the dropped ports. */
+function firstPorts({ flow, ports }: FlowDrop): readonly string[] {
+  return flow.traffic
+    .flatMap((traffic) => ('ports' in traffic ? traffic.ports : []))
+    .filter((range) => ports !== null && containsPorts([range], ports))
+    .map((range) => String(toPortRange(range)[0]))
+}

@@ -1,0 +1,42 @@
+/** Edits the text of a known_hosts file. Unrelated lines are preserved byte for byte. */
+import { matchesHostPatterns, parseKnownHostsLine, sshKeyType } from '../ssh/known-hosts.ts'
+
+/** A host's key at one endpoint. `place` is formatted by `knownHostsName`. */
+export interface HostKeyPin {
+  readonly host: string
+  readonly place: string
+  readonly key: Buffer
+}
+
+/** Appends a line for each pin. The host's name follows the key as a comment, which OpenSSH ignores. */
+export function addPins(text: string, pins: readonly HostKeyPin[]): string {
+  if (pins.length === 0) return text
+  const lineEnding = text.includes('\r\n') ? '\r\n' : '\n'
+  const lines = pins.map(
+    ({ host, place, key }) => `${place} ${sshKeyType(key)} ${key.toString('base64')} ${host}${lineEnding}`,
+  )
+  return `${text}${text === '' || text.endsWith('\n') ? '' : lineEnding}${lines.join('')}`
+}
+
+/**
+ * A line that also covers other endpoints is kept for those. Throws if the endpoint is matched by a wildcard, because
+ * the pattern may cover unknown hosts too.
+ */
+export function removePins(text: string, pins: readonly HostKeyPin[]): string {
+  return text
+    .split(/(?<=\n)/)
+    .map((line, index) => pins.reduce((remaining, pin) => removePin(remaining, index + 1, pin), line))
+    .join('')
+}
+
+function removePin(text: string, number: number, { place, key }: HostKeyPin): string {
+  const [line] = parseKnownHostsLine(text, number)
+  if (line === undefined || line.marker !== null || !line.key.equals(key) || !matchesHostPatterns(line.patterns, place))
+    return text
+  const others = line.patterns.filter((pattern) => !matchesHostPatterns([pattern], place))
+  const matching = line.patterns.filter((pattern) => matchesHostPatterns([pattern], place))
+  if (matching.some((pattern) => /[*?]/.test(pattern))) {
+    throw new Error(`known_hosts line ${number} pins the old key for ${place} by the pattern "${matching.join(',')}"`)
+  }
+  return others.length === 0 ? '' : text.replace(line.patterns.join(','), () => others.join(','))
+}

@@ -1,0 +1,34 @@
+/** Looks up a host's keys in the user's own known_hosts. */
+import { FailureError } from '../../failure.ts'
+import { sshKeyFingerprint, knownHostsName, type KnownHosts } from '../ssh/known-hosts.ts'
+import type { KeyScanResult } from '../ssh/key-scan.ts'
+
+/**
+ * Returns the fingerprints of the presented keys that the file pins for one of the host's endpoints or for its name.
+ * Throws a FailureError (exit 4) if the file pins a different key than the one an endpoint presents.
+ */
+export function findAlreadyTrustedKeys(
+  host: string,
+  scans: readonly KeyScanResult[],
+  { known, file }: { readonly known: KnownHosts; readonly file: string },
+): readonly string[] {
+  const found = scans.flatMap(({ entry: { address, port }, keys }) => {
+    const pinned = known.keysFor(address, port)
+    const trusted = keys.filter(
+      (key) => pinned.judge(key) === 'known' || known.keysFor(host, port).judge(key) === 'known',
+    )
+    if (keys.length > 0 && trusted.length === 0 && pinned.keys.length > 0)
+      throw keyMismatchError(host, knownHostsName(address, port), keys, file)
+    return trusted.map(sshKeyFingerprint)
+  })
+  return [...new Set(found)]
+}
+
+function keyMismatchError(host: string, endpoint: string, presented: readonly Buffer[], file: string): FailureError {
+  const what = `${file} has another key for ${host} (${endpoint}) than it shows now, which is ${presented.map(sshKeyFingerprint).join(', ')}: it was installed anew, or somebody stands in between`
+  const next = `compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of ${host}, and name what it prints: quorate trust ${host}=SHA256:…`
+  return new FailureError(
+    { code: 'host-key-changed', what, where: host, now: 'nothing was pinned for any host', next },
+    4,
+  )
+}

@@ -1,0 +1,252 @@
+/** Moves guests off a node before its update, and returns them afterwards. Every operation is idempotent. */
+import {
+  queryPveApi,
+  bandwidthLimitArgs,
+  listClusterGuests,
+  querySpareMemoryBytes,
+  apiValueToString,
+  type ClusterGuest,
+  type PveApiRow,
+} from '../proxmox-cluster/pvesh-api.ts'
+import { requireCommandSuccess } from '../host/command-runner.ts'
+import { waitUntilUnblocked } from '../host/wait-until-clear.ts'
+import { waitOrAbortUpkeep, upkeepAbortedError } from './health-gates.ts'
+import { describeFailedGuestTasks, waitForKnownGuestStatus } from './guest-status.ts'
+import type { UnfinishedHostUpdate } from './upkeep-note.ts'
+import type { UpkeepRequest } from './request.ts'
+import { hostRunsProxmox } from './survey-updates.ts'
+
+const migrationTimeoutSeconds = 3600
+
+/** Waits until no guest on the node is being backed up or migrated, and returns the running guests. */
+export async function listGuestsToDrain(
+  request: UpkeepRequest,
+  node: string,
+): Promise<Pick<UnfinishedHostUpdate, 'guests' | 'managed'>> {
+  const isBusy = ({ lock, ha }: ClusterGuest) =>
+    !['', 'suspended'].includes(lock) || !['', 'started', 'stopped', 'disabled'].includes(ha)
+  await waitUntilNoGuestMatches(
+    request,
+    node,
+    `guests of ${node} are locked, moving or in error`,
+    600,
+    (guest) => guest.node === node && isBusy(guest),
+  )
+  await waitForKnownGuestStatus(request, node)
+  const running = (await listClusterGuests(request.commands, node)).filter(
+    (guest) => guest.node === node && guest.isRunning,
+  )
+  const ids = (isManaged: boolean) => running.filter(({ ha }) => (ha !== '') === isManaged).map(({ vmid }) => vmid)
+  const [{ bwlimit = '' } = {}] = await queryPveApi(request.commands, node, '/cluster/options')
+  if (ids(true).length > 0 && !/default|migration/.test(JSON.stringify(bwlimit))) {
+    const next =
+      'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, with the MB/s that the line can spare, and run again'
+    throw upkeepAbortedError(
+      'quorum-at-risk',
+      `HA would move the guests of ${node} at full speed, which can cost the quorum`,
+      next,
+    )
+  }
+  await waitForReplication(request, node, ids(true))
+  return { managed: ids(true), guests: ids(false) }
+}
+
+/**
+ * HA migrates a guest regardless of the state of its replicas. Without a healthy replica, the migration copies all
+ * disks or fails.
+ */
+async function waitForReplication(request: UpkeepRequest, node: string, managed: readonly number[]): Promise<void> {
+  if (managed.length === 0) return
+  await waitOrAbortUpkeep(request, `the HA guests of ${node} cannot be moved`, 600, async () => {
+    const jobs = await queryPveApi(request.commands, node, `/nodes/${node}/replication`)
+    const unhealthyJobs = jobs.filter(
+      (job) => managed.includes(Number(job['guest'])) && isActiveJob(job) && !hasReplica(job),
+    )
+    const ids = unhealthyJobs.map((job) => apiValueToString(job['id'])).join(', ')
+    return unhealthyJobs.length === 0
+      ? null
+      : `replication has failed or never run; see ${ids} in "pvesr status" on ${node}`
+  })
+}
+
+function isActiveJob(job: PveApiRow): boolean {
+  return Number(job['disable']) !== 1 && job['remove_job'] === undefined
+}
+
+function hasReplica(job: PveApiRow): boolean {
+  return Number(job['last_sync']) > 0 && Number(job['fail_count']) === 0
+}
+
+/**
+ * Must run before the packages are updated, because a node with HA guests is fenced if its VPN or corosync does not
+ * come back.
+ */
+export async function enterHaMaintenance(
+  request: UpkeepRequest,
+  node: string,
+  { managed }: UnfinishedHostUpdate,
+): Promise<void> {
+  if (managed.length === 0) return
+  request.reportProgress(node, `HA moves ${managed.join(', ')} away`)
+  await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'enable', node)
+  const what = `HA has not moved all guests off ${node} ("ha-manager set ID --state stopped" for one that may run nowhere else)`
+  await waitUntilNoGuestMatches(
+    request,
+    node,
+    what,
+    migrationTimeoutSeconds,
+    (guest) => managed.includes(guest.vmid) && shouldRun(guest) && (guest.node === node || !isSettled(guest)),
+  )
+}
+
+/**
+ * Runs before a reboot. Migrates each guest to a node that has its replica and enough memory. The other guests are shut
+ * down in their configured order, never by force.
+ */
+export async function drainNode(request: UpkeepRequest, node: string, { guests }: UnfinishedHostUpdate): Promise<void> {
+  const isStillRunningHere = (guest: ClusterGuest) =>
+    guest.node === node && guest.isRunning && guests.includes(guest.vmid)
+  const toShutDown: number[] = []
+  await waitForKnownGuestStatus(request, node)
+  for (const guest of (await listClusterGuests(request.commands, node)).filter(isStillRunningHere)) {
+    const to = await findMigrationTarget(request, guest)
+    if (to === null) toShutDown.push(guest.vmid)
+    else await migrate(request, guest, to)
+  }
+  if (toShutDown.length > 0) {
+    request.reportProgress(node, `shuts down ${toShutDown.join(', ')}`)
+    await runOnNode(
+      request,
+      node,
+      'pvesh',
+      'create',
+      `/nodes/${node}/stopall`,
+      '--force-stop',
+      '0',
+      '--vms',
+      toShutDown.join(','),
+    )
+  }
+  await waitUntilNoGuestMatches(request, node, `guests still run on ${node}`, 60, isStillRunningHere)
+}
+
+/** Starts the guests and migrates them back. At boot, Proxmox VE starts only the guests with "onboot". */
+export async function returnGuestsToNode(
+  request: UpkeepRequest,
+  node: string,
+  { guests, managed }: UnfinishedHostUpdate,
+): Promise<void> {
+  const { commands } = request
+  const nodeGuests = (await listClusterGuests(commands, node)).filter(({ vmid }) => guests.includes(vmid))
+  const stoppedVmids = nodeGuests.filter((guest) => guest.node === node && !guest.isRunning).map(({ vmid }) => vmid)
+  if (stoppedVmids.length > 0)
+    await runOnNode(
+      request,
+      node,
+      'pvesh',
+      'create',
+      `/nodes/${node}/startall`,
+      '--force',
+      '1',
+      '--vms',
+      stoppedVmids.join(','),
+    )
+  for (const guest of nodeGuests)
+    if (guest.node !== node && isAvailableNode(request, guest.node)) await migrate(request, guest, node)
+  if (managed.length > 0) {
+    await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'disable', node)
+    // The command is only queued, and the HA managers run every ten seconds.
+    await request.clock.sleep(30_000)
+  }
+  const isNotRunningYet = (guest: ClusterGuest) =>
+    [...guests, ...managed].includes(guest.vmid) && shouldRun(guest) && !isSettled(guest)
+  await waitUntilNoGuestMatches(
+    request,
+    node,
+    `guests of ${node} do not run again`,
+    managed.length > 0 ? migrationTimeoutSeconds : 300,
+    isNotRunningYet,
+  )
+  // A replication job that failed while the node was down is retried within half an hour.
+  await waitOrAbortUpkeep(request, 'replication has not caught up', 2400, async () => {
+    for (const source of Object.keys(request.lab.hosts).filter((host) => isAvailableNode(request, host))) {
+      const jobs = await queryPveApi(commands, source, `/nodes/${source}/replication`)
+      const job = jobs.find(
+        (each) => each['target'] === node && Number(each['fail_count']) > 0 && Number(each['disable']) !== 1,
+      )
+      if (job !== undefined) return `see job ${apiValueToString(job['id'])} in "pvesr status" on ${source}`
+    }
+    return null
+  })
+}
+
+async function findMigrationTarget(
+  request: UpkeepRequest,
+  { node, vmid, memoryBytes }: ClusterGuest,
+): Promise<string | null> {
+  for (const job of await queryPveApi(request.commands, node, `/nodes/${node}/replication`)) {
+    const to = apiValueToString(job['target'])
+    const isGood = isActiveJob(job) && hasReplica(job)
+    if (
+      Number(job['guest']) === vmid &&
+      isGood &&
+      isAvailableNode(request, to) &&
+      memoryBytes <= (await querySpareMemoryBytes(request.commands, to))
+    )
+      return to
+  }
+  return null
+}
+
+async function migrate(request: UpkeepRequest, { type, vmid, node }: ClusterGuest, to: string): Promise<void> {
+  request.reportProgress(node, `moves ${vmid} to ${to}`)
+  const [tool = '', ...options] = type === 'lxc' ? ['pct', '--restart'] : ['qm', '--online', '--with-local-disks']
+  await runOnNode(
+    request,
+    node,
+    tool,
+    'migrate',
+    String(vmid),
+    to,
+    ...options,
+    ...(await bandwidthLimitArgs(request.commands, node)),
+  )
+}
+
+function isAvailableNode(request: UpkeepRequest, node: string): boolean {
+  return hostRunsProxmox(request, node) && !request.without.includes(node)
+}
+
+function shouldRun({ ha }: ClusterGuest): boolean {
+  return ha !== 'stopped' && ha !== 'disabled'
+}
+
+function isSettled({ isRunning, ha }: ClusterGuest): boolean {
+  return isRunning && (ha === '' || ha === 'started')
+}
+
+/**
+ * Checks the state of the guests, because stopall, startall and ha-manager exit with 0 even if a guest's task fails.
+ */
+async function waitUntilNoGuestMatches(
+  request: UpkeepRequest,
+  node: string,
+  what: string,
+  seconds: number,
+  isBlocking: (guest: ClusterGuest) => boolean,
+) {
+  let found: readonly ClusterGuest[] = []
+  const reason = await waitUntilUnblocked(request.clock, seconds, async () => {
+    found = (await listClusterGuests(request.commands, node)).filter(isBlocking)
+    return found.map(({ vmid }) => vmid).join(', ') || null
+  })
+  if (reason !== null)
+    throw upkeepAbortedError(
+      'guests-still-running',
+      [`${what}: ${reason}`, ...(await describeFailedGuestTasks(request, found))].join('; '),
+    )
+}
+
+async function runOnNode({ commands }: UpkeepRequest, node: string, ...args: readonly string[]): Promise<void> {
+  requireCommandSuccess(node, args.join(' '), await commands.run(node, args))
+}

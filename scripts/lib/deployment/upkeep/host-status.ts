@@ -1,0 +1,148 @@
+/** Runs upkeep.sh on a host to query its update and kernel status, and to carry out upkeep actions. */
+import { FailureError } from '../../failure.ts'
+import { requireCommandSuccess } from '../host/command-runner.ts'
+import { malformedReply } from '../host/malformed-reply.ts'
+import type { CommandResult } from '../host/probe-failure.ts'
+import { describeAptSourceErrors } from '../packages/apt-source-errors.ts'
+import type { LockedContext } from '../run/lease/with-lock.ts'
+import { parseUpkeepNote, type UpkeepNote } from './upkeep-note.ts'
+import { parsePendingUpdates, type PendingUpdates } from './pending-updates.ts'
+import { upkeepScript } from './upkeep-script.ts'
+
+export interface HostUpkeepStatus {
+  /** The boot ID, which changes with every boot. */
+  readonly boot: string
+  readonly note: UpkeepNote
+  readonly runningKernel: string
+  readonly isNewestRunning: boolean
+  /** An installed kernel that has not been tried yet. Null if there is none. */
+  readonly newKernel: string | null
+  /**
+   * The method for booting the new kernel once, so that a power cycle returns to the old kernel. Null if the host has
+   * no such method.
+   */
+  readonly trialBootMethod: string | null
+  /** The owner of the kernel pin in the host's boot loader. */
+  readonly pinOwner: 'quorate' | 'person' | 'nobody'
+  readonly canPin: boolean
+  /** The configuration files that dpkg kept in this round, saving the package's new version next to them. */
+  readonly keptConfigs: readonly string[]
+  /** Reasons why the host is not up to date even if apt has nothing to do. */
+  readonly caveats: readonly string[]
+  /**
+   * `restart` lists why the host needs a reboot, `obstacles` why it must not reboot, `refusals` why it must not be
+   * updated at all, and `busy` why it cannot be updated right now. `failed` lists the failed units.
+   */
+  readonly restart: readonly string[]
+  readonly obstacles: readonly string[]
+  readonly refusals: readonly string[]
+  readonly busy: readonly string[]
+  readonly failed: readonly string[]
+  /** The absolute difference between the host's clock and the local clock. */
+  readonly skewSeconds: number
+}
+
+const scriptCommand = (...args: readonly string[]) => ['sh', '-c', upkeepScript, 'sh', ...args]
+
+/** With `retryKernel`, a kernel that failed to boot counts as untried. */
+export async function queryUpkeepStatus(
+  { commands, clock, retryKernel }: LockedContext & { readonly retryKernel?: boolean },
+  host: string,
+): Promise<HostUpkeepStatus> {
+  const lines = requireCommandSuccess(
+    host,
+    'looking at the host',
+    await commands.query(host, scriptCommand('look')),
+  ).split('\n')
+  const valuesOfKind = (kind: string) =>
+    lines.filter((line) => line.startsWith(`${kind} `)).map((line) => line.slice(kind.length + 1))
+  const [[boot], [kernel = ''], [time], [noteJson = '{}']] = [
+    valuesOfKind('boot'),
+    valuesOfKind('kernel'),
+    valuesOfKind('time'),
+    valuesOfKind('note'),
+  ]
+  const [runningKernel = '', newest = '', trialBootMethod] = kernel.split(' ')
+  if (boot === undefined || time === undefined || trialBootMethod === undefined)
+    throw malformedReply(host, 'it does not say what it runs')
+  const stored = parseUpkeepNote(host, noteJson)
+  const note = retryKernel === true ? { ...stored, badKernel: undefined } : stored
+  const [owner, method = 'none'] = valuesOfKind('pin')[0]?.split(' ') ?? []
+  const newKernel = newest === runningKernel || newest === note.badKernel ? null : newest
+  return {
+    boot,
+    note,
+    runningKernel,
+    newKernel,
+    isNewestRunning: newest === runningKernel,
+    trialBootMethod: trialBootMethod === 'none' ? null : trialBootMethod,
+    pinOwner: owner === 'quorate' || owner === 'person' ? owner : 'nobody',
+    canPin: method !== 'none' && owner !== 'person',
+    keptConfigs: valuesOfKind('conffile'),
+    caveats: valuesOfKind('caveat'),
+    restart: [...(newKernel === null ? [] : [`the kernel ${newKernel} is installed`]), ...valuesOfKind('restart')],
+    obstacles: [
+      ...valuesOfKind('obstacle'),
+      ...(trialBootMethod === 'none' && owner !== 'quorate' && newest === note.badKernel && newest !== runningKernel
+        ? [`the kernel ${newest} did not boot before: remove it`]
+        : []),
+    ],
+    refusals: valuesOfKind('refusal'),
+    busy: valuesOfKind('busy'),
+    failed: valuesOfKind('failed'),
+    skewSeconds: Math.abs(Number(time) - clock.now() / 1000),
+  }
+}
+
+/** A host cannot read one of its package sources. */
+export class AptSourceError extends FailureError {}
+
+function refuseSourceError(host: string, { exit, stdout }: CommandResult): void {
+  const found = exit === 0 ? null : describeAptSourceErrors(stdout)
+  if (found !== null)
+    throw new AptSourceError(
+      { code: 'package-sources-failed', ...found, where: host, now: 'nothing was installed on any host' },
+      4,
+    )
+}
+
+/**
+ * `source` is 'kept' to use the package lists saved for this round, or 'now' to use the current state of the
+ * repositories.
+ */
+export async function queryPendingUpdates(
+  { commands }: LockedContext,
+  host: string,
+  source: 'kept' | 'now',
+): Promise<PendingUpdates> {
+  const result = await commands.query(host, scriptCommand(`pending_${source}`))
+  refuseSourceError(host, result)
+  return parsePendingUpdates(requireCommandSuccess(host, `reading the lists of packages on ${host}`, result))
+}
+
+const actionTitles = {
+  fetch: 'fetching packages',
+  install: 'the update',
+  restart: 'the restart',
+  pin: 'pinning the running kernel',
+  check_room: 'looking for room',
+  keep_kernel: 'making the new kernel the default',
+  forget: 'removing kept packages',
+  note: 'writing /var/lib/quorate/upkeep/note',
+}
+
+export async function runUpkeepAction(
+  { commands }: LockedContext,
+  host: string,
+  action: keyof typeof actionTitles,
+  ...args: readonly string[]
+): Promise<void> {
+  const result = await commands.run(host, scriptCommand(action, ...args))
+  if (action === 'fetch') refuseSourceError(host, result)
+  requireCommandSuccess(host, `${actionTitles[action]} on ${host}`, result)
+}
+
+export async function writeUpkeepNote(context: LockedContext, host: string, note: UpkeepNote): Promise<UpkeepNote> {
+  await runUpkeepAction(context, host, 'note', JSON.stringify(note))
+  return note
+}

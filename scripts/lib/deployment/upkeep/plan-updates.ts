@@ -1,0 +1,275 @@
+/**
+ * Plans a rolling update: which hosts are updated in which order, what each update interrupts, and which hosts must
+ * wait. Pure.
+ */
+import type { PerHost } from '../../../../renderers/renderer.ts'
+import { listGroups } from '../../bundle/list-groups.ts'
+import {
+  createHostDowntimeModel,
+  sortStandbysFirst,
+  type HostDowntimeImpact,
+} from '../../rollout/safety/host-downtime.ts'
+import type { HostUpkeepStatus } from './host-status.ts'
+import {
+  includesKernelUpdate,
+  findUpgradeRisks,
+  packagesToUpgradeFirst,
+  type PendingUpdates,
+  type PackageUpdate,
+} from './pending-updates.ts'
+import type { UpkeepRequest } from './request.ts'
+import type { HostUpdateSurvey } from './survey-updates.ts'
+import { isInMaintenanceWindow } from './maintenance-window.ts'
+
+export interface HostUpdatePlan extends PendingUpdates, HostDowntimeImpact {
+  readonly host: string
+  /**
+   * unknown: the host was not queried. unfinished: its update was started but not completed. For waiting and refused,
+   * `notes` gives the reason.
+   */
+  readonly state: 'unknown' | 'up-to-date' | 'pending' | 'waiting' | 'refused' | 'unfinished' | 'updated'
+  /** The known reasons why the host needs a reboot. */
+  readonly restart: readonly string[]
+  readonly notes: readonly string[]
+  /**
+   * The configuration files that dpkg kept, each given as the path of the package's new version. Absent if there are
+   * none.
+   */
+  readonly keptConfigs?: readonly string[]
+  /** A kernel that failed to boot and is still installed. */
+  readonly failedKernel?: string
+  /** The estimated duration of the update. */
+  readonly seconds: number
+}
+
+const hourMs = 3_600_000
+
+/**
+ * Puts guests before nodes, standby hosts before active ones, and the hosts that this run depends on last. The hosts of
+ * a program keep the order that the program requires.
+ */
+export function orderHostsForUpdate(
+  { target, own, programs }: UpkeepRequest,
+  hosts: readonly string[],
+): readonly string[] {
+  const rank = (host: string) => Number(target.hosts[host]?.kind === 'node') + 2 * Number(own.includes(host))
+  let order = sortStandbysFirst(hosts, listGroups(target)).toSorted((a, b) => rank(a) - rank(b))
+  for (const program of programs) {
+    const programHosts = program.hosts.filter((host) => hosts.includes(host))
+    order = order.map((host) => (program.hosts.includes(host) ? programHosts.shift()! : host))
+  }
+  return order
+}
+
+/**
+ * Plans the update of each host, assuming that the hosts before it have been updated. `guestNodes` maps each guest to
+ * its node.
+ */
+export function planRollingUpdate(
+  request: UpkeepRequest,
+  initialSurveys: readonly HostUpdateSurvey[],
+  guestNodes: PerHost<string>,
+  now: number,
+): readonly HostUpdatePlan[] {
+  const surveys = [...initialSurveys]
+  return initialSurveys.map((each, index) => {
+    const plan = planHostUpdate(request, each, surveys, guestNodes, now)
+    if (plan.state !== 'pending') return plan
+    const versions = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
+    surveys[index] = { ...each, versions, note: { ...each.note, round: each.note.kept ?? now, updated: now } }
+    return plan
+  })
+}
+
+export function planHostUpdate(
+  request: UpkeepRequest,
+  hostSurvey: HostUpdateSurvey,
+  surveys: readonly HostUpdateSurvey[],
+  guestNodes: PerHost<string>,
+  now: number,
+): HostUpdatePlan {
+  const { target, without, programs } = request
+  const { host, removed, note } = hostSurvey
+  const packages = [...hostSurvey.packages, ...programUpdates(request, hostSurvey)]
+  const kernelUpdate =
+    includesKernelUpdate(hostSurvey) && hostSurvey.pinOwner !== 'person'
+      ? { newKernel: 'that comes', restart: ['a new kernel comes', ...hostSurvey.restart] }
+      : {}
+  const expected = { ...hostSurvey, ...kernelUpdate }
+  const { restart } = expected
+  const { held, caveats, sourceError } = hostSurvey
+  const hasFailed = note.badKernel !== undefined && !hostSurvey.isNewestRunning && hostSurvey.newKernel === null
+  const more = { ...(held === undefined ? {} : { held }), ...(hasFailed ? { failedKernel: note.badKernel } : {}) }
+  const idle = { host, packages, removed, ...more, restart, interrupts: [], groups: [], notes: caveats, seconds: 0 }
+  if (sourceError !== undefined) return { ...idle, state: 'refused', notes: [sourceError.what] }
+  if (packages.length + restart.length === 0 && note.turn === undefined)
+    return { ...idle, state: caveats.length === 0 ? 'up-to-date' : 'waiting' }
+  const groups = listGroups(target)
+  const downtimeImpact = createHostDowntimeModel(groups, guestNodes, without)(host)
+  const postponed = restart.length === 0 ? null : rebootPostponedReason(request, host, expected)
+  const soak = Math.max(
+    0,
+    ...groups
+      .filter(({ id }) => downtimeImpact.groups.some(({ group }) => group === id))
+      .map(({ soakSeconds }) => soakSeconds),
+  )
+  const boot = restart.length === 0 || postponed !== null ? 0 : target.hosts[host]?.kind === 'node' ? 300 : 30
+  const plan = {
+    ...idle,
+    ...downtimeImpact,
+    seconds:
+      20 + 3 * packages.length + (2 + packagesToUpgradeFirst(hostSurvey, target.hosts[host]!).length) * soak + boot,
+  }
+  if (note.turn !== undefined) return { ...plan, state: 'unfinished' }
+  const wait = waitReason(request, hostSurvey, surveys, now) ?? (packages.length === 0 ? postponed : null)
+  if (wait !== null) return { ...plan, state: 'waiting', notes: [wait, ...caveats] }
+  const refusals = [
+    ...hostSurvey.refusals,
+    ...findUpgradeRisks(hostSurvey, target.hosts[host]!),
+    ...findVersionMismatches(request, hostSurvey, surveys),
+    ...findFailedKernelRefusals(hostSurvey, surveys),
+    ...describeGroupsBelowMinimum(request, downtimeImpact),
+    ...programs
+      .filter(({ name, hosts, version }) => hosts.includes(host) && hostSurvey.versions[name] !== version)
+      .flatMap(
+        ({ name, refusal }) =>
+          refusal(host, Object.fromEntries(surveys.map((each) => [each.host, each.versions[name] ?? '']))) ?? [],
+      ),
+  ]
+  if (refusals.length > 0) return { ...plan, state: 'refused', notes: refusals }
+  const trial =
+    expected.newKernel === null
+      ? []
+      : [
+          hostSurvey.trialBootMethod === null
+            ? noTrialBootWarning
+            : `the new kernel is tried for one start, by ${hostSurvey.trialBootMethod}`,
+        ]
+  const pinned =
+    includesKernelUpdate(hostSurvey) && hostSurvey.pinOwner === 'person'
+      ? ['it goes on booting the kernel that a person has pinned']
+      : []
+  const notes = [...(postponed === null ? trial : [postponed]), ...pinned, ...hostSurvey.warnings, ...caveats]
+  return { ...plan, state: 'pending', notes }
+}
+
+export function describeGroupsBelowMinimum(
+  { acceptOutage }: UpkeepRequest,
+  { groups }: HostDowntimeImpact,
+): readonly string[] {
+  return groups
+    .filter(({ group, during, needs }) => during < needs && !acceptOutage.includes(group))
+    .map(
+      ({ group, during, needs }) =>
+        `${group} would be left with ${during}, and needs ${needs}: --accept-outage ${group} allows that`,
+    )
+}
+
+const noTrialBootWarning = 'a power cycle would not bring the old kernel back'
+
+/** Returns why a needed reboot is postponed, or null if the host may reboot now. */
+export function rebootPostponedReason(
+  request: UpkeepRequest,
+  host: string,
+  { obstacles, newKernel, trialBootMethod, skewSeconds }: HostUpkeepStatus,
+): string | null {
+  const { lab, unattended, own } = request
+  const postponed = (text: string) => `it is not restarted: ${text}`
+  if (request.postponeRestarts) return postponed('--postpone-restarts')
+  if (unattended && lab.upkeep?.restart !== 'unattended') return postponed('lab.yaml leaves that to a person')
+  if (unattended && !(skewSeconds <= 60)) return postponed(`its clock is ${Math.round(skewSeconds)} s off`)
+  if (own.includes(host)) return postponed('this run is on it; run from another machine')
+  if (obstacles.length > 0) return postponed(obstacles.join('; '))
+  if (newKernel === null || trialBootMethod !== null || request.powerSwitchTried || lab.hosts[host]?.kind === 'guest')
+    return null
+  return postponed(
+    `${noTrialBootWarning}. Have you tried the provider's power switch and rescue system? Then add --power-switch-tried`,
+  )
+}
+
+function waitReason(
+  request: UpkeepRequest,
+  hostSurvey: HostUpdateSurvey,
+  surveys: readonly HostUpdateSurvey[],
+  now: number,
+): string | null {
+  const { lab, only, unattended, programs } = request
+  const { host } = hostSurvey
+  if (only.length > 0 && !only.includes(host)) return '--only does not name it'
+  if (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now)) return 'the window is over'
+  const isNode = (name: string) => lab.hosts[name]?.kind === 'node'
+  const restarted = surveys.find((each) => isNode(each.host) && now - (each.note.restarted ?? 0) < 24 * hourMs)
+  if (unattended && isNode(host) && restarted !== undefined) return `${restarted.host} was restarted in this window`
+  for (const { name, hosts, version } of programs.filter(
+    (each) => each.hosts.includes(host) && hostSurvey.versions[each.name] !== each.version,
+  )) {
+    const before = hosts
+      .slice(0, hosts.indexOf(host))
+      .find((other) => surveys.find((each) => each.host === other)?.versions[name] !== version)
+    if (before !== undefined) return `${before} gets ${name} ${version} first`
+  }
+  const [first] = similarHosts(request, hostSurvey, surveys)
+    .filter(({ note }) => note.round === (hostSurvey.note.kept ?? now))
+    .toSorted((a, b) => (a.note.updated ?? 0) - (b.note.updated ?? 0))
+  const hours = lab.upkeep?.headStartHours ?? 0
+  const until = (first?.note.updated ?? 0) + hours * hourMs
+  return first !== undefined && hours > 0 && until > now
+    ? `${first.host} has a head start until ${new Date(until).toISOString().slice(0, 16)} UTC`
+    : null
+}
+
+function similarHosts(
+  { lab }: UpkeepRequest,
+  hostSurvey: HostUpdateSurvey,
+  surveys: readonly HostUpdateSurvey[],
+): readonly HostUpdateSurvey[] {
+  const similarityKey = ({ host }: HostUpdateSurvey) => `${lab.hosts[host]?.kind} ${lab.hosts[host]?.debian}`
+  return surveys.filter((each) => each.host !== hostSurvey.host && similarityKey(each) === similarityKey(hostSurvey))
+}
+
+function findFailedKernelRefusals(
+  { packages, newKernel }: HostUpdateSurvey,
+  surveys: readonly HostUpdateSurvey[],
+): readonly string[] {
+  const willBeBooted = (kernel: string) =>
+    includesKernelUpdate({ packages, removed: [] })
+      ? packages.some(({ name }) => name.includes(kernel))
+      : kernel === newKernel
+  return surveys
+    .filter(
+      ({ note: { badKernel }, runningKernel }) =>
+        badKernel !== undefined && badKernel !== runningKernel && willBeBooted(badKernel),
+    )
+    .map(
+      ({ host, note }) =>
+        `the kernel ${note.badKernel} did not boot on ${host}: --fresh takes a newer one, once there is one, and --retry-kernel tries it again`,
+    )
+}
+
+/**
+ * Refuses if similar hosts would get different versions of a package, which happens because mirrors do not sync at the
+ * same moment.
+ */
+function findVersionMismatches(
+  request: UpkeepRequest,
+  hostSurvey: HostUpdateSurvey,
+  surveys: readonly HostUpdateSurvey[],
+): readonly string[] {
+  const packageKey = ({ name, origin }: PackageUpdate) => `${name} ${origin.split(' ').at(-1)}`
+  const plannedVersions = new Map(hostSurvey.packages.map((update) => [packageKey(update), update.to]))
+  for (const { host, packages } of similarHosts(request, hostSurvey, surveys)) {
+    const other = packages.find((update) => (plannedVersions.get(packageKey(update)) ?? update.to) !== update.to)
+    if (other !== undefined)
+      return [
+        `it would get ${other.name} ${plannedVersions.get(packageKey(other))}, and ${host} ${other.to}: give both the same sources, or wait for their mirrors`,
+      ]
+  }
+  return []
+}
+
+function programUpdates({ programs }: UpkeepRequest, { versions }: HostUpdateSurvey): readonly PackageUpdate[] {
+  return programs.flatMap(({ name, version: to }) => {
+    const from = versions[name] ?? to
+    return from === to ? [] : [{ name, from, to, origin: 'the lab', security: false }]
+  })
+}

@@ -1,0 +1,181 @@
+/** Updates and reboots the hosts one at a time. The run stops at the first host that fails. */
+import { FailureError, type ExitCode, type Failure } from '../../failure.ts'
+import { hostsToInspect } from '../state/survey.ts'
+import { queryUpkeepStatus, runUpkeepAction, writeUpkeepNote, type HostUpkeepStatus } from './host-status.ts'
+import { requireHostCanGoDown } from './health-gates.ts'
+import { noPendingUpdates } from './pending-updates.ts'
+import {
+  orderHostsForUpdate,
+  planRollingUpdate,
+  planHostUpdate,
+  rebootPostponedReason,
+  type HostUpdatePlan,
+} from './plan-updates.ts'
+import type { UpkeepRequest } from './request.ts'
+import {
+  lacksImportantUpdates,
+  queryGuestNodes,
+  surveyPendingUpdates,
+  queryProgramVersions,
+  type HostUpdateSurvey,
+} from './survey-updates.ts'
+import { KernelBootFailedError, completeHostUpdate, beginHostUpdate } from './update-and-trial-boot.ts'
+
+/** The document that --json prints. */
+export interface UpkeepOutcome {
+  readonly format: 1
+  readonly lab: string
+  /** Listed in update order. */
+  readonly hosts: readonly HostUpdatePlan[]
+  readonly failure: Failure | null
+  readonly exit: ExitCode
+}
+
+type HostPlans = Map<string, HostUpdatePlan>
+
+/** Failures on hosts are returned in the outcome, not thrown. Changes nothing without `apply`. */
+export async function runUpkeep(request: UpkeepRequest): Promise<UpkeepOutcome> {
+  const { target, without } = request
+  const hosts = orderHostsForUpdate(
+    request,
+    hostsToInspect(target).filter((host) => !without.includes(host)),
+  )
+  const emptyPlan = { ...noPendingUpdates, restart: [], notes: [], interrupts: [], groups: [], seconds: 0 }
+  const plans: HostPlans = new Map(hosts.map((host) => [host, { ...emptyPlan, host, state: 'unknown' }]))
+  const outcome = (failure: Failure | null, exit: ExitCode): UpkeepOutcome => ({
+    format: 1,
+    lab: target.lab,
+    hosts: [...plans.values()],
+    failure,
+    exit,
+  })
+  try {
+    await resumeUnfinishedUpdates(request, plans)
+    await updateHosts(request, plans)
+    return outcome(null, 0)
+  } catch (error) {
+    if (!(error instanceof FailureError)) throw error
+    const unfinishedHost = [...plans.values()].find(({ state }) => state === 'unfinished')?.host
+    const now = `the turn of ${unfinishedHost} is not finished, and its guests may be elsewhere or shut down; no other host is touched before it is`
+    const next = `${error.failure.next}; if a new version rejects a file of the lab, correct it and run "quorate deploy --apply --only ${unfinishedHost}" first`
+    return outcome(
+      unfinishedHost === undefined ? error.failure : { ...error.failure, where: unfinishedHost, now, next },
+      error.exit,
+    )
+  }
+}
+
+/** Resumes nodes first, because their guests may be shut down. */
+async function resumeUnfinishedUpdates(request: UpkeepRequest, plans: HostPlans): Promise<void> {
+  const isNode = (host: string) => Number(request.lab.hosts[host]?.kind === 'node')
+  for (const plan of [...plans.values()].toSorted((a, b) => isNode(b.host) - isNode(a.host))) {
+    const { host } = plan
+    const { note } = await queryUpkeepStatus(request, host)
+    if (note.turn === undefined) continue
+    plans.set(host, { ...plan, state: 'unfinished' })
+    if (!request.apply) continue
+    request.reportProgress(host, 'goes on with the turn that an earlier run began')
+    if (request.fresh) {
+      await runUpkeepAction(request, host, 'fetch')
+      await writeUpkeepNote(request, host, { ...note, kept: request.clock.now() })
+    }
+    await requireHostCanGoDown(request, host)
+    await completeAndRecordUpdate(request, plans, plan)
+  }
+}
+
+async function updateHosts(request: UpkeepRequest, plans: HostPlans): Promise<void> {
+  const { clock } = request
+  const surveys = [...(await surveyPendingUpdates(request, [...plans.keys()]))]
+  const planned = planRollingUpdate(request, surveys, await queryGuestNodes(request), clock.now())
+  for (const plan of planned)
+    if (plan.state !== 'up-to-date' || plans.get(plan.host)?.state !== 'updated') plans.set(plan.host, plan)
+  refuseSourceErrors(surveys)
+  throwIfRefused(planned)
+  if (!request.apply) return
+  for (const [index, hostSurvey] of surveys.entries()) {
+    const { host, note } = hostSurvey
+    // The host was updated by hand. Without this, the round would wait for it forever.
+    if (hostSurvey.packages.length === 0 && note.kept !== undefined)
+      await writeUpkeepNote(request, host, {
+        ...note,
+        kept: undefined,
+        ...(lacksImportantUpdates(hostSurvey, hostSurvey.held) ? {} : { current: note.kept }),
+      })
+    if (request.only.length === 0 || request.only.includes(host)) await adjustKernelPin(request, hostSurvey)
+    if (planned[index]?.state === 'up-to-date') continue
+    // Plan again, because guests have migrated and time has passed since the first plan.
+    const plan = planHostUpdate(request, hostSurvey, surveys, await queryGuestNodes(request), clock.now())
+    plans.set(host, plan)
+    throwIfRefused([plan])
+    if (plan.state !== 'pending') continue
+    await beginHostUpdate(request, host)
+    surveys[index] = {
+      ...hostSurvey,
+      ...(await completeAndRecordUpdate(request, plans, plan)),
+      versions: await queryProgramVersions(request, host),
+    }
+  }
+}
+
+/** Updates the pin for a kernel that was installed or booted outside quorate. */
+async function adjustKernelPin(
+  request: UpkeepRequest,
+  { host, newKernel, isNewestRunning, pinOwner, canPin }: HostUpdateSurvey,
+): Promise<void> {
+  if (newKernel !== null && pinOwner === 'nobody' && canPin) await runUpkeepAction(request, host, 'pin')
+  else if (isNewestRunning && pinOwner === 'quorate') await runUpkeepAction(request, host, 'keep_kernel')
+}
+
+async function completeAndRecordUpdate(
+  request: UpkeepRequest,
+  plans: HostPlans,
+  plan: HostUpdatePlan,
+): Promise<HostUpkeepStatus> {
+  const { host } = plan
+  plans.set(host, { ...plan, state: 'unfinished' })
+  const after = await completeHostUpdate(request, host).catch((error: unknown) => {
+    if (error instanceof KernelBootFailedError)
+      plans.set(host, { ...plan, state: 'updated', restart: [], notes: [], failedKernel: error.kernel })
+    throw error
+  })
+  const postponed = after.restart.length === 0 ? null : rebootPostponedReason(request, host, after)
+  const { restart, keptConfigs, caveats } = after
+  const notes = [...(postponed === null ? [] : [postponed]), ...caveats]
+  plans.set(host, { ...plan, state: 'updated', restart, notes, ...(keptConfigs.length === 0 ? {} : { keptConfigs }) })
+  request.reportProgress(host, 'is updated, and all is healthy')
+  return after
+}
+
+/**
+ * A round does not start while a host cannot read its sources, because that host would never get the round's package
+ * versions.
+ */
+function refuseSourceErrors(surveys: readonly HostUpdateSurvey[]): void {
+  const failures = surveys.flatMap(({ sourceError }) => sourceError ?? [])
+  if (failures[0] === undefined) return
+  const hostsWith = (what: string) => failures.filter((each) => each.what === what).map(({ where }) => where)
+  const what = [...new Set(failures.map((each) => each.what))].map((each) => `on ${hostsWith(each).join(', ')} ${each}`)
+  const next = `${[...new Set(failures.map((each) => each.next))].join('; ')}; then run again`
+  throw new FailureError(
+    { ...failures[0], what: what.join('; '), where: failures.map(({ where }) => where).join(', '), next },
+    4,
+  )
+}
+
+function throwIfRefused(plans: readonly HostUpdatePlan[]): void {
+  const [first, ...more] = plans.filter(({ state }) => state === 'refused')
+  if (first === undefined) return
+  const what = `${first.host} cannot be updated: ${first.notes.join('; ')}`
+  const where = [first, ...more].map(({ host }) => host).join(', ')
+  throw new FailureError(
+    {
+      code: 'upkeep-blocked',
+      what,
+      where,
+      now: 'nothing was installed there',
+      next: 'fix that, or name the other hosts with --only',
+    },
+    4,
+  )
+}

@@ -1,0 +1,208 @@
+/**
+ * Updates and reboots one host. A new kernel is tried for one boot, and becomes the default only if the host is then
+ * healthy. An update cannot be rolled back, so every step is idempotent, and a run that finds an unfinished update
+ * repeats it.
+ */
+import { FailureError, type Failure } from '../../failure.ts'
+import { backUpGuest } from '../proxmox-guests/back-up-guest.ts'
+import { requireCommandSuccess } from '../host/command-runner.ts'
+import {
+  queryUpkeepStatus,
+  runUpkeepAction,
+  queryPendingUpdates,
+  writeUpkeepNote,
+  type HostUpkeepStatus,
+} from './host-status.ts'
+import {
+  waitOrAbortUpkeep,
+  requireHostAndGroupsHealthy,
+  requireHostCanGoDown,
+  upkeepAbortedError,
+} from './health-gates.ts'
+import { returnGuestsToNode, drainNode, enterHaMaintenance, listGuestsToDrain } from './drain-node.ts'
+import { pinNicNames } from './nic-names.ts'
+import type { UpkeepNote, UnfinishedHostUpdate } from './upkeep-note.ts'
+import { includesKernelUpdate, mayRenameNics, findUpgradeRisks, packagesToUpgradeFirst } from './pending-updates.ts'
+import { rebootPostponedReason } from './plan-updates.ts'
+import type { UpkeepRequest } from './request.ts'
+import { hostRunsProxmox, lacksImportantUpdates, queryGuestNodes, queryProgramVersions } from './survey-updates.ts'
+import { isInMaintenanceWindow } from './maintenance-window.ts'
+
+/** Rented servers test their memory and controllers before they boot. */
+const bootTimeoutSeconds = 900
+
+/** Checks the preconditions and marks the update as started. Changes nothing on the host except its upkeep note. */
+export async function beginHostUpdate(request: UpkeepRequest, host: string): Promise<void> {
+  const guest = request.lab.hosts[host]?.guest
+  if (request.backupFirst && guest?.backup !== undefined) {
+    request.reportProgress(host, 'is backed up')
+    await backUpGuest(request.commands, (await queryGuestNodes(request))[host] ?? guest.node, guest.vmid)
+  }
+  const guests = hostRunsProxmox(request, host) ? await listGuestsToDrain(request, host) : { guests: [], managed: [] }
+  await requireHostAndGroupsHealthy(request, host, `it is not safe to begin with ${host}`)
+  const { note, boot, failed, busy } = await queryUpkeepStatus(request, host)
+  if (busy.length > 0)
+    throw upkeepAbortedError('upkeep-blocked', `it is not safe to begin with ${host}: ${busy.join('; ')}`)
+  // Check the disk space before guests are migrated, and while a deployment can still free some.
+  if (note.kept !== undefined) await runUpkeepAction(request, host, 'check_room')
+  const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
+  await writeUpkeepNote(request, host, { ...note, turn: { boot, failed, programs, ...guests } })
+}
+
+/**
+ * Returns the host's status after the update. Throws a FailureError if the host is not healthy; the update then stays
+ * marked as unfinished.
+ */
+export async function completeHostUpdate(request: UpkeepRequest, host: string): Promise<HostUpkeepStatus> {
+  const { note, boot } = await queryUpkeepStatus(request, host)
+  if (note.turn === undefined)
+    throw upkeepAbortedError('upkeep-state-lost', `${host} has lost /var/lib/quorate/upkeep/note`)
+  // Any reboot since the update began has stopped the host's guests.
+  const turn = boot === note.turn.boot ? note.turn : { ...note.turn, isCleared: true }
+  const hasRestarted = turn.kernel !== undefined && boot !== turn.boot
+  if (!hasRestarted) await enterHaMaintenance(request, host, turn)
+  await installUpdates(request, host, note, turn)
+  if (!hasRestarted) await rebootWithTrialKernel(request, host, turn)
+  if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, turn)
+  await requireHostAndGroupsHealthy(request, host, `not all is healthy after the turn of ${host}`)
+  return await recordUpdateResult(request, host)
+}
+
+async function installUpdates(
+  request: UpkeepRequest,
+  host: string,
+  { kept }: UpkeepNote,
+  turn: UnfinishedHostUpdate,
+): Promise<void> {
+  const bundle = request.target.hosts[host]!
+  if (kept !== undefined) {
+    const pending = await queryPendingUpdates(request, host, 'kept')
+    const objections = findUpgradeRisks(pending, bundle)
+    if (objections.length > 0) throw upkeepAbortedError('package-plan-refused', objections.join('; '))
+    // Pin NIC names and the kernel before installing, because the host could be rebooted at any time afterwards.
+    if (mayRenameNics(pending)) await pinNicNames(request, host)
+    if (includesKernelUpdate(pending)) await runUpkeepAction(request, host, 'pin')
+    // Check again, because HA may have needed an hour to migrate the guests.
+    if (turn.managed.length > 0) await requireHostCanGoDown(request, host)
+    for (const name of packagesToUpgradeFirst(pending, bundle)) {
+      request.reportProgress(host, `updates ${name}`)
+      await runUpkeepAction(request, host, 'install', name)
+      await requireHealthyAfterChange(request, host, turn, `after the update of ${name}`)
+    }
+    request.reportProgress(host, 'updates its packages')
+    await runUpkeepAction(request, host, 'install')
+  }
+  const versions = await queryProgramVersions(request, host)
+  for (const { name, version, install } of request.programs) {
+    if ((versions[name] ?? version) === version || turn.programs?.[name] !== version) continue
+    request.reportProgress(host, `updates ${name} to ${version}`)
+    requireCommandSuccess(host, `the update of ${name} on ${host}`, await request.commands.run(host, install(host)))
+  }
+  await requireHealthyAfterChange(request, host, turn, 'after its update')
+}
+
+async function rebootWithTrialKernel(
+  request: UpkeepRequest,
+  host: string,
+  before: UnfinishedHostUpdate,
+): Promise<void> {
+  const { lab, clock, unattended } = request
+  const status = await queryUpkeepStatus(request, host)
+  const isLate = unattended && !isInMaintenanceWindow(lab.upkeep?.window, clock.now())
+  if (status.restart.length === 0 || isLate || rebootPostponedReason(request, host, status) !== null) return
+  if (status.newKernel !== null) await pinNicNames(request, host)
+  const turn = { ...before, isCleared: true, boot: status.boot, kernel: status.newKernel ?? status.runningKernel }
+  if (hostRunsProxmox(request, host)) {
+    await writeUpkeepNote(request, host, { ...status.note, turn: { ...before, isCleared: true } })
+    await drainNode(request, host, turn)
+  }
+  await requireHostCanGoDown(request, host)
+  await writeUpkeepNote(request, host, { ...status.note, turn })
+  request.reportProgress(host, `restarts: ${status.restart.join('; ')}`)
+  await runUpkeepAction(request, host, 'restart', turn.kernel)
+  request.reportProgress(host, `waits for it to come back, for at most ${bootTimeoutSeconds / 60} min`)
+  const help =
+    status.newKernel !== null && status.trialBootMethod !== null
+      ? `a power cycle brings ${status.runningKernel} back`
+      : 'see its console'
+  await waitOrAbortUpkeep(request, `${host} has not come back (${help})`, bootTimeoutSeconds, async () =>
+    (await queryUpkeepStatus(request, host)).boot === status.boot ? 'it has not restarted' : null,
+  )
+  await requireHealthyAfterChange(request, host, turn, 'after its restart')
+}
+
+/**
+ * Requires that no further unit has failed, that /etc/pve is writable, and that all groups are healthy except for
+ * guests that were shut down.
+ */
+async function requireHealthyAfterChange(
+  request: UpkeepRequest,
+  host: string,
+  turn: UnfinishedHostUpdate,
+  when: string,
+): Promise<void> {
+  const what = `${host} is not healthy ${when}`
+  const writeTestCommand = [
+    'sh',
+    '-c',
+    'cd "${QUORATE_ROOT-}/etc/pve" && test -e .version && mkdir -p quorate-upkeep && rmdir quorate-upkeep',
+  ]
+  await waitOrAbortUpkeep(request, what, bootTimeoutSeconds, async () => {
+    if (hostRunsProxmox(request, host))
+      requireCommandSuccess(host, 'writing to /etc/pve', await request.commands.run(host, writeTestCommand))
+    return (await queryUpkeepStatus(request, host)).busy[0] ?? null
+  })
+  const guestNodes = turn.isCleared === true ? await queryGuestNodes(request) : {}
+  await requireHostAndGroupsHealthy(
+    request,
+    host,
+    what,
+    Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host),
+  )
+  await waitOrAbortUpkeep(request, what, 30, async () => {
+    const failed = (await queryUpkeepStatus(request, host)).failed.filter((unit) => !turn.failed.includes(unit))
+    return failed.length === 0 ? null : `${failed.join(', ')} failed`
+  })
+}
+
+async function recordUpdateResult(request: UpkeepRequest, host: string): Promise<HostUpkeepStatus> {
+  const status = await queryUpkeepStatus(request, host)
+  const { turn, kept, ...rest } = status.note
+  const at = request.clock.now()
+  const trialKernel = turn?.boot === status.boot ? undefined : turn?.kernel
+  const hasKernelFailed = trialKernel !== undefined && trialKernel !== status.runningKernel
+  if (hasKernelFailed) await runUpkeepAction(request, host, 'pin')
+  else if (status.isNewestRunning) await runUpkeepAction(request, host, 'keep_kernel')
+  const note = await writeUpkeepNote(request, host, {
+    ...rest,
+    ...(kept === undefined ? {} : { round: kept, updated: at }),
+    ...(kept === undefined || lacksImportantUpdates(status, rest.held) ? {} : { current: kept }),
+    ...(trialKernel === undefined ? {} : { restarted: at }),
+    ...(trialKernel === undefined || !(hasKernelFailed || status.isNewestRunning)
+      ? {}
+      : { badKernel: hasKernelFailed ? trialKernel : undefined }),
+    restartDue: status.restart.length > 0 && !hasKernelFailed ? status.boot : undefined,
+  })
+  await runUpkeepAction(request, host, 'forget')
+  if (!hasKernelFailed) return { ...status, note }
+  throw new KernelBootFailedError(
+    {
+      code: 'kernel-boot-failed',
+      what: `${host} came back with the kernel ${status.runningKernel}, not with ${trialKernel}`,
+      where: host,
+      now: 'it is healthy, and no other host gets that kernel',
+      next: 'once there is a newer one, run "quorate upkeep --apply --fresh"; to try this one again, add --retry-kernel',
+    },
+    trialKernel,
+  )
+}
+
+/** The host came back with a different kernel than the one on trial. Its update is complete, but the run must stop. */
+export class KernelBootFailedError extends FailureError {
+  readonly kernel: string
+
+  constructor(failure: Failure, kernel: string) {
+    super(failure, 4)
+    this.kernel = kernel
+  }
+}

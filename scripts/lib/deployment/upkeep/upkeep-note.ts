@@ -1,0 +1,64 @@
+/**
+ * The update state that a host stores in /var/lib/quorate/upkeep/note. It has everything that another run needs to
+ * resume.
+ */
+import { malformedReply } from '../host/malformed-reply.ts'
+import type { HeldPackageUpdate } from './pending-updates.ts'
+
+/** Times are in milliseconds since 1970. A round (one rolling update of the lab) is identified by its start time. */
+export interface UpkeepNote {
+  /** The round whose packages have been downloaded to this host and await installation. */
+  readonly kept?: number | undefined
+  /** The last round that this host completed. */
+  readonly round?: number | undefined
+  /**
+   * `updated` is when the host last installed updates, `current` when it was last known to be up to date, and
+   * `restarted` when upkeep last rebooted it.
+   */
+  readonly updated?: number
+  readonly current?: number
+  readonly restarted?: number
+  /** The ID of the boot during which a reboot was postponed. */
+  readonly restartDue?: string | undefined
+  /** A kernel that failed to boot. It is only tried again with --retry-kernel. */
+  readonly badKernel?: string | undefined
+  /** The updates that the last round held back. */
+  readonly held?: readonly HeldPackageUpdate[] | undefined
+  /** Written before the host's update changes anything, and removed once everything is healthy again. */
+  readonly turn?: UnfinishedHostUpdate | undefined
+}
+
+export interface UnfinishedHostUpdate {
+  /** The host's boot ID before the update. */
+  readonly boot: string
+  /** The units that had already failed before the update. */
+  readonly failed: readonly string[]
+  /** The VMIDs of the guests that were running on the node. `managed` lists the HA guests, and `guests` the others. */
+  readonly managed: readonly number[]
+  readonly guests: readonly number[]
+  /** By name, the planned versions of programs that are not installed from a package. */
+  readonly programs?: Readonly<Record<string, string>>
+  /** True if the node's guests may have been shut down. */
+  readonly isCleared?: boolean
+  /** The kernel that the host was asked to reboot into. */
+  readonly kernel?: string
+}
+
+export function parseUpkeepNote(host: string, text: string): UpkeepNote {
+  try {
+    const note = JSON.parse(text) as UpkeepNote
+    const { kept = 0, round = 0, updated = 0, restarted = 0, turn } = note
+    const numbers = [
+      kept,
+      round,
+      updated,
+      restarted,
+      ...(turn === undefined ? [] : [...turn.guests, ...turn.managed, turn.failed.length]),
+    ]
+    if (!numbers.every(Number.isFinite)) throw new Error('not a number')
+    return note
+  } catch (error) {
+    const next = `see that ${host} is not in maintenance and that its guests run, and remove the file`
+    throw malformedReply(host, '/var/lib/quorate/upkeep/note is damaged', error, next)
+  }
+}

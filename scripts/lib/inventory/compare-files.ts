@@ -1,0 +1,99 @@
+/** Compares the files that an imported lab renders with the files on the hosts. */
+import type { ImportedSecret, EntryOwnership, RunningHost, FileContent } from '../../../renderers/renderer.ts'
+import { parseConfigEntries, sharedFileFormat } from '../bundle/entries/format.ts'
+import { mergeSharedFile } from '../bundle/entries/merge-file.ts'
+import { fillPlaceholders } from '../bundle/fill-placeholders.ts'
+import { nodeIndependentPath, normalizeGuestConfig } from '../bundle/guest-config.ts'
+import { isEquivalentConfig } from '../bundle/meaning/equivalent-config.ts'
+import type { Rendering } from '../bundle/rendering.ts'
+import { textWithPlaceholders } from '../bundle/text.ts'
+import { importedSecretValues, tryResolvePlaceholder } from './secrets/secret-values.ts'
+import { redactedImportDiff } from './redacted-diff.ts'
+
+export interface ImportFileComparison {
+  readonly host: string
+  readonly path: string
+  readonly service: string
+  /**
+   * bytes: identical.
+   * meaning: only comments, order or spelling differ.
+   * found: the lab keeps the host's file as it was found.
+   * other: the settings differ.
+   * absent: the host has no such file.
+   */
+  readonly same: 'bytes' | 'meaning' | 'found' | 'other' | 'absent'
+  /** Differences in metadata, such as "mode 0600 → 0644". */
+  readonly notes: readonly string[]
+  /**
+   * Lines that only the host's file has ("-…") or only the lab's ("+…"), without secrets. Null if there is no useful
+   * diff.
+   */
+  readonly changes: readonly string[] | null
+}
+
+/** Compares every rendered file of these hosts, ordered by host and path. */
+export function compareWithHostFiles(
+  rendering: Rendering,
+  hosts: readonly RunningHost[],
+  secrets: readonly ImportedSecret[],
+): readonly ImportFileComparison[] {
+  const values = secrets.map(({ value }) => value)
+  return hosts.flatMap((host) => {
+    const parts = rendering.hosts[host.name]?.parts ?? []
+    const files = parts.flatMap(({ service, files: partFiles }) => partFiles.map((file) => ({ service, file })))
+    return files
+      .toSorted((a, b) => (a.file.path < b.file.path ? -1 : 1))
+      .map(({ service, file }): ImportFileComparison => {
+        const { path, mode, owner, store } = file
+        const existing = host.files[path]
+        const found =
+          existing === undefined || nodeIndependentPath(path) === path
+            ? existing
+            : { ...existing, text: normalizeGuestConfig(existing.text) }
+        const identity = { host: host.name, path, service }
+        if (found === undefined) return { ...identity, same: 'absent', notes: [], changes: null }
+        const text = contentAfterDeploy(
+          file.own,
+          found.text,
+          renderWithFoundValues(rendering.contents[file.content] ?? [], found.text, secrets),
+        )
+        const notes = [
+          ...(store === 'disk' && mode !== found.mode ? [`mode ${found.mode} → ${mode}`] : []),
+          ...(store === 'disk' && owner !== found.owner ? [`owner ${found.owner} → ${owner}`] : []),
+        ]
+        if (text === found.text) return { ...identity, same: 'bytes', notes, changes: null }
+        const same = isEquivalentConfig(file.syntax, found.text, text) ? 'meaning' : 'other'
+        return { ...identity, same, notes, changes: redactedImportDiff(found.text, text, values) }
+      })
+  })
+}
+
+/** The content after a deployment. A file that other programs also write keeps all their entries. */
+function contentAfterDeploy(ownership: EntryOwnership | undefined, existing: string, text: string): string {
+  if (ownership === undefined) return text
+  const format = sharedFileFormat(ownership)
+  return mergeSharedFile(format, existing, new Set(), parseConfigEntries(format, text))
+}
+
+/**
+ * Fills in the secrets that were found and the serial number from the existing file. Placeholders of unknown secrets
+ * remain.
+ */
+function renderWithFoundValues(text: FileContent, existing: string, secrets: readonly ImportedSecret[]): string {
+  const values = importedSecretValues(secrets)
+  const serials: Record<string, number> = {}
+  const pieces = text.map((piece, index) => {
+    if (typeof piece === 'string') return piece
+    if ('secret' in piece) return tryResolvePlaceholder(piece, values) === null ? textWithPlaceholders([piece]) : piece
+    serials[piece.serial] = findExistingSerial(text.slice(0, index), existing)
+    return piece
+  })
+  return fillPlaceholders(pieces, values, serials)
+}
+
+/** The number that follows the same line prefix in the existing file, or 1 if there is none. */
+function findExistingSerial(before: FileContent, existing: string): number {
+  const prefix = textWithPlaceholders(before).split('\n').at(-1)?.trim() ?? ''
+  const line = existing.split('\n').find((candidate) => candidate.trim().startsWith(prefix))
+  return Number(/^\s*[1-9]\d{0,14}/.exec(line?.trim().slice(prefix.length) ?? '')?.[0] ?? 1)
+}

@@ -1,0 +1,45 @@
+/** Turns the host arguments of `quorate import` into SSH routes, before any lab exists. */
+import type { PerHost } from '../../../renderers/renderer.ts'
+import type { SshRoute } from '../bundle/rendering.ts'
+import { isPrivateAddress } from '../../../renderers/shared/network/subnet.ts'
+import { parseIpAddress } from '../definition/ip-address.ts'
+import { FailureError } from '../failure.ts'
+
+/**
+ * Accepts "pve1=198.51.100.11", or a DNS name such as "pve1.example.net", which names the host pve1. Hosts with private
+ * addresses are reached through those with public ones, if there are any.
+ * Throws a FailureError (exit 2) for an invalid or duplicate host.
+ */
+export function parseImportHosts(args: readonly string[], user: string, port: number): PerHost<SshRoute> {
+  if (!Number.isInteger(port) || port < 1 || port > 65_535) throw usageError('--port is not a number from 1 to 65535')
+  if (!/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) throw usageError('--user is not a user name')
+  const hosts = args.map(parseHostArgument)
+  const duplicate = hosts.find(({ name }, index) => hosts.findIndex((other) => other.name === name) !== index)
+  if (duplicate !== undefined) throw usageError(`"${duplicate.name}" is named twice`)
+  const publicHosts = hosts.filter(({ address }) => !needsJumpHost(address)).map(({ name }) => name)
+  return Object.fromEntries(
+    hosts.map(({ name, address }) => {
+      const via = needsJumpHost(address) ? publicHosts : []
+      return [name, { addresses: [address], port, user, via }]
+    }),
+  )
+}
+
+function parseHostArgument(arg: string): { readonly name: string; readonly address: string } {
+  const [, given, address = ''] = /^(?:([^=]*)=)?(.*)$/.exec(arg) ?? []
+  const name = given ?? address.split('.')[0] ?? ''
+  const isName = /^(?!\d+$)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(name)
+  const isAddress =
+    parseIpAddress(address)?.prefix === null || /^(?![\d.]*$)[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(address)
+  if (isName && isAddress) return { name, address }
+  throw usageError(`${JSON.stringify(arg)} is not a host`)
+}
+
+function needsJumpHost(address: string): boolean {
+  return parseIpAddress(address) !== null && isPrivateAddress(address)
+}
+
+function usageError(what: string): FailureError {
+  const next = 'name each host once, as NAME=ADDRESS: pve1=198.51.100.11'
+  return new FailureError({ code: 'usage', what, where: 'import', now: 'no host was contacted', next }, 2)
+}

@@ -1,0 +1,238 @@
+/** Merges the facts read from all hosts into one lab without services. */
+import type {
+  ImportConflict,
+  ImportFact,
+  Host,
+  Lab,
+  PerHost,
+  ImportRemark,
+  RunningHost,
+} from '../../../renderers/renderer.ts'
+import { reconcileObservedValues, parseDebianRelease } from '../../../renderers/renderer.ts'
+import type { SshRoute } from '../bundle/rendering.ts'
+import { filterFactsByKind, type FactOfKind } from './filter-facts.ts'
+import { parseIpAddress } from '../definition/ip-address.ts'
+import { importNodeAttachments } from './networks/node-attachments.ts'
+import type { ImportedAttachment } from './networks/attachment.ts'
+import { importGuests } from './import-guests.ts'
+import { importVirtualIps } from './networks/virtual-ips.ts'
+import { assignNetworkNames } from './networks/assign-network-names.ts'
+import { importNetworks } from './networks/import-networks.ts'
+import { parseCidrAddress } from './networks/parse-cidr-address.ts'
+
+export interface LabFromFacts {
+  readonly lab: Lab
+  readonly disagreements: readonly ImportConflict[]
+  readonly remarks: readonly ImportRemark[]
+}
+
+/**
+ * If hosts disagree, the lab takes the first host's value and `disagreements` lists all values. `routes` are the SSH
+ * routes by which the hosts were reached. Pure.
+ */
+export function mergeFactsIntoLab(
+  hosts: readonly RunningHost[],
+  facts: readonly ImportFact[],
+  routes: PerHost<SshRoute>,
+): LabFromFacts {
+  const disagreements: ImportConflict[] = []
+  const remarks: ImportRemark[] = []
+  const guests = filterFactsByKind(facts, 'guest')
+  // A guest may have the same name as a node, and a template the same name as a guest.
+  const isGuest = (name: string) =>
+    guests.some((guest) => guest.name === name && guest.isTemplate !== true) &&
+    !guests.some(({ node }) => node === name)
+  const nodes = hosts.filter(({ name }) => !isGuest(name))
+  const found = nodes.map((host) => importNodeAttachments(host, facts, connectedAddress(routes[host.name]), remarks))
+  const carried = found.flatMap((node) => node.carried)
+  const named = assignNetworkNames(
+    found.flatMap((node) => node.physical),
+    new Set(carried.map(({ network }) => network)),
+  )
+  const management = chooseManagementNetwork(named)
+  const physical = named.map((attachment) =>
+    keepsBridge(attachment, management) ? attachment : { ...attachment, bridge: null },
+  )
+  const attachments = [...physical, ...carried]
+  const bridges = new Set(guests.flatMap((guest) => guest.feet.map(({ bridge }) => bridge)))
+  const networks = importNetworks(attachments, bridges, disagreements)
+  const ids = assignNodeIds(nodes, attachments, filterFactsByKind(facts, 'node'), disagreements, remarks)
+  const all = [
+    ...nodes.map((node) =>
+      buildNode(node, ids[node.name] ?? 0, attachments, networks, connectedAddress(routes[node.name])),
+    ),
+    ...importGuests(
+      guests,
+      nodes.map(({ name }) => name),
+      networks,
+      remarks,
+    ),
+  ].toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const labHosts = addDebianReleases(all, nodes)
+  const clusterName = reconcileObservedValues(
+    'the name of the lab',
+    reportedValues(filterFactsByKind(facts, 'lab'), 'name'),
+    disagreements,
+  )
+  const domain = reconcileObservedValues(
+    'the domain',
+    reportedValues(filterFactsByKind(facts, 'domain'), 'domain'),
+    disagreements,
+  )
+  const { user, port } = Object.values(routes)[0] ?? { user: 'root', port: 22 }
+  const lab: Lab = {
+    name: sanitizeLabName(clusterName ?? 'lab'),
+    domain: domain ?? null,
+    management: { user, port, network: management },
+    networks: importVirtualIps(
+      filterFactsByKind(facts, 'moving'),
+      gatewayAddresses(labHosts, facts),
+      networks,
+      labHosts,
+      remarks,
+    ),
+    hosts: labHosts,
+    services: {},
+    files: {},
+  }
+  return { lab, disagreements, remarks }
+}
+
+/**
+ * In a lab, a bridge without a port serves only guests. If it has a gateway or is in the management network, it is
+ * imported as a port instead.
+ */
+function keepsBridge({ port, bridge, network, gateways }: ImportedAttachment, management: string): boolean {
+  return port !== bridge || (gateways.length === 0 && network !== management)
+}
+
+/** Null if the host was given by a DNS name. */
+function connectedAddress(route: SshRoute | undefined): string | null {
+  return parseIpAddress(route?.addresses[0] ?? '')?.ip ?? null
+}
+
+/** Every address that anything uses as its gateway. */
+function gatewayAddresses(hosts: Lab['hosts'], facts: readonly ImportFact[]): ReadonlySet<string> {
+  const gateways = Object.values(hosts).flatMap(({ addresses }) =>
+    Object.values(addresses).flatMap((attachment) => attachment.gateways),
+  )
+  return new Set([...gateways, ...filterFactsByKind(facts, 'router').map(({ address }) => address)])
+}
+
+function reportedValues<K extends string>(
+  facts: readonly ({ at: ImportFact['at'] } & Readonly<Record<K, string>>)[],
+  key: K,
+) {
+  return facts.map((fact) => ({ at: fact.at, value: fact[key] }))
+}
+
+function buildNode(
+  { name, platform }: RunningHost,
+  id: number,
+  attachments: readonly ImportedAttachment[],
+  networks: Lab['networks'],
+  reached: string | null,
+): Host {
+  const matching = attachments.filter(({ host }) => host === name)
+  const entries = matching.map(({ network, port, bridge, addresses, gateways, byDhcp }) => {
+    // If the lab's network has another bridge or none, the host's own bridge is imported as its port.
+    const portName = port === null || bridge === null || bridge === networks[network]?.bridge ? port : bridge
+    const leased = byDhcp === undefined || addresses.length !== 1 ? {} : { byDhcp }
+    const attachment = {
+      network,
+      addresses: addresses.flatMap(parseCidrAddress),
+      gateways,
+      port: portName,
+      ...leased,
+      line: null,
+    }
+    return [network, attachment] as const
+  })
+  const addresses = Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  const isLocalAddress =
+    reached === null ||
+    matching.some((attachment) => attachment.addresses.flatMap(parseCidrAddress).some(({ ip }) => ip === reached))
+  const outside = isLocalAddress ? {} : { reachedAt: reached }
+  return { name, kind: 'node', title: name, platform, id, tags: [], ...outside, addresses, guest: null }
+}
+
+/**
+ * Returns the hosts by name. Guests are not queried, so they get the first node's release, which is the lab's default.
+ */
+function addDebianReleases(all: readonly Host[], nodes: readonly RunningHost[]): Lab['hosts'] {
+  const releases = new Map(nodes.map(({ name, debian }) => [name, parseDebianRelease(debian)]))
+  const first = all.find(({ kind }) => kind === 'node')
+  const defaultRelease = releases.get(first?.name ?? '')
+  const entries = all.map((host) => {
+    const debian = releases.get(host.name) ?? defaultRelease
+    return [host.name, debian === undefined ? host : { ...host, debian }] as const
+  })
+  return Object.fromEntries(entries)
+}
+
+/** Uses the cluster's node IDs, and assigns free ones to nodes outside a cluster. */
+function assignNodeIds(
+  nodes: readonly RunningHost[],
+  attachments: readonly ImportedAttachment[],
+  facts: readonly FactOfKind<'node'>[],
+  disagreements: ImportConflict[],
+  remarks: ImportRemark[],
+): Readonly<Record<string, number>> {
+  const names = nodes.map(({ name }) => name)
+  const owners = new Map(
+    attachments.flatMap(({ host, addresses }) => addresses.flatMap(parseCidrAddress).map(({ ip }) => [ip, host])),
+  )
+  const resolved = facts.map((fact) => {
+    const shortName = fact.name.split('.')[0]?.toLowerCase() ?? ''
+    const byAddress = (fact.addresses ?? []).flatMap((ip) => owners.get(ip) ?? [])[0]
+    return { ...fact, host: byAddress ?? names.find((name) => name === shortName) }
+  })
+  const unknownNames = new Set<string>()
+  for (const { name, at, host } of resolved) {
+    if (host !== undefined || unknownNames.has(name)) continue
+    unknownNames.add(name)
+    const message = `"${name}" is a node of the cluster and was not named, so the lab lacks it`
+    remarks.push({ at, message })
+  }
+  const ids: Record<string, number> = {}
+  for (const name of names) {
+    const claims = resolved.filter(({ host }) => host === name).map(({ at, id }) => ({ at, value: id }))
+    const id = reconcileObservedValues(`the number of the node "${name}"`, claims, disagreements)
+    if (id !== undefined && !Object.values(ids).includes(id)) ids[name] = id
+  }
+  for (const name of names) ids[name] ??= Math.max(0, ...Object.values(ids), ...facts.map(({ id }) => id)) + 1
+  return ids
+}
+
+function sanitizeLabName(text: string): string {
+  const name = text
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9-]+/g, '-')
+    .replace(/^[^a-z]+/, '')
+  return name === '' ? 'lab' : name.slice(0, 32)
+}
+
+/**
+ * Prefers the physical network with the most hosts, then the one through which most were reached, then the one with a
+ * default gateway.
+ */
+function chooseManagementNetwork(attachments: readonly ImportedAttachment[]): string {
+  const countHosts = (matching: readonly ImportedAttachment[]) => new Set(matching.map(({ host }) => host)).size
+  const weight = (network: string) => {
+    const matching = attachments.filter((attachment) => attachment.network === network)
+    return [
+      countHosts(matching),
+      matching.filter(({ isReached }) => isReached === true).length,
+      matching.filter(({ gateways }) => gateways.length > 0).length,
+    ]
+  }
+  const networks = [...new Set(attachments.map(({ network }) => network))].map((network) => ({
+    network,
+    weight: weight(network),
+  }))
+  const [first] = networks.toSorted(
+    (a, b) =>
+      b.weight.map((value, index) => value - (a.weight[index] ?? 0)).find((difference) => difference !== 0) ?? 0,
+  )
+  return first?.network ?? ''
+}

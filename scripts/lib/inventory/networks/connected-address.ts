@@ -1,0 +1,59 @@
+/** Makes sure that the address at which quorate reached a host is imported, even if no file on the host mentions it. */
+import type {
+  InterfaceImportFact,
+  ImportRemark,
+  RunningHost,
+  HostFileLocation,
+} from '../../../../renderers/renderer.ts'
+import { createPhysicalAttachment, type PhysicalAttachment } from './attachment.ts'
+
+type Link = InterfaceImportFact & { readonly at: HostFileLocation }
+
+/**
+ * Returns the attachments plus any that only the kernel knows. If the host has attachments but not this address,
+ * another machine forwards the address, and the attachments are returned unchanged.
+ * `links` are the interfaces that do not belong to a VPN.
+ */
+export function addConnectedAddress(
+  host: RunningHost,
+  links: readonly Link[],
+  attachments: readonly PhysicalAttachment[],
+  reached: string | null,
+  remarks: ImportRemark[],
+): readonly PhysicalAttachment[] {
+  const hasReachedIp = ({ addresses }: PhysicalAttachment) =>
+    addresses.some((address) => stripPrefix(address) === reached)
+  if (reached !== null && attachments.some(hasReachedIp)) return markAsReached(attachments, hasReachedIp)
+  const found = (host.standing ?? []).find(({ address }) =>
+    reached === null ? !address.includes(':') : stripPrefix(address) === reached,
+  )
+  const leased = links.find(({ byDhcp, gateways }) => byDhcp === true && gateways.length === 0)
+  if (found === undefined && leased === undefined && attachments.length > 0) return attachments
+  const address = found?.address ?? (reached === null ? null : `${reached}/${reached.includes(':') ? 128 : 32}`)
+  if (address === null) return attachments
+  // Guess the interface only if the kernel did not report it.
+  const fallback = found === undefined ? (leased ?? links[0]) : undefined
+  const link = links.find(({ interface: name }) => name === found?.interface) ?? fallback
+  const at = link?.at ?? { host: host.name, path: '/etc/network/interfaces', line: 0 }
+  const name = found?.interface ?? link?.interface ?? 'eth0'
+  const what = `${host.name} was reached by ${address.split('/')[0]}, and no file says more of that address`
+  if (found === undefined) remarks.push({ at, message: `${what}: the lab has it on ${name}, without its prefix` })
+  const existing = attachments.find(({ bridge, port }) => (bridge ?? port) === name)
+  const emptyLink: Link = { kind: 'link', interface: name, ports: null, addresses: [], gateways: [], mtu: null, at }
+  const attachment = existing ?? createPhysicalAttachment(host.name, link ?? emptyLink)
+  const added: PhysicalAttachment = { ...attachment, addresses: [...attachment.addresses, address], isReached: true }
+  return existing === undefined
+    ? [...attachments, added]
+    : attachments.map((other) => (other === existing ? added : other))
+}
+
+function markAsReached(
+  attachments: readonly PhysicalAttachment[],
+  hasReachedIp: (attachment: PhysicalAttachment) => boolean,
+): readonly PhysicalAttachment[] {
+  return attachments.map((attachment) => (hasReachedIp(attachment) ? { ...attachment, isReached: true } : attachment))
+}
+
+function stripPrefix(address: string): string {
+  return address.split('/')[0] ?? ''
+}

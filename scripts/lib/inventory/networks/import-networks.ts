@@ -1,0 +1,103 @@
+/** Builds the lab's networks from the attachments of all nodes. */
+import type { ImportConflict, Lab, Network } from '../../../../renderers/renderer.ts'
+import { doIpRangesOverlap, subnetToRange, containingSubnet } from '../../definition/ip-address.ts'
+import { reconcileObservedValues } from '../../../../renderers/renderer.ts'
+import type { ImportedAttachment } from './attachment.ts'
+import { parseCidrAddress } from './parse-cidr-address.ts'
+
+/** Returns the networks sorted by name. `guestBridges` are the bridges to which guests are connected. */
+export function importNetworks(
+  attachments: readonly ImportedAttachment[],
+  guestBridges: ReadonlySet<string>,
+  disagreements: ImportConflict[],
+): Lab['networks'] {
+  const names = [...new Set(attachments.map(({ network }) => network))].toSorted()
+  const bridges = new Set<string | null>()
+  const networks = names.map((name): Network => {
+    const entries = attachments.filter(({ network }) => network === name)
+    const network = buildNetwork(name, entries, guestBridges, disagreements)
+    const isTaken = network.bridge !== null && bridges.has(network.bridge)
+    bridges.add(network.bridge)
+    return isTaken ? { ...network, bridge: null } : network
+  })
+  return Object.fromEntries(
+    networks.map((network) => [network.name, dropOverlappingSubnets(network, networks, attachments)]),
+  )
+}
+
+function buildNetwork(
+  name: string,
+  attachments: readonly ImportedAttachment[],
+  guestBridges: ReadonlySet<string>,
+  disagreements: ImportConflict[],
+): Network {
+  const commonValue = <K extends 'carrier' | 'interface' | 'mtu'>(key: K, what: string) =>
+    reconcileObservedValues<ImportedAttachment[K]>(
+      `${what} of the network "${name}"`,
+      attachments.map((attachment) => ({ at: attachment.at, value: attachment[key] })),
+      disagreements,
+    )
+  return {
+    name,
+    title: name,
+    carrier: commonValue('carrier', 'the carrier') ?? 'physical',
+    subnets: commonSubnets(attachments),
+    interface: commonValue('interface', 'the interface') ?? null,
+    bridge: chooseBridge(attachments, guestBridges),
+    mtu: commonValue('mtu', 'the MTU') ?? null,
+    router: [],
+  }
+}
+
+/**
+ * If the hosts use different bridges or some use none, picks the one that guests use. Each host's file then names its
+ * own.
+ */
+function chooseBridge(attachments: readonly ImportedAttachment[], guestBridges: ReadonlySet<string>): string | null {
+  const bridges = [...new Set(attachments.map(({ bridge }) => bridge))]
+  if (bridges.length === 1) return bridges[0] ?? null
+  return bridges.find((bridge) => bridge !== null && guestBridges.has(bridge)) ?? null
+}
+
+/** Empty if the hosts are in separate subnets, as rented servers are, or disagree on the prefix length. */
+function commonSubnets(attachments: readonly ImportedAttachment[]): readonly string[] {
+  const perHost = attachments.map(({ addresses }) => [
+    ...new Set(addresses.flatMap(parseCidrAddress).map(containingSubnet)),
+  ])
+  const all = [...new Set(perHost.flat())].toSorted()
+  if (
+    all.some(
+      (subnet) => isDegenerateSubnet(subnet) || all.some((other) => other !== subnet && subnetsOverlap(other, subnet)),
+    )
+  )
+    return []
+  const [first = []] = perHost
+  const isShared = perHost.every((entries) => entries.some((subnet) => first.includes(subnet)))
+  return isShared ? all : []
+}
+
+/** Whether the subnet is a single address, or so large that it stands for the internet. */
+function isDegenerateSubnet(subnet: string): boolean {
+  const bits = Number(subnet.split('/')[1])
+  return bits < 8 || bits === (subnet.includes(':') ? 128 : 32)
+}
+
+function subnetsOverlap(one: string, other: string): boolean {
+  return doIpRangesOverlap(subnetToRange(one), subnetToRange(other))
+}
+
+/** Clears the network's subnets if one overlaps another network. Each address then states its own prefix length. */
+function dropOverlappingSubnets(
+  network: Network,
+  all: readonly Network[],
+  attachments: readonly ImportedAttachment[],
+): Network {
+  const isTaken = (subnet: string) =>
+    all.some((other) => other !== network && other.subnets.some((one) => subnetsOverlap(one, subnet))) ||
+    attachments.some(
+      (attachment) =>
+        attachment.network !== network.name &&
+        attachment.addresses.flatMap(parseCidrAddress).some((one) => subnetsOverlap(containingSubnet(one), subnet)),
+    )
+  return network.subnets.some(isTaken) ? { ...network, subnets: [] } : network
+}

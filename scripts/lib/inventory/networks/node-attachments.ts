@@ -1,0 +1,131 @@
+/** Converts a node's interfaces into network attachments. */
+import type {
+  VpnImportFact,
+  ImportFact,
+  InterfaceImportFact,
+  ImportRemark,
+  RunningHost,
+  HostFileLocation,
+} from '../../../../renderers/renderer.ts'
+import { isIpInSubnet, parseIpAddress, containingSubnet, unusableAddressReason } from '../../definition/ip-address.ts'
+import { createPhysicalAttachment, type ImportedAttachment, type PhysicalAttachment } from './attachment.ts'
+import { addConnectedAddress } from './connected-address.ts'
+import { parseCidrAddress } from './parse-cidr-address.ts'
+
+export interface NodeAttachments {
+  readonly physical: readonly PhysicalAttachment[]
+  /** Attachments to networks that a service carries (VPNs). */
+  readonly carried: readonly ImportedAttachment[]
+}
+
+/**
+ * `reached` is the address at which quorate connected to the node; null if only a DNS name is known. Anything that a
+ * lab cannot express is reported in `remarks`.
+ */
+export function importNodeAttachments(
+  host: RunningHost,
+  facts: readonly ImportFact[],
+  reached: string | null,
+  remarks: ImportRemark[],
+): NodeAttachments {
+  const hostFacts = facts.filter(({ at }) => at.host === host.name)
+  const links = hostFacts.filter((fact) => fact.kind === 'link')
+  // On some hosts it is the bridge's configuration, not the VPN's, that adds the VPN interface to the bridge.
+  const findBridge = (name: string) => links.find(({ ports }) => ports?.includes(name))?.interface ?? null
+  const carried = hostFacts
+    .filter((fact) => fact.kind === 'carried')
+    .map((fact) => ({ ...fact, bridge: fact.bridge ?? findBridge(fact.interface) }))
+  const taken = new Set(carried.flatMap((fact) => [fact.interface, fact.bridge ?? fact.interface]))
+  const rest = links.filter((link) => !taken.has(link.interface)).map((link) => addDhcpAddresses(link, host))
+  const addressed = rest
+    .filter(({ addresses }) => addresses.length > 0)
+    .map((link) => createPhysicalAttachment(host.name, link))
+  const attachments = addConnectedAddress(host, rest, addressed, reached, remarks)
+  const physical = keepFirstGateways(
+    attachments
+      .map((attachment) => dropUnusableAddresses(attachment, remarks))
+      .filter(({ addresses }) => addresses.length > 0),
+  )
+  const inVpns = carried.map((fact) => dropUnusableAddresses(carriedAttachment(host.name, fact, links), remarks))
+  for (const { addresses, network, at } of inVpns)
+    if (addresses.length === 0)
+      remarks.push({ at, message: `${host.name} has no fixed address in "${network}": the lab does not have it there` })
+  return { physical, carried: inVpns.filter(({ addresses }) => addresses.length > 0) }
+}
+
+/** Addresses from DHCP appear in no file, so they are taken from the kernel. */
+function addDhcpAddresses<T extends InterfaceImportFact>(link: T, { standing = [] }: RunningHost): T {
+  const stripPrefix = (address: string) => address.split('/')[0]
+  const staticIps = new Set(link.addresses.map(stripPrefix))
+  const leased = standing.filter(
+    ({ interface: name, address }) =>
+      name === link.interface && !address.includes(':') && !staticIps.has(stripPrefix(address)),
+  )
+  if (link.byDhcp === undefined || leased.length === 0) return link
+  return { ...link, addresses: [...leased.map(({ address }) => address), ...link.addresses] }
+}
+
+/** If the VPN's tap device is in a bridge, the addresses are on the bridge. */
+function carriedAttachment(
+  host: string,
+  fact: VpnImportFact & { at: HostFileLocation },
+  links: readonly InterfaceImportFact[],
+): ImportedAttachment {
+  const { network, carrier, bridge, at } = fact
+  const ownLinks = links.filter((link) => link.interface === (bridge ?? fact.interface))
+  return {
+    host,
+    network,
+    carrier,
+    interface: fact.interface,
+    bridge,
+    port: null,
+    addresses: [...new Set([...ownLinks.flatMap(({ addresses }) => addresses), ...fact.addresses])],
+    gateways: ownLinks.flatMap(({ gateways }) => gateways),
+    mtu: fact.mtu ?? ownLinks.find(({ mtu }) => mtu !== null)?.mtu ?? null,
+    at,
+  }
+}
+
+/** Drops addresses that are not valid for a host, and gateways that the host cannot reach. */
+function dropUnusableAddresses<T extends ImportedAttachment>(attachment: T, remarks: ImportRemark[]): T {
+  const { at } = attachment
+  const addresses = attachment.addresses.filter((text) => {
+    const [address] = parseCidrAddress(text)
+    // Every interface has a link-local address, so skip it silently.
+    if (address !== undefined && isIpInSubnet(address.ip, 'fe80::/10')) return false
+    const reason = address === undefined ? 'is not an address' : unusableAddressReason(address)
+    if (reason !== null) remarks.push({ at, message: `${text} ${reason}: it is not in the lab` })
+    return reason === null
+  })
+  const parsed = addresses.flatMap(parseCidrAddress)
+  const gateways = attachment.gateways.flatMap((text) => {
+    const hop = parseIpAddress(text)
+    const sameFamily = parsed.filter(({ family }) => family === hop?.family)
+    const isOnLink = sameFamily.some(
+      (address) =>
+        address.prefix === (address.family === 4 ? 32 : 128) || isIpInSubnet(text, containingSubnet(address)),
+    )
+    if (hop !== null && sameFamily.every(({ ip }) => ip !== hop.ip) && (isOnLink || isIpInSubnet(hop.ip, 'fe80::/10')))
+      return [hop.ip]
+    remarks.push({
+      at,
+      message: `the gateway ${text} is outside of the subnets of ${attachment.port ?? attachment.interface}: it is not in the lab`,
+    })
+    return []
+  })
+  return { ...attachment, addresses, gateways }
+}
+
+/** Keeps only the first gateway of each address family. Any further one applies only to its own interface. */
+function keepFirstGateways(attachments: readonly PhysicalAttachment[]): readonly PhysicalAttachment[] {
+  const families = new Set<boolean>()
+  return attachments.map((attachment) => ({
+    ...attachment,
+    gateways: attachment.gateways.filter((ip) => {
+      const isSecond = families.has(ip.includes(':'))
+      families.add(ip.includes(':'))
+      return !isSecond
+    }),
+  }))
+}

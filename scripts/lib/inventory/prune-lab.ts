@@ -1,0 +1,82 @@
+/** Removes from an imported lab the host, network or value that a validation error refers to. */
+import { labFile, networksFile, type Finding, type Host, type Lab, type Network } from '../../../renderers/renderer.ts'
+
+interface PrunedLab {
+  readonly lab: Lab
+  /** A description of what was removed. */
+  readonly what: string
+}
+
+/** Returns null if the lab cannot do without the offending item. */
+export function pruneLabForError(lab: Lab, { at: { file, path } }: Finding): PrunedLab | null {
+  const [first, second, third] = path.map(String)
+  const [, kind, name = ''] = /^(node|guest)s\/(.+)\.yaml$/.exec(file) ?? []
+  const guest = lab.hosts[name]?.guest
+  if (kind === 'guest' && first === 'create' && guest?.create !== undefined)
+    return { lab: removeGuestCreateKey(lab, name), what: `how "${name}" is made` }
+  if (kind === 'guest') {
+    const { [name]: _, ...hosts } = lab.hosts
+    return Object.hasOwn(lab.hosts, name) ? { lab: { ...lab, hosts }, what: `the guest "${name}"` } : null
+  }
+  const host = lab.hosts[name]
+  if (host !== undefined) return pruneAttachment(lab, host, second, third)
+  if (file === networksFile && first !== undefined) return pruneNetworkSetting(lab, lab.networks[first], second, third)
+  if (file === labFile && first === 'domain' && lab.domain !== null)
+    return { lab: { ...lab, domain: null }, what: 'the domain' }
+  return file === labFile && first === 'name' && lab.name !== 'lab'
+    ? { lab: { ...lab, name: 'lab' }, what: "the lab's name" }
+    : null
+}
+
+/** Removing `create` loses nothing, because the guest already exists. */
+export function removeGuestCreateKey(lab: Lab, name: string): Lab {
+  const { [name]: host, ...hosts } = lab.hosts
+  if (host?.guest?.create === undefined) return lab
+  const { create: _, ...guest } = host.guest
+  const { memoryMiB: __, ...rest } = host
+  const all = Object.entries({ ...hosts, [name]: { ...rest, guest } }).toSorted(([a], [b]) => (a < b ? -1 : 1))
+  return { ...lab, hosts: Object.fromEntries(all) }
+}
+
+function pruneAttachment(lab: Lab, host: Host, network = '', key = ''): PrunedLab | null {
+  const attachment = host.addresses[network]
+  if (attachment === undefined) return null
+  const { [network]: _, ...others } = host.addresses
+  const isGateway = key === 'gateway' && attachment.gateways.length > 0
+  if (!isGateway && (network === lab.management.network || Object.keys(others).length === 0)) return null
+  const addresses = isGateway ? { ...others, [network]: { ...attachment, gateways: [] } } : others
+  const hosts = { ...lab.hosts, [host.name]: { ...host, addresses } }
+  const what = isGateway ? `the gateway of ${host.name}` : `the address of ${host.name} in "${network}"`
+  return { lab: removeUnusedNetworks({ ...lab, hosts }), what }
+}
+
+function pruneNetworkSetting(lab: Lab, network: Network | undefined, key = '', name = ''): PrunedLab | null {
+  if (network === undefined) return null
+  const update = (change: Partial<Network>, what: string): PrunedLab => {
+    return { lab: { ...lab, networks: { ...lab.networks, [network.name]: { ...network, ...change } } }, what }
+  }
+  if (key === 'router' && network.router.length > 0) return update({ router: [] }, `the router of "${network.name}"`)
+  if (key === 'virtual') {
+    const { [name]: removed, ...others } = network.virtual ?? {}
+    if (removed !== undefined) return update({ virtual: others }, `the virtual address "${name}"`)
+  }
+  if (key === 'mtu' && network.mtu !== null) return update({ mtu: null }, `the MTU of "${network.name}"`)
+  if (network.name === lab.management.network) return null
+  return { lab: removeNetwork(lab, network.name), what: `the network "${network.name}"` }
+}
+
+/** Also removes the hosts that are attached only to this network. */
+function removeNetwork(lab: Lab, name: string): Lab {
+  const { [name]: _, ...networks } = lab.networks
+  const hosts = Object.values(lab.hosts).map((host) => {
+    const { [name]: __, ...addresses } = host.addresses
+    return { ...host, addresses }
+  })
+  const attached = hosts.filter(({ addresses }) => Object.keys(addresses).length > 0)
+  return { ...lab, networks, hosts: Object.fromEntries(attached.map((host) => [host.name, host])) }
+}
+
+function removeUnusedNetworks(lab: Lab): Lab {
+  const used = new Set(Object.values(lab.hosts).flatMap(({ addresses }) => Object.keys(addresses)))
+  return { ...lab, networks: Object.fromEntries(Object.entries(lab.networks).filter(([name]) => used.has(name))) }
+}

@@ -1,0 +1,69 @@
+/** Detects text that must not be stored in a repository unencrypted. */
+import type { RunningHostFile } from '../../../../renderers/renderer.ts'
+
+const keywords =
+  'pass(?:word|wd|phrase|code)?|pwd|psk|secret|token|bearer|authorization|credentials?|r[ow]community|(?:api|access|auth|private|preshared|wireless|wep)[_-]?key'
+/** A plain number is not treated as a secret, because corosync has a "token" of 3000. */
+const valuePattern = String.raw`(?!\d{1,6}\s*$)\S`
+
+/** Applied to the whole text, including comments. */
+const anywherePatterns: readonly RegExp[] = [
+  // "password = hunter2". Also matches in comments, because the setting may be commented out.
+  new RegExp(String.raw`(?<![a-z])(?:${keywords})["']?[ \t]*[:=]\s*${valuePattern}`, 'im'),
+  /-----BEGIN [A-Z ]*PRIVATE KEY/,
+  // A password in a URL or on a command line.
+  /:\/\/[^/\s:@]*:[^/\s@]+@/,
+  /\bcurl\b.*\s(?:-u|--user)[\s=]*[^\s:]+:\S/,
+  /\b(?:mysql|mariadb)[\w-]*\s(?:.*\s)?-p\S/,
+  /\bsshpass\s+-p/,
+  // A password hash; see crypt(5).
+  /\$(?:[1567y]|2[abxy]|gy)\$\S/,
+]
+
+/** Applied only outside comments, because prose often contains words such as "pass" and "token". */
+const uncommentedPatterns: readonly RegExp[] = [
+  // A keyword, whitespace and a value. Excludes keepalived's "auth_type PASS", which is followed by another setting,
+  // and "ip token", which sets an address; see ip(8).
+  new RegExp(String.raw`(?<![a-z])(?<!auth_type[ \t]+)(?<!\bip[ \t]+)(?:${keywords})["']?\s+${valuePattern}`, 'im'),
+  // tinc's Proxy setting: type, address, port, user and password.
+  /^[ \t]*proxy[ \t]*[= \t][ \t]*\S+[ \t]+\S+[ \t]+\d+[ \t]+\S/im,
+  // HAProxy's "auth user:password".
+  /\bauth[ \t]+[^\s:]+:\S/,
+]
+
+/**
+ * The number (from 1) of the first line that may contain a secret; null if there is none. Errs on the side of false
+ * positives.
+ */
+export function findSecretLine(text: string): number | null {
+  const uncommented = text.replaceAll(/^[ \t]*[#;!](?!!).*/gm, '')
+  const lines = [
+    ...anywherePatterns.map((pattern) => firstMatchingLine(text, pattern)),
+    ...uncommentedPatterns.map((pattern) => firstMatchingLine(uncommented, pattern)),
+  ]
+  const found = lines.filter((line) => line > 0)
+  return found.length === 0 ? null : Math.min(...found)
+}
+
+/** Returns 0 if there is no match. */
+function firstMatchingLine(text: string, pattern: RegExp): number {
+  const at = text.search(pattern)
+  return at < 0 ? 0 : text.slice(0, at).split('\n').length
+}
+
+export function mayContainSecret(text: string): boolean {
+  return findSecretLine(text) !== null
+}
+
+/**
+ * Why a file must not be imported; null if it is safe. A file that is not world-readable counts as sensitive even if no
+ * pattern matches, unless `isPlain` says that its format cannot contain secrets.
+ */
+export function sensitiveFileReason(
+  { text, mode }: Pick<RunningHostFile, 'text' | 'mode'>,
+  isPlain: boolean,
+): string | null {
+  const line = findSecretLine(text)
+  if (line !== null) return `line ${line} may contain a secret`
+  return !isPlain && (Number.parseInt(mode, 8) & 0o004) === 0 ? 'not everybody may read it there' : null
+}

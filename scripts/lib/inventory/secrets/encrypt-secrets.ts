@@ -1,0 +1,35 @@
+/**
+ * Stores the plaintext secrets found on the hosts in the lab's encrypted file. They are never written anywhere else.
+ */
+import type { ImportedSecret, Id } from '../../../../renderers/renderer.ts'
+import { setSecret } from '../../deployment/secrets/set-secret.ts'
+import { FailureError } from '../../failure.ts'
+import { inspectLabSecrets } from '../../secrets/lab-secrets.ts'
+
+export interface SecretImportResult {
+  /** The ids of the secrets that were encrypted. */
+  readonly kept: readonly Id[]
+  /** Secrets that could not be encrypted and remain only on their hosts. */
+  readonly unset: readonly { readonly secret: ImportedSecret; readonly why: string }[]
+}
+
+/**
+ * Encrypts each secret with sops. No value is ever passed as an argument or written to another file, even on failure.
+ */
+export async function encryptImportedSecrets(
+  labFolder: string,
+  found: readonly ImportedSecret[],
+): Promise<SecretImportResult> {
+  const kept: Id[] = []
+  const unset: { secret: ImportedSecret; why: string }[] = []
+  for (const secret of found) {
+    try {
+      await setSecret(await inspectLabSecrets(labFolder), secret.id, secret.value)
+      kept.push(secret.id)
+    } catch (error) {
+      if (!(error instanceof FailureError)) throw error
+      unset.push({ secret, why: error.failure.what })
+    }
+  }
+  return { kept, unset }
+}

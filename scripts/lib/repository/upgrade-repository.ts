@@ -1,0 +1,120 @@
+/**
+ * Upgrades a lab's repository to the installed version of quorate: the format of the lab's files, and the workflows.
+ */
+import { existsSync } from 'node:fs'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { dirname, join, relative, sep } from 'node:path'
+import { labFile } from '../../../renderers/renderer.ts'
+import { openGit } from '../bundle/revisions/git.ts'
+import {
+  migrateLabFiles,
+  formatMigrations,
+  type LabMigrationResult,
+  type FormatMigration,
+} from '../definition/format-migrations.ts'
+import { readLabSources } from '../definition/read-sources.ts'
+import { FailureError } from '../failure.ts'
+import { packageRoot } from '../roots.ts'
+import { shippedWorkflowPaths } from './repository-files.ts'
+import { upkeepWorkflowPath, insertUpkeepSchedule } from './upkeep-schedule.ts'
+
+export interface RepositoryUpgradeResult extends Omit<LabMigrationResult, 'sources' | 'unread'> {
+  /** All files that were written, relative to the repository and sorted. */
+  readonly files: readonly string[]
+}
+
+/**
+ * Throws a FailureError without writing anything: exit 2 if a file to be changed is not committed or the lab's format
+ * is too new, exit 1 if a lab file cannot be read.
+ */
+export async function upgradeRepository(
+  repoRoot: string,
+  labFolder: string,
+  all: readonly FormatMigration[] = formatMigrations,
+): Promise<RepositoryUpgradeResult> {
+  const { sources, unread, ...format } = migrateLabFiles(readLabSources(labFolder), all)
+  if (format.from > format.to) throw formatTooNewError(labFolder, format)
+  if (unread.length > 0) throw unreadableFilesError(labFolder, unread)
+  const lab = relative(repoRoot, labFolder).split(sep).join('/')
+  const texts = new Map([
+    ...sources.map(({ path, text }) => [lab === '' ? path : `${lab}/${path}`, text] as const),
+    ...(await outdatedWorkflows(repoRoot, readUpkeepWindow(labFolder))),
+  ])
+  const files = [...texts.keys()].toSorted()
+  await requireCommitted(repoRoot, files)
+  for (const [path, text] of texts) {
+    await mkdir(dirname(join(repoRoot, path)), { recursive: true })
+    await writeFile(join(repoRoot, path), text)
+  }
+  return { ...format, files }
+}
+
+/** Parses the raw text, because a lab in an older format does not load. */
+function readUpkeepWindow(labFolder: string): string | undefined {
+  const text = readLabSources(labFolder).find(({ path }) => path === labFile)?.text ?? ''
+  return /^[^#\n]*\bwindow:\s*['"]?((?:Sun|Mon|Tue|Wed|Thu|Fri|Sat) \d\d:\d\d.\d\d:\d\d)/m.exec(text)?.[1]
+}
+
+/** A workflow that the user deleted is not restored. The actions and scripts that workflows use are always included. */
+async function outdatedWorkflows(
+  repoRoot: string,
+  window: string | undefined,
+): Promise<readonly (readonly [string, string])[]> {
+  const all = await Promise.all(
+    shippedWorkflowPaths.map(async (path) => {
+      const [own, there] = await Promise.all([packageRoot, repoRoot].map((root) => readIfExists(join(root, path))))
+      return {
+        path,
+        own: path === upkeepWorkflowPath ? insertUpkeepSchedule(own ?? '', window) : (own ?? ''),
+        there: there ?? null,
+        isWorkflow: path.startsWith('.github/workflows/'),
+      }
+    }),
+  )
+  if (all.every(({ there }) => there === null)) return []
+  return all.flatMap(({ path, own, there, isWorkflow }) =>
+    own === there || (there === null && isWorkflow) ? [] : [[path, own] as const],
+  )
+}
+
+/** Returns null if the file does not exist. */
+async function readIfExists(file: string): Promise<string | null> {
+  try {
+    return await readFile(file, 'utf8')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
+    throw error
+  }
+}
+
+function formatTooNewError(where: string, { from, to }: Pick<LabMigrationResult, 'from' | 'to'>): FailureError {
+  const what = `the lab's files are in format ${from}, and this version of quorate knows formats up to ${to}`
+  const next = 'install the version that package.json names: npm ci'
+  return new FailureError({ code: 'lab-format-newer', what, where, now: 'nothing was written', next }, 2)
+}
+
+function unreadableFilesError(where: string, unread: readonly string[]): FailureError {
+  const what = `${unread.join(', ')} cannot be read, and would stay in the old format`
+  const next = 'fix what "npx quorate check" of the older version reports, then run this again'
+  return new FailureError({ code: 'lab-invalid', what, where, now: 'nothing was written', next }, 1)
+}
+
+async function requireCommitted(repoRoot: string, all: readonly string[]): Promise<void> {
+  const files = all.filter((file) => existsSync(join(repoRoot, file)))
+  if (files.length === 0) return
+  const git = await openGit(repoRoot)
+  const commit = (await git?.head()) ?? null
+  const [first, ...more] = git === null || commit === null ? files : await git.unrecoverableFiles(commit, files)
+  if (first === undefined) return
+  const others = more.length === 0 ? '' : ` and ${more.length} more`
+  throw new FailureError(
+    {
+      code: 'uncommitted-changes',
+      what: `${first}${others} would be changed, and git does not have the present version`,
+      where: repoRoot,
+      now: 'nothing was written',
+      next: 'commit first: then "git diff" shows what the upgrade changed, and "git restore" undoes it',
+    },
+    2,
+  )
+}

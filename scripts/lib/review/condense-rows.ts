@@ -1,0 +1,53 @@
+/**
+ * Condenses a long rollout to one screen. Each wave gets one row for its risk-free steps and one for each risky part.
+ */
+import { groupByKey } from '../rollout/group-by-key.ts'
+import type { RolloutRow } from './rollout-rows.ts'
+import { pluralize } from '../plural.ts'
+
+/** Longer output does not fit on one screen. */
+const screenHeightLines = 40
+
+/**
+ * Returns the rows unchanged if they fit. Otherwise merges the rows of each wave, and shows file counts instead of file
+ * names.
+ */
+export function condenseRolloutRows(rows: readonly RolloutRow[]): readonly RolloutRow[] {
+  const height = rows.reduce((sum, { changes, acts }) => sum + Math.max(1, Math.min(changes.length, 4), acts.length), 0)
+  if (height <= screenHeightLines) return rows
+  return [...groupByKey(rows, (row) => JSON.stringify([row.wave, isRiskFree(row) ? null : row.part])).values()].map(
+    mergeRows,
+  )
+}
+
+/** True if the row interrupts nothing and affects neither a group nor SSH access. */
+function isRiskFree({ interrupts, steps }: RolloutRow): boolean {
+  return interrupts.length === 0 && steps.every(({ ways, groups }) => ways.length === 0 && groups.length === 0)
+}
+
+function mergeRows(rows: readonly RolloutRow[]): RolloutRow {
+  const steps = rows.flatMap((row) => row.steps).toSorted((a, b) => a.id - b.id)
+  const parts = [...new Set(rows.map(({ part }) => part))]
+  const files = steps.flatMap(({ writes }) => writes.flatMap(({ changes }) => changes)).length
+  const summarize = (texts: readonly string[]) => {
+    const [first, ...more] = new Set(texts)
+    return first === undefined
+      ? []
+      : [more.length === 0 ? shortenCommand(first) : `${shortenCommand(first)} and ${more.length} more`]
+  }
+  return {
+    wave: rows[0]?.wave ?? 0,
+    steps,
+    part: parts.join(', '),
+    hosts: [...new Set(rows.flatMap(({ hosts }) => hosts))],
+    changes: [`${parts.join(', ')}: ${pluralize(files, 'file')}`],
+    acts: summarize(rows.flatMap(({ acts }) => acts)),
+    // Interruptions are never abbreviated.
+    interrupts: [...new Set(rows.flatMap(({ interrupts }) => interrupts))],
+  }
+}
+
+/** Shortens a long command to its first word, so that it fits on one line. */
+function shortenCommand(text: string): string {
+  return text.length <= 40 ? text : `${text.split(' ', 1).join()} …`
+}

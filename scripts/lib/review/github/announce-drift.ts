@@ -1,0 +1,100 @@
+/** Reports drift on GitHub, in one issue that stays open while there is drift. */
+import type { FileDrift } from '../../deployment/state/assess.ts'
+import { commentMarker } from './comment-marker.ts'
+import { type GitHubReportTarget } from './announce-deployment.ts'
+import { driftKindLabels } from '../text/lab-state-text.ts'
+import { truncatedCodeSpan } from '../markdown/markdown.ts'
+import { closeIssue, createOrUpdateIssue, findOpenIssue } from './tracking-issue.ts'
+import { truncatedMarkdownTable } from '../markdown/outcome-markdown.ts'
+import { pluralize } from '../../plural.ts'
+
+/** The fields of the `drift --json` output that are used here. */
+export interface DriftDocument {
+  readonly lab: string
+  readonly hosts: Readonly<Record<string, DriftedHost>>
+}
+
+interface DriftedHost {
+  readonly reachable: boolean
+  readonly why: string | null
+  readonly behind?: string
+  readonly drift: readonly Pick<FileDrift, 'path' | 'kind'>[]
+}
+
+const maxTableChars = 40_000
+
+/**
+ * GitHub-flavoured Markdown of at most about 50,000 characters, ending with a newline. `run` is the URL of the workflow
+ * run, and must be safe to link.
+ */
+export function driftSummaryMarkdown({ hosts }: DriftDocument, run: string | null): string {
+  const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
+  const unreachable = Object.entries(hosts).filter(([, { reachable }]) => !reachable)
+  const unreachableNote = unreachable.length === 0 ? '' : `; ${pluralize(unreachable.length, 'host')} did not answer`
+  const behind = Object.keys(hosts).filter((host) => hosts[host]?.behind !== undefined)
+  const [number, noun] = drifted.length === 0 ? [behind.length, 'host'] : [drifted.length, 'file']
+  const count = `${pluralize(number, noun)} ${number === 1 ? 'is' : 'are'} not as deployed`
+  const artifactHint = run === null ? 'in the artifact "drift"' : `in the artifact "drift" of its [run](${run})`
+  const rows = [
+    ...behind.map((host) => [
+      truncatedCodeSpan(host, 80),
+      '–',
+      'lacks the last deployment: run `quorate deploy --apply`',
+    ]),
+    ...drifted.map(({ host, path, kind }) => [
+      truncatedCodeSpan(host, 80),
+      truncatedCodeSpan(path, 300),
+      driftKindLabels[kind],
+    ]),
+    ...unreachable.map(([host, { why }]) => [
+      truncatedCodeSpan(host, 80),
+      '–',
+      `not known: ${truncatedCodeSpan(why ?? 'no answer', 300)}`,
+    ]),
+  ]
+  const blocks = [
+    `### ${number === 0 ? (unreachable.length === 0 ? '✅ no drift' : '❓ no drift seen') : `⚠️ ${count}`}${unreachableNote}`,
+    truncatedMarkdownTable(['host', 'file', 'what'], rows, maxTableChars, 'line', artifactHint),
+    drifted.length === 0 ? '' : nextSteps,
+    run === null ? '' : `[Its run](${run}) has the log.`,
+  ]
+  return `${blocks.filter((block) => block !== '').join('\n\n')}\n`
+}
+
+const nextSteps = `**What now?** A deployment does not overwrite what somebody edited. \`quorate deploy\` shows the edit: put it into the lab, or replace it
+with \`--override HOST:PATH\`. This issue is closed by the first run that finds no drift on any host.`
+
+/**
+ * Opens, updates or closes the issue, and returns a line that says which. An unreachable host does not open an issue,
+ * but keeps an existing one open.
+ */
+export async function announceDrift(
+  document: DriftDocument,
+  run: string | null,
+  { github, repository, author }: GitHubReportTarget,
+): Promise<string> {
+  const hosts = Object.values(document.hosts)
+  const isDrifted = hosts.some(({ drift, behind }) => drift.length > 0 || behind !== undefined)
+  const before = await findOpenIssue(github, { repository, author, lab: document.lab, about: 'drift' })
+  if (before === null && !isDrifted) return 'there is no drift, and no issue about any'
+  if (before !== null && !isDrifted && hosts.every(({ reachable }) => reachable)) {
+    await closeIssue(
+      github,
+      repository,
+      before,
+      `Every file on ${pluralize(hosts.length, 'host')} is as it was deployed.\n`,
+    )
+    return `issue ${before.number} is closed`
+  }
+  const marker = commentMarker(document.lab, before?.body ?? null, 'drift')
+  const desired = {
+    title: `Drift on the hosts of ${safeLabName(document)}`,
+    body: `${marker}\n${driftSummaryMarkdown(document, run)}`,
+  }
+  const { action, number } = await createOrUpdateIssue(github, repository, before, desired)
+  return `issue ${number} is ${action}`
+}
+
+function safeLabName({ lab }: DriftDocument): string {
+  return /^[a-z][a-z0-9-]{0,31}$/.test(lab) ? lab : 'the lab'
+}

@@ -1,0 +1,47 @@
+/**
+ * Warns if a pull request changes code or trusted keys, and names the files. The reader has to know this, because that
+ * code produced the rest of the review.
+ */
+import { isTrustFile } from '../../bundle/revisions/code-changes.ts'
+import { formatOmissionNote } from './size-limits.ts'
+import { truncatedCodeSpan } from './markdown.ts'
+
+const maxPathChars = 200
+
+const warnings = {
+  trust: '**This changes whom a deployment trusts**: the pinned SSH keys, or who can read the secrets.',
+  code: '**This changes code** that made this review and that a deployment runs with access to the keys. Read it as code before you trust the rest.',
+}
+
+/**
+ * At most `maxChars` characters, and empty if neither changes. `artifactHint` is Markdown that says where the full list
+ * is.
+ */
+export function codeChangeWarning(paths: readonly string[], maxChars: number, artifactHint: string): string {
+  const trust = warningBlock(warnings.trust, paths.filter(isTrustFile), maxChars / 2, artifactHint)
+  const all = [
+    trust,
+    warningBlock(
+      warnings.code,
+      paths.filter((path) => !isTrustFile(path)),
+      maxChars - trust.length,
+      artifactHint,
+    ),
+  ]
+  return all.filter((text) => text !== '').join('\n\n')
+}
+
+function warningBlock(warning: string, paths: readonly string[], maxChars: number, artifactHint: string): string {
+  if (paths.length === 0) return ''
+  const names: string[] = []
+  let used = warning.length + 500
+  for (const path of paths) {
+    const name = truncatedCodeSpan(path, maxPathChars)
+    used += name.length + 3
+    if (used > maxChars && names.length > 0) break
+    names.push(name)
+  }
+  const omitted = paths.length - names.length
+  const more = omitted === 0 ? '' : ` ${formatOmissionNote(omitted, 'file', artifactHint)}`
+  return `> ⚠️ ${warning}\n> ${names.join(' · ')}${more}`
+}

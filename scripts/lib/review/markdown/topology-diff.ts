@@ -1,0 +1,89 @@
+/**
+ * The lab's hosts and networks, each marked with how a change affects it. Plain data, because it is part of the
+ * `quorate diff --json` output.
+ */
+import { compareCodeUnits } from '../../bundle/canonical.ts'
+import type { FileChange } from '../../bundle/file-change.ts'
+import type { Rendering } from '../../bundle/rendering.ts'
+import { collectGroups } from '../../rollout/groups.ts'
+
+export interface TopologyDiff {
+  /** Sorted by name. */
+  readonly networks: readonly TopologyDiffNetwork[]
+  /** Sorted by name. */
+  readonly hosts: readonly TopologyDiffHost[]
+}
+
+/** Null means unchanged. */
+export type TopologyChangeKind = 'added' | 'removed' | 'changed' | null
+
+export interface TopologyDiffNetwork {
+  readonly name: string
+  readonly mark: Exclude<TopologyChangeKind, 'changed'>
+}
+
+export interface TopologyDiffHost {
+  readonly name: string
+  /** The node that a guest runs on, or null for a node. */
+  readonly on: string | null
+  /** The networks in which something on the host needs or provides an address. Sorted. */
+  readonly networks: readonly string[]
+  readonly mark: TopologyChangeKind
+  /** The parts with a changed file, for example "tinc.cluster". Sorted. */
+  readonly parts: readonly string[]
+}
+
+/** `changes` are the changes from `before` to `after`. */
+export function diffTopology(before: Rendering, after: Rendering, changes: readonly FileChange[]): TopologyDiff {
+  const [attachmentsBefore, attachmentsAfter] = [networksByHost(before), networksByHost(after)]
+  const parts = new Map<string, Set<string>>()
+  for (const { host, part } of changes) parts.set(host, (parts.get(host) ?? new Set()).add(part))
+  const hosts = sortedUnion(Object.keys(before.hosts), Object.keys(after.hosts)).map((name): TopologyDiffHost => {
+    const [oldHost, newHost] = [getOwn(before.hosts, name), getOwn(after.hosts, name)]
+    const changed = [...(parts.get(name) ?? [])].toSorted(compareCodeUnits)
+    const on = (newHost ?? oldHost)?.way.via[0] ?? null
+    const isMoved = on !== (oldHost?.way.via[0] ?? null)
+    const mark =
+      addedOrRemoved(oldHost !== undefined, newHost !== undefined) ?? (changed.length > 0 || isMoved ? 'changed' : null)
+    const networks = [...((newHost === undefined ? attachmentsBefore : attachmentsAfter).get(name) ?? [])].toSorted(
+      compareCodeUnits,
+    )
+    return { name, on, networks, mark, parts: changed }
+  })
+  const [netsBefore, netsAfter] = [networkNames(attachmentsBefore), networkNames(attachmentsAfter)]
+  const networks = sortedUnion(netsBefore, netsAfter).map((name) => ({
+    name,
+    mark: addedOrRemoved(netsBefore.includes(name), netsAfter.includes(name)),
+  }))
+  return { networks, hosts }
+}
+
+function networkNames(attachments: ReadonlyMap<string, ReadonlySet<string>>): readonly string[] {
+  return [...new Set([...attachments.values()].flatMap((names) => [...names]))]
+}
+
+function addedOrRemoved(existedBefore: boolean, existsNow: boolean): 'added' | 'removed' | null {
+  return existedBefore === existsNow ? null : existsNow ? 'added' : 'removed'
+}
+
+/** Collects each host's networks from IDs such as "net:cluster@pve1". */
+function networksByHost(rendering: Rendering): ReadonlyMap<string, ReadonlySet<string>> {
+  const attachments = new Map<string, Set<string>>()
+  const addAttachment = (id: string) => {
+    const [, network, host] = /^net:([^@]+)@(.+)$/.exec(id) ?? []
+    if (network !== undefined && host !== undefined)
+      attachments.set(host, (attachments.get(host) ?? new Set()).add(network))
+  }
+  for (const { way } of Object.values(rendering.hosts)) for (const { net } of way.carriers ?? []) addAttachment(net)
+  for (const { members } of collectGroups(rendering).values())
+    for (const { needs, provides } of members) for (const id of [...needs.flat(), ...provides]) addAttachment(id)
+  return attachments
+}
+
+function sortedUnion(a: readonly string[], b: readonly string[]): readonly string[] {
+  return [...new Set([...a, ...b])].toSorted(compareCodeUnits)
+}
+
+function getOwn<T>(map: Readonly<Record<string, T>>, key: string): T | undefined {
+  return Object.hasOwn(map, key) ? map[key] : undefined
+}

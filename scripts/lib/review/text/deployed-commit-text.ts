@@ -1,0 +1,81 @@
+/** Formats the deployed commit, and the commits between it and another one, for a terminal. */
+import { deployedRef, unfinishedRef, type CommitSummary } from '../../bundle/revisions/git.ts'
+import type { CommitsSinceDeployment } from '../../bundle/revisions/since-deployed.ts'
+import { escapeInvisibleChars } from '../escape-invisible.ts'
+import { pluralize } from '../../plural.ts'
+
+const maxCommits = 10
+
+/** Lists the commits of the comparison base that are not deployed yet. Empty if there are none. */
+export function formatUndeployedCommits(since: CommitsSinceDeployment | null): string {
+  if (since === null || since.deployed === null || since.ahead.length === 0) return ''
+  const { deployed, ahead } = since
+  const count = `${pluralize(ahead.length, 'commit')} of the base ${ahead.length === 1 ? 'touches' : 'touch'} the lab`
+  const head = `${count} and ${ahead.length === 1 ? 'is' : 'are'} not deployed: the hosts are at ${shortHash(deployed)}, and get this as well`
+  return `${head}\n${formatCommitList(ahead)}`
+}
+
+/**
+ * Warns that the comparison base may not be on any host. Empty if a deployment is known, or if there is nothing to
+ * compare with.
+ */
+export function formatNeverDeployedWarning(since: CommitsSinceDeployment | null): string {
+  if (since === null || since.deployed !== null) return ''
+  return `no deployment of this lab is known here: the first one brings all of it, not only what changes (if there was one, ${fetchHint})\n`
+}
+
+/** For `status`: the deployed commit, and the later commits that wait to be deployed. */
+export function formatDeployedCommit(since: CommitsSinceDeployment | null): string {
+  if (since === null) return ''
+  const { deployed, ahead } = since
+  if (deployed === null) return `no commit is known to be deployed: there is no ${deployedRef} here (${fetchHint})\n`
+  const head = `all hosts were last at ${shortHash(deployed)}`
+  if (ahead.length === 0) return `${head}; no later commit touches the lab\n`
+  return `${head}; ${pluralize(ahead.length, 'later commit')} that ${ahead.length === 1 ? 'touches' : 'touch'} the lab:\n${formatCommitList(ahead)}`
+}
+
+/** For `status`: `unfinished` is the full commit hash of a deployment that did not finish. Empty if there is none. */
+export function formatUnfinishedDeployment(unfinished: string | null): string {
+  if (unfinished === null) return ''
+  return `the deployment of ${shortHash(unfinished)} did not reach all hosts (${unfinishedRef}): to deploy another commit, name it with --at\n`
+}
+
+/** Says from which commit to which a deployment goes. `to` is a full hash, or null if the target is not a commit. */
+export function formatDeploymentRange(
+  since: CommitsSinceDeployment | null,
+  to: string | null,
+  uncommitted: boolean,
+): string {
+  if (since === null || to === null) return 'the hosts have files that are in no commit\n'
+  const { deployed, ahead, behind } = since
+  const target = `${shortHash(to)}${uncommitted ? ' and what is not committed' : ''}`
+  if (deployed === null)
+    return `deploys ${target}; the commit before is not known: there is no ${deployedRef} here (${fetchHint})\n`
+  if (deployed === to) return `deploys ${target}, which all hosts have already\n`
+  const isRollback = ahead.length === 0 && behind.length > 0
+  const head = `goes from ${shortHash(deployed)}${isRollback ? ' back' : ''} to ${target}`
+  const parts = [
+    ...(ahead.length === 0
+      ? []
+      : [
+          `${pluralize(ahead.length, 'commit')} that ${ahead.length === 1 ? 'touches' : 'touch'} the lab:\n${formatCommitList(ahead)}`,
+        ]),
+    ...(behind.length === 0 ? [] : [`takes back ${pluralize(behind.length, 'commit')}:\n${formatCommitList(behind)}`]),
+  ]
+  return parts.length === 0 ? `${head}; no commit in between touches the lab\n` : `${head}; ${parts.join('')}`
+}
+
+const fetchHint = `git fetch origin "+refs/quorate/*:refs/quorate/*" brings it`
+
+/** One line per commit, each with its newline. Shows at most ten, then a count of the rest. */
+export function formatCommitList(commits: readonly CommitSummary[]): string {
+  const lines = commits
+    .slice(0, maxCommits)
+    .map(({ commit, subject }) => `  ${shortHash(commit)} ${escapeInvisibleChars(subject)}\n`)
+  const more = commits.length - maxCommits
+  return [...lines, ...(more > 0 ? [`  … and ${more} more\n`] : [])].join('')
+}
+
+function shortHash(commit: string): string {
+  return commit.slice(0, 7)
+}

@@ -1,0 +1,61 @@
+/** Classifies how a deployment ended, from its outcome or, if it left none, from the command's exit code. */
+import type { DeployOutcome } from '../../deployment/outcome.ts'
+import { deploymentFailureHeading, formatNothingToDeploy, summarizeHostOutcomes } from './deployment-text.ts'
+
+/** The available evidence about a finished deployment. */
+export interface DeploymentExitInfo {
+  /** Null if the run left none, because it was refused before contacting a host or was aborted. */
+  readonly outcome: DeployOutcome | null
+  /** The command's exit code, "skipped" if it was not run, or any other string. Null if unknown. */
+  readonly exit: string | null
+  /** Full hash of the commit that was being deployed. */
+  readonly commit: string | null
+}
+
+export interface DeploymentStatus {
+  /**
+   * held: the previous deployment is unfinished. untouched: no host was contacted. busy: another deployment is running.
+   * unknown: the run was aborted.
+   */
+  readonly kind: 'deployed' | 'nothing' | 'reverted' | 'person' | 'held' | 'busy' | 'untouched' | 'unknown'
+  /** Contains only fixed wording and numbers, and no untrusted text. */
+  readonly description: string
+}
+
+/** True if the hosts were deployed or were already up to date. */
+export function isDeploymentSuccessful({ kind }: DeploymentStatus): boolean {
+  return kind === 'deployed' || kind === 'nothing'
+}
+
+/** A run without an outcome counts as unknown, unless it is certain that no host was touched. */
+export function classifyDeployment({ outcome, exit }: DeploymentExitInfo): DeploymentStatus {
+  if (outcome === null) return classifyByExitCode(exit)
+  if (outcome.held !== undefined) return { kind: 'held', description: deploymentFailureHeading(outcome) }
+  switch (outcome.exit) {
+    case 0:
+      return Object.values(outcome.hosts).every((host) => host.outcome === 'unchanged')
+        ? { kind: 'nothing', description: formatNothingToDeploy(outcome.hosts) }
+        : { kind: 'deployed', description: summarizeHostOutcomes(outcome) }
+    case 3:
+      return { kind: 'reverted', description: deploymentFailureHeading(outcome) }
+    case 4:
+      return { kind: 'person', description: deploymentFailureHeading(outcome) }
+    case 5:
+      return { kind: 'busy', description: deploymentFailureHeading(outcome) }
+    default:
+      return { kind: 'untouched', description: deploymentFailureHeading(outcome) }
+  }
+}
+
+function classifyByExitCode(exit: string | null): DeploymentStatus {
+  if (exit === '1')
+    return { kind: 'untouched', description: 'not deployed: the lab has problems, and no host was contacted' }
+  if (exit === '2')
+    return { kind: 'untouched', description: 'not deployed: it was refused before any host was contacted' }
+  if (exit === 'skipped')
+    return { kind: 'untouched', description: 'not deployed: the run ended before any host was contacted' }
+  return {
+    kind: 'unknown',
+    description: 'it is not known how it ended: it broke off or could not start; see the log of its run',
+  }
+}

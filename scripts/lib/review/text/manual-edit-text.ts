@@ -1,0 +1,38 @@
+/** Shows a manual edit of a file on a host, for a terminal. */
+import type { ManualEdit } from '../../deployment/state/manual-edits.ts'
+import { escapeInvisibleChars } from '../escape-invisible.ts'
+
+/** Limit per file. --json has all lines. */
+const maxLines = 80
+
+const headings = {
+  deployed: 'from what was deployed (-) to what is there now (+)',
+  wanted: 'from what is there now (-) to what would be written (+); what was deployed is not kept anywhere any more',
+  foreign: 'from what is there now (-) to what would be written (+); quorate never wrote it',
+} as const
+
+/** Starts with a blank line and ends with a newline. */
+export function formatManualEdit({ host, path, kind, from, hunks, why }: ManualEdit): string {
+  const name = `${host}:${escapeInvisibleChars(path)}`
+  if (hunks === null || from === null) return `\n${name}: ${escapeInvisibleChars(why ?? 'it differs')}\n`
+  const side = kind === 'foreign' ? kind : from
+  const lines = (side === 'deployed' ? hunks : reverseHunks(hunks)).replace(/\n$/, '').split('\n')
+  const more = lines.length - maxLines
+  const shown = lines.slice(0, maxLines).map((line) => `  ${escapeInvisibleChars(line)}\n`)
+  const rest = more > 0 ? [`  … and ${more} lines more\n`] : []
+  return [`\n${name}: ${headings[side]}\n`, ...shown, ...rest].join('')
+}
+
+/**
+ * The document has the host's version as the new side. If the other side is the file to be written, the diff is
+ * reversed so that it reads like a plan.
+ */
+function reverseHunks(hunks: string): string {
+  const withSign = (lines: string, sign: string) => lines.replaceAll(/(?<=^|\n)[-+]/g, sign)
+  return hunks
+    .replaceAll(/(?<=^|\n)@@ -(\S+) \+(\S+)/g, '@@ -$2 +$1')
+    .replaceAll(
+      /(?<=\n)(?=[-+])((?:[-\\][^\n]*\n)*)((?:[+\\][^\n]*\n)*)/g,
+      (_, desired: string, actual: string) => withSign(actual, '-') + withSign(desired, '+'),
+    )
+}

@@ -1,0 +1,47 @@
+/**
+ * Describes the steps of a rollout that affect the deployer's SSH access: which step, which endpoint, and how it is
+ * confirmed.
+ */
+import { formatEndpoints } from '../../bundle/ssh-endpoint.ts'
+import { sanitizeForDisplay } from '../../definition/display-value.ts'
+import type { SshAccessChange } from '../../rollout/safety/ssh-access.ts'
+import { groupByKey } from '../../rollout/group-by-key.ts'
+import type { Step } from '../../rollout/rollout.ts'
+import { formatStepPhrase } from '../step-numbers.ts'
+
+const headline = 'these steps change how quorate connects; each is confirmed only through a new connection:'
+
+const maxLines = 12
+/** If more hosts keep their endpoints unchanged, they are summarized in one line. */
+const maxUnchangedHosts = 4
+
+/** One line per host, saying how its SSH access changes. Empty if no step affects SSH access. */
+export function describeSshAccessChanges(steps: readonly Step[]): readonly string[] {
+  const all = steps.flatMap(({ id, ways }) => ways.map((way) => ({ id, way })))
+  const unchangedHosts = new Set(all.map(({ way }) => way.host))
+  for (const { way } of all) if (way.opens.length > 0 || way.closes.length > 0) unchangedHosts.delete(way.host)
+  const isMany = unchangedHosts.size > maxUnchangedHosts
+  const entries = all.map(({ id, way }) => ({
+    id,
+    text:
+      isMany && unchangedHosts.has(way.host)
+        ? `${unchangedHosts.size} hosts, where they are reached now`
+        : describeAccess(way),
+  }))
+  const lines = [...groupByKey(entries, ({ text }) => text)].map(
+    ([text, group]) => `  ${formatStepPhrase(group.map(({ id }) => id))}: ${text}`,
+  )
+  const more = lines.length > maxLines ? [`  … and ${lines.length - maxLines} more: --json has all`] : []
+  return lines.length === 0 ? [] : [headline, ...lines.slice(0, maxLines), ...more]
+}
+
+function describeAccess({ host, keeps, opens, closes, carriers }: SshAccessChange): string {
+  const over = carriers.map(({ net, interface: name }) => (name === null ? net : `${name} (${net})`))
+  const swaps = keeps.length === 0
+  const clauses = [
+    `${host} at ${formatEndpoints(swaps ? closes : keeps)}${over.length > 0 ? ` over ${over.join(', ')}` : ''}`,
+    ...(opens.length > 0 ? [`from then on ${swaps ? 'only' : 'also'} at ${formatEndpoints(opens)}`] : []),
+    ...(closes.length > 0 && !swaps ? [`no longer at ${formatEndpoints(closes)}`] : []),
+  ]
+  return sanitizeForDisplay(clauses.join('; '))
+}

@@ -1,0 +1,173 @@
+/** Searches for another order of steps if the default order is unsafe, by postponing steps that cannot run yet. */
+import type { Group, Id } from '../../../../renderers/renderer.ts'
+import { groupsAffectedByStep } from '../safety/claims.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { PlannerOptions } from '../planner-options.ts'
+import type { StepPrecedence } from './precedence.ts'
+import { type GroupDemand, isEstablishedGroup, computePlannedProgress } from '../safety/progress.ts'
+import { guestsLosingAddress, guestsWithChangedAddress } from '../safety/stale-members.ts'
+import { allGroupIds, type PlannerModel } from '../planner-model.ts'
+
+/**
+ * The limit on sets of completed steps that are explored per rule set. It exceeds the 512 sets that nine steps have.
+ */
+const maxSearchStates = 1000
+
+/** Whether `draft` may run next. `pending` includes `draft` itself. */
+type MayBeNext = (draft: DraftStep, pending: ReadonlySet<DraftStep>) => boolean
+
+/**
+ * Returns the given order if it is safe, otherwise the closest safe order found, or null if none is found. It first
+ * tries orders that keep every rule, then those that ignore the order within a part, and last those that put a riskier
+ * layer before a cheaper one. A step never runs before new steps that it depends on.
+ */
+export function findSafeStepOrder(
+  model: PlannerModel,
+  drafts: readonly DraftStep[],
+  precedence: StepPrecedence,
+  options: PlannerOptions,
+): readonly DraftStep[] | null {
+  const safety = createSafetyCheck(model, drafts, options)
+  if (drafts.every((draft, index) => safety.isSafe(draft, drafts.slice(0, index)))) return drafts
+  const { physical: byDependency, strictFirst } = orderingRules(precedence)
+  const leastStrict = searchOrder(drafts, byDependency, safety)
+  // If the loosest rules allow no order, stricter ones do not either.
+  if (leastStrict === null) return null
+  for (const mayBeNext of strictFirst) {
+    const found = searchOrder(drafts, mayBeNext, safety)
+    if (found !== null) return found
+  }
+  return leastStrict
+}
+
+function orderingRules({ batches, waitsFor, dependsOn, compare }: StepPrecedence) {
+  const hasPending = (drafts: readonly DraftStep[], pending: ReadonlySet<DraftStep>) =>
+    drafts.some((draft) => pending.has(draft))
+  const batchByStep = new Map(batches.flatMap((batch) => batch.drafts.map((draft) => [draft, batch] as const)))
+  const predecessors = new Map(batches.map((batch) => [batch, batches.filter((other) => waitsFor(batch, other))]))
+  const byLayer: MayBeNext = (draft, pending) => {
+    const free = batches.filter(
+      (batch) =>
+        hasPending(batch.drafts, pending) &&
+        !predecessors.get(batch)?.some((other) => hasPending(other.drafts, pending)),
+    )
+    const ownBatch = batchByStep.get(draft)
+    return ownBatch !== undefined && free.includes(ownBatch) && free.every(({ layer }) => layer >= ownBatch.layer)
+  }
+  const withinPart: MayBeNext = (draft, pending) =>
+    !batchByStep.get(draft)?.drafts.some((other) => pending.has(other) && compare(other, draft) < 0)
+  const byDependency: MayBeNext = (draft, pending) => ![...pending].some((other) => dependsOn(draft, other))
+  const layered: MayBeNext = (draft, pending) => byDependency(draft, pending) && byLayer(draft, pending)
+  const strictFirst: readonly MayBeNext[] = [
+    (draft, pending) => layered(draft, pending) && withinPart(draft, pending),
+    layered,
+  ]
+  return { physical: byDependency, strictFirst }
+}
+
+/**
+ * Depth-first search. Each set of completed steps is visited once, because what can follow does not depend on their
+ * order. A safe step that changes no group's demands is never postponed. A branch is abandoned if a step would stay
+ * unsafe whatever else runs.
+ */
+function searchOrder(
+  drafts: readonly DraftStep[],
+  mayBeNext: MayBeNext,
+  safety: SafetyCheck,
+): readonly DraftStep[] | null {
+  const ids = new Map(drafts.map((draft, index) => [draft, index]))
+  const visited = new Set<string>()
+  let remainingTries = maxSearchStates
+  const continueFrom = (done: readonly DraftStep[]): readonly DraftStep[] | null => {
+    const set = new Set(done)
+    const pending = new Set(drafts.filter((draft) => !set.has(draft)))
+    const key = [...pending].map((draft) => ids.get(draft)).join()
+    if (pending.size === 0 || visited.has(key)) return pending.size === 0 ? done : null
+    visited.add(key)
+    remainingTries -= 1
+    const broken = safety.brokenGroupsAfter(set)
+    const unsafe = new Map([...pending].map((draft) => [draft, broken(draft)]))
+    if (remainingTries < 0 || [...unsafe].some(([draft, groups]) => safety.staysUnsafe(draft, groups, pending)))
+      return null
+    const next = [...pending].filter((draft) => unsafe.get(draft)?.length === 0 && mayBeNext(draft, pending))
+    const neutral = next.find((draft) => safety.changedGroups(draft).length === 0)
+    for (const draft of neutral === undefined ? next : [neutral]) {
+      const found = continueFrom([...done, draft])
+      if (found !== null) return found
+    }
+    return null
+  }
+  return continueFrom([])
+}
+
+interface SafetyCheck {
+  isSafe(draft: DraftStep, done: readonly DraftStep[]): boolean
+  /** The groups that a step would take below their minimum if it ran after `done`. */
+  brokenGroupsAfter(done: ReadonlySet<DraftStep>): (draft: DraftStep) => readonly Id[]
+  /** The groups whose members or demands the step changes. */
+  changedGroups(draft: DraftStep): readonly Id[]
+  /** Whether a broken group stays broken because no other pending step changes it. */
+  staysUnsafe(draft: DraftStep, broken: readonly Id[], pending: ReadonlySet<DraftStep>): boolean
+}
+
+function createSafetyCheck(
+  model: PlannerModel,
+  drafts: readonly DraftStep[],
+  { acceptOutage = [] }: PlannerOptions,
+): SafetyCheck {
+  const protectedGroups = allGroupIds(model).filter(
+    (group) => isEstablishedGroup(model, group) && !acceptOutage.includes(group),
+  )
+  const touched = new Map(
+    drafts.map((draft) => [
+      draft,
+      groupsAffectedByStep(model, draft, false).filter((group) => protectedGroups.includes(group)),
+    ]),
+  )
+  const changingByGroup = new Map(protectedGroups.map((group) => [group, changingMembers(model, group)]))
+  const isMoved = (group: Id, { own: ownMembers }: DraftStep) =>
+    ownMembers.some((id) => changingByGroup.get(group)?.has(id))
+  const changing = protectedGroups.filter((group) => changingByGroup.get(group)?.size !== 0)
+  const moved = new Map(drafts.map((draft) => [draft, changing.filter((group) => isMoved(group, draft))]))
+  // A guest's members go down when it loses its old address, and come back when its files are updated.
+  const guests = guestsWithChangedAddress(model, drafts)
+  const readdressed = (draft: DraftStep) => {
+    const hosts = [...guestsLosingAddress(draft), ...draft.writes.map(({ host }) => host)].filter((host) =>
+      guests.has(host),
+    )
+    const hasMember = (group: Id) => model.before.groups.get(group)?.members.some(({ host }) => hosts.includes(host))
+    return hosts.length === 0 ? [] : protectedGroups.filter(hasMember)
+  }
+  const changedGroups = (draft: DraftStep) => [...(moved.get(draft) ?? []), ...readdressed(draft)]
+  const brokenGroupsAfter = (done: ReadonlySet<DraftStep>) => {
+    const now = computePlannedProgress(model, drafts, done)
+    return (draft: DraftStep) =>
+      (touched.get(draft) ?? []).filter((group) =>
+        now.demands(group, draft).some((demand) => fallsBelowMinimum(demand, draft)),
+      )
+  }
+  return {
+    brokenGroupsAfter,
+    isSafe: (draft, done) => touched.get(draft)?.length === 0 || brokenGroupsAfter(new Set(done))(draft).length === 0,
+    changedGroups,
+    staysUnsafe: (draft, broken, pending) =>
+      broken.some((group) => ![...pending].some((other) => other !== draft && changedGroups(other).includes(group))),
+  }
+}
+
+function fallsBelowMinimum({ available, needs }: GroupDemand, draft: DraftStep): boolean {
+  const remaining = [...available].filter(([id]) => !draft.away.has(id))
+  return remaining.reduce((sum, [, weight]) => sum + weight, 0) < needs
+}
+
+/**
+ * The members whose steps change what a group has or needs: those that are added or removed, or all if the group's
+ * definition changes.
+ */
+function changingMembers({ before, after }: PlannerModel, group: Id): ReadonlySet<Id> {
+  const [old, next] = [before.groups.get(group), after.groups.get(group)]
+  const votes = (side: Group | undefined) => side?.members.map((member) => [member.id, member.votes])
+  const isSame = old?.minimum === next?.minimum && JSON.stringify(votes(old)) === JSON.stringify(votes(next))
+  const ids = [old, next].flatMap((side) => side?.members.map(({ id }) => id) ?? [])
+  return new Set(isSame ? ids.filter((id) => !before.deployed.has(id) || !after.deployed.has(id)) : ids)
+}

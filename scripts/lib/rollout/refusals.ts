@@ -1,0 +1,100 @@
+/** Builds refusals, which explain why no safe rollout exists and what the user can do about it. */
+import { compareCodeUnits } from '../bundle/canonical.ts'
+import type { DraftStep } from './steps/draft.ts'
+import type { DanglingAddresses } from './dangling-addresses.ts'
+import type { GroupMargin, PlanRefusal } from './rollout.ts'
+import type { Id } from '../../../renderers/renderer.ts'
+
+/**
+ * For a step that takes a group below its minimum in any order. `total` is the group's votes or members, and `waysOut`
+ * its own suggestions. `isCarried` means that only the members' carrier changes, not the members themselves.
+ */
+export function outageRefusal(
+  draft: DraftStep,
+  margin: GroupMargin,
+  total: number,
+  { waysOut, isCarried }: { readonly waysOut: readonly string[]; readonly isCarried: boolean },
+): PlanRefusal {
+  const host = draft.writes[0]?.host ?? ''
+  const unit = margin.kind === 'quorum' ? 'votes' : 'members'
+  const singular = margin.kind === 'quorum' ? 'vote' : 'member'
+  const verb = draft.kind === 'removed' ? 'removing' : 'changing'
+  const accepted = acceptOutageHint(margin.group)
+  return {
+    group: margin.group,
+    service: draft.service,
+    part: draft.part,
+    host,
+    why: `${verb} ${draft.part} on ${describeHosts(draft)} takes ${margin.group} from ${margin.before} to ${margin.during} of ${total} ${unit} (needs ${margin.needs})`,
+    // Adding a member does not help a lockstep change, because it would change with the others.
+    waysOut:
+      draft.move === null
+        ? [...waysOut, `give ${margin.group} one more ${singular} that does not depend on ${host}`, accepted]
+        : [
+            ...(isCarried && margin.kind === 'quorum' ? [secondNetworkHint(margin.group)] : []),
+            `${accepted}  (${draft.maxSeconds} s at most)`,
+          ],
+  }
+}
+
+/** For a step that removes a group's last member while files of the lab still refer to the group's addresses. */
+export function danglingAddressRefusal(
+  draft: DraftStep,
+  group: Id,
+  { addresses, referencedBy }: DanglingAddresses,
+): PlanRefusal {
+  const [which, it] = [addresses.join(', '), addresses.length === 1 ? 'it' : 'them']
+  const others = referencedBy.length > 2 ? ` and ${referencedBy.length - 2} more files` : ''
+  return {
+    group,
+    service: draft.service,
+    part: draft.part,
+    host: draft.writes[0]?.host ?? '',
+    why: `without ${group} no host has ${which}, and files of the lab still name ${it} (${referencedBy.slice(0, 2).join('; ')}${others})`,
+    waysOut: [`remove ${which} from networks.yaml as well`, acceptOutageHint(group)],
+  }
+}
+
+function secondNetworkHint(group: Id): string {
+  return `spare ${group} that: deploy a second network for it first, if it can use one ("quorate check" says how)`
+}
+
+function acceptOutageHint(group: Id): string {
+  return `accept the outage for this change with  deploy --accept-outage ${group}`
+}
+
+/**
+ * Suggests one command that accepts all outages, because each has to be accepted. Null if only one group is affected or
+ * a refusal has another cause.
+ */
+export function acceptAllOutagesHint(refusals: readonly PlanRefusal[]): string | null {
+  const groups = refusals.map(({ group, waysOut }) =>
+    group !== null && waysOut.some((hint) => hint.startsWith(acceptOutageHint(group))) ? group : null,
+  )
+  const all = [...new Set(groups)]
+  return all.length < 2 || all.includes(null)
+    ? null
+    : `accept all these outages together with  deploy --accept-outage ${all.join(' ')}`
+}
+
+function describeHosts({ move, writes }: DraftStep): string {
+  const hosts = writes.map(({ host }) => host)
+  return move === null ? (hosts[0] ?? '') : `${hosts.join(', ')} together (${move.why})`
+}
+
+/** For a change that its service cannot make safely. */
+export function unsafeChangeRefusal(
+  service: string,
+  part: string,
+  host: string,
+  why: string,
+  manual: string,
+): PlanRefusal {
+  return { group: null, service, part, host, why, waysOut: [manual] }
+}
+
+/** Sorts by service, part, host and group. */
+export function sortRefusals(refusals: readonly PlanRefusal[]): readonly PlanRefusal[] {
+  const key = (refusal: PlanRefusal) => [refusal.service, refusal.part, refusal.host, refusal.group ?? ''].join('\n')
+  return refusals.toSorted((a, b) => compareCodeUnits(key(a), key(b)))
+}

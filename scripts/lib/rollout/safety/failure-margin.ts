@@ -1,0 +1,81 @@
+/** Computes how many more hosts could fail during a step without taking a group down. */
+import type { Id } from '../../../../renderers/renderer.ts'
+import { indexIdsByHost, extractHostFromId } from './interruption.ts'
+import type { PlannerModel } from '../planner-model.ts'
+
+/**
+ * The limit on simulated host failures, summed over all combinations of one size. Beyond it, the largest single-host
+ * losses are added up instead. Single failures are always simulated for every host, so it is exact whether a step has
+ * any margin.
+ */
+const maxSimulatedFailures = 1500
+
+/** Returns what is left of a group during a step, and how many more host failures it tolerates. */
+export type GroupMarginCalculator = (
+  available: ReadonlyMap<Id, number>,
+  needs: number,
+) => { readonly during: number; readonly margin: number }
+
+/**
+ * Returns a calculator for each set of ids that a step interrupts. Any host that is up may fail, with everything that
+ * runs or depends on it. A margin of −1 means that the step alone takes the group below its minimum.
+ */
+export function createMarginCalculator(
+  model: PlannerModel,
+  lost: readonly string[],
+): (down: ReadonlySet<Id>) => GroupMarginCalculator {
+  const names = model.members.flatMap((member) => [member.host, ...member.needs.flat().map(extractHostFromId)])
+  const hosts = [...new Set(names)].filter((host) => host !== '' && !lost.includes(host))
+  const losses = indexIdsByHost(model.members)
+  const hostsAffectingId = new Map<Id, string[]>()
+  for (const host of hosts) {
+    for (const id of model.interruption(losses.get(host) ?? [], 'doubtful')) {
+      const cached = hostsAffectingId.get(id)
+      if (cached === undefined) hostsAffectingId.set(id, [host])
+      else cached.push(host)
+    }
+  }
+  return (down) => {
+    const cache = new Map<string, ReadonlySet<Id>>()
+    const downWithout = (failedHosts: readonly string[]) => {
+      const key = failedHosts.join(' ')
+      const cached =
+        cache.get(key) ?? model.interruption([...down, ...failedHosts.flatMap((host) => [...(losses.get(host) ?? [])])])
+      cache.set(key, cached)
+      return cached
+    }
+    return (available, needs) => {
+      const remaining = (failedHosts: readonly string[]) => sumAvailable(available, downWithout(failedHosts))
+      const during = sumAvailable(available, down)
+      if (during < needs) return { during, margin: -1 }
+      const up = [...available.keys()].filter((id) => !down.has(id))
+      const relevant = [...new Set(up.flatMap((id) => hostsAffectingId.get(id) ?? []))]
+      if (remaining(relevant) >= needs) return { during, margin: relevant.length }
+      const singleLosses = relevant.map((host) => during - remaining([host])).toSorted((a, b) => b - a)
+      const isFatal = (count: number) => {
+        if (count > 1 && count * binomial(relevant.length, count) <= maxSimulatedFailures)
+          return subsets(relevant, count).some((failedHosts) => remaining(failedHosts) < needs)
+        return during - singleLosses.slice(0, count).reduce((total, value) => total + value, 0) < needs
+      }
+      const fatalCount = Array.from(relevant, (_, index) => index + 1).find(isFatal)
+      return { during, margin: (fatalCount ?? relevant.length) - 1 }
+    }
+  }
+}
+
+function sumAvailable(available: ReadonlyMap<Id, number>, down: ReadonlySet<Id>): number {
+  return [...available].reduce((total, [id, weight]) => total + (down.has(id) ? 0 : weight), 0)
+}
+
+function binomial(size: number, count: number): number {
+  return Array.from({ length: count }, (_, index) => (size - index) / (index + 1)).reduce(
+    (product, value) => product * value,
+    1,
+  )
+}
+
+function subsets<T>(items: readonly T[], count: number): readonly (readonly T[])[] {
+  if (count === 0) return [[]]
+  if (count > items.length) return []
+  return items.flatMap((item, index) => subsets(items.slice(index + 1), count - 1).map((rest) => [item, ...rest]))
+}

@@ -1,0 +1,78 @@
+/**
+ * Works out what is interrupted while a whole host is down, and in which order to take hosts down. Uses the same
+ * dependency model as rollout steps.
+ */
+import {
+  networkAttachmentId,
+  type Group,
+  type Id,
+  type GroupMember,
+  type PerHost,
+} from '../../../../renderers/renderer.ts'
+import { indexIdsByHost, createInterruptionModel } from './interruption.ts'
+
+export interface HostDowntimeImpact {
+  /** Sorted. */
+  readonly interrupts: readonly Id[]
+  /**
+   * Every group that loses a member or one of a member's paths. Counted in votes for a quorum and in members for a
+   * pool.
+   */
+  readonly groups: readonly {
+    readonly group: Id
+    readonly before: number
+    readonly during: number
+    readonly needs: number
+  }[]
+}
+
+/**
+ * `nodes` maps each guest to its current node, and `lost` lists hosts that are already down. A node's guests count as
+ * down with it, because even those that migrate may have to restart.
+ */
+export function createHostDowntimeModel(
+  groups: readonly Group[],
+  nodes: PerHost<string>,
+  lost: readonly string[],
+): (host: string) => HostDowntimeImpact {
+  const members = groups.flatMap((group) =>
+    group.members.map((member) => (group.id === `guest@${member.host}` ? relocateMember(member, nodes) : member)),
+  )
+  const [interruption, losses] = [createInterruptionModel(members), indexIdsByHost(members)]
+  const hostIds = (host: string) =>
+    [host, ...Object.keys(nodes).filter((guest) => nodes[guest] === host)].flatMap((name) => [
+      ...(losses.get(name) ?? []),
+    ])
+  const alreadyDown = interruption(lost.flatMap(hostIds))
+  return (host) => {
+    const [down, touched] = [interruption([...alreadyDown, ...hostIds(host)]), interruption(hostIds(host), 'doubtful')]
+    return {
+      interrupts: [...down].filter((id) => !alreadyDown.has(id)).toSorted(),
+      groups: groups
+        .filter((group) => group.members.some(({ id }) => touched.has(id)))
+        .map((group) => ({
+          group: group.id,
+          before: remainingWeight(group, alreadyDown),
+          during: remainingWeight(group, down),
+          needs: group.minimum,
+        })),
+    }
+  }
+}
+
+/** Sorts standbys before masters, by each host's position in the groups that have a master. */
+export function sortStandbysFirst(hosts: readonly string[], groups: readonly Group[]): readonly string[] {
+  const withMaster = groups.filter(({ agree }) => agree.some(({ across }) => across === 'one'))
+  const rank = (host: string) =>
+    Math.max(0, ...withMaster.map(({ members }) => members.findIndex((member) => member.host === host)))
+  return hosts.toSorted((a, b) => rank(a) - rank(b))
+}
+
+function relocateMember(member: GroupMember, nodes: PerHost<string>): GroupMember {
+  const network = member.id.slice('guest.'.length, member.id.indexOf('@'))
+  return { ...member, needs: [[networkAttachmentId(network, nodes[member.host] ?? '')]] }
+}
+
+function remainingWeight({ kind, members }: Group, down: ReadonlySet<Id>): number {
+  return members.reduce((sum, { id, votes }) => sum + (down.has(id) ? 0 : kind === 'quorum' ? votes : 1), 0)
+}

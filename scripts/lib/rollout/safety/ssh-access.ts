@@ -1,0 +1,124 @@
+/**
+ * Finds the steps that affect quorate's SSH access, the endpoints that keep working meanwhile, and the changes that
+ * would cause a lockout.
+ */
+import type { Id } from '../../../../renderers/renderer.ts'
+import { type SshEndpoint, filterEndpoints, routeEndpoints, formatEndpoints } from '../../bundle/ssh-endpoint.ts'
+import type { SshCarrier } from '../../bundle/rendering.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import type { PlannerOptions } from '../planner-options.ts'
+import type { PlanRefusal } from '../rollout.ts'
+import { findHostBundle, type PlannerModel } from '../planner-model.ts'
+
+/**
+ * How a step affects SSH access to one host. The step is confirmed only if new connections succeed to `opens` and to
+ * every endpoint in `keeps` that responded before.
+ */
+export interface SshAccessChange {
+  readonly host: string
+  /** Endpoints in both the old and the new definition. */
+  readonly keeps: readonly SshEndpoint[]
+  /** New endpoints. They must respond after this step, which is the last to affect the host's access. */
+  readonly opens: readonly SshEndpoint[]
+  /** Endpoints that the new definition no longer has. */
+  readonly closes: readonly SshEndpoint[]
+  readonly carriers: readonly SshCarrier[]
+}
+
+/** The layers that control SSH access: sshd, firewall, keys and network interfaces. */
+const accessLayers: readonly number[] = [5, 7, 9]
+
+/** For each step, its effect on SSH access to the hosts that it writes to, sorted by host. `ordered` has all steps. */
+export function findSshAccessChanges(
+  model: PlannerModel,
+  ordered: readonly DraftStep[],
+): ReadonlyMap<DraftStep, readonly SshAccessChange[]> {
+  const touching = ordered.map((draft) => [draft, hostsWithAccessRisk(model, draft)] as const)
+  const final = new Map(touching.flatMap(([draft, hosts]) => hosts.map((host) => [host, draft] as const)))
+  return new Map(
+    touching.map(([draft, hosts]) => [
+      draft,
+      hosts.map((host) => describeAccessChange(model, host, final.get(host) === draft)),
+    ]),
+  )
+}
+
+/** The id with which --accept-outage refers to a host's SSH access, such as "way@pve1". */
+export function sshAccessOutageId(host: string): Id {
+  return `way@${host}`
+}
+
+/**
+ * Refuses changes in which the old and new definitions share no SSH endpoint, so that both never work at the same time.
+ */
+export function findLockoutRefusals(
+  accessChanges: ReadonlyMap<DraftStep, readonly SshAccessChange[]>,
+  { acceptOutage = [] }: Pick<PlannerOptions, 'acceptOutage'>,
+): readonly PlanRefusal[] {
+  return [...accessChanges].flatMap(([draft, touched]) =>
+    touched
+      .filter(
+        ({ host, keeps, opens }) =>
+          keeps.length === 0 && opens.length > 0 && !acceptOutage.includes(sshAccessOutageId(host)),
+      )
+      .map((change) => lockoutRefusal(draft, change)),
+  )
+}
+
+function hostsWithAccessRisk(model: PlannerModel, draft: DraftStep): readonly string[] {
+  const hosts = draft.writes.filter(({ changes }) => changes.length > 0).map(({ host }) => host)
+  return [...new Set(hosts)].toSorted().filter((host) => {
+    const sides = oldAndNewRoutes(model, host)
+    if (sides.every(({ addresses }) => addresses.length === 0)) return false
+    const carriers = sides.flatMap((route) => route.carriers ?? [])
+    return accessLayers.includes(draft.layer) || carriers.some(({ net }) => draft.away.has(net))
+  })
+}
+
+/** A new host is reached by its new route from the start, and a removed host by its old route. */
+function oldAndNewRoutes(model: PlannerModel, host: string) {
+  const before = findHostBundle(model.before.rendering, host)?.way
+  const after = findHostBundle(model.after.rendering, host)?.way
+  return [before ?? after, after ?? before].filter((route) => route !== undefined)
+}
+
+function describeAccessChange(model: PlannerModel, host: string, isFinal: boolean): SshAccessChange {
+  const [before, after] = oldAndNewRoutes(model, host)
+  const [old, next] = [before, after].map((route) => (route === undefined ? [] : routeEndpoints(route))) as [
+    SshEndpoint[],
+    SshEndpoint[],
+  ]
+  return {
+    host,
+    keeps: filterEndpoints(next, 'also', old),
+    opens: isFinal ? filterEndpoints(next, 'not', old) : [],
+    closes: filterEndpoints(old, 'not', next),
+    carriers: after?.carriers ?? before?.carriers ?? [],
+  }
+}
+
+function lockoutRefusal({ service, part }: DraftStep, change: SshAccessChange): PlanRefusal {
+  const { host, opens, closes } = change
+  return {
+    group: sshAccessOutageId(host),
+    service,
+    part,
+    host,
+    why: `the deployer comes to ${host} at ${formatEndpoints(closes)}, and the new definition knows only ${formatEndpoints(opens)}: at no time would both work`,
+    waysOut: [
+      `${overlapHint(change)}; deploy that, and take the old one out in a commit of its own`,
+      `let ${host}'s own timer be all that brings it back with  deploy --accept-outage ${sshAccessOutageId(host)}`,
+    ],
+  }
+}
+
+/** Suggests how to define the old and the new endpoint at the same time. */
+function overlapHint({ host, opens, closes }: SshAccessChange): string {
+  const both = (key: 'address' | 'port') =>
+    [...new Set([...opens, ...closes].map((endpoint) => endpoint[key]))].join(', ')
+  const isSame = (key: keyof SshEndpoint) => closes.every((old) => opens.some((next) => next[key] === old[key]))
+  if (!isSame('address')) return `have both addresses in ${host}.yaml for a time: [${both('address')}]`
+  if (!isSame('port'))
+    return `have both ports for a time, "port: [${both('port')}]" in lab.yaml and both in sshd's own file`
+  return 'leave the user in lab.yaml as it is while what lets the new one in is deployed'
+}

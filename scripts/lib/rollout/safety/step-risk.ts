@@ -1,0 +1,48 @@
+/** Ranks steps by the worst damage that they can cause. */
+import type { GroupMember } from '../../../../renderers/renderer.ts'
+import type { DraftStep } from '../steps/draft.ts'
+import { isNewGroup, type PlannerModel } from '../planner-model.ts'
+
+/** Whether the step cannot break SSH access, a network or a quorum. */
+export function isLowRiskStep({ layer }: Pick<DraftStep, 'layer'>): boolean {
+  return layer >= 1 && layer <= 3
+}
+
+/**
+ * The rank is the step's layer, except that a low-risk step that interrupts nothing ranks below layer 1 and so runs
+ * earlier. Among steps that add members to new groups, voters come first, because a service may store data in the
+ * quorum without declaring that dependency.
+ */
+export function stepRiskRank(model: PlannerModel, draft: DraftStep): number {
+  if (!isLowRiskStep(draft) || !isNonDisruptiveStep(model, draft)) return draft.layer
+  return newGroupMemberKind(model, draft) === 'others' ? 0.75 : 0.5
+}
+
+/** The kind of members that a step adds to new groups; null if it adds none. */
+export function newGroupMemberKind(
+  model: PlannerModel,
+  { own: ownMembers }: Pick<DraftStep, 'own'>,
+): 'voters' | 'others' | null {
+  if (ownMembers.length === 0) return null
+  const isOwn = ({ id }: GroupMember) => ownMembers.includes(id)
+  const groups = [...model.index.memberships(ownMembers)]
+    .filter(({ member }) => isOwn(member))
+    .map(({ group }) => group)
+  const newGroups = groups.filter(({ id }) => model.after.groups.has(id) && isNewGroup(model, id))
+  if (newGroups.length === 0) return null
+  return newGroups.some(({ kind }) => kind === 'quorum') ? 'voters' : 'others'
+}
+
+/** Whether the step interrupts nothing except members that it adds itself. */
+export function isNonDisruptiveStep(
+  { before, index }: PlannerModel,
+  { own: ownMembers, away: down }: DraftStep,
+): boolean {
+  if (down.size === 0) return true
+  const members = [...index.members(down)].filter(({ id }) => down.has(id))
+  const known = new Set(members.flatMap(({ id, provides }) => [id, ...provides]))
+  return (
+    members.every(({ id }) => ownMembers.includes(id) && !before.deployed.has(id)) &&
+    [...down].every((id) => known.has(id))
+  )
+}

@@ -1,0 +1,30 @@
+/**
+ * Refuses to change a network's carrier in place, because the first host to switch would be cut off from the others.
+ */
+import type { Id } from '../../../../renderers/renderer.ts'
+import { listGroups } from '../../bundle/list-groups.ts'
+import type { Rendering } from '../../bundle/rendering.ts'
+import type { PlanRefusal } from '../rollout.ts'
+
+/** `carriers` are the services that carry networks. */
+export function findCarrierChangeRefusals(
+  before: Rendering,
+  after: Rendering,
+  carriers: readonly string[],
+): readonly PlanRefusal[] {
+  const carrierByNetwork = (side: Rendering) =>
+    new Map<Id, { service: string; part: string; host: string }>(
+      listGroups(side).flatMap(({ id, members }) => {
+        const [service = '', network = ''] = id.split('.')
+        return carriers.includes(service) ? [[network, { service, part: id, host: members[0]?.host ?? '' }]] : []
+      }),
+    )
+  const old = carrierByNetwork(before)
+  return [...carrierByNetwork(after)].flatMap(([network, current]) => {
+    const previous = old.get(network)?.service ?? current.service
+    if (previous === current.service) return []
+    const why = `"${network}" goes from ${previous} to ${current.service}, and the first node that moves would be cut off from the others`
+    const hint = `give ${current.service} a network and a subnet of its own, and move what uses "${network}" there, a quorum by a second link; take "${network}" out in a later commit`
+    return [{ ...current, group: null, why, waysOut: [hint] }]
+  })
+}

@@ -1,0 +1,166 @@
+/**
+ * Turns waves of draft steps into numbered steps, with their margins, gates and the groups that must be healthy
+ * afterwards.
+ */
+import type { Id, LockstepMove } from '../../../../renderers/renderer.ts'
+import { compareCodeUnits } from '../../bundle/canonical.ts'
+import { findCanarySteps, canaryReason } from '../ordering/canary.ts'
+import { stepAffectedHosts, groupsAffectedByStep } from '../safety/claims.ts'
+import type { DraftStep } from './draft.ts'
+import { groupByKey } from '../group-by-key.ts'
+import { estimateStepSeconds } from '../duration.ts'
+import { findLockoutRefusals, findSshAccessChanges } from '../safety/ssh-access.ts'
+import { type GroupMarginCalculator, createMarginCalculator } from '../safety/failure-margin.ts'
+import type { PlannerOptions } from '../planner-options.ts'
+import { isEstablishedGroup, type PlannedProgress, computePlannedProgress } from '../safety/progress.ts'
+import { explainStepOrder } from '../ordering/reasons.ts'
+import { danglingAddressRefusal, outageRefusal } from '../refusals.ts'
+import { restartedGuestNames } from './guest-restarts.ts'
+import type { GroupMargin, LockstepPlan, PlanRefusal, Step } from '../rollout.ts'
+import { allGroupIds, type PlannerModel } from '../planner-model.ts'
+
+export interface FinalizedWaves {
+  readonly waves: readonly (readonly Step[])[]
+  readonly refusals: readonly PlanRefusal[]
+}
+
+export function finalizeSteps(
+  model: PlannerModel,
+  waves: readonly (readonly DraftStep[])[],
+  options: PlannerOptions,
+): FinalizedWaves {
+  const all = waves.flat()
+  const ids = new Map(all.map((draft, index) => [draft, index + 1]))
+  const completed = completedGroupsByStep(model, waves.flatMap(sortByStartOrder))
+  const margins = createMarginCalculator(model, options.lost ?? [])
+  const accessChanges = findSshAccessChanges(model, all)
+  const canaryByStep = findCanarySteps(all, accessChanges)
+  const refusals: PlanRefusal[] = [...findLockoutRefusals(accessChanges, options)]
+  const done = new Set<DraftStep>()
+  const steps = waves.map((wave) => {
+    const state = computePlannedProgress(model, all, done)
+    const finalized = wave.map((draft): Step => {
+      const results = groupMargins(model, state, margins(draft.away), draft)
+      const groups = results.map(({ margin }) => margin)
+      refusals.push(...outageRefusals(model, draft, results, options))
+      // A group that is already below its minimum, with the outage accepted, cannot be required to be healthy.
+      const below = groups.filter((margin) => margin.before < margin.needs).map((margin) => margin.group)
+      const gate = groups.map((margin) => margin.group).filter((group) => !below.includes(group))
+      const completes = (completed.get(draft) ?? []).filter((group) => !below.includes(group))
+      return {
+        id: ids.get(draft) ?? 0,
+        service: draft.service,
+        part: draft.part,
+        layer: draft.layer,
+        writes: draft.writes,
+        ...interruptionScope(model, state, draft),
+        maxSeconds: draft.maxSeconds,
+        seconds: estimateStepSeconds(model, draft, [...gate, ...completes]),
+        groups,
+        gate,
+        missing: sortUnique(gate.flatMap((group) => state.missing(group, draft))),
+        whole: sortUnique([...gate, ...completes]),
+        completes: sortUnique(completes),
+        ways: accessChanges.get(draft) ?? [],
+        because: [...explainStepOrder(model, draft, all, options.last), ...canaryReason(draft, canaryByStep)],
+        ...(restartedGuestNames(draft.restarts).length === 0 ? {} : { restarts: restartedGuestNames(draft.restarts) }),
+        ...(draft.readdresses.length === 0 ? {} : { readdresses: draft.readdresses }),
+        ...(draft.move === null ? {} : { lockstep: buildLockstep(draft.move, draft) }),
+      }
+    })
+    for (const draft of wave) done.add(draft)
+    return finalized
+  })
+  return { waves: steps, refusals }
+}
+
+/** A host with nothing to write is not stopped. */
+function buildLockstep({ inCharge, isLast, stop, apartSeconds }: LockstepMove, { writes }: DraftStep): LockstepPlan {
+  const stopped = Object.entries(stop).filter(([host]) => writes.some((write) => write.host === host))
+  return { inCharge, ...(isLast === undefined ? {} : { isLast }), stop: Object.fromEntries(stopped), apartSeconds }
+}
+
+/** `total` is the group's votes or members when all are up. */
+interface MarginWithTotal {
+  readonly margin: GroupMargin
+  readonly total: number
+}
+
+function groupMargins(
+  model: PlannerModel,
+  state: PlannedProgress,
+  margin: GroupMarginCalculator,
+  draft: DraftStep,
+): readonly MarginWithTotal[] {
+  const touched = groupsAffectedByStep(model, draft, false).filter((group) => isEstablishedGroup(model, group))
+  return touched.map((group) => {
+    const kind = model.before.groups.get(group)?.kind ?? 'pool'
+    const results = state.demands(group, draft).map(({ available, needs, total }): MarginWithTotal => {
+      const before = [...available.values()].reduce((sum, value) => sum + value, 0)
+      return { margin: { group, kind, before, needs, ...margin(available, needs) }, total }
+    })
+    // If two demands apply, report the stricter one.
+    return results.toSorted(
+      (a, b) => a.margin.margin - b.margin.margin || spare(a.margin) - spare(b.margin),
+    )[0] as MarginWithTotal
+  })
+}
+
+function spare({ during, needs }: GroupMargin): number {
+  return during - needs
+}
+
+function outageRefusals(
+  model: PlannerModel,
+  draft: DraftStep,
+  results: readonly MarginWithTotal[],
+  options: PlannerOptions,
+): readonly PlanRefusal[] {
+  return results
+    .filter(({ margin }) => margin.during < margin.needs && !options.acceptOutage?.includes(margin.group))
+    .map(({ margin, total }) => {
+      const dangling = model.dangling.get(margin.group)
+      if (dangling !== undefined) return danglingAddressRefusal(draft, margin.group, dangling)
+      const { waysOut = [], members = [] } = model.before.groups.get(margin.group) ?? {}
+      const isCarried = members.every(({ id }) => !draft.own.includes(id))
+      return outageRefusal(draft, margin, total, { waysOut, isCarried })
+    })
+}
+
+/** Counts only what is deployed by then as interrupted, and not members that are still to be added. */
+function interruptionScope(
+  model: PlannerModel,
+  state: PlannedProgress,
+  draft: DraftStep,
+): Pick<Step, 'affects' | 'interrupts'> {
+  const related = [...model.index.members(draft.away)]
+  const touched = related.filter(({ id, provides }) => [id, ...provides].some((value) => draft.away.has(value)))
+  const deployed = touched.filter(({ id }) => model.before.deployed.has(id) || state.isDeployed(id))
+  const known = new Set(touched.flatMap((member) => [member.id, ...member.provides]))
+  const deployedIds = new Set(deployed.flatMap((member) => [member.id, ...member.provides]))
+  const interrupts = [...draft.away].filter((id) => deployedIds.has(id) || !known.has(id))
+  return { affects: stepAffectedHosts(model, draft, new Set(interrupts)), interrupts: sortUnique(interrupts) }
+}
+
+/** Steps on the same host start together, because they are merged (see merge-steps.ts). */
+function sortByStartOrder(wave: readonly DraftStep[]): readonly DraftStep[] {
+  return [...groupByKey(wave, ({ writes }) => writes[0]?.host).values()].flat()
+}
+
+/** Maps each step to the groups of the new definition whose members no later step changes. `all` is in start order. */
+function completedGroupsByStep(model: PlannerModel, all: readonly DraftStep[]): ReadonlyMap<DraftStep, readonly Id[]> {
+  const completed = new Map<DraftStep, Id[]>()
+  const lastAt = new Map(all.flatMap(({ own: ownMembers }, index) => ownMembers.map((id) => [id, index] as const)))
+  for (const id of allGroupIds(model)) {
+    const after = model.after.groups.get(id)
+    if (after === undefined) continue
+    const members = [...after.members, ...(model.before.groups.get(id)?.members ?? [])]
+    const final = all[Math.max(-1, ...members.map((member) => lastAt.get(member.id) ?? -1))]
+    if (final !== undefined) completed.set(final, [...(completed.get(final) ?? []), id])
+  }
+  return completed
+}
+
+function sortUnique(ids: readonly Id[]): readonly Id[] {
+  return [...new Set(ids)].toSorted(compareCodeUnits)
+}

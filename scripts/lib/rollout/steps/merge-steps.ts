@@ -1,0 +1,75 @@
+/**
+ * Merges steps that are applied as one. The plan keeps them as separate numbered steps, from which the merge can be
+ * derived. Storing merged steps would duplicate that information and change the format of older plans.
+ */
+import type { Id } from '../../../../renderers/renderer.ts'
+import { compareCodeUnits } from '../../bundle/canonical.ts'
+import { mergeUnitActions } from './merge-unit-actions.ts'
+import { mergeRollbacks } from './rollback.ts'
+import { groupByKey } from '../group-by-key.ts'
+import type { GroupMargin, Rollout, Step } from '../rollout.ts'
+
+/**
+ * One change to a host, or to several hosts together, that is applied, tested and then confirmed or rolled back as a
+ * whole.
+ */
+export interface MergedStep extends Omit<Step, 'service' | 'part'> {
+  /** The ids of the merged steps, in order. `id` is the first. */
+  readonly ids: readonly number[]
+  readonly parts: readonly string[]
+}
+
+/** Merges the steps of a wave that write to the same single host. All other steps stay separate. */
+export function mergeWaveSteps(wave: readonly Step[]): readonly MergedStep[] {
+  return [...groupByKey(wave, ({ id, writes }) => (writes.length === 1 ? writes[0]?.host : id)).values()].map(
+    mergeSteps,
+  )
+}
+
+/** The step ids of each merged step that consists of more than one. */
+export function listMergedStepIds({ waves }: Pick<Rollout, 'waves'>): readonly (readonly number[])[] {
+  return waves.flatMap((wave) => mergeWaveSteps(wave).flatMap(({ ids }) => (ids.length > 1 ? [ids] : [])))
+}
+
+/** The planner merges steps only if they interrupt the same things, so each step's margins hold for the merged step. */
+function mergeSteps(steps: readonly Step[]): MergedStep {
+  const { service: _, part, ...first } = steps[0] as Step
+  if (steps.length === 1) return { ...first, ids: [first.id], parts: [part] }
+  const union = (ids: (step: Step) => readonly Id[]) => [...new Set(steps.flatMap(ids))].toSorted(compareCodeUnits)
+  const writes = steps.flatMap((step) => step.writes)
+  const restarts = union((step) => step.restarts ?? [])
+  const readdresses = steps.flatMap((step) => step.readdresses ?? [])
+  return {
+    ...first,
+    ids: steps.map(({ id }) => id),
+    parts: steps.map((step) => step.part),
+    layer: steps.reduce((max, { layer }) => (layer > max ? layer : max), first.layer),
+    writes: [
+      {
+        host: writes[0]?.host ?? '',
+        changes: writes.flatMap(({ changes }) => changes),
+        acts: mergeUnitActions(writes.map(({ acts }) => acts)),
+        ...mergeRollbacks(writes.flatMap(({ rollback }) => rollback ?? [])),
+      },
+    ],
+    affects: union(({ affects }) => affects),
+    interrupts: union(({ interrupts }) => interrupts),
+    // The durations add up, because unit actions run one after another.
+    maxSeconds: steps.reduce((sum, { maxSeconds }) => sum + maxSeconds, 0),
+    seconds: Math.max(...steps.map(({ seconds = 0 }) => seconds)),
+    groups: smallestMargins(steps.flatMap(({ groups }) => groups)),
+    gate: union(({ gate }) => gate),
+    missing: union(({ missing }) => missing),
+    whole: union(({ whole }) => whole),
+    completes: union(({ completes }) => completes),
+    ways: steps.flatMap(({ ways }) => ways),
+    ...(restarts.length === 0 ? {} : { restarts }),
+    ...(readdresses.length === 0 ? {} : { readdresses }),
+    because: [...new Set(steps.flatMap(({ because }) => because))],
+  }
+}
+
+function smallestMargins(margins: readonly GroupMargin[]): readonly GroupMargin[] {
+  const sorted = margins.toSorted((a, b) => compareCodeUnits(a.group, b.group) || a.margin - b.margin)
+  return [...groupByKey(sorted, ({ group }) => group).values()].map(([smallest]) => smallest as GroupMargin)
+}

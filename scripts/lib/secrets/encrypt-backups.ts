@@ -1,0 +1,64 @@
+/**
+ * Encrypts node backups for the recipients of the lab's secrets. Any one of their identities can decrypt a backup with
+ * age(1).
+ */
+import { join } from 'node:path'
+import { secretsFileName } from '../definition/secrets-file.ts'
+import { FailureError } from '../failure.ts'
+import { findSopsCreationRule, type SopsCreationRule } from './creation-rule.ts'
+
+/** The file name, within the lab, by which a rule in .sops.yaml can match node backups. */
+const backupRulePath = 'keep.age'
+
+/** Returns the rule that .sops.yaml has for node backups, or else the rule for the lab's secrets. */
+export async function findNodeBackupSopsRule(lab: string, repoRoot: string): Promise<SopsCreationRule | null> {
+  const backupRule = await findSopsCreationRule(join(lab, backupRulePath), repoRoot)
+  return backupRule !== null && backupRule.fault === null
+    ? backupRule
+    : await findSopsCreationRule(join(lab, secretsFileName), repoRoot)
+}
+
+/** Throws a FailureError if the rule has no valid age recipient, or requires several key groups to decrypt together. */
+export async function createAgeEncrypter(
+  rule: SopsCreationRule | null,
+): Promise<(bytes: Uint8Array) => Promise<Uint8Array>> {
+  if (rule?.groupThreshold !== undefined) throw keyGroupsError(rule.file, rule.groupThreshold)
+  const { Encrypter } = await import('age-encryption')
+  const encrypter = new Encrypter()
+  if (rule === null || rule.fault !== null || rule.recipients.length === 0)
+    throw noRecipientsError(rule?.file ?? '.sops.yaml', rule?.fault ?? 'it names no age key')
+  for (const recipient of rule.recipients) {
+    try {
+      encrypter.addRecipient(recipient)
+    } catch {
+      throw noRecipientsError(rule.file, `${recipient} is no public key of age-keygen`)
+    }
+  }
+  return async (bytes) => await encrypter.encrypt(bytes)
+}
+
+function keyGroupsError(file: string, groupCount: number): FailureError {
+  return new FailureError(
+    {
+      code: 'recipients-unusable',
+      what: `${file} lets the lab's secrets be read by ${groupCount} groups of keys together only, and whoever may open a copy opens it alone`,
+      where: file,
+      now: 'no host was contacted, and nothing was written',
+      next: `say who may: as the first of creation_rules, write { path_regex: 'keep\\.age$', age: 'age1…,age1…' }, and run again`,
+    },
+    2,
+  )
+}
+
+function noRecipientsError(file: string, reason: string): FailureError {
+  return new FailureError(
+    {
+      code: 'recipients-unusable',
+      what: `nothing says for whom the copies are to be encrypted: ${reason}`,
+      where: file,
+      now: 'no host was contacted, and nothing was written',
+      next: 'put the public keys (age1…) of the people who may read the secrets into .sops.yaml, and run again',
+    },
+    2,
+  )
+}

@@ -1,0 +1,136 @@
+/**
+ * The errors for a SOPS file that cannot be used. They never contain a value, an identity, or a message from a library
+ * that has seen either.
+ */
+import { FailureError } from '../failure.ts'
+
+const now = 'no host was touched'
+
+/** None of the distributions that quorate supports has a package for sops. */
+export const installSopsHelp =
+  'install sops (a program or a .deb from https://github.com/getsops/sops/releases; Debian has no package of it)'
+
+/** The file was modified without SOPS. Nothing in it can be trusted, not even for a dry run. */
+export class TamperedSecretsError extends FailureError {}
+
+/**
+ * The help for a tampered file, which SOPS itself can no longer decrypt. `at` is the file, with or without a line
+ * number.
+ */
+function restoreHelp(at: string): string {
+  return `see who changed it (git log -p -- ${stripLineNumber(at)}) and restore the last version that opens; change it with sops only`
+}
+
+function stripLineNumber(at: string): string {
+  return at.replace(/:\d+$/, '')
+}
+
+export function invalidSopsFileError(at: string, reason: string): FailureError {
+  const what = `SOPS did not write the secrets file, or it is damaged: ${reason}`
+  return new FailureError(
+    {
+      code: 'secrets-malformed',
+      what,
+      where: at,
+      now,
+      next: 'restore a version that SOPS wrote, or delete the file and start again: quorate secrets set NAME',
+    },
+    4,
+  )
+}
+
+/** `searched` lists the locations that were checked. */
+export function missingAgeIdentityError(
+  file: string,
+  searched: readonly string[],
+  recipients: readonly string[],
+): FailureError {
+  const what = `there is no age identity to decrypt the secrets with: looked for one in ${searched.join(', ')}`
+  const next = `put the identity (AGE-SECRET-KEY-1…) of one of these there: ${formatRecipients(recipients)}`
+  return new FailureError({ code: 'age-identity-missing', what, where: file, now, next }, 4)
+}
+
+/** `publicKeys` are those of the identities that were found. */
+export function notARecipientError(
+  file: string,
+  publicKeys: readonly string[],
+  recipients: readonly string[],
+): FailureError {
+  const whose =
+    publicKeys.length === 1
+      ? `identity of ${formatRecipients(publicKeys)} does`
+      : `identities of ${formatRecipients(publicKeys)} do`
+  const what = `the age ${whose} not decrypt the secrets, which are encrypted for ${formatRecipients(recipients)}`
+  const next =
+    'use the identity of one of these, or let its owner add yours to .sops.yaml and run "quorate secrets rotate"'
+  return new FailureError({ code: 'age-identity-rejected', what, where: file, now, next }, 4)
+}
+
+export function malformedAgeIdentityError(location: string): FailureError {
+  const what = 'an age identity is damaged; it is not shown here'
+  const next =
+    'write one identity (AGE-SECRET-KEY-1…) per line, complete and in capitals; lines that begin with # are ignored'
+  return new FailureError({ code: 'age-identity-malformed', what, where: location, now, next }, 4)
+}
+
+export function ageKeyCommandError(reason: string): FailureError {
+  const what = `the command in SOPS_AGE_KEY_CMD gives no age identity: ${reason}`
+  const next = 'run it by hand: it has to print identities (AGE-SECRET-KEY-1…), one per line; it is run without a shell'
+  return new FailureError({ code: 'age-command-failed', what, where: 'SOPS_AGE_KEY_CMD', now, next }, 4)
+}
+
+export function damagedDataKeyError(file: string, recipient: string): TamperedSecretsError {
+  const what = `the data key for ${shortenRecipient(recipient)} in the part "sops" of the secrets was changed or cut off`
+  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: file, now, next: restoreHelp(file) }, 4)
+}
+
+export function unencryptedSecretError(at: string, id: string): FailureError {
+  const what = `the secret "${id}" is not encrypted; its value is not shown`
+  const next = 'others may have read it: set a new value with sops'
+  return new FailureError({ code: 'secret-unencrypted', what, where: at, now, next }, 4)
+}
+
+export function malformedSecretError(at: string, id: string): TamperedSecretsError {
+  const what = `the value of the secret "${id}" was changed: SOPS does not write values like this`
+  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+}
+
+export function nonUtf8SecretError(at: string, id: string): FailureError {
+  const what = `the secret "${id}" is not UTF-8 text, and nothing else can go into a configuration file`
+  const next = 'store it as text, for example in base64, and decode it where it is used'
+  return new FailureError({ code: 'secret-invalid', what, where: at, now, next }, 4)
+}
+
+/** `origin` is the secret to which the value originally belonged. */
+export function modifiedSecretError(at: string, id: string, origin: string | null): TamperedSecretsError {
+  const what =
+    origin === null
+      ? `the secret "${id}" does not decrypt with the file's key: its value or its name was changed`
+      : `the secret "${id}" has the value of "${origin}": it was moved or copied without sops`
+  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+}
+
+export function missingSopsMacError(at: string): TamperedSecretsError {
+  const what = 'the secrets have no MAC, so nobody can tell whether one was removed or replaced by an old value'
+  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+}
+
+export function modifiedSopsMacError(at: string): TamperedSecretsError {
+  const what =
+    'the MAC of the secrets does not decrypt with their key and date: "mac" or "lastmodified" was changed or cut off'
+  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+}
+
+export function sopsMacMismatchError(at: string): TamperedSecretsError {
+  const what = 'the secrets do not match their MAC: one was added, removed, moved or replaced by an old value'
+  return new TamperedSecretsError({ code: 'secrets-tampered', what, where: at, now, next: restoreHelp(at) }, 4)
+}
+
+function formatRecipients(recipients: readonly string[]): string {
+  return recipients.length === 0 ? 'nobody' : recipients.map(shortenRecipient).join(', ')
+}
+
+/** A post-quantum recipient has 1959 characters. */
+function shortenRecipient(recipient: string): string {
+  return recipient.length > 80 ? `${recipient.slice(0, 40)}…` : recipient
+}

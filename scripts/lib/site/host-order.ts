@@ -1,0 +1,30 @@
+/** Groups and orders the lab's hosts for display. */
+import { listNodes, type Host, type Lab } from '../../../renderers/renderer.ts'
+import { groupByKey } from '../rollout/group-by-key.ts'
+
+const guestsByNodeCache = new WeakMap<Lab['hosts'], ReadonlyMap<string | undefined, readonly Host[]>>()
+
+/** Cached, because it is called for every host. */
+export function guestsOfNode({ hosts }: Lab, node: Host): readonly Host[] {
+  const byNode = guestsByNodeCache.get(hosts) ?? groupByKey(Object.values(hosts), ({ guest }) => guest?.node)
+  guestsByNodeCache.set(hosts, byNode)
+  return byNode.get(node.name) ?? []
+}
+
+/** Lists each node, followed by its guests. */
+export function hostsGroupedByNode(lab: Lab): readonly Host[] {
+  return listNodes(lab).flatMap((node) => [node, ...guestsOfNode(lab, node)])
+}
+
+const hostIndexCache = new WeakMap<Lab['hosts'], ReadonlyMap<string, number>>()
+
+/** Sorts the names in the lab's host order, and drops those that are not hosts. */
+export function sortInLabOrder({ hosts }: Lab, names: readonly string[]): readonly string[] {
+  const indexByName = hostIndexCache.get(hosts) ?? new Map(Object.keys(hosts).map((name, place) => [name, place]))
+  hostIndexCache.set(hosts, indexByName)
+  const found = names.map((name) => ({ name, place: indexByName.get(name) ?? -1 }))
+  return found
+    .filter(({ place }) => place !== -1)
+    .toSorted((a, b) => a.place - b.place)
+    .map(({ name }) => name)
+}

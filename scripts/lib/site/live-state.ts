@@ -1,0 +1,107 @@
+/**
+ * The state that the hosts reported. Only a site built with --live has it, and everything else comes from the lab
+ * definition.
+ */
+import type { Host } from '../../../renderers/renderer.ts'
+import type { HostDriftStatus, LabStatus } from '../deployment/drift.ts'
+import { driftKindLabels } from '../review/text/lab-state-text.ts'
+import { pageLink } from './links.ts'
+import { html, type Markup, type MarkupValue } from './markup.ts'
+import { htmlDefinitionList, monospaceSpan, htmlPlainList, htmlTable } from './table.ts'
+import { pluralize } from '../plural.ts'
+
+export interface LiveLabState {
+  /** Time of the query, in ISO 8601 and UTC. */
+  readonly at: string
+  readonly state: LabStatus
+}
+
+/** For the front page. Lists every queried host, starting with those that need attention. */
+export function liveHostsTable({ at, state }: LiveLabState): Markup {
+  const rows = Object.entries(state.hosts)
+    .toSorted(([, a], [, b]) => Number(isHealthy(a)) - Number(isHealthy(b)))
+    .map(([name, host]): readonly MarkupValue[] => [
+      pageLink('host', name),
+      reachableCell(host),
+      commitCell(host),
+      driftCell(host),
+      htmlPlainList(extraStatus(host)),
+    ])
+  return html`<h2 id="now">Hosts now</h2>
+    <p>State at ${formatTimestamp(at)}.</p>
+    ${htmlTable({ label: 'Hosts now', kind: 'sortable' }, ['Host', 'Answers', 'Commit', 'Drift', 'Also'], rows)}`
+}
+
+/** Summarizes the hosts' state in a few words, linked to the table. */
+export function liveStatusSummary({ state }: LiveLabState): Markup {
+  const hosts = Object.values(state.hosts)
+  const count = (predicate: (host: HostDriftStatus) => boolean) => hosts.filter(predicate).length
+  const unreachable = count(({ reachable }) => !reachable)
+  const issues = [
+    [unreachable, `${pluralize(unreachable, 'host')} ${unreachable === 1 ? 'does' : 'do'} not answer`],
+    [count(({ drift }) => drift.length > 0), 'drift on'],
+    [count(({ pending }) => pending.length > 0), 'a deployment is not finished on'],
+    [count(({ reachable, deployedAt }) => reachable && deployedAt === null), 'nothing was deployed yet to'],
+  ] as const
+  const messages = issues.flatMap(([number, text], index) =>
+    number === 0 ? [] : [index === 0 ? text : `${text} ${number}`],
+  )
+  if (messages.length === 0) return html`<a class="good" href="#now">${pluralize(hosts.length, 'host')} as deployed</a>`
+  return html`<a class="bad" href="#now">${messages.join(', ')}</a>`
+}
+
+/** For a host's page. */
+export function liveHostSection({ at, state }: LiveLabState, { name }: Host): Markup {
+  const host = Object.hasOwn(state.hosts, name) ? state.hosts[name] : undefined
+  if (host === undefined) {
+    return html`<h2>Now</h2>
+      <p>Not asked at ${formatTimestamp(at)}: quorate writes no files to this host.</p>`
+  }
+  const files = host.drift.map(({ path, kind }) => html`${monospaceSpan(path)} ${driftKindLabels[kind]}`)
+  const others = extraStatus(host)
+  return html`<h2>Now</h2>
+    <p>State at ${formatTimestamp(at)}.</p>
+    ${htmlDefinitionList([
+      ['Answers', reachableCell(host)],
+      ['Commit', host.reachable ? commitCell(host) : null],
+      ['Deployed', host.deployedAt === null ? null : formatTimestamp(host.deployedAt)],
+      ['Drift', host.reachable ? (files.length === 0 ? driftCell(host) : htmlPlainList(files)) : null],
+      ['Also', others.length === 0 ? null : htmlPlainList(others)],
+    ])}`
+}
+
+function isHealthy({ reachable, drift, pending }: HostDriftStatus): boolean {
+  return reachable && drift.length === 0 && pending.length === 0
+}
+
+function reachableCell({ reachable, why }: HostDriftStatus): Markup {
+  if (reachable) return html`<span class="good">yes</span>`
+  return html`<span class="bad">no</span> <span class="quiet">${why}</span>`
+}
+
+function commitCell({ reachable, commit, deployedAt }: HostDriftStatus): MarkupValue {
+  if (!reachable) return html`<span class="quiet">not known</span>`
+  if (commit !== null) return monospaceSpan(commit.slice(0, 7))
+  return deployedAt === null ? 'nothing was deployed yet' : 'none: the host has files that are in no commit'
+}
+
+function driftCell({ reachable, drift }: HostDriftStatus): Markup {
+  if (!reachable) return html`<span class="quiet">not known</span>`
+  if (drift.length === 0) return html`<span class="good">none</span>`
+  return html`<span class="bad">${pluralize(drift.length, 'file')}</span>`
+}
+
+/** Lists unfinished deployment work, the lease holder, and whether HA would reset the node. */
+function extraStatus({ pending, lease, ha }: HostDriftStatus): readonly MarkupValue[] {
+  return [
+    ...pending.map((text) => html`<span class="doubtful">${text}</span>`),
+    ...(lease === null ? [] : [`${lease.owner} deploys`]),
+    ...(ha !== null && ['armed', 'disarming', 'disarmed'].includes(ha) ? [`HA ${ha}`] : []),
+  ]
+}
+
+/** For example "2026-12-18 21:15 UTC". An invalid time is returned unchanged. */
+function formatTimestamp(at: string): string {
+  const time = new Date(at)
+  return Number.isNaN(time.getTime()) ? at : `${time.toISOString().slice(0, 16).replace('T', ' ')} UTC`
+}

@@ -1,0 +1,31 @@
+/** Finds file contents to show on only one page. For example, /etc/hosts lists every host and exists on every host. */
+import type { Lab } from '../../../renderers/renderer.ts'
+import { textWithPlaceholders } from '../bundle/text.ts'
+import type { Rendering, Sha256 } from '../bundle/rendering.ts'
+
+/** The host page and path where a shared file's content is shown. */
+export interface SharedFileLocation {
+  readonly host: string
+  readonly path: string
+  /** The number of hosts that have this content. */
+  readonly hosts: number
+}
+
+/** Up to this many hosts, the content is shown on each host's page. */
+const maxCopies = 64
+/** Content up to this length takes no more space than a link. */
+const minSharedChars = 1000
+
+/** Returns the long files that many hosts share, keyed by the digest of their content. */
+export function findWidelySharedFiles(lab: Lab, rendering: Rendering): ReadonlyMap<Sha256, SharedFileLocation> {
+  const locations = new Map<Sha256, { readonly host: string; readonly path: string; hosts: number }>()
+  for (const host of Object.keys(lab.hosts)) {
+    for (const { content, path } of rendering.hosts[host]?.parts.flatMap(({ files }) => files) ?? []) {
+      const location = locations.get(content)
+      if (location === undefined) locations.set(content, { host, path, hosts: 1 })
+      else location.hosts += 1
+    }
+  }
+  const isLong = (content: Sha256) => textWithPlaceholders(rendering.contents[content] ?? []).length > minSharedChars
+  return new Map([...locations].filter(([content, { hosts }]) => hosts > maxCopies && isLong(content)))
+}

@@ -1,0 +1,122 @@
+/** Draws a timeline of steps: when each ran, what it interrupted, and the longest interruption that it was allowed. */
+import { svgRoundedBox, svgDiagram, svgText, svgLine, pageWidthPx } from './svg.ts'
+import { html, type Markup } from './markup.ts'
+
+/** All times are in seconds. */
+export interface TimelineStep {
+  /** For example "3 tinc.cluster". */
+  readonly name: string
+  readonly hosts: string
+  /** Relative to the start of the rollout. Null for a plan. */
+  readonly during: { readonly from: number; readonly to: number } | null
+  /** For a plan, the sum of the longest possible interruptions of all earlier waves. */
+  readonly after?: number
+  /** The longest allowed interruption, or 0 if none is allowed. */
+  readonly most: number
+  /** The measured interruptions, empty for a plan. `isFault` marks one that was too long or not expected at all. */
+  readonly away: readonly TimelineInterruption[]
+}
+
+export interface TimelineInterruption {
+  readonly id: string
+  readonly seconds: number
+  readonly isFault: boolean
+}
+
+const nameColumn = { x: 0, width: 185 }
+const hostColumn = { x: 190, width: 100 }
+const timeColumn = { x: 300, width: 340 }
+const noteColumn = { x: 900, width: pageWidthPx - 900 }
+const lineHeight = 22
+const barHeight = 14
+/**
+ * Height of a measured bar. It is drawn inside the bar of the allowed time, whose end stays visible if the measured bar
+ * is longer.
+ */
+const innerHeight = 6
+const headerHeight = 44
+
+/** Everything in the diagram also appears as text below it. */
+export function timelineDiagram(title: string, steps: readonly TimelineStep[]): Markup {
+  const isMeasured = steps.some(({ during }) => during !== null)
+  const lengths = isMeasured ? { x: 665, width: 215 } : { x: timeColumn.x, width: noteColumn.x - timeColumn.x - 20 }
+  const end = Math.max(1, ...steps.map(({ during }) => during?.to ?? 0))
+  const longest = Math.max(
+    1,
+    ...steps.flatMap(({ after = 0, most, away }) => [after + most, ...away.map(({ seconds }) => seconds)]),
+  )
+  const time = scale(timeColumn, end)
+  const length = scale(lengths, longest)
+  const rows: Markup[] = []
+  let y = headerHeight
+  for (const step of steps) {
+    const height = Math.max(1, step.away.length) * lineHeight + 6
+    rows.push(
+      html`${svgLine(0, y, pageWidthPx, y, 'wire')}${drawStep(step, y + 3, time)}${drawInterruptions(step, y + 3, length)}`,
+    )
+    y += height
+  }
+  const heads = [
+    svgText(nameColumn.x, 14, 'Step', 'small'),
+    ...(isMeasured ? [svgText(timeColumn.x, 14, 'When', 'small'), ticks(time, y)] : []),
+    svgText(
+      lengths.x,
+      14,
+      isMeasured ? 'Away: measured, and at most' : 'Away at most, one wave after the other',
+      'small',
+    ),
+    ticks(length, y),
+  ]
+  const description = 'The table below says the same in words.'
+  return svgDiagram(
+    { name: 'time-line', title, description, isPicture: true },
+    { width: pageWidthPx, height: y + 1, content: [...heads, ...rows] },
+  )
+}
+
+/** Maps seconds to an x coordinate. */
+interface Scale {
+  readonly at: (seconds: number) => number
+  readonly end: number
+}
+
+function scale({ x, width }: { readonly x: number; readonly width: number }, end: number): Scale {
+  return { at: (seconds) => roundToTenths(x + (width * Math.min(Math.max(0, seconds), end)) / end), end }
+}
+
+/** Draws at most five ticks, at round numbers. */
+function ticks({ at, end }: Scale, bottom: number): Markup {
+  const rough = end / 5
+  const power = 10 ** Math.floor(Math.log10(rough))
+  const interval = [1, 2, 5, 10].map((factor) => factor * power).find((size) => size >= rough) ?? rough
+  const marks = [0, 1, 2, 3, 4].map((index) => Number((index * interval).toPrecision(3))).filter((mark) => mark <= end)
+  return html`${marks.map((mark) => html`${svgLine(at(mark), 38, at(mark), bottom, 'grid')}${svgText(at(mark), 33, `${mark} s`, 'small')}`)}`
+}
+
+function drawStep({ name, hosts, during }: TimelineStep, y: number, { at }: Scale): Markup {
+  const nameLabel = svgText(nameColumn.x, y + 15, name, 'plain', nameColumn.width)
+  const hostLabel = svgText(hostColumn.x, y + 15, hosts, 'small', hostColumn.width)
+  if (during === null) return html`${nameLabel}${hostLabel}`
+  const width = Math.max(2, roundToTenths(at(during.to) - at(during.from)))
+  return html`${nameLabel}${hostLabel}${svgRoundedBox(at(during.from), y + 4, width, barHeight, 'span')}`
+}
+
+function drawInterruptions({ after = 0, most, away }: TimelineStep, y: number, { at }: Scale): Markup {
+  const bar = (seconds: number, row: number, height: number, kind: string) => {
+    const width = Math.max(3, roundToTenths(at(after + seconds) - at(after)))
+    return svgRoundedBox(at(after), y + row * lineHeight + 4 + (barHeight - height) / 2, width, height, kind)
+  }
+  const bound = (row: number) => (most === 0 ? null : bar(most, row, barHeight, 'bound'))
+  if (away.length === 0) {
+    const limit = most === 0 ? 'nothing' : `${most} s at most`
+    return html`${bound(0)}${svgText(noteColumn.x, y + 15, limit, 'small', noteColumn.width)}`
+  }
+  return html`${away.map(
+    ({ id, seconds, isFault }, row) =>
+      html`${bound(row)}${bar(seconds, row, innerHeight, isFault ? 'fault' : 'lost')}${svgText(noteColumn.x, y + row * lineHeight + 15, `${roundToTenths(seconds)} s ${id}`, 'small', noteColumn.width)}`,
+  )}`
+}
+
+function roundToTenths(value: number): number {
+  return Math.round(value * 10) / 10
+}

@@ -1,0 +1,82 @@
+/**
+ * Rolls out the change once per fault. The hosts return to the base revision in between, so that one fault cannot hide
+ * another. Faults that come after the rollout do not need that reset.
+ */
+import type { RehearsalFault } from './faults/fault.ts'
+import { classifyHostFiles } from './machines/file-states.ts'
+import { rollOutOnTwin, type TwinRolloutResult } from './rollout-with-fault.ts'
+import { listGroups } from '../bundle/list-groups.ts'
+import { shortenAllSoaks, twinHealthTimeoutMs, type RehearsalContext } from './rehearsal-context.ts'
+import { waitForTwinGroups } from './sampling/group-health.ts'
+
+export interface RehearsalAttempt {
+  readonly rolled: TwinRolloutResult
+  /** Describes what was still unhealthy at the end. Null if everything was healthy. */
+  readonly unwell: string | null
+  /** When the health check ended, in milliseconds since the epoch. */
+  readonly whole: number
+  /** The state of each host's files: "old", "new", or a list of paths if it is mixed. */
+  readonly held: Readonly<Record<string, string>>
+}
+
+export interface RehearsalAttempts {
+  /** At least one, in the order of the faults. */
+  readonly attempts: readonly RehearsalAttempt[]
+  /** Why the remaining faults were skipped. Null if all were tried. */
+  readonly stopReason: string | null
+}
+
+/**
+ * `isBare` means that nothing was deployed before, in which case there is at most one fault. `resume` is called for
+ * each machine that is powered on again.
+ */
+export async function runRehearsalAttempts(
+  context: RehearsalContext,
+  faults: readonly RehearsalFault[],
+  isBare: boolean,
+  resume: (host: string) => void,
+): Promise<RehearsalAttempts> {
+  const attempts = [await runAttempt(context, faults[0] ?? null, isBare, resume)]
+  for (const [index, fault] of faults.slice(1).entries()) {
+    const reason = attempts.at(-1)?.unwell ?? (fault.step === 0 ? null : await redeployBase(context))
+    if (reason !== null) {
+      const remaining = faults.length - index - 1
+      return {
+        attempts,
+        stopReason: `${remaining} ${remaining === 1 ? 'fault was' : 'faults were'} not tried: ${reason}`,
+      }
+    }
+    attempts.push(await runAttempt(context, fault, isBare, resume))
+  }
+  return { attempts, stopReason: null }
+}
+
+async function runAttempt(
+  context: RehearsalContext,
+  fault: RehearsalFault | null,
+  isBare: boolean,
+  resume: (host: string) => void,
+): Promise<RehearsalAttempt> {
+  const { twin, sides, groups } = context
+  const result = await rollOutOnTwin(context, fault, isBare, resume)
+  const healthProblem = await waitForTwinGroups(groups, twin.machine, twinHealthTimeoutMs)
+  const checkedAt = Date.now()
+  return { rolled: result, unwell: healthProblem, whole: checkedAt, held: await classifyHostFiles(twin, sides) }
+}
+
+/** Returns to the base revision with an ordinary deployment. Returns an error message, or null on success. */
+async function redeployBase({
+  twin,
+  sides,
+  deploy,
+  reportStage,
+  reportEvent,
+}: RehearsalContext): Promise<string | null> {
+  reportStage('going back to the base for the next fault')
+  const options = { former: sides.after.rendering, adopt: false, without: [], fullSoaksFrom: shortenAllSoaks }
+  const outcome = await deploy(sides.before, options, reportEvent).outcome
+  if (outcome?.exit !== 0)
+    return `the hosts cannot go back to the base: ${outcome?.failure?.what ?? 'the deployment ended without a result'}`
+  const healthProblem = await waitForTwinGroups(listGroups(sides.before.rendering), twin.machine, twinHealthTimeoutMs)
+  return healthProblem === null ? null : `the base is not complete again: ${healthProblem}`
+}

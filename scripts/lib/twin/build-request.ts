@@ -1,0 +1,125 @@
+/** Builds the rehearsal request for the two revisions of a change, and builds any missing images. */
+import { resolve } from 'node:path'
+import type { BaseComparison } from '../bundle/revisions/compare-with-base.ts'
+import type { Rendering } from '../bundle/rendering.ts'
+import { openGit } from '../bundle/revisions/git.ts'
+import { FailureError } from '../failure.ts'
+import { listJumpHosts } from '../rollout/planner-options.ts'
+import { findRepoRoot } from '../roots.ts'
+import { manuallyInstalledServices, withoutServices } from './machines/manual-services.ts'
+import { parseFaultOption } from './faults/fault.ts'
+import { ensureHostImages } from './machines/image.ts'
+import { hostsWithBonds, simplifyInterfacesForTwin } from './machines/simplify-interfaces.ts'
+import { applyNodeImage } from './node-image/apply-node-image.ts'
+import type { RehearsalRequest } from './request.ts'
+import { buildTwinTopology } from './machines/topology.ts'
+
+export interface RehearsalTooling {
+  /** The command line that starts this quorate. */
+  readonly quorate: readonly string[]
+  /** The folder where images are cached between rehearsals. */
+  readonly imageFolder: string
+  /** Called before an image with these packages is built. `suite` is a release name such as "trixie". */
+  onImageBuild(packages: readonly string[], suite: string): void
+}
+
+/**
+ * The caller must still set `folder` and `cgroup`. Throws a FailureError if a fault is invalid (exit 2) or the lab's
+ * network cannot be reproduced (exit 4).
+ */
+export async function buildRehearsalRequest(
+  options: {
+    readonly lab: string
+    readonly fault: readonly string[]
+    readonly eachNode: boolean
+    readonly acceptOutage: readonly string[]
+    readonly keep: boolean
+    readonly nodeImage?: string
+  },
+  sides: BaseComparison,
+  { quorate, imageFolder: folder, onImageBuild }: RehearsalTooling,
+): Promise<RehearsalRequest> {
+  const { labs, base } = sides
+  const absent = manuallyInstalledServices([sides.before, sides.after])
+  const adaptForTwin = (side: Rendering) => simplifyInterfacesForTwin(withoutServices(side, absent))
+  const [before, after] = [adaptForTwin(sides.before), adaptForTwin(sides.after)]
+  const wiring = buildTwinTopology(labs)
+  const wiredHosts = new Set([...wiring.nodes, ...wiring.guests].map(({ name }) => name))
+  const unwiredHost = Object.keys(before.hosts).find((host) => !wiredHosts.has(host))
+  if (unwiredHost !== undefined) throw unwiredHostFailure(unwiredHost)
+  rejectExternalVoters([before, after])
+  const nodes = wiring.nodes.map(({ name }) => name)
+  const faults = options.fault.map((text) => parseFaultOption(text, nodes))
+  if (faults.length > 1 && Object.values(before.hosts).every(({ parts }) => parts.length === 0))
+    throw emptyBaseFailure()
+  const cache = { folder, making: onImageBuild }
+  const [machines, git] = await Promise.all([
+    options.nodeImage === undefined
+      ? ensureHostImages([before, after], cache).then((images) => ({ wiring, before, after, images }))
+      : applyNodeImage(options.nodeImage, { wiring, before, after }, cache),
+    openGit(findRepoRoot(options.lab)),
+  ])
+  return {
+    ...machines,
+    absent,
+    bonded: hostsWithBonds(sides.after),
+    base: base.commit,
+    commit: (await git?.head()) ?? null,
+    folder: '',
+    cgroup: '',
+    last: listJumpHosts(after),
+    faults,
+    eachNode: options.eachNode,
+    acceptOutage: options.acceptOutage,
+    keep: options.keep,
+    lab: resolve(options.lab),
+    quorate,
+  }
+}
+
+/**
+ * A twin has no voters outside the lab, such as an external quorum device, so a group that needs one would never become
+ * healthy.
+ */
+function rejectExternalVoters(sides: readonly Rendering[]): void {
+  const groups = sides.flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.groups))
+  const voters = groups.flatMap(({ id: group, members }) => members.map(({ id, host }) => ({ group, id, host })))
+  const external = voters.find(({ host }) => host === '')
+  if (external === undefined) return
+  throw new FailureError(
+    {
+      code: 'rehearsal-unsupported',
+      what: `${external.group} needs ${external.id}, which is on no host that quorate sets up, so a rehearsal does not have it`,
+      where: 'rehearse',
+      now: 'no real host was touched, and nothing was built',
+      next: 'this lab cannot be rehearsed; "quorate plan" shows the rollout, and each of its steps is still tested and taken back if it fails',
+    },
+    4,
+  )
+}
+
+function emptyBaseFailure(): FailureError {
+  return new FailureError(
+    {
+      code: 'usage',
+      what: 'with several faults the hosts go back to the base between them, and this base is empty',
+      where: '--fault',
+      now: 'nothing was built',
+      next: 'name one fault, or a base in which something is deployed',
+    },
+    2,
+  )
+}
+
+function unwiredHostFailure(host: string): FailureError {
+  return new FailureError(
+    {
+      code: 'revision-unrenderable',
+      what: `"${host}" is only in the base, which another version of quorate rendered: how it is wired is not known`,
+      where: 'rehearse',
+      now: 'no real host was touched',
+      next: 'rehearse from a commit with this version of quorate',
+    },
+    4,
+  )
+}

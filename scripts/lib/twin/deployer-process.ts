@@ -1,0 +1,135 @@
+/** Runs the production deployer against a twin in a separate process, so that a rehearsal can kill it. */
+import { spawn } from 'node:child_process'
+import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import type { Rendering } from '../bundle/rendering.ts'
+import { listRisks } from '../bundle/risks.ts'
+import { hostsWithFiles, withDepartingNodes } from '../deployment/state/departing.ts'
+import { runDeployment } from '../deployment/deploy.ts'
+import type { DeployEvent } from '../deployment/event.ts'
+import { parseKnownHosts } from '../deployment/ssh/known-hosts.ts'
+import type { DeployOutcome } from '../deployment/outcome.ts'
+import { defaultDeployOptions } from '../deployment/request.ts'
+import { createFakeSecrets } from '../deployment/secrets/sources.ts'
+import { wallClock } from '../deployment/wall-clock.ts'
+import { mergeSshRoutes } from '../deployment/ssh/routes.ts'
+import { createSshConnector } from '../deployment/ssh/connector.ts'
+import { createSoakShortener } from './shorten-soaks.ts'
+
+/** The deployer's input. It is passed on standard input, so that no key appears in process arguments or on disk. */
+export interface DeployerRequest {
+  readonly target: Rendering
+  /** The previous rendering, which has the hosts' previous SSH routes. */
+  readonly former: Rendering
+  readonly commit: string | null
+  readonly last: readonly string[]
+  readonly acceptOutage: readonly string[]
+  readonly acceptKey?: readonly string[]
+  readonly adopt: boolean
+  readonly without: readonly string[]
+  readonly knownHosts: string
+  readonly privateKey: string
+  /** Secret values, keyed by "kind id". */
+  readonly secrets: Readonly<Record<string, string>>
+  /** Unique for every run. Contains only [a-z0-9]. */
+  readonly token: string
+  /** Soaks are not shortened from this step on. If absent, no soak is shortened. */
+  readonly fullSoaksFrom?: number
+}
+
+export type DeployerMessage =
+  | { readonly kind: 'event'; readonly event: DeployEvent }
+  | { readonly kind: 'outcome'; readonly outcome: DeployOutcome; readonly shortened: readonly number[] }
+
+export interface DeployerProcess {
+  /** Null if the process was killed before it finished. */
+  readonly outcome: Promise<DeployOutcome | null>
+  /** After the process has finished, returns the steps whose soak was shortened. If absent, there are none. */
+  readonly shortened?: () => readonly number[]
+  kill(): void
+  /** `freeze` suspends the process and `thaw` resumes it. */
+  freeze(): void
+  thaw(): void
+}
+
+/**
+ * Starts `argv`, which must run `serveDeployerRequest` on its standard input and output. `report` is called for each
+ * event.
+ */
+export function startDeployerProcess(
+  argv: readonly string[],
+  request: DeployerRequest,
+  report: (event: DeployEvent) => void,
+): DeployerProcess {
+  const [program = '', ...args] = argv
+  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
+  child.stdin.on('error', () => child.stdin.destroy())
+  child.stdin.end(JSON.stringify(request))
+  let last: DeployOutcome | null = null
+  let shortened: readonly number[] = []
+  const lines = createInterface({ input: child.stdout })
+  lines.on('line', (line) => {
+    const message = JSON.parse(line) as DeployerMessage
+    if (message.kind === 'event') report(message.event)
+    else [last, shortened] = [message.outcome, message.shortened]
+  })
+  const outputClosed = new Promise<void>((resolve) => lines.once('close', () => resolve()))
+  const exited = new Promise<void>((resolve, reject) => {
+    child.once('close', () => resolve())
+    child.once('error', reject)
+  })
+  return {
+    outcome: Promise.all([outputClosed, exited]).then(() => last),
+    shortened: () => shortened,
+    kill: () => void child.kill('SIGKILL'),
+    freeze: () => void child.kill('SIGSTOP'),
+    thaw: () => void child.kill('SIGCONT'),
+  }
+}
+
+/** Runs in the child process. Reads a request from `input`, deploys it, and prints one JSON message per line. */
+export async function serveDeployerRequest(
+  input: NodeJS.ReadableStream,
+  print: (line: string) => void,
+  renderers: readonly Renderer[],
+): Promise<void> {
+  const request = JSON.parse(await text(input)) as DeployerRequest
+  const send = (message: DeployerMessage) => print(`${JSON.stringify(message)}\n`)
+  const previousRoutes = Object.fromEntries(Object.values(request.former.hosts).map(({ host, way }) => [host, way]))
+  const target = withDepartingNodes(request.target, request.former.hosts)
+  const connect = createSshConnector({
+    routes: mergeSshRoutes(target, previousRoutes),
+    knownHosts: parseKnownHosts(request.knownHosts),
+    identity: { privateKey: request.privateKey },
+  })
+  const soaks = createSoakShortener(wallClock, request.fullSoaksFrom ?? 0)
+  const outcome = await runDeployment({
+    ...defaultDeployOptions,
+    target,
+    renderers,
+    secrets: createFakeSecrets(new Map(Object.entries(request.secrets))),
+    commit: request.commit,
+    apply: true,
+    acceptKey: request.acceptKey ?? [],
+    adopt: request.adopt,
+    without: request.without,
+    formerWays: previousRoutes,
+    holding: hostsWithFiles(request.former.hosts),
+    last: request.last,
+    // Rehearsal hosts have no history that could rule out a risk, so all risks are accepted.
+    acceptOutage: [...request.acceptOutage, ...listRisks(target).map(({ id }) => id)],
+    acceptLoss: 'all',
+    connect,
+    clock: soaks.clock,
+    report: (event) => {
+      soaks.onEvent(event)
+      send({ kind: 'event', event })
+    },
+    owner: 'rehearsal',
+    run: 'rehearsal',
+    token: request.token,
+    leaseSeconds: 30,
+  })
+  send({ kind: 'outcome', outcome, shortened: soaks.shortened() })
+}

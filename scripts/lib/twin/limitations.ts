@@ -1,0 +1,107 @@
+/** Lists what a rehearsal only simulates and what it leaves out. Pure. */
+import type { Group, LinkQuality } from '../../../renderers/renderer.ts'
+import type { NodeImageSetup } from './node-image/node-files.ts'
+import type { RehearsalRequest } from './request.ts'
+import { untestableOffers, type TwinSamples } from './sampling/start-sampling.ts'
+import type { TwinTopology } from './machines/topology.ts'
+
+/** Describes the components that are replaced by test doubles. */
+export function listSimulatedComponents({ before, after, realNodes }: RehearsalRequest): readonly string[] {
+  const hosts = Object.values({ ...before.hosts, ...after.hosts })
+  const proxmox = hosts
+    .filter(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
+    .map(({ host }) => host)
+  const doubles = proxmox.length === 0 ? [] : [`the cluster file system (/etc/pve) and pvecm of ${proxmox.join(', ')}`]
+  return [
+    ...(realNodes === undefined ? doubles : simulatedOnImage(realNodes)),
+    ...(hosts.some(({ parts }) =>
+      parts.some(({ files }) => files.some(({ path }) => path.startsWith('/etc/sysctl.d/'))),
+    )
+      ? ["kernel variables other than the network's: they are kept, and have no effect"]
+      : []),
+    ...(hosts.some(({ parts }) => parts.some(({ needs }) => Object.hasOwn(needs.packages, 'chrony')))
+      ? ['the clocks: they are those of this machine, and nobody sets them']
+      : []),
+    'every secret: its value is made up',
+  ]
+}
+
+function simulatedOnImage({ image, datasets, files }: NodeImageSetup): readonly string[] {
+  return [
+    'the watchdog: HA arms it, and it resets no node',
+    ...(image.missing.length === 0 ? [] : [`${image.missing.join(', ')}: not in the node image`]),
+    ...(datasets.length === 0 ? [] : [`ZFS (${datasets.join(', ')})`]),
+    ...(Object.keys(files).length === 0
+      ? []
+      : ["containers' templates, which are built from Debian's packages, and their storage if it is not ZFS"]),
+  ]
+}
+
+/**
+ * Describes what this rehearsal did not test. `shapingErrors` gives, by node, the reason why the lab's latency and
+ * packet loss could not be applied.
+ */
+export function listRehearsalGaps(
+  request: RehearsalRequest,
+  groups: readonly Group[],
+  { series }: TwinSamples,
+  began: number,
+  isBare: boolean,
+  shapingErrors: ReadonlyMap<string, string>,
+): readonly string[] {
+  const platforms = Object.values(request.after.hosts)
+  const unanswered = series.filter(
+    ({ kind, samples }) => kind === 'offer' && !samples.some(({ well: ok, at }) => ok && at >= began),
+  )
+  return [
+    ...(request.realNodes === undefined && platforms.some(({ platform }) => platform === 'proxmox')
+      ? ['Proxmox VE itself: HA and its watchdog, the web interface, the firewall']
+      : []),
+    ...(request.uncreatedVms ?? []).map(
+      (vm) => `creating and changing the VM ${vm}: it runs beside its node, without qm`,
+    ),
+    ...request.absent.map(
+      (service) => `${service}: its program has to be installed by a person, and the copies do not have it`,
+    ),
+    ...bondsNotRehearsed(request),
+    ...(isBare ? ['what users notice: nothing ran before this rollout'] : []),
+    ...untestableOffers(groups, request.wiring).map(
+      ({ title }) => `${title}: no machine in the rehearsal can ask for it`,
+    ),
+    ...unanswered.map(({ id }) => `${id}: it never answered`),
+    ...linksNotRehearsed(request.wiring, shapingErrors),
+  ]
+}
+
+function bondsNotRehearsed({ bonded = [] }: RehearsalRequest): readonly string[] {
+  return bonded.length === 0 ? [] : [`the bonds of ${bonded.join(', ')}: each is a single port on the copies`]
+}
+
+/** Describes links whose latency and loss are not specified in the lab or could not be applied here. */
+function linksNotRehearsed({ nodes }: TwinTopology, shapingErrors: ReadonlyMap<string, string>): readonly string[] {
+  const unspecified = nodes.filter(({ cables }) => cables.every(({ line }) => line === null)).map(({ name }) => name)
+  const unshaped = nodes.filter(({ name }) => shapingErrors.has(name))
+  const figures = unshaped.map(
+    ({ name, cables }) =>
+      `${name} ${cables
+        .flatMap(({ line }) => line ?? [])
+        .map(formatLinkQuality)
+        .join(', ')}`,
+  )
+  return [
+    ...(unspecified.length === 0
+      ? []
+      : [
+          `delay and loss of the lines of ${unspecified.join(', ')}: the lab does not name them ("line:" beside "port:")`,
+        ]),
+    ...(unshaped.length === 0
+      ? []
+      : [
+          `delay and loss of the lines (${figures.join('; ')}; each way): this machine's kernel does not do that (${[...new Set(shapingErrors.values())].join('; ')})`,
+        ]),
+  ]
+}
+
+function formatLinkQuality({ latencyMs, lossPercent }: LinkQuality): string {
+  return `${latencyMs} ms and ${lossPercent} % lost`
+}

@@ -1,0 +1,27 @@
+/** Handles services whose program must be installed manually and is therefore in no twin image. Pure. */
+import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+
+/** Returns the sorted names of the services whose parts all need a manually installed program. */
+export function manuallyInstalledServices(sides: readonly Rendering[]): readonly string[] {
+  const parts = sides.flatMap(({ hosts }) => Object.values(hosts).flatMap((bundle) => bundle.parts))
+  const automatic = new Set(parts.filter(({ needs }) => needs.byHand === undefined).map(({ service }) => service))
+  return [...new Set(parts.map(({ service }) => service))].filter((service) => !automatic.has(service)).toSorted()
+}
+
+/** Returns the rendering as if the lab did not have these services. */
+export function withoutServices(rendering: Rendering, services: readonly string[]): Rendering {
+  const hosts = Object.entries(rendering.hosts).map(
+    ([host, bundle]) => [host, bundleWithoutServices(bundle, services)] as const,
+  )
+  return { ...rendering, hosts: Object.fromEntries(hosts) }
+}
+
+/** A group's ID is its service's name, optionally followed by a dot and a suffix. */
+function bundleWithoutServices(bundle: Bundle, names: readonly string[]): Bundle {
+  return {
+    ...bundle,
+    services: Object.fromEntries(Object.entries(bundle.services).filter(([service]) => !names.includes(service))),
+    parts: bundle.parts.filter(({ service }) => !names.includes(service)),
+    groups: bundle.groups.filter(({ id }) => !names.includes(id.split('.')[0] ?? id)),
+  }
+}

@@ -1,0 +1,208 @@
+/**
+ * Isolates a twin in network, mount and PID namespaces that end with the creating process, and records what must be
+ * cleaned up afterwards.
+ */
+import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { FailureError } from '../../failure.ts'
+import { removeCgroups } from './machine.ts'
+
+/** Stored on disk while a rehearsal runs, so that the next rehearsal can clean up if this one is killed. */
+interface SandboxRecord {
+  readonly pid: number
+  /** The process start time in ticks since boot (proc(5), field 22), used to detect PID reuse. */
+  readonly started: string
+  /** The lab folder. */
+  readonly lab: string
+  readonly cgroup: string
+  /** The PID of the process inside the sandbox, used to enter its namespaces. 0 until that process runs. */
+  readonly inside: number
+}
+
+export interface TwinSandbox {
+  readonly lab: string
+  readonly folder: string
+  readonly cgroup: string
+}
+
+const sandboxesFolder = '/run/quorate-twin'
+const recordFile = 'record.json'
+
+/** Maps each required program to its Debian package. */
+const requiredPrograms: Readonly<Record<string, string>> = {
+  mmdebstrap: 'mmdebstrap',
+  'systemd-nspawn': 'systemd-container',
+  unshare: 'util-linux',
+  setpriv: 'util-linux',
+  nsenter: 'util-linux',
+  ip: 'iproute2',
+  ping: 'iputils-ping',
+  ps: 'procps',
+  sysctl: 'procps',
+}
+
+/** Returns why this machine cannot run a twin and how to fix that, or null if it can. */
+export async function checkTwinPrerequisites(
+  hasProgram: (program: string) => Promise<boolean>,
+): Promise<{ readonly what: string; readonly next: string } | null> {
+  if (process.platform !== 'linux')
+    return { what: 'a rehearsal needs Linux', next: 'rehearse in CI, or in a virtual machine with Debian' }
+  if (process.getuid?.() !== 0)
+    return { what: 'a rehearsal needs root: it makes namespaces and mounts', next: 'run it with sudo' }
+  const found = await Promise.all(Object.keys(requiredPrograms).map(hasProgram))
+  const missing = Object.values(requiredPrograms).filter((_, index) => found[index] !== true)
+  if (missing.length === 0) return null
+  const packages = [...new Set(missing)].join(' ')
+  return {
+    what: `a rehearsal needs programs that are missing here (packages ${packages})`,
+    next: `apt-get install ${packages}`,
+  }
+}
+
+/** Cleans up after killed rehearsals, then creates a folder and picks a cgroup name. `lab` is the lab folder. */
+export async function createTwinSandbox(lab: string): Promise<TwinSandbox> {
+  await removeStaleSandboxes()
+  const name = `${process.pid}-${randomBytes(4).toString('hex')}`
+  const folder = join(sandboxesFolder, name)
+  await mkdir(folder, { recursive: true, mode: 0o700 })
+  const cgroup = `quorate-twin-${name}`
+  const sandbox = { lab, folder, cgroup }
+  await writeRecord(sandbox, 0)
+  return sandbox
+}
+
+export async function removeTwinSandbox({ folder, cgroup }: Pick<TwinSandbox, 'folder' | 'cgroup'>): Promise<void> {
+  await removeCgroups(cgroup)
+  await rm(folder, { recursive: true, force: true })
+}
+
+/** Removes only sandboxes that have a record and whose owning process has exited. */
+export async function removeStaleSandboxes(): Promise<void> {
+  for (const name of await readdir(sandboxesFolder).catch(() => [])) {
+    const folder = join(sandboxesFolder, name)
+    const record = await readRecord(folder)
+    if (record === null || (await isAlive(record))) continue
+    await removeTwinSandbox({ folder, cgroup: record.cgroup })
+  }
+}
+
+/** Returns the PID inside the sandbox of the newest running rehearsal of `lab`, or null if none is running. */
+export async function findRunningRehearsalPid(lab: string): Promise<number | null> {
+  let last: SandboxRecord | null = null
+  for (const name of await readdir(sandboxesFolder).catch(() => [])) {
+    const record = await readRecord(join(sandboxesFolder, name))
+    if (record === null || record.lab !== lab || record.inside === 0 || !(await isAlive(record))) continue
+    if (last === null || Number(record.started) > Number(last.started)) last = record
+  }
+  return last?.inside ?? null
+}
+
+async function isAlive({ pid, started }: SandboxRecord): Promise<boolean> {
+  return (await processStartTime(pid)) === started
+}
+
+/**
+ * Runs `argv` in the sandbox with `input` on standard input, and passes each output line to `onLine`. Resolves to the
+ * exit code, or null after a signal. If this process dies for any reason, the kernel kills everything in the sandbox.
+ */
+export async function runInTwinSandbox(
+  sandbox: TwinSandbox,
+  argv: readonly string[],
+  input: string,
+  onLine: (line: string) => void,
+  signal: AbortSignal,
+): Promise<number | null> {
+  const child = spawn(
+    'setpriv',
+    // A shell runs as PID 1, because orphaned processes must be reaped.
+    [
+      '--pdeathsig',
+      'KILL',
+      'unshare',
+      '--mount',
+      '--net',
+      '--pid',
+      '--fork',
+      '--kill-child',
+      '--mount-proc',
+      '/bin/sh',
+      '-c',
+      'exec 3<&0; "$@" <&3 3<&- & wait $!',
+      'sh',
+      ...argv,
+    ],
+    { stdio: ['pipe', 'pipe', 'inherit'], detached: true },
+  )
+  const kill = () => {
+    if (child.pid !== undefined) process.kill(child.pid, 'SIGKILL')
+  }
+  signal.addEventListener('abort', kill, { once: true })
+  child.stdin.on('error', () => child.stdin.destroy())
+  child.stdin.end(input)
+  const lines = createInterface({ input: child.stdout })
+  lines.on('line', (line) => {
+    if (child.pid !== undefined) void recordInnerPid(sandbox, child.pid)
+    onLine(line)
+  })
+  const outputClosed = new Promise<void>((resolve) => lines.once('close', () => resolve()))
+  const exit = await new Promise<number | null>((resolve, reject) => {
+    child.once('error', (error) => reject(isolationFailure(error)))
+    child.once('close', (code) => resolve(code))
+  })
+  await outputClosed
+  signal.removeEventListener('abort', kill)
+  return exit
+}
+
+const recorded = new WeakSet<TwinSandbox>()
+async function recordInnerPid(sandbox: TwinSandbox, outer: number): Promise<void> {
+  if (recorded.has(sandbox)) return
+  recorded.add(sandbox)
+  const children = await readFile(`/proc/${outer}/task/${outer}/children`, 'utf8').catch(() => '')
+  await writeRecord(sandbox, Number(children.trim().split(' ')[0] ?? 0))
+}
+
+function isolationFailure(error: Error): FailureError {
+  return new FailureError(
+    {
+      code: 'sandbox-unavailable',
+      what: `the copies cannot be isolated from this machine: ${error.message}`,
+      where: 'setpriv',
+      now: 'nothing was built',
+      next: 'apt-get install util-linux',
+    },
+    4,
+    { cause: error },
+  )
+}
+
+async function writeRecord({ folder, ...rest }: TwinSandbox, inside: number): Promise<void> {
+  const record: SandboxRecord = {
+    pid: process.pid,
+    started: (await processStartTime(process.pid)) ?? '',
+    ...rest,
+    inside,
+  }
+  await writeFile(join(folder, recordFile), `${JSON.stringify(record)}\n`)
+}
+
+async function readRecord(folder: string): Promise<SandboxRecord | null> {
+  try {
+    return JSON.parse(await readFile(join(folder, recordFile), 'utf8')) as SandboxRecord
+  } catch {
+    // Without a record, the owner of the folder is unknown.
+    return null
+  }
+}
+
+/**
+ * Returns null if the process does not exist. Parsing starts after field 2, because the process name can contain any
+ * character.
+ */
+async function processStartTime(pid: number): Promise<string | null> {
+  const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '')
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? null
+}

@@ -1,0 +1,280 @@
+/** Derives a twin's topology from the lab: its machines and how they are connected. Pure. */
+import {
+  networkAttachmentId,
+  type InterfaceAddress,
+  type Attachment,
+  type Host,
+  type Lab,
+  type LinkQuality,
+} from '../../../../renderers/renderer.ts'
+import { nextFreeAddress, isIpInSubnet, doSubnetsOverlap, containingSubnet } from '../../definition/ip-address.ts'
+import { compareCodeUnits } from '../../bundle/canonical.ts'
+import { FailureError } from '../../failure.ts'
+
+export interface TwinTopology {
+  /** Sorted by name. */
+  readonly nodes: readonly TwinNodeWiring[]
+  readonly guests: readonly TwinGuestWiring[]
+  /** Guests that the real pct creates and connects. Absent without a node image. */
+  readonly containers?: readonly { readonly name: string; readonly node: string; readonly vmid: number }[]
+  /** The segments that simulate the internet and the providers' networks. */
+  readonly segments: readonly TwinNetworkSegment[]
+  /** The network connection of the deployer. */
+  readonly runner: RunnerUplink
+  /** A simulated internet address, used to test outbound connectivity from guest networks. */
+  readonly beyond: string
+  /** Test clients that use the lab's services, one per guest network. */
+  readonly visitors: readonly TwinTestClient[]
+  /** For each node attachment, such as "net:cluster@pve1", the address to ping and the nodes that ping it. */
+  readonly attachments: readonly AttachmentPingTarget[]
+}
+
+export interface TwinNodeWiring {
+  readonly name: string
+  readonly cables: readonly TwinNodePort[]
+}
+
+/** A node's physical port, connected to a segment. */
+export interface TwinNodePort {
+  readonly port: string
+  readonly network: string
+  /** Index into `segments`. */
+  readonly segment: number
+  readonly bridge: string | null
+  readonly addresses: readonly InterfaceAddress[]
+  readonly gateways: readonly string[]
+  readonly mtu: number | null
+  /** The link's latency and packet loss. Null if the lab does not specify them. */
+  readonly line: LinkQuality | null
+}
+
+export interface TwinGuestWiring {
+  readonly name: string
+  readonly node: string
+  readonly ports: readonly TwinGuestPort[]
+}
+
+export interface TwinGuestPort {
+  /** The interface name inside the guest, such as "eth0". */
+  readonly port: string
+  /** The other end of the veth pair, on the node. It is named as in Proxmox VE and has at most 15 bytes. */
+  readonly peer: string
+  readonly bridge: string
+  readonly addresses: readonly InterfaceAddress[]
+  /** The guest's own gateways, or else the network's virtual router. */
+  readonly gateways: readonly string[]
+  readonly mtu: number | null
+}
+
+/** A layer 2 segment. Its gateways are addresses in the WAN namespace, with prefix length. */
+export interface TwinNetworkSegment {
+  readonly gateways: readonly string[]
+}
+
+export interface RunnerUplink {
+  /** With prefix length. */
+  readonly addresses: readonly string[]
+  readonly gateways: readonly string[]
+}
+
+export interface TwinTestClient {
+  readonly network: string
+  readonly node: string
+  /** Other nodes with the same bridge. If its node fails, the client moves to the first one that is running. */
+  readonly elsewhere: readonly string[]
+  readonly bridge: string
+  /** With prefix length. */
+  readonly address: string
+  readonly gateways: readonly string[]
+  readonly mtu: number | null
+}
+
+export interface AttachmentPingTarget {
+  readonly id: string
+  readonly network: string
+  readonly node: string
+  readonly address: string
+  /** The nodes that send the pings. If empty, the runner sends them. */
+  readonly from: readonly string[]
+}
+
+/**
+ * How many neighbours ping a VPN attachment. Two covers a three-node cluster fully, and is enough to locate an outage
+ * in larger ones.
+ */
+const pingingNeighbours = 2
+
+/** The address ranges reserved for benchmarking (RFC 2544 for IPv4, RFC 5180 for IPv6). */
+const reservedSubnets = ['198.18.0.0/15', '2001:2::/48'] as const
+
+/**
+ * `labs` are the revisions before and after the change. Hosts that are in only one of them are included, and the last
+ * revision decides where a host is placed.
+ */
+export function buildTwinTopology(labs: readonly Lab[]): TwinTopology {
+  const hosts = new Map(
+    labs.flatMap((lab) => Object.values(lab.hosts).map((host) => [host.name, { lab, host }] as const)),
+  )
+  const all = [...hosts.values()].toSorted((a, b) => compareCodeUnits(a.host.name, b.host.name))
+  const nodes = all.filter(({ host }) => host.kind === 'node')
+  const segments: { readonly network: string; readonly subnets: Set<string>; readonly gateways: Set<string> }[] = []
+  const wired = nodes.map(({ host }) => ({
+    name: host.name,
+    cables: Object.values(host.addresses).flatMap((attachment) => connectNodePort(labs, host, attachment, segments)),
+  }))
+  return {
+    nodes: wired,
+    guests: all.flatMap(({ lab, host }) => guestWiring(lab, host)),
+    segments: segments.map(({ gateways }) => ({ gateways: [...gateways] })),
+    ...externalAddresses(segments.flatMap(({ subnets }) => [...subnets])),
+    visitors: placeTestClients(labs),
+    attachments: attachmentPingTargets(labs.at(-1) as Lab),
+  }
+}
+
+interface SegmentDraft {
+  readonly network: string
+  readonly subnets: Set<string>
+  readonly gateways: Set<string>
+}
+
+/** Ports in the same subnet of the same network share a segment. A rented server gets its own segment. */
+function connectNodePort(
+  labs: readonly Lab[],
+  { name }: Host,
+  { network, port }: Attachment,
+  segments: SegmentDraft[],
+): readonly TwinNodePort[] {
+  // A port that has the same name as the bridge means that the bridge has no physical port.
+  if (port === null || labs.some((lab) => lab.networks[network]?.bridge === port)) return []
+  const attachments = labs.flatMap((lab) => lab.hosts[name]?.addresses[network] ?? [])
+  const subnets = attachments.flatMap(({ addresses }) => addresses.map(containingSubnet))
+  const found = segments.find(
+    (candidate) => candidate.network === network && subnets.some((subnet) => candidate.subnets.has(subnet)),
+  )
+  const segment = found ?? { network, subnets: new Set(), gateways: new Set() }
+  if (found === undefined) segments.push(segment)
+  for (const subnet of subnets) segment.subnets.add(subnet)
+  for (const gateway of attachments.flatMap(({ gateways }) => gateways)) {
+    const subnet = subnets.find((candidate) => isIpInSubnet(gateway, candidate))
+    if (subnet !== undefined) segment.gateways.add(`${gateway}/${subnet.split('/')[1] ?? ''}`)
+  }
+  const first = attachments[0]
+  const settings = labs.flatMap((lab) => lab.networks[network] ?? []).at(-1)
+  return [
+    {
+      port,
+      network,
+      segment: segments.indexOf(segment),
+      bridge: settings?.bridge ?? null,
+      addresses: first?.addresses ?? [],
+      gateways: first?.gateways ?? [],
+      mtu: settings?.mtu ?? null,
+      line: attachments.at(-1)?.line ?? null,
+    },
+  ]
+}
+
+function guestWiring(lab: Lab, { name, guest, addresses }: Host): readonly TwinGuestWiring[] {
+  if (guest === null) return []
+  const ports = Object.values(addresses).flatMap((attachment) => {
+    const network = lab.networks[attachment.network]
+    return network?.bridge === null || network === undefined ? [] : [{ attachment, network, bridge: network.bridge }]
+  })
+  return [
+    {
+      name,
+      node: guest.node,
+      ports: ports.map(({ attachment, network, bridge }, index) => ({
+        port: `eth${index}`,
+        peer: `veth${guest.vmid}i${index}`,
+        bridge,
+        addresses: attachment.addresses,
+        gateways: attachment.gateways.length > 0 ? attachment.gateways : network.router,
+        mtu: network.mtu,
+      })),
+    },
+  ]
+}
+
+function externalAddresses(taken: readonly string[]): Pick<TwinTopology, 'runner' | 'beyond'> {
+  const clash = taken.find((subnet) => reservedSubnets.some((reserved) => doSubnetsOverlap(subnet, reserved)))
+  if (clash !== undefined)
+    throw new FailureError(
+      {
+        code: 'rehearsal-unsupported',
+        what: `the lab uses ${clash}, and a rehearsal needs ${reservedSubnets.join(' and ')} for itself`,
+        where: 'rehearse',
+        now: 'no real host was touched, and nothing was built',
+        next: 'this lab cannot be rehearsed: these are addresses for tests of network devices (RFC 2544, RFC 5180), and no internet has them',
+      },
+      4,
+    )
+  return {
+    runner: { addresses: ['198.18.0.2/30', '2001:2::2/64'], gateways: ['198.18.0.1/30', '2001:2::1/64'] },
+    beyond: '198.18.255.1',
+  }
+}
+
+/** Places each test client on the last node without guests if possible, so that its requests cross the VPN. */
+function placeTestClients(labs: readonly Lab[]): readonly TwinTestClient[] {
+  const lab = labs.at(-1) as Lab
+  const taken = new Set(
+    labs.flatMap((candidate) => [
+      ...Object.values(candidate.hosts).flatMap((host) =>
+        Object.values(host.addresses).flatMap(({ addresses }) => addresses.map(({ ip }) => ip)),
+      ),
+      ...Object.values(candidate.networks).flatMap(({ router, virtual = {} }) =>
+        [router, ...Object.values(virtual)].flat(),
+      ),
+    ]),
+  )
+  return Object.values(lab.networks).flatMap((network) => {
+    const subnet = network.subnets.find((candidate) => !candidate.includes(':'))
+    if (network.bridge === null || network.carrier === 'physical' || subnet === undefined) return []
+    const nodesWithGuests = Object.values(lab.hosts).flatMap(({ guest }) => guest?.node ?? [])
+    const nodes = Object.values(lab.hosts).filter(
+      ({ kind, addresses }) => kind === 'node' && addresses[network.name] !== undefined,
+    )
+    const node = nodes.findLast(({ name }) => !nodesWithGuests.includes(name)) ?? nodes.at(-1)
+    const address = nextFreeAddress(subnet, taken)
+    if (node === undefined || address === null) return []
+    return [
+      {
+        network: network.name,
+        node: node.name,
+        elsewhere: nodes.filter((candidate) => candidate !== node).map(({ name }) => name),
+        bridge: network.bridge,
+        address: `${address}/${subnet.split('/')[1] ?? ''}`,
+        gateways: network.router.filter((ip) => !ip.includes(':')),
+        mtu: network.mtu,
+      },
+    ]
+  })
+}
+
+function attachmentPingTargets(lab: Lab): readonly AttachmentPingTarget[] {
+  const nodes = Object.values(lab.hosts).filter(({ kind }) => kind === 'node')
+  return Object.values(lab.networks).flatMap((network) => {
+    const attached = nodes.flatMap((node) => {
+      const address = node.addresses[network.name]?.addresses[0]?.ip
+      return address === undefined ? [] : [{ node: node.name, address }]
+    })
+    const isPublic = network.name === lab.management.network
+    return attached.flatMap(({ node, address }, index) => {
+      const others = [...attached.slice(index + 1), ...attached.slice(0, index)]
+        .slice(0, pingingNeighbours)
+        .map((other) => other.node)
+      if (!isPublic && others.length === 0) return []
+      return [
+        {
+          id: networkAttachmentId(network.name, node),
+          network: network.name,
+          node,
+          address,
+          from: isPublic ? [] : others,
+        },
+      ]
+    })
+  })
+}

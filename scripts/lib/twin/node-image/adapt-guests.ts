@@ -1,0 +1,74 @@
+/** Adapts guests with "create" for a rehearsal whose nodes run the real Proxmox VE. Pure. */
+import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
+import { nodeIndependentPath } from '../../bundle/guest-config.ts'
+import type { Bundle, Rendering } from '../../bundle/rendering.ts'
+import { rehearsalSharedMount } from './node-files.ts'
+
+/**
+ * A directory storage that all nodes share. It replaces the storages that a rehearsal cannot provide: LVM, NFS, Ceph
+ * and missing disks.
+ */
+const rehearsalStorage = 'rehearsal'
+
+export const rehearsalStorageConfig = `dir: ${rehearsalStorage}\n\tpath ${rehearsalSharedMount}\n\tcontent rootdir,vztmpl\n\tshared 1\n`
+
+/** The path of a container's template on the nodes. */
+export function rehearsalTemplatePath(host: string): string {
+  return `${rehearsalSharedMount}/template/cache/${host}.tar.gz`
+}
+
+export function zfsDatasetsByStorage({ hosts }: Rendering): ReadonlyMap<string, string> {
+  const files = Object.values(hosts).flatMap(({ parts }) => parts.flatMap((part) => part.files))
+  const entries = files
+    .filter(({ path }) => path === '/etc/pve/storage.cfg')
+    .flatMap(({ entries: fileEntries = {} }) => Object.values(fileEntries))
+  return new Map(
+    entries.flatMap((entry) => {
+      const [, id, dataset] = /^zfspool: (\S+)[^]*?^\s+pool (\S+)/m.exec(entry) ?? []
+      return id === undefined || dataset === undefined ? [] : [[id, dataset] as const]
+    }),
+  )
+}
+
+/**
+ * Containers are created from a template that has their packages. VMs need a cloud image and KVM, so they become guests
+ * that quorate does not create. `missing` lists the programs that are test doubles, whose guests are left unchanged.
+ */
+export function adaptGuestsToNodeImage(rendering: Rendering, missing: readonly string[]): Rendering {
+  if (rendering.guests === undefined) return rendering
+  const all = Object.entries(rendering.guests)
+  const vms = new Map(all.filter(([, { tool }]) => tool === 'qm' && !missing.includes(tool)))
+  const zfs = zfsDatasetsByStorage(rendering)
+  const guests = all
+    .filter(([host]) => !vms.has(host))
+    .map(
+      ([host, guest]) => [host, missing.includes(guest.tool) ? guest : useRehearsalTemplate(host, guest, zfs)] as const,
+    )
+  const hosts = Object.entries(rendering.hosts).map(([host, bundle]) => [host, withoutVms(bundle, vms)] as const)
+  return { ...rendering, guests: Object.fromEntries(guests), hosts: Object.fromEntries(hosts) }
+}
+
+function useRehearsalTemplate(
+  host: string,
+  guest: GuestCreationPlan,
+  zfs: ReadonlyMap<string, string>,
+): GuestCreationPlan {
+  const template = { name: `${rehearsalStorage}:vztmpl/${host}.tar.gz`, storage: rehearsalStorage }
+  if (zfs.has(guest.storage ?? '')) return { ...guest, template }
+  const commands = guest.commands.map((args) =>
+    args.map((arg, index) =>
+      /^--(rootfs|mp\d+)$/.test(args[index - 1] ?? '') ? arg.replace(/^[^:]+/, rehearsalStorage) : arg,
+    ),
+  )
+  return { ...guest, template, commands, storage: rehearsalStorage }
+}
+
+function withoutVms(bundle: Bundle, vms: ReadonlyMap<string, GuestCreationPlan>): Bundle {
+  const { guest: _, ...way } = bundle.way
+  if (vms.has(bundle.host)) return { ...bundle, way }
+  const configs = new Set([...vms.values()].map(({ vmid }) => `/etc/pve/nodes/*/qemu-server/${vmid}.conf`))
+  return {
+    ...bundle,
+    parts: bundle.parts.filter(({ files }) => !files.some(({ path }) => configs.has(nodeIndependentPath(path)))),
+  }
+}

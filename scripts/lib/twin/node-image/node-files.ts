@@ -1,0 +1,87 @@
+/** The files that turn a node image into a newly installed node. Pure. */
+import type { MachineFile } from '../machines/initial-files.ts'
+import { proxmoxTestDoubleFiles } from '../machines/proxmox-doubles.ts'
+import zfs from '../proxmox/zfs.py'
+import type { NodeImage } from './read-node-image.ts'
+
+export interface NodeImageSetup {
+  readonly image: NodeImage
+  /** The initial storage.cfg of every node. */
+  readonly storage: string
+  /** The datasets that every node has in the ZFS test double, such as "rpool/data". */
+  readonly datasets: readonly string[]
+  /** Files from this machine that are mounted read-only on every node, keyed by their path on the node. */
+  readonly files: Readonly<Record<string, string>>
+}
+
+/** The path of the directory that all nodes share. */
+export const rehearsalSharedMount = '/mnt/rehearsal'
+
+const folder = '/usr/local/lib/quorate-twin'
+
+/** The real watchdog-mux exits without a watchdog device, and HA then starts no guests. */
+const watchdogDouble = `# Test double for watchdog-mux: accepts its clients, and opens no device.
+use IO::Select;
+use IO::Socket::UNIX;
+my $path = '/run/watchdog-mux.sock';
+unlink $path;
+my $listener = IO::Socket::UNIX->new(Local => $path, Listen => 8) or die "$path: $!\\n";
+my $sockets = IO::Select->new($listener);
+while (1) {
+  for my $socket ($sockets->can_read) {
+    if ($socket == $listener) { $sockets->add($listener->accept) }
+    elsif (!sysread($socket, my $bytes, 64)) { $sockets->remove($socket); close $socket }
+  }
+}
+`
+
+const firstBootUnit = `[Unit]
+Description=Set up what the Proxmox VE installer leaves
+ConditionPathExists=!${folder}/installed
+Requires=pve-cluster.service
+After=pve-cluster.service
+Before=ssh.service pvedaemon.service pveproxy.service pvestatd.service
+
+[Service]
+Type=oneshot
+ExecStart=/usr/bin/ssh-keygen -A
+ExecStart=/usr/bin/pvecm updatecerts --silent
+ExecStart=/bin/sh -c 'cat ${folder}/storage.cfg >/etc/pve/storage.cfg'
+ExecStart=/usr/bin/touch ${folder}/installed
+`
+
+/**
+ * These units access the internet, or the disks, memory and AppArmor profiles of the machine that runs the rehearsal.
+ * An empty unit file masks a unit.
+ */
+const maskedUnits = [
+  'apt-daily.timer',
+  'apt-daily-upgrade.timer',
+  'ksmtuned.service',
+  'lvm2-monitor.service',
+  'lxc.service',
+  'pve-daily-update.timer',
+  'smartmontools.service',
+  'zfs.target',
+]
+
+/** Added on top of a node's initial files. */
+export function nodeImageOverlayFiles({ image, storage, datasets }: NodeImageSetup): readonly MachineFile[] {
+  const file = (path: string, content: string, mode = 0o644): MachineFile => ({ path, mode, content })
+  const units = '/etc/systemd/system'
+  const isDouble = ({ path }: MachineFile) =>
+    path.startsWith(folder) || image.missing.some((name) => path.endsWith(`/${name}`))
+  return [
+    ...(image.missing.length === 0 ? [] : proxmoxTestDoubleFiles.filter(isDouble)),
+    file('/etc/machine-id', ''),
+    file('/etc/resolv.conf', 'nameserver 127.0.0.1\n'),
+    ...['zfs', 'zpool', 'mount.zfs'].map((name) => file(`/usr/sbin/${name}`, zfs.text, 0o755)),
+    file(`${folder}/storage.cfg`, storage),
+    file('/var/lib/zfs-double/datasets', datasets.map((dataset) => `${dataset}\n`).join('')),
+    file(`${folder}/watchdog-mux.pl`, watchdogDouble),
+    file(`${units}/watchdog-mux.service`, `[Service]\nExecStart=/usr/bin/perl ${folder}/watchdog-mux.pl\n`),
+    file(`${units}/twin-first-boot.service`, firstBootUnit),
+    file(`${units}/multi-user.target.d/proxmox.conf`, '[Unit]\nWants=twin-first-boot.service\n'),
+    ...maskedUnits.map((unit) => file(`${units}/${unit}`, '')),
+  ]
+}

@@ -1,0 +1,218 @@
+/** Rolls out the change on a twin, optionally injecting one fault. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { DeployEvent } from '../deployment/event.ts'
+import type { DeployOutcome } from '../deployment/outcome.ts'
+import type { Rollout } from '../rollout/rollout.ts'
+import { createUnitStabilityMonitor, type UnitStabilityMonitor } from './sampling/unit-monitor.ts'
+import { repairFault, injectFault, waitForRollbackTimers, type InjectedFault } from './faults/inject.ts'
+import type { DeployerProcess } from './deployer-process.ts'
+import { describeRehearsalFault, isUnitFault, type RehearsalFault } from './faults/fault.ts'
+import { classifyHostFiles } from './machines/file-states.ts'
+import { shortenAllSoaks, type RehearsalContext } from './rehearsal-context.ts'
+import { waitForUnitFault, findFaultTargetUnit, queryMachineUnitState } from './faults/unit-fault.ts'
+
+export interface TwinRolloutResult {
+  /** Null if the deployer was killed. */
+  readonly outcome: DeployOutcome | null
+  /** The outcome of the deployment that follows a fault. Null if there was none. */
+  readonly recovery: DeployOutcome | null
+  readonly rollout: Rollout | null
+  /** By step ID, when the step was armed and when it ended, in milliseconds since the epoch. */
+  readonly times: ReadonlyMap<number, { readonly from: number; readonly to: number }>
+  /** Null if no fault was injected. */
+  readonly struck: InjectedFault | null
+  /** The state of the hosts before the recovery deployment. Null if no fault was injected. */
+  readonly left: StateAfterFault | null
+  /** Describes why the fault could not be injected or repaired. Null if both worked. */
+  readonly missed: string | null
+  /** Absent if no soak was shortened. */
+  readonly shortened?: ShortenedSoakResult
+  readonly began: number
+  readonly ended: number
+}
+
+export interface ShortenedSoakResult {
+  readonly steps: readonly number[]
+  /** One sentence for each problem that appeared after a shortened soak. */
+  readonly found: readonly string[]
+}
+
+export interface StateAfterFault {
+  /**
+   * The state of each host's files after all rollback timers have fired: "old", "new", or a list of paths if it is
+   * mixed.
+   */
+  readonly held: Readonly<Record<string, string>>
+  /**
+   * The systemd state of the affected unit before the fault (`was`) and before the repair (`is`). Null if the fault
+   * does not target a unit.
+   */
+  readonly unit: { readonly was: string; readonly is: string } | null
+}
+
+/** How long a network cut or freeze continues after the deployer has exited. */
+const settleMs = 2000
+/** How long to wait for the lease of a killed run to expire. */
+const leaseExpiryMs = 12_000
+
+/** `isBare` means that nothing was deployed before. `resume` is called for each machine that is powered on again. */
+export async function rollOutOnTwin(
+  context: RehearsalContext,
+  fault: RehearsalFault | null,
+  isBare: boolean,
+  resume: (host: string) => void,
+): Promise<TwinRolloutResult> {
+  const { twin, sides, guests, deploy, reportStage, reportEvent } = context
+  const began = Date.now()
+  const times = new Map<number, { from: number; to: number }>()
+  const progress: FaultProgress = {
+    injected: null,
+    faultError: null,
+    injection: Promise.resolve(),
+    run: null,
+    unitStateBefore: '',
+  }
+  let rollout: Rollout | null = null
+  let planned: Rollout | null = null
+  const unitMonitor = createUnitStabilityMonitor(twin.machine)
+  const onEvent = (event: DeployEvent) => {
+    reportEvent(event)
+    unitMonitor.onEvent(event)
+    if (event.kind === 'planned') {
+      planned = event.rollout
+      rollout ??= planned
+    }
+    if (event.kind !== 'phase' || event.takingBack) return
+    const at = Date.now()
+    const steps = [event.step, ...(event.also ?? [])]
+    const from = event.phase === 'armed' ? at : (times.get(event.step)?.from ?? at)
+    for (const step of steps) times.set(step, { from, to: at })
+    if (fault === null || progress.injected !== null || !steps.includes(fault.step) || fault.phase !== event.phase)
+      return
+    const host = fault.host ?? event.hosts[0] ?? ''
+    progress.injected = { fault, host, at, unit: findFaultTargetUnit(planned, fault.step, host) }
+    reportStage(`fault: ${describeRehearsalFault({ ...fault, host })}`)
+    progress.injection = runFaultInjection(context, progress, progress.injected)
+  }
+  const { before, after } = sides
+  // A newly added machine already has files from its installation, which must be adopted.
+  const adopt = Object.keys(after.rendering.hosts).some((host) => before.rendering.hosts[host] === undefined)
+  const options = { former: before.rendering, adopt: isBare || adopt }
+  const deployChange = async (without: readonly string[], report: (event: DeployEvent) => void, fullSoaksFrom = 0) => {
+    progress.run = deploy(after, { ...options, without, fullSoaksFrom }, report)
+    return await progress.run.outcome
+  }
+  // Use full soaks from the faulty step on, so that the fault is detected as it would be on real hosts.
+  const fullSoaksFrom = fault === null || fault.step === 0 ? shortenAllSoaks : fault.step
+  let outcome = await deployChange(isBare ? guests : [], onEvent, fullSoaksFrom)
+  if (isBare && outcome?.exit === 0 && guests.length > 0) {
+    await twin.startGuests()
+    outcome = await deployChange([], onEvent, fullSoaksFrom)
+  }
+  const isUndisturbed = outcome?.exit === 0 && progress.injected === null
+  const shortened = await finishShortenedSoaks(
+    progress.run?.shortened?.() ?? [],
+    isUndisturbed ? unitMonitor : null,
+    rollout,
+    times,
+  )
+  if (fault?.step === 0 && outcome?.exit === 0) {
+    progress.injected = { fault, host: fault.host ?? '', at: Date.now(), unit: null }
+    reportStage(`fault: ${describeRehearsalFault(fault)}`)
+    progress.injection = runFaultInjection(context, progress, progress.injected)
+  }
+  await progress.injection
+  const { injected } = progress
+  const result = { outcome, rollout, times, struck: injected, ...shortened, began }
+  if (injected === null) return { ...result, recovery: null, left: null, missed: null, ended: Date.now() }
+  const afterFault = await recoverFromFault(context, progress, injected, resume)
+  reportStage('deploying once more')
+  let recovery = await deployChange([], reportEvent)
+  for (let retry = 0; retry < 3 && recovery?.exit === 5; retry += 1) {
+    await sleep(leaseExpiryMs)
+    recovery = await deployChange([], reportEvent)
+  }
+  return { ...result, recovery, left: afterFault, missed: progress.faultError, ended: Date.now() }
+}
+
+/**
+ * After a run, waits out the rest of the shortened soaks and reports late failures. `unitMonitor` is null if units may
+ * have restarted for other reasons.
+ */
+export async function finishShortenedSoaks(
+  steps: readonly number[],
+  unitMonitor: Pick<UnitStabilityMonitor, 'collectProblems'> | null,
+  rollout: Rollout | null,
+  times: Map<number, { from: number; to: number }>,
+  until: (moment: number) => Promise<unknown> = (moment) => sleep(Math.max(0, moment - Date.now())),
+): Promise<Pick<TwinRolloutResult, 'shortened'>> {
+  if (steps.length === 0) return {}
+  for (const { id, seconds = 0 } of rollout?.waves.flat() ?? []) {
+    const time = times.get(id)
+    // Extend the step to its real duration, because delayed effects on other hosts still belong to it.
+    if (time !== undefined && steps.includes(id)) time.to = Math.max(time.to, time.from + seconds * 1000)
+  }
+  // Wait, because a node that is killed during this period would count against the last steps.
+  if (unitMonitor !== null) await until(Math.max(0, ...[...times.values()].map(({ to }) => to)))
+  return { shortened: { steps, found: (await unitMonitor?.collectProblems(steps)) ?? [] } }
+}
+
+interface FaultProgress {
+  injected: InjectedFault | null
+  faultError: string | null
+  injection: Promise<void>
+  run: DeployerProcess | null
+  /** The state of the targeted unit before the fault. */
+  unitStateBefore: string
+}
+
+async function tryFaultAction(
+  progress: FaultProgress,
+  { fault, host }: InjectedFault,
+  verb: string,
+  act: () => Promise<void>,
+): Promise<void> {
+  try {
+    await act()
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error)
+    progress.faultError ??= `${describeRehearsalFault({ ...fault, host })} could not be ${verb}: ${reason}`
+  }
+}
+
+async function runFaultInjection(
+  { twin }: RehearsalContext,
+  progress: FaultProgress,
+  injected: InjectedFault,
+): Promise<void> {
+  const { run } = progress
+  const { fault, host, unit } = injected
+  // Suspend the deployer, so that the fault is in place before the unit is reloaded or restarted.
+  if (isUnitFault(fault.name)) run?.freeze()
+  await tryFaultAction(progress, injected, 'brought about', async () => {
+    if (isUnitFault(fault.name) && unit !== null)
+      progress.unitStateBefore = await queryMachineUnitState(twin.machine(host), unit)
+    await injectFault(twin, injected, () => run?.kill())
+  })
+  run?.thaw()
+}
+
+/** After the rollout has ended, repairs the fault and records the state of the hosts. */
+async function recoverFromFault(
+  { twin, sides, reportStage }: RehearsalContext,
+  progress: FaultProgress,
+  injected: InjectedFault,
+  resume: (host: string) => void,
+): Promise<StateAfterFault> {
+  const { fault, host, unit } = injected
+  await sleep(settleMs)
+  let state: StateAfterFault['unit'] = null
+  if (isUnitFault(fault.name) && unit !== null && progress.faultError === null) {
+    await tryFaultAction(progress, injected, 'brought about', () => waitForUnitFault(twin.machine(host), unit))
+    state = { was: progress.unitStateBefore, is: await queryMachineUnitState(twin.machine(host), unit) }
+  }
+  reportStage(`fixing: ${describeRehearsalFault({ ...fault, host })}`)
+  await tryFaultAction(progress, injected, 'fixed', () => repairFault(twin, injected, resume))
+  await waitForRollbackTimers(twin)
+  return { held: await classifyHostFiles(twin, sides), unit: state }
+}

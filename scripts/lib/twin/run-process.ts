@@ -1,0 +1,52 @@
+/** Runs the programs that are used to build a twin. */
+import { spawn } from 'node:child_process'
+import { FailureError } from '../failure.ts'
+
+export interface ProcessResult {
+  readonly exit: number | null
+  readonly stdout: string
+  readonly stderr: string
+}
+
+/**
+ * Runs a program without a shell and waits for it to exit. `input` is its standard input. Rejects if the program does
+ * not exist.
+ */
+export function runProcess(argv: readonly string[], input = ''): Promise<ProcessResult> {
+  const [program = '', ...args] = argv
+  return new Promise((resolve, reject) => {
+    const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe'] })
+    const output: Buffer[] = []
+    const errors: Buffer[] = []
+    child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
+    child.stderr.on('data', (chunk: Buffer) => errors.push(chunk))
+    child.stdin.on('error', () => child.stdin.destroy())
+    child.once('error', reject)
+    child.once('close', (exit) =>
+      resolve({ exit, stdout: Buffer.concat(output).toString(), stderr: Buffer.concat(errors).toString() }),
+    )
+    child.stdin.end(input)
+  })
+}
+
+/**
+ * Like `runProcess`, but returns standard output. If the program fails, throws a FailureError (exit 4) with its error
+ * output.
+ */
+export async function runProcessOrThrow(argv: readonly string[], input = ''): Promise<string> {
+  const { exit, stdout, stderr } = await runProcess(argv, input).catch((error: unknown) => {
+    throw setupFailure(argv, error instanceof Error ? error.message : String(error), error)
+  })
+  if (exit === 0) return stdout
+  throw setupFailure(argv, `it ended with ${exit ?? 'a signal'}: ${stderr.trim().split('\n').slice(-3).join(' ')}`)
+}
+
+function setupFailure(argv: readonly string[], reason: string, cause?: unknown): FailureError {
+  const what = `the copies of the hosts cannot be built: ${argv.slice(0, 6).join(' ')}: ${reason}`
+  const next = 'fix what it says, and run again; --debug shows more'
+  return new FailureError(
+    { code: 'rehearsal-setup-failed', what, where: argv[0] ?? '', now: 'no real host was touched', next },
+    4,
+    { cause },
+  )
+}

@@ -1,0 +1,69 @@
+/**
+ * Detects whether this machine was too busy for reliable measurements, because a twin's daemons share its CPUs with all
+ * other processes.
+ */
+import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { minOutageSeconds } from '../report.ts'
+import type { Twin } from '../twin.ts'
+
+export interface CpuLoadMonitor {
+  /**
+   * Describes the CPU starvation in one sentence. Resolves to null if no delay was long enough to be mistaken for an
+   * outage.
+   */
+  describeStarvation(twin: Pick<Twin, 'machine'>, nodes: readonly string[]): Promise<string | null>
+  stop(): void
+}
+
+/**
+ * corosync runs at top priority and logs when it was not scheduled. It then loses its token regardless of the change
+ * being rehearsed.
+ */
+const notScheduledPattern = /not scheduled.* for ([\d.]+) ms \(threshold is ([\d.]+) ms\)/g
+
+/** Starts measuring the event loop delay of this process. */
+export function startCpuLoadMonitor(): CpuLoadMonitor {
+  const delay = monitorEventLoopDelay({ resolution: 20 })
+  delay.enable()
+  return {
+    async describeStarvation(twin, nodes) {
+      const running = nodes.filter((node) => twin.machine(node).on)
+      const stalls = await Promise.all(
+        running.map(async (node) => {
+          const argv = ['journalctl', '--unit=corosync', '--output=cat', '--no-pager', '--grep=not scheduled']
+          const { stdout } = await twin.machine(node).exec(argv)
+          return [node, longestCorosyncStall(stdout)] as const
+        }),
+      )
+      const [node, stall] = stalls.toSorted(([, a], [, b]) => (b?.ms ?? 0) - (a?.ms ?? 0))[0] ?? ['', null]
+      if (stall !== null) {
+        const [waited, allowed] = [stall.ms, stall.threshold].map((ms) => (ms / 1000).toFixed(1))
+        return `corosync on ${node} got no processor for ${waited} s, and its token allows ${allowed} s`
+      }
+      const maxDelaySeconds = delay.max / 1e9
+      return maxDelaySeconds < minOutageSeconds
+        ? null
+        : `programs waited up to ${maxDelaySeconds.toFixed(1)} s for a processor`
+    },
+    stop: () => void delay.disable(),
+  }
+}
+
+/** Parses corosync's journal. Returns null if corosync was always scheduled in time. */
+export function longestCorosyncStall(journal: string): { readonly ms: number; readonly threshold: number } | null {
+  const all = [...journal.matchAll(notScheduledPattern)].map(([, ms, threshold]) => ({
+    ms: Number(ms),
+    threshold: Number(threshold),
+  }))
+  return all.toSorted((a, b) => b.ms - a.ms)[0] ?? null
+}
+
+/** If the machine was overloaded, marks the findings as inconclusive and puts an explanation in front of them. */
+export function addOverloadCaveat(
+  findings: readonly string[],
+  starvation: string | null | undefined,
+): readonly string[] {
+  if (starvation == null || findings.length === 0) return findings
+  const first = `this machine was too busy to tell, which is not the change's fault: ${starvation}. Rehearse again with less running beside it, or on more processors`
+  return [first, ...findings.map((sentence) => `perhaps only for that reason: ${sentence}`)]
+}

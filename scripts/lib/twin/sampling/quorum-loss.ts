@@ -1,0 +1,31 @@
+/**
+ * Finds voters that lost quorum while the link between two nodes was broken. A node with HA is reset after one minute
+ * without quorum. Pure.
+ */
+import type { Group } from '../../../../renderers/renderer.ts'
+import { isLinkFault } from '../faults/link-fault.ts'
+import { minOutageSeconds, formatOutageSeconds } from '../report.ts'
+import type { RehearsalAttempt } from '../attempts.ts'
+import { findAvailabilityGaps, longestGapSeconds, type AvailabilitySeries } from './series.ts'
+
+/**
+ * Returns one sentence per voter. Voters that a rollout step interrupts are skipped, because they are expected to be
+ * down.
+ */
+export function findQuorumLosses(
+  { rolled: { struck: injected, rollout }, whole: checkedAt }: RehearsalAttempt,
+  groups: readonly Pick<Group, 'kind' | 'members'>[],
+  series: readonly AvailabilitySeries[],
+): readonly string[] {
+  if (injected === null || !isLinkFault(injected.fault.name)) return []
+  const interrupted = new Set((rollout?.waves ?? []).flat().flatMap(({ interrupts }) => interrupts))
+  const voters = groups.filter(({ kind }) => kind === 'quorum').flatMap(({ members }) => members)
+  return voters.flatMap(({ id }) => {
+    const memberSeries = series.find((candidate) => candidate.kind === 'member' && candidate.id === id)
+    const seconds =
+      memberSeries === undefined || interrupted.has(id)
+        ? 0
+        : longestGapSeconds(findAvailabilityGaps(memberSeries, injected.at, checkedAt))
+    return seconds < minOutageSeconds ? [] : [`${id} was without quorum for ${formatOutageSeconds(seconds)} s`]
+  })
+}

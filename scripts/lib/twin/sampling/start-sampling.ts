@@ -1,0 +1,136 @@
+/**
+ * Runs all samplers of a twin: host probes from inside, pings between nodes, and service requests from test clients.
+ */
+import type { Group, ClientFacingService } from '../../../../renderers/renderer.ts'
+import { planHostSampling, startHostSampler, type HostSampler, type AgreementHistory } from './host-sampler.ts'
+import { pingIntervalMs, startPingSampler, type PingSampler } from './ping.ts'
+import type { AvailabilitySeries } from './series.ts'
+import type { Twin } from '../twin.ts'
+import { startTestClient, type RequestableOffer, type TestClientProcess } from './test-client.ts'
+import { testClientNamespace } from '../machines/network-commands.ts'
+import type { TwinTopology } from '../machines/topology.ts'
+
+export interface TwinSamples {
+  readonly series: readonly AvailabilitySeries[]
+  readonly agreementHistories: readonly AgreementHistory[]
+}
+
+export interface TwinSampler {
+  /** Resumes sampling on a machine that was powered on again. */
+  resume(host: string): void
+  /** Stops all samplers and returns their samples. */
+  stop(): Promise<TwinSamples>
+}
+
+export interface TwinSamplerOptions {
+  readonly twin: Twin
+  readonly wiring: TwinTopology
+  readonly groups: readonly Group[]
+  /** The command that runs a test client. See `startTestClient`. */
+  readonly clientCommand: readonly string[]
+}
+
+/** Returns the offers that cannot be tested because their network has no test client. */
+export function untestableOffers(groups: readonly Group[], { visitors }: TwinTopology): readonly ClientFacingService[] {
+  return groups.flatMap(({ offers = [] }) =>
+    offers.filter(({ network }) => !visitors.some((client) => client.network === network)),
+  )
+}
+
+export function startTwinSampler({ twin, wiring, groups, clientCommand }: TwinSamplerOptions): TwinSampler {
+  const hosts: HostSampler[] = []
+  const plans = planHostSampling(groups)
+  const resume = (host: string) => {
+    for (const own of plans) if (own.host === host) hosts.push(startHostSampler(twin.machine(host), own))
+  }
+  for (const { host } of plans) if (twin.machine(host).on) resume(host)
+
+  const attachments = wiring.attachments.map(({ id, address, from }) => ({
+    id,
+    pings: (from.length === 0 ? [null] : from).map((namespace) => startPingSampler(namespace, address)),
+  }))
+  const offers = groups.flatMap(({ offers: own = [] }) => own)
+  const pinged: { readonly id: string; readonly ping: PingSampler }[] = []
+  const clients: TestClientProcess[] = []
+  for (const { network } of wiring.visitors) {
+    const networkOffers = offers.filter((offer) => offer.network === network)
+    const namespace = testClientNamespace(network)
+    for (const offer of networkOffers) {
+      if (offer.kind === 'address') pinged.push({ id: offer.title, ping: startPingSampler(namespace, offer.address) })
+      if (offer.kind === 'way-out') pinged.push({ id: offer.title, ping: startPingSampler(namespace, wiring.beyond) })
+    }
+    const requested = networkOffers.filter(
+      (offer): offer is RequestableOffer => offer.kind !== 'address' && offer.kind !== 'way-out',
+    )
+    if (requested.length > 0) clients.push(startTestClient(clientCommand, namespace, requested))
+  }
+
+  return {
+    resume,
+    async stop() {
+      const [hostSamples, attachmentSeries, pingSeries, clientSeries] = await Promise.all([
+        Promise.all(hosts.map((sampler) => sampler.stop())),
+        Promise.all(
+          attachments.map(async ({ id, pings }): Promise<AvailabilitySeries> => ({
+            id,
+            kind: 'attachment',
+            intervalMs: pingIntervalMs,
+            samples: mergePingSamples(
+              (await Promise.all(pings.map((ping) => ping.stop()))).map((samples) => ({ samples })),
+            ),
+          })),
+        ),
+        Promise.all(
+          pinged.map(async ({ id, ping }): Promise<AvailabilitySeries> => ({
+            id,
+            kind: 'offer',
+            intervalMs: pingIntervalMs,
+            samples: await ping.stop(),
+          })),
+        ),
+        Promise.all(clients.map((sampler) => sampler.stop())),
+      ])
+      return {
+        series: [
+          ...joinSeries(hostSamples.flatMap(({ series }) => series)),
+          ...attachmentSeries,
+          ...pingSeries,
+          ...clientSeries.flat(),
+        ],
+        agreementHistories: joinAgreementHistories(hostSamples.flatMap(({ agreementHistories }) => agreementHistories)),
+      }
+    },
+  }
+}
+
+/** An attachment counts as up while any neighbour reaches it, because a neighbour may be down itself. */
+function mergePingSamples(all: readonly Pick<AvailabilitySeries, 'samples'>[]): AvailabilitySeries['samples'] {
+  const samples = all.flatMap(({ samples: sourceSamples }) => sourceSamples).toSorted((a, b) => a.at - b.at)
+  const good = samples.filter(({ well: ok }) => ok)
+  // A lost packet counts only if no other ping succeeded at about the same time.
+  let next = 0
+  return samples.filter(({ at, well: ok }) => {
+    while (next < good.length && (good[next]?.at ?? 0) < at - pingIntervalMs) next += 1
+    const near = good[next]
+    return ok || near === undefined || near.at > at + pingIntervalMs
+  })
+}
+
+/** Joins a machine's series from before and after a power cycle. */
+function joinSeries(series: readonly AvailabilitySeries[]): readonly AvailabilitySeries[] {
+  const ids = [...new Set(series.map(({ id }) => id))]
+  return ids.flatMap((id) => {
+    const parts = series.filter((part) => part.id === id)
+    const first = parts[0]
+    return first === undefined ? [] : [{ ...first, samples: parts.flatMap(({ samples }) => samples) }]
+  })
+}
+
+function joinAgreementHistories(agreementHistories: readonly AgreementHistory[]): readonly AgreementHistory[] {
+  const keys = [...new Set(agreementHistories.map(({ group, title, host }) => JSON.stringify([group, title, host])))]
+  return keys.flatMap((key) => {
+    const parts = agreementHistories.filter(({ group, title, host }) => JSON.stringify([group, title, host]) === key)
+    const first = parts[0]
+    return first === undefined ? [] : [{ ...first, readings: parts.flatMap(({ readings }) => readings) }]
+  })
+}

@@ -1,0 +1,130 @@
+/**
+ * A test client in a guest network that uses the offered services several times per second. It runs as a separate
+ * process in its own network namespace.
+ */
+import { spawn } from 'node:child_process'
+import { Resolver } from 'node:dns/promises'
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ClientFacingService } from '../../../../renderers/renderer.ts'
+import { createDhcpClient, type DhcpLease } from './dhcp-client.ts'
+import type { AvailabilitySample, AvailabilitySeries } from './series.ts'
+
+/** Offers that the test client checks with a request. Plain addresses are pinged instead. */
+export type RequestableOffer = Extract<ClientFacingService, { readonly kind: 'names' | 'leases' | 'port' }>
+
+export interface TestClientProcess {
+  stop(): Promise<readonly AvailabilitySeries[]>
+}
+
+/** The MAC address for DHCP requests. Nothing else in the twin uses it. */
+const mac = '02:71:75:6f:72:01'
+
+interface CheckResult {
+  readonly index: number
+  readonly at: number
+  readonly well: boolean
+}
+
+/** The interval between checks and the timeout of each check, by kind of offer. */
+const timing: Readonly<Record<RequestableOffer['kind'], { readonly intervalMs: number; readonly timeoutMs: number }>> =
+  {
+    names: { intervalMs: 100, timeoutMs: 1000 },
+    leases: { intervalMs: 500, timeoutMs: 2000 },
+    port: { intervalMs: 200, timeoutMs: 1000 },
+  }
+
+/** Starts `argv` in the client's namespace. The program must run `runTestClient` on its standard input and output. */
+export function startTestClient(
+  argv: readonly string[],
+  namespace: string,
+  offers: readonly RequestableOffer[],
+): TestClientProcess {
+  const child = spawn('ip', ['netns', 'exec', namespace, ...argv], { stdio: ['pipe', 'pipe', 'inherit'] })
+  const output: Buffer[] = []
+  child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
+  child.stdin.on('error', () => child.stdin.destroy())
+  child.stdin.end(JSON.stringify(offers))
+  const exited = new Promise<void>((resolve) => {
+    child.once('close', () => resolve())
+    child.once('error', () => resolve())
+  })
+  return {
+    async stop() {
+      child.kill('SIGKILL')
+      await exited
+      const lines = Buffer.concat(output).toString().split('\n').slice(0, -1)
+      const results = lines.map((line) => JSON.parse(line) as CheckResult)
+      return offers.map((offer, index) => ({
+        id: offer.title,
+        kind: 'offer',
+        intervalMs: timing[offer.kind].intervalMs,
+        samples: results
+          .filter((result) => result.index === index)
+          .map(({ at, well }): AvailabilitySample => ({ at, well }))
+          .toSorted((a, b) => a.at - b.at),
+      }))
+    },
+  }
+}
+
+/**
+ * Runs in the child process. Reads the offers from `input` and checks each one repeatedly until the process is killed.
+ */
+export async function runTestClient(input: NodeJS.ReadableStream, print: (line: string) => void): Promise<void> {
+  const offers = JSON.parse(await text(input)) as readonly RequestableOffer[]
+  await Promise.all(
+    offers.map(async (offer, index) => {
+      const check = await createCheck(offer)
+      const { intervalMs } = timing[offer.kind]
+      for (;;) {
+        const at = Date.now()
+        // Do not await the result, so that slow responses do not delay later checks.
+        void check().then((well) => print(`${JSON.stringify({ index, at, well } satisfies CheckResult)}\n`))
+        await sleep(intervalMs)
+      }
+    }),
+  )
+}
+
+async function createCheck(offer: RequestableOffer): Promise<() => Promise<boolean>> {
+  const { timeoutMs } = timing[offer.kind]
+  if (offer.kind === 'port') return () => isPortOpen(offer.address, offer.port, timeoutMs)
+  if (offer.kind === 'names') {
+    // Try each server twice, as a guest's resolver does (resolv.conf(5), attempts). c-ares shortens its timeout to 250
+    // ms only if responses are fast.
+    const resolver = new Resolver({ timeout: timeoutMs, tries: 2 })
+    resolver.setServers(offer.addresses.map((address) => (address.includes(':') ? `[${address}]` : address)))
+    const isIpv6 = offer.addresses[0]?.includes(':') === true
+    const check = isIpv6 ? () => resolver.resolve6(offer.name) : () => resolver.resolve4(offer.name)
+    return () =>
+      check().then(
+        (found) => found.length > 0,
+        () => false,
+      )
+  }
+  const client = await createDhcpClient(mac)
+  let lease: Promise<DhcpLease | null> | null = null
+  return async () => {
+    // The first lease takes a few seconds, because the server checks that the address is free.
+    lease ??= client.acquire(6000)
+    const current = await lease
+    if (current !== null) return client.renew(current, timeoutMs)
+    lease = null
+    return false
+  }
+}
+
+function isPortOpen(host: string, port: number, timeout: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout })
+    const end = (ok: boolean) => {
+      socket.destroy()
+      resolve(ok)
+    }
+    socket.once('connect', () => end(true))
+    socket.once('error', () => end(false))
+    socket.once('timeout', () => end(false))
+  })
+}

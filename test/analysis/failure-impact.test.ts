@@ -1,0 +1,137 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { analyzeFailures, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
+import { type VariantEdits, renderVariant } from './variant.ts'
+
+async function all(edits: VariantEdits = {}, name?: string): Promise<readonly FailureImpact[]> {
+  const { lab, rendering } = await renderVariant(edits, name)
+  return analyzeFailures(lab, rendering, renderers)
+}
+
+function of(failures: readonly FailureImpact[], name: string): FailureImpact {
+  const found = failures.find(({ hosts, carrier }) => (carrier ?? hosts.join(' ')) === name)
+  if (found === undefined) throw new Error(`${name} does not fail`)
+  return found
+}
+
+/** "corosync 2/2": left, and needed. */
+function left({ groups }: FailureImpact): readonly string[] {
+  return groups.map((group) => `${group.group} ${group.left}/${group.needs}`)
+}
+
+test('when a node dies, what is left of each group is said, and where its addresses go', async () => {
+  const failures = await all()
+  const { outcome, moves, away, groups } = of(failures, 'pve1')
+  assert.equal([outcome, moves], ['no-margin', [{ address: '10.0.1.1', from: 'pve1', to: 'pve2' }]])
+  assert.equal(groups[0], { group: 'corosync', kind: 'quorum', before: 3, left: 2, needs: 2, margin: 0 })
+  assert.equal(left(of(failures, 'pve1')), ['corosync 2/2', 'dnsmasq 1/1', 'keepalived.services 2/1'])
+  assert.ok(away.includes('net:services@dns1'), 'the guests go with their node')
+  assert.equal(of(failures, 'pve2').moves, [], 'a backup holds nothing')
+})
+
+test('a carrier takes what it carries, and the host itself goes on', async () => {
+  const failures = await all()
+  assert.equal(left(of(failures, 'tinc.cluster@pve3')), ['corosync 2/2'])
+  assert.equal(left(of(failures, 'tinc.services@pve1')), ['dnsmasq 1/1', 'keepalived.services 2/1'])
+})
+
+test('a network that all share takes what has no other, and is named once with all of that', async () => {
+  const { lab, rendering, definition } = await renderVariant()
+  const failures = analyzeFailures(lab, rendering, renderers, ['network'])
+  const [services, cluster] = ['services', 'cluster'].map((name) => failures.find(({ network }) => network === name))
+  assert.equal([services?.outcome, cluster?.outcome, failures.length], ['outage', 'outage', 2])
+  assert.equal(
+    cluster?.groups.map((group) => [group.group, group.left]),
+    [['corosync', 0]],
+  )
+  assert.equal(
+    cluster?.fixes.map(definition.locate).map(({ file, line, message }) => [`${file}:${line}`, message]),
+    [['lab/networks.yaml:7', 'corosync depends only on the network "cluster"']],
+  )
+})
+
+test('the worst comes first, and two nodes behind what one host alone brings down', async () => {
+  const failures = await all({ 'guests/dns2.yaml': [['node: pve2', 'node: pve1']] })
+  const outcomes = failures.map(({ outcome, kind }) => (kind === 'two-nodes' ? `${outcome}, two` : outcome))
+  const order = ['outage', 'outage, two', 'no-margin', 'fine']
+  assert.equal([...new Set(outcomes)], order)
+  assert.equal(
+    outcomes,
+    outcomes.toSorted((a, b) => order.indexOf(a) - order.indexOf(b)),
+  )
+})
+
+interface Point {
+  readonly edits?: VariantEdits
+  readonly lab?: string
+  readonly fails: string
+  readonly place: string
+  readonly message: string
+}
+
+const points: Readonly<Record<string, Point>> = {
+  'guests that do the same stand on one node': {
+    edits: { 'guests/dns2.yaml': [['node: pve2', 'node: pve1']] },
+    fails: 'pve1',
+    place: 'lab/guests/dns2.yaml:5',
+    message: 'dns1 and dns2, which provide dnsmasq, are on the same node',
+  },
+  'one resolver': {
+    edits: { 'guests/dns2.yaml': null, 'services/dnsmasq.yaml': [[/ {2}dns2:\n.*\n/, '']] },
+    fails: 'dns1',
+    place: 'lab/services/dnsmasq.yaml:2',
+    message: 'only dns1 provides dnsmasq',
+  },
+  'one router': {
+    edits: { 'services/keepalived.yaml': [[/ {6}pve2: 230\n {6}pve3: 210\n/, '']] },
+    fails: 'tinc.services@pve1',
+    place: 'lab/services/keepalived.yaml:3',
+    message: 'only pve1 provides keepalived.services',
+  },
+  'a guest of which nothing is known': {
+    edits: { 'guests/web1.yaml': 'type: lxc\nvmid: 110\nnode: pve3\naddresses: { services: 10.0.1.60 }\n' },
+    fails: 'pve3',
+    place: 'lab/guests/web1.yaml:3',
+    message: 'web1 runs on pve3 only, and the lab names no other guest that does the same work',
+  },
+  'two votes': {
+    edits: { 'nodes/n3.yaml': null },
+    lab: 'test/labs/trio',
+    fails: 'n1',
+    place: 'lab/services/corosync.yaml:2',
+    message: 'corosync loses its quorum without the votes of n1',
+  },
+  'a server behind a proxy that nobody stands in for': {
+    lab: 'test/labs/front',
+    fails: 'files1',
+    place: 'lab/services/haproxy.yaml:32',
+    message: 'only files1 provides haproxy.files',
+  },
+}
+
+for (const [title, { edits, lab: name, fails, place, message }] of Object.entries(points)) {
+  test(`a single point of failure is named with the line that would fix it: ${title}`, async () => {
+    const { lab, rendering, definition } = await renderVariant(edits, name)
+    const { outcome, fixes } = of(analyzeFailures(lab, rendering, renderers), fails)
+    const found = fixes.map(definition.locate).map((one) => [`${one.file}:${one.line}`, one.message])
+    assert.equal([outcome, found], ['outage', [[place, message]]])
+  })
+}
+
+test('guests that are said to do the same stand in for each other', async () => {
+  const desk = (vmid: number, node: string) =>
+    `type: vm\nvmid: ${vmid}\nnode: ${node}\nwork: desk\naddresses: { services: 10.0.1.${vmid - 50} }\n`
+  const both = { 'guests/desk1.yaml': desk(110, 'pve1'), 'guests/desk2.yaml': desk(111, 'pve3') }
+  const { outcome, groups } = of(await all(both), 'pve3')
+  const desks = groups.find(({ group }) => group === 'guests.desk')
+  assert.equal([outcome, desks?.left, desks?.needs], ['no-margin', 1, 1])
+  assert.is(of(await all({ 'guests/desk1.yaml': desk(110, 'pve1') }), 'pve1').outcome, 'outage')
+})
+
+test('the servers behind a proxy stand in for each other, and so does one outside the lab', async () => {
+  const failures = await all({}, 'test/labs/front')
+  assert.equal([of(failures, 'wiki1').outcome, left(of(failures, 'wiki1'))], ['fine', ['haproxy.wiki 2/1']])
+})
+
+test.run()

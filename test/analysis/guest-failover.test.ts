@@ -1,0 +1,155 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { analyzeFailures, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
+import { renderVariant, type VariantEdits } from './variant.ts'
+
+interface Facts {
+  /** MiB or GiB of pve1, pve2 and pve3. */
+  readonly nodes?: readonly (string | null)[]
+  /** What web1, a guest on pve1 that HA looks after, takes. */
+  readonly takes?: string | null
+  readonly ha?: string
+  readonly storage?: string
+  /** What the guest's own file asks for. */
+  readonly survives?: string
+}
+
+/** Everything is said, and there is room, unless told otherwise. */
+async function labWith({
+  nodes = ['16GiB', '16GiB', '16GiB'],
+  takes = '4GiB',
+  ha = 'resources: { web1: { storage: shared } }',
+  storage = 'dir: /mnt/shared, shared: true',
+  survives = '',
+}: Facts) {
+  const memory = (amount: string | null) => (amount === null ? '' : `memory: ${amount}\n`)
+  const sized = nodes.flatMap((amount, index) =>
+    amount === null ? [] : [[`nodes/pve${index + 1}.yaml`, [[/^id:/m, `${memory(amount)}id:`]]] as const],
+  )
+  const others = ['dns1', 'dns2'].map((name) => [
+    `guests/${name}.yaml`,
+    [[/^type:/m, 'memory: 512MiB\ntype:']] as const,
+  ])
+  const edits: VariantEdits = {
+    ...(Object.fromEntries([...sized, ...others]) as VariantEdits),
+    'guests/web1.yaml': `type: vm\nvmid: 110\nnode: pve1\n${memory(takes)}addresses: { services: 10.0.1.60 }\n${survives}`,
+    'services/proxmox.yaml': `version: 9\nstorage:\n  shared: { ${storage}, content: [images] }\nha: { ${ha} }\n`,
+  }
+  const { lab, rendering, definition } = await renderVariant(edits)
+  return { all: analyzeFailures(lab, rendering, renderers), located: definition.locate }
+}
+
+function of(all: readonly FailureImpact[], name: string): FailureImpact {
+  const found = all.find(({ hosts, carrier }) => (carrier ?? hosts.join(' ')) === name)
+  if (found === undefined) throw new Error(`${name} does not fail`)
+  return found
+}
+
+test('a guest that HA looks after goes on elsewhere, and what it does is away for minutes only', async () => {
+  const { all } = await labWith({})
+  const { outcome, restarts, groups, fixes } = of(all, 'pve1')
+  assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', runs: 'yes', fix: null }])
+  assert.equal([outcome, fixes], ['pause', []])
+  const { left, later, margin } = groups.find(({ group }) => group === 'guest@web1') ?? {}
+  assert.equal([left, later, margin], [0, 1, -1])
+  assert.is(of(all, 'pve2').outcome, 'no-margin', 'without any on it a node fails as before')
+  assert.equal(of(all, 'web1').outcome, 'outage', 'a guest that fails by itself is not started elsewhere')
+})
+
+test('a guest whose disks are copied goes on with what they had, and it is said how much may be lost', async () => {
+  const { all, located } = await labWith({ storage: 'zfspool: rpool/data', survives: 'survives: { node: 15m }\n' })
+  const { outcome, restarts } = of(all, 'pve1')
+  assert.equal(restarts, [{ guest: 'web1', from: 'pve1', to: 'pve2', lossMinutes: 15, runs: 'yes', fix: null }])
+  assert.is(outcome, 'pause')
+  assert.match(
+    formatFailureAnalysis(all, collectFailureFixes(all, located), 200),
+    'web1 to pve2 in 3 min, without the last 15 min at most',
+  )
+  assert.match(
+    formatFailureAnalysis(all, collectFailureFixes(all, located), 200),
+    /the death of pve1 costs 3 min, .* up to 15 min of data/,
+  )
+})
+
+interface Hindrance extends Facts {
+  readonly runs: 'no' | 'unknown'
+  readonly place: string
+  readonly message: string
+}
+
+const hindrances: Readonly<Record<string, Hindrance>> = {
+  'there is no room in memory': {
+    nodes: ['16GiB', '6GiB', '16GiB'],
+    runs: 'no',
+    place: 'lab/nodes/pve2.yaml',
+    message: 'web1 needs 4GiB, and pve2, which would have to start it, has 3584MiB left',
+  },
+  'nobody said how much the node has': {
+    nodes: ['16GiB', null, '16GiB'],
+    runs: 'unknown',
+    place: 'lab/nodes/pve2.yaml',
+    message: 'the lab does not say how much memory pve2 has, so it is not known whether web1 fits on pve2',
+  },
+  'nobody said how much it takes': {
+    takes: null,
+    runs: 'unknown',
+    place: 'lab/guests/web1.yaml',
+    message: 'the lab does not say how much memory web1 uses, so it is not known whether web1 fits on pve2',
+  },
+  'its disks are on the dead node': {
+    storage: 'lvmthin: pve/data',
+    runs: 'no',
+    place: 'lab/services/proxmox.yaml',
+    message: 'pve2 would have to start web1, and does not have its disks',
+  },
+  'nobody said where its disks are': {
+    ha: 'resources: { web1: {} }',
+    runs: 'unknown',
+    place: 'lab/services/proxmox.yaml',
+    message: 'the lab does not say where the disks of web1 are, so it is not known whether pve2 can start it',
+  },
+  'no other node may start it': {
+    ha: 'resources: { web1: { storage: shared } }, placement: { home: { guests: [web1], nodes: { pve1: 1 }, only: true } }',
+    runs: 'no',
+    place: 'lab/services/proxmox.yaml',
+    message: 'no other node may start web1',
+  },
+}
+
+for (const [title, { runs, place, message, ...facts }] of Object.entries(hindrances)) {
+  test(`it is an outage, and the line that would fix it is named, where ${title}`, async () => {
+    const { all, located } = await labWith(facts)
+    const { outcome, restarts } = of(all, 'pve1')
+    assert.equal([outcome, restarts.map((restart) => restart.runs)], ['outage', [runs]])
+    const { failoverProblems } = collectFailureFixes(all, located)
+    assert.equal([...new Set(failoverProblems.map((one) => `${one.file}: ${one.message}`))], [`${place}: ${message}`])
+    assert.match(formatFailureAnalysis(all, collectFailureFixes(all, located), 200), message)
+  })
+}
+
+test('the node that is preferred starts it, whoever has more room', async () => {
+  const placement = 'placement: { away: { guests: [web1], nodes: { pve1: 2, pve3: 1 } } }'
+  const { all } = await labWith({ ha: `resources: { web1: { storage: shared } }, ${placement}` })
+  assert.is(of(all, 'pve1').restarts[0]?.to, 'pve3')
+})
+
+test('guests are spread: each node in turn starts one', async () => {
+  const { all } = await labWith({ ha: 'resources: { web1: { storage: shared }, dns1: { storage: shared } }' })
+  const to = of(all, 'pve1').restarts.map((restart) => `${restart.guest} to ${restart.to}`)
+  assert.equal(to, ['dns1 to pve2', 'web1 to pve3'])
+})
+
+test('a node without quorum that runs such a guest is reset, and others start it', async () => {
+  const { all } = await labWith({})
+  const cut = of(all, 'tinc.cluster@pve1')
+  assert.equal([cut.resets, cut.restarts.map(({ to }) => to)], [['pve1'], ['pve2']])
+  assert.ok(cut.away.includes('net:services@dns1'), 'all else that runs on it goes down, too')
+  const two = of(all, 'pve2 pve3')
+  assert.equal([two.resets, two.restarts], [['pve1'], []], 'without a quorum nobody starts anything')
+  assert.equal(of(all, 'tinc.cluster@pve2').resets, [], 'one that runs none is left alone')
+})
+
+test.run()

@@ -1,0 +1,51 @@
+/** What it costs when two nodes do not reach each other, and both reach the others. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { analyzeFailures } from '../../scripts/lib/analysis/failure-impact.ts'
+import { collectFailureFixes } from '../../scripts/lib/analysis/failure-fixes.ts'
+import { renderVariant, type VariantEdits } from './variant.ts'
+
+const port = /port: 655/
+
+async function lines(edits: VariantEdits = {}) {
+  const { lab, rendering, definition } = await renderVariant(edits)
+  const all = analyzeFailures(lab, rendering, renderers, ['line'])
+  const found = all.map(({ hosts, groups }) => [
+    hosts.join('-'),
+    ...groups.map(({ group, left }) => `${group} ${left}`),
+  ])
+  return {
+    found,
+    fixes: collectFailureFixes(all, definition.locate).linkProblems.map(
+      ({ file, line, help }) => `${file}:${line} ${help}`,
+    ),
+  }
+}
+
+const pairs = ['pve1-pve2', 'pve1-pve3', 'pve2-pve3']
+
+test('every pair of nodes has its case, and one of the two loses its vote where nothing goes round', async () => {
+  const { found, fixes } = await lines()
+  assert.equal(
+    found,
+    pairs.map((pair) => [pair, 'corosync 2']),
+  )
+  assert.equal(fixes, ['lab/services/tinc.yaml:4 set  detours: true  there'])
+})
+
+test('with detours nobody loses anything, and neither where one of two links has them', async () => {
+  const whole = pairs.map((pair) => [pair])
+  const detours = { 'services/tinc.yaml': [[port, 'port: 655\n    detours: true']] } as const
+  assert.equal(await lines(detours), { found: whole, fixes: [] })
+  const both = { 'services/corosync.yaml': [['[cluster]', '[public, cluster]']] } as const
+  assert.equal((await lines({ ...detours, ...both })).found, whole)
+  assert.equal((await lines(both)).fixes.length, 1, 'both links go by the line that breaks')
+})
+
+test('detours that are looked for too seldom are none', async () => {
+  const slow = 'port: 655\n    detours: true\n    options: { PingInterval: 60 }'
+  assert.equal((await lines({ 'services/tinc.yaml': [[port, slow]] })).fixes.length, 1)
+})
+
+test.run()

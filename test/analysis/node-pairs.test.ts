@@ -1,0 +1,76 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { analyzeFailures, type FailureImpact } from '../../scripts/lib/analysis/failure-impact.ts'
+import { maxNodesForAllPairs, selectNodePairs } from '../../scripts/lib/analysis/node-pairs.ts'
+import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { renderLab } from '../../scripts/lib/bundle/render.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { formatFailureAnalysis } from '../../scripts/lib/review/text/failures-text.ts'
+import { renderVariant } from './variant.ts'
+
+const registry = [...renderers, benchCellsRenderer]
+
+function ofCells(hosts: number, shape: 'cells' | 'one-vpn'): readonly FailureImpact[] {
+  const { lab } = buildLabDefinition(generateSyntheticLab({ hosts, shape, edition: 0 }), 'lab', registry)
+  if (lab === null) throw new Error('the lab is not sound')
+  return analyzeFailures(lab, renderLab(lab, registry, {}).rendering, registry)
+}
+
+async function ofLab(name: string): Promise<readonly FailureImpact[]> {
+  const { lab, rendering } = await renderVariant({}, name)
+  return analyzeFailures(lab, rendering, renderers)
+}
+
+/** A guest that HA looks after, on two nodes of three. */
+async function withHa(): Promise<readonly FailureImpact[]> {
+  const { lab, rendering } = await renderVariant({
+    'guests/web1.yaml': 'type: vm\nvmid: 110\nnode: pve1\nmemory: 4GiB\naddresses: { services: 10.0.1.60 }\n',
+    'services/proxmox.yaml':
+      'version: 9\nstorage:\n  shared: { dir: /mnt/shared, shared: true, content: [images], nodes: [pve1, pve2] }\nha: { resources: { web1: { storage: shared } } }\n',
+  })
+  return analyzeFailures(lab, rendering, renderers)
+}
+
+const labs: Readonly<Record<string, () => Promise<readonly FailureImpact[]>>> = {
+  'with a cell per VPN': async () => ofCells(24, 'cells'),
+  'with all cells in one VPN': async () => ofCells(24, 'one-vpn'),
+  'of the demo': () => ofLab('scripts/demo/lab'),
+  'with HAProxy': () => ofLab('test/labs/front'),
+  'with guests that HA starts elsewhere': withHa,
+}
+
+for (const [title, load] of Object.entries(labs)) {
+  test(`of many nodes, the two that bring down together what neither does alone are all looked at: a lab ${title}`, async () => {
+    const all = await load()
+    const alone = all.filter(({ kind }) => kind === 'node')
+    const nodes = alone.flatMap(({ hosts }) => hosts).toSorted()
+    const chosen = new Set(selectNodePairs(nodes, alone, 0).map((pair) => pair.join(' ')))
+    const fallen = (failure: FailureImpact | undefined) =>
+      (failure?.groups ?? []).filter(({ margin }) => margin < 0).map(({ group }) => group)
+    const ofOne = new Map(alone.map((failure) => [failure.hosts[0], fallen(failure)]))
+    const together = all
+      .filter(({ kind }) => kind === 'two-nodes')
+      .filter((both) => fallen(both).some((group) => both.hosts.every((host) => !ofOne.get(host)?.includes(group))))
+      .map(({ hosts }) => hosts.join(' '))
+    assert.ok(together.length > 0, 'there are such')
+    assert.equal(
+      together.filter((pair) => !chosen.has(pair)),
+      [],
+    )
+  })
+}
+
+test('beyond a limit, which is said, the pairs grow with the nodes', () => {
+  const pairsOf = (all: readonly FailureImpact[]) => all.filter(({ kind }) => kind === 'two-nodes').length
+  const [most, more] = [ofCells(maxNodesForAllPairs, 'one-vpn'), ofCells(2 * maxNodesForAllPairs, 'one-vpn')]
+  assert.is(pairsOf(most), (maxNodesForAllPairs * (maxNodesForAllPairs - 1)) / 2)
+  assert.ok(pairsOf(more) < 2 * maxNodesForAllPairs, String(pairsOf(more)))
+  const said = 'of more than 64 nodes, two at once are looked at only where they can bring down together'
+  const textOf = (all: readonly FailureImpact[]) =>
+    formatFailureAnalysis(all, { fixes: [], failoverProblems: [], linkProblems: [] }, 100)
+  assert.equal([textOf(more).includes(said), textOf(most).includes(said)], [true, false])
+})
+
+test.run()

@@ -1,0 +1,61 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Lab } from '../../renderers/renderer.ts'
+import { renderers } from '../../renderers/index.ts'
+import { diffReachability } from '../../scripts/lib/analysis/reachability.ts'
+import { describeRenamedHosts } from '../../scripts/lib/analysis/renamed-hosts.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { formatReachabilityChange } from '../../scripts/lib/review/text/reachability-text.ts'
+import { exampleSources } from '../definition/broken-lab.ts'
+
+/** The example lab with these files. */
+function labWith(files: Readonly<Record<string, string>>): Lab {
+  const texts = { ...Object.fromEntries(exampleSources().map(({ path, text }) => [path, text])), ...files }
+  const sources = Object.entries(texts).map(([path, text]) => ({ path, text }))
+  const { lab, problems } = buildLabDefinition(sources, 'lab', renderers)
+  assert.ok(lab !== null, JSON.stringify(problems))
+  return lab
+}
+
+const said = (before: Lab, after: Lab) => formatReachabilityChange(diffReachability(before, after, renderers))
+const dns = exampleSources().find(({ path }) => path === 'services/dnsmasq.yaml')?.text ?? ''
+const filter = (flows: string) => ({ 'services/firewall.yaml': `hosts: [nodes]\nflows:\n${flows}` })
+const web = '  web: { from: [anywhere], to: [nodes], tcp: [8006] }\n'
+
+test('a service that comes opens its port to those who use it, and closes it when it goes', () => {
+  const one = labWith({ 'services/dnsmasq.yaml': dns.replace(/ {2}dns2:\n.*\n/, '') })
+  const two = labWith({})
+  assert.is(said(one, two), 'opens 10.0.1.0/24 → dns2 tcp 53, udp 53, udp 67\n')
+  assert.is(said(two, one), 'closes 10.0.1.0/24 → dns2 tcp 53, udp 53, udp 67\n')
+  assert.is(said(two, two), '')
+})
+
+test('who comes from furthest is named first', () => {
+  const more = `${web}  near: { from: [dns1], to: [pve1], tcp: [81] }\n  office: { from: [203.0.113.0/28], to: [pve1], tcp: [82] }\n  all: { from: [anywhere], to: [pve1], udp: [83] }\n`
+  assert.is(
+    said(labWith(filter(web)), labWith(filter(more))),
+    'opens anywhere → pve1 udp 83\nopens 203.0.113.0/28 → pve1 tcp 82\nopens dns1 → pve1 tcp 81\n',
+  )
+})
+
+test('a firewall that comes closes all but what it lets in, and opens nothing', () => {
+  const [open, shut] = [labWith({}), labWith(filter(web))]
+  assert.is(said(open, shut), 'closes anywhere → pve1, pve2, pve3 all other ports\n')
+  assert.is(said(shut, open), 'opens anywhere → pve1, pve2, pve3 all other ports\n')
+})
+
+test('a host under another name is known by its number', () => {
+  const old = labWith({})
+  const others = { ...old.hosts }
+  const [pve3, dns2] = [others['pve3']!, others['dns2']!]
+  delete others['pve3']
+  delete others['dns2']
+  const now = { ...old, hosts: { ...others, node3: { ...pve3, name: 'node3' }, names: { ...dns2, name: 'names' } } }
+  assert.match(
+    describeRenamedHosts(old, now),
+    /^pve3 is called node3 now: .*nodes\/pve3.yaml again.*\ndns2 is called names now\n$/,
+  )
+  assert.is(describeRenamedHosts(old, old), '')
+})
+
+test.run()

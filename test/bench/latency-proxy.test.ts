@@ -1,0 +1,55 @@
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { startLatencyProxy, type LatencyProxy } from '../../scripts/lib/bench/latency-proxy.ts'
+
+/** Says everything again, through a relay. */
+async function withEcho(delayMs: number, use: (relay: LatencyProxy, socket: Socket) => Promise<void>): Promise<void> {
+  const echo = createServer((socket) => socket.pipe(socket))
+  await new Promise<void>((resolve) => echo.listen(0, '127.0.0.1', resolve))
+  const relay = await startLatencyProxy((echo.address() as AddressInfo).port, delayMs)
+  const socket = connect({ host: '127.0.0.1', port: relay.port, noDelay: true })
+  try {
+    await use(relay, socket)
+  } finally {
+    socket.destroy()
+    await relay.close()
+    echo.close()
+  }
+}
+
+function asked(socket: Socket, text: string): Promise<string> {
+  return new Promise((resolve) => {
+    socket.once('data', (chunk: Buffer) => resolve(chunk.toString()))
+    socket.write(text)
+  })
+}
+
+test('every message is held up, each way, and nothing is changed or overtaken', async () => {
+  await withEcho(60, async (relay, socket) => {
+    const begun = performance.now()
+    assert.is(await asked(socket, 'one'), 'one')
+    assert.is(await asked(socket, 'two'), 'two')
+    assert.ok(performance.now() - begun >= 4 * 59)
+    assert.is(relay.roundTrips(), 2)
+  })
+})
+
+test('what is said before any answer can be there is one round trip', async () => {
+  await withEcho(200, async (relay, socket) => {
+    let answer = ''
+    const both = new Promise<void>((resolve) =>
+      socket.on('data', (chunk: Buffer) => {
+        answer += chunk.toString()
+        if (answer === 'ab') resolve()
+      }),
+    )
+    socket.write('a')
+    while (relay.roundTrips() === 0) await new Promise(setImmediate)
+    socket.write('b')
+    await both
+    assert.is(relay.roundTrips(), 1)
+  })
+})
+
+test.run()

@@ -1,0 +1,119 @@
+/** The format of a lab's files. No format has followed the first yet: the migrations here are made up. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { isMap } from 'yaml'
+import { renderers } from '../../renderers/index.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import {
+  migrateLabFiles,
+  currentLabFormat,
+  formatMismatchError,
+  type FormatMigration,
+} from '../../scripts/lib/definition/format-migrations.ts'
+import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
+
+const lab = `# The lab of the office.
+name: office # short, on purpose
+platform: debian
+management: { network: public }
+`
+const node = `# In the cellar.
+id: 1
+memory: 64GiB # all of it
+
+addresses:
+  public: { port: eno1, address: 198.51.100.11/24, gateway: 198.51.100.1 }
+`
+const sources = [
+  { path: 'lab.yaml', text: lab },
+  { path: 'nodes/one.yaml', text: node },
+  { path: 'files/nodes/etc/motd', text: 'memory: 1\n' },
+  { path: 'services/sysctl.yaml', text: 'forwarding:   [nodes]\n' },
+]
+
+const moved: FormatMigration = {
+  what: 'what is built into a node stands under "hardware"',
+  change(document, def) {
+    if (def !== 'node' || !isMap(document.contents)) return
+    const pair = document.contents.items.find(({ key }) => String(key) === 'memory')
+    if (pair === undefined) return
+    document.delete('memory')
+    document.set('hardware', document.createNode({}))
+    document.addIn(['hardware'], pair)
+  },
+}
+const renamed: FormatMigration = {
+  what: 'a platform is an operating system',
+  change(document, def) {
+    if (def !== 'lab') return
+    document.set('system', document.get('platform'))
+    document.delete('platform')
+  },
+}
+
+test('files in an older format are written anew by every migration since, and comments stay', () => {
+  const { from, to, changes, sources: changed } = migrateLabFiles(sources, [moved, renamed])
+  assert.equal([from, to, changes], [1, 3, [moved.what, renamed.what]])
+  assert.equal(
+    changed.map(({ path }) => path),
+    ['lab.yaml', 'nodes/one.yaml'],
+  )
+  assert.is(
+    changed[0]?.text,
+    `# The lab of the office.
+name: office # short, on purpose
+management: { network: public }
+system: debian
+format: 3
+`,
+  )
+  assert.is(
+    changed[1]?.text,
+    `# In the cellar.
+id: 1
+
+addresses:
+  public: { port: eno1, address: 198.51.100.11/24, gateway: 198.51.100.1 }
+hardware:
+  memory: 64GiB # all of it
+`,
+  )
+})
+
+test('only what came after the format of the files is done to them, and once', () => {
+  const second = [{ path: 'lab.yaml', text: `${lab}format: 2\n` }, ...sources.slice(1)]
+  const once = migrateLabFiles(second, [moved, renamed])
+  assert.equal([once.from, once.changes, once.sources.map(({ path }) => path)], [2, [renamed.what], ['lab.yaml']])
+  const again = migrateLabFiles([...once.sources, ...second.slice(1)], [moved, renamed])
+  assert.equal(again, { from: 3, to: 3, changes: [], sources: [], unread: [] })
+})
+
+test('while one file is no YAML none changes: it would be left behind in the old format', () => {
+  for (const path of ['nodes/one.yaml', 'lab.yaml']) {
+    const broken = sources.map((source) => (source.path === path ? { path, text: 'memory: [\n' } : source))
+    const found = migrateLabFiles(broken, [moved])
+    assert.equal([found.sources, found.unread], [[], [path]])
+  }
+})
+
+test('a lab in a later format is not read by guesswork: that is the one thing that is said', () => {
+  const later = sources.map((source) =>
+    source.path === 'lab.yaml' ? { ...source, text: `${lab}format: 7\nnews: true\n` } : source,
+  )
+  const definition = buildLabDefinition(later, 'lab', renderers)
+  assert.is(definition.lab, null)
+  assert.is(definition.problems.length, 1)
+  const report = formatProblems(definition, { colour: false })
+  assert.match(report, /lab\/lab\.yaml:5:9/)
+  assert.match(report, `the lab's files are in format 7, and this version of quorate reads format ${currentLabFormat}`)
+  assert.match(report, 'npm ci')
+})
+
+test('a lab in an earlier format is upgraded by a person', () => {
+  assert.match(formatMismatchError({ name: 'office' }, 2)?.help ?? '', 'npx quorate upgrade')
+  assert.is(formatMismatchError({ name: 'office' }, 1), null)
+  // What could be no format is the schema's to refuse.
+  assert.is(formatMismatchError({ format: 'two' }, 1), null)
+})
+
+test.run()

@@ -1,0 +1,39 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { buildLabDefinition } from '../../scripts/lib/definition/definition.ts'
+import { formatProblems } from '../../scripts/lib/definition/format-problems.ts'
+import { readLabSources } from '../../scripts/lib/definition/read-sources.ts'
+
+/** The example lab, where the addresses of a guest are so many numbers, one a line. */
+function mistaken(count: number) {
+  const addresses = Array.from({ length: count }, () => '    - 7\n').join('')
+  const sources = readLabSources('lab').map((source) =>
+    source.path === 'guests/front1.yaml'
+      ? { ...source, text: `title: A guest\ntype: lxc\nvmid: 103\nnode: pve1\naddresses:\n  services:\n${addresses}` }
+      : source,
+  )
+  const definition = buildLabDefinition(sources, 'lab', renderers)
+  const problems = definition.problems.filter(({ file }) => file === 'lab/guests/front1.yaml')
+  return { problems, report: formatProblems(definition, { colour: false }), errors: definition.errors }
+}
+
+test('up to a hundred problems of a file are listed, each on its line', () => {
+  const { problems, report } = mistaken(100)
+  assert.equal(
+    problems.map(({ line }) => line),
+    Array.from({ length: 100 }, (_, index) => index + 7),
+  )
+  assert.match(report, /^100 errors in /m)
+})
+
+test('of more, the rest is a number', () => {
+  const { problems, report, errors } = mistaken(1500)
+  assert.is(problems.length, 101)
+  assert.equal([problems.at(-1)?.line, problems.at(-1)?.severity], [106, 'error'])
+  assert.match(report, 'and 1,400 more in this file')
+  assert.match(report, /^more than 100 errors in /m)
+  assert.is(errors.filter(({ at }) => at.file === 'guests/front1.yaml').length, 1500)
+})
+
+test.run()

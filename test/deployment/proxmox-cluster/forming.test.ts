@@ -1,0 +1,30 @@
+/** Servers as Proxmox VE's installer leaves them become a cluster by one deployment of the lab that `quorate init` writes for them. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { startTestBench } from '../bench.ts'
+import { fullQuorumVotes, freshClusterNodes, queryQuorumVotes } from '../labs/fresh-cluster.ts'
+import { renderInitLab } from '../labs/new-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+
+test('one deployment brings three fresh servers into a cluster, and all restarted together are one again', async () => {
+  const rendering = await renderInitLab(freshClusterNodes)
+  await useAndClose(startTestBench(rendering, 20, renderers, { proxmox: 'as-installed' }), async (bench) => {
+    const outcome = await bench.deploy(rendering)
+    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure, null, 2))
+    assert.equal(await queryQuorumVotes(bench, rendering), fullQuorumVotes)
+    const again = await bench.deploy(rendering)
+    assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure, null, 2))
+    for (const node of freshClusterNodes) await bench.lab.node(node).kill()
+    // /etc/pve, where root's authorized_keys are, is not there until pmxcfs runs.
+    const keys = readFileSync(join(bench.lab.folder('pve2'), 'root/.ssh/authorized_keys2'), 'utf8')
+    assert.match(keys, /^ssh-ed25519 \S+/)
+    for (const node of freshClusterNodes) await bench.lab.node(node).boot()
+    await bench.lab.clock.sleep(30_000)
+    assert.equal(await queryQuorumVotes(bench, rendering), fullQuorumVotes)
+  })
+})
+
+test.run()

@@ -1,0 +1,62 @@
+/** corosync's only link gets other addresses, all the way that the refusals name, on simulated Proxmox VE hosts. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { startEditedLab } from '../labs/edited-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { unneededForNodeTests } from '../labs/demo-copy.ts'
+
+const nodes = ['pve1', 'pve2', 'pve3'] as const
+
+test('the only link of corosync goes to another subnet: a second link, restarts one by one, and what was old can go', () =>
+  useAndClose(startEditedLab(unneededForNodeTests), async (lab) => {
+    const stand = (from: string, to: string) => {
+      for (const [index, node] of nodes.entries())
+        lab.edit(
+          `nodes/${node}.yaml`,
+          `cluster: ${from.replaceAll('N', String(index + 1))}\n`,
+          `cluster: ${to.replaceAll('N', String(index + 1))}\n`,
+        )
+    }
+    const members = async (node: string) =>
+      Number(/^Nodes: +(\d+)/m.exec(await lab.told(node, 'corosync-quorumtool -s'))?.[1])
+    const rings = async () => (await lab.told('pve1', 'cat etc/pve/corosync.conf')).match(/ring\d_addr: 10\..*/g)
+    await lab.commit({ adopt: true })
+    lab.edit('networks.yaml', '[10.0.0.0/24]', '[10.9.0.0/24]')
+    stand('10.0.0.1N', '10.9.0.1N')
+    const sole = await lab.deploy()
+    assert.is(sole.exit, 4)
+    assert.match(sole.failure?.next ?? '', 'Add a second link first')
+    assert.match(sole.failure?.next ?? '', 'cluster: [NEW, OLD]')
+
+    lab.edit('networks.yaml', '[10.9.0.0/24]', '[10.0.0.0/24]')
+    stand('10.9.0.1N', '10.0.0.1N')
+    lab.edit('services/corosync.yaml', '[cluster]', '[cluster, services]')
+    await lab.commit()
+
+    lab.edit('networks.yaml', '[10.0.0.0/24]', '[10.9.0.0/24, 10.0.0.0/24]')
+    stand('10.0.0.1N', '[10.9.0.1N, 10.0.0.1N]')
+    const left = await lab.deploy()
+    assert.is(left.exit, 4)
+    assert.match(left.failure?.now ?? '', 'everything else is in place')
+    const command = /awk '.*' corosync.conf > corosync.conf.new && mv corosync.conf.new corosync.conf/
+    const [edit = ''] = command.exec(left.failure?.next ?? '') ?? []
+    await lab.told('pve2', `cd etc/pve && ${edit}`)
+    for (const node of nodes) {
+      assert.is(await members(node), 3)
+      await lab.told(node, 'systemctl restart corosync')
+      while ((await members(node)) < 3) await lab.bench.lab.clock.sleep(1000)
+    }
+    await lab.commit()
+
+    lab.edit('networks.yaml', '[10.9.0.0/24, 10.0.0.0/24]', '[10.9.0.0/24]')
+    stand('[10.9.0.1N, 10.0.0.1N]', '10.9.0.1N')
+    await lab.commit()
+    lab.edit('services/corosync.yaml', '[cluster, services]', '[cluster]')
+    await lab.commit()
+    assert.equal(
+      await rings(),
+      nodes.map((_, index) => `ring0_addr: 10.9.0.1${index + 1}`),
+    )
+  }))
+
+test.run()

@@ -1,0 +1,67 @@
+/** Nodes of Proxmox VE that come to a running cluster and leave it, by one deployment each. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { withDepartingNodes } from '../../../scripts/lib/deployment/state/departing.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { unneededForClusterTests, copyDemoLab } from '../labs/demo-copy.ts'
+import { renderers } from '../../../renderers/index.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
+
+const lab = copyDemoLab('requirements.yaml', ...unneededForClusterTests)
+const three = await lab.rendered()
+lab.addFourthNode()
+const four = await lab.rendered()
+const leaving = withDepartingNodes(three, four.hosts)
+
+const membersIn = ({ lab: hosts }: TestBench, node: string) => {
+  const conf = join(hosts.folder(node), 'etc/corosync/corosync.conf')
+  return existsSync(conf) ? [...readFileSync(conf, 'utf8').matchAll(/\bname: (\S+)/g)].map(([, name]) => name) : []
+}
+
+async function typed({ connect }: TestBench, node: string, command: string): Promise<void> {
+  const remote = await connect(node, four.hosts[node]!.way)
+  const said = await remote.exec('/bin/sh -s', command, 60_000)
+  remote.close()
+  if (said.exit !== 0) throw new Error(`${node}: ${said.stderr}`)
+}
+
+test('a fourth node joins a cluster and leaves it again, and is still reached after a restart', () =>
+  useAndClose(startTestBench(four, 20, renderers), async (bench) => {
+    await expectSuccess(bench.deploy(three))
+    assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
+    await expectSuccess(bench.deploy(four))
+    for (const node of ['pve1', 'pve4']) assert.equal(membersIn(bench, node), ['pve1', 'pve2', 'pve3', 'pve4'])
+    const same = await bench.deploy(four)
+    assert.equal([same.exit, same.steps], [0, []])
+
+    await expectSuccess(bench.deploy(leaving))
+    assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
+    assert.equal(membersIn(bench, 'pve4'), [], 'its old corosync must never come back')
+    await bench.lab.node('pve4').kill()
+    await bench.lab.node('pve4').boot()
+    await typed(bench, 'pve4', 'true')
+    assert.equal(membersIn(bench, 'pve4'), [])
+  }))
+
+test('a dead node is taken out of the cluster by a person, as printed, and then of the lab', () =>
+  useAndClose(startTestBench(four, 20, renderers, { configured: true }), async (bench) => {
+    await expectSuccess(bench.deploy(four, { adopt: true }))
+    await bench.lab.node('pve4').kill()
+    const without = { without: ['pve4'] }
+    const early = await bench.deploy(leaving, without)
+    assert.is(early.exit, 4)
+    assertFailure(early.failure, 'node-excluded', ['pve4'])
+    assert.match(early.failure?.next ?? '', /on pve1: pvecm delnode pve4; then quorate deploy --without pve4/)
+    assert.equal(membersIn(bench, 'pve1').length, 4, 'nothing goes before')
+    await typed(bench, 'pve1', 'pvecm delnode pve4')
+    // The VPN promises all but one, and one is gone for good.
+    await expectSuccess(bench.deploy(leaving, { ...without, acceptOutage: ['tinc.cluster'] }))
+    assert.equal(membersIn(bench, 'pve1'), ['pve1', 'pve2', 'pve3'])
+    assert.not.ok(existsSync(join(bench.lab.folder('pve1'), 'etc/tinc/cluster/hosts/pve4')))
+  }))
+
+test.run()

@@ -1,0 +1,111 @@
+/** Which nodes can come into one cluster, by what they say of themselves: every refusal comes before anything is touched. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { Renderer } from '../../../renderers/renderer.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import {
+  planClusterMembership,
+  refusePartialMembershipChange,
+} from '../../../scripts/lib/deployment/proxmox-cluster/plan-membership.ts'
+import type { PveFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
+import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+import { renderInitLab } from '../labs/new-lab.ts'
+
+const nodes = ['pve1', 'pve2', 'pve3', 'pve4']
+const three = await renderInitLab(nodes.slice(0, 3))
+const four = await renderInitLab(nodes)
+const nothing: Rendering = { ...three, hosts: {} }
+
+const alone: PveFacts = { isMounted: true, cluster: null, nodes: [], guests: {}, formed: null, move: 'none' }
+const inside = (...members: readonly string[]): PveFacts => ({ ...alone, cluster: 'K', nodes: members })
+
+type Said = Readonly<Record<string, PveFacts | null>>
+
+/** What hosts say: of themselves, and of HA. */
+function facts(said: Said, ha: HostFacts['ha'] = 'none'): ReadonlyMap<string, HostFacts> {
+  return new Map(Object.entries(said).map(([host, pve]) => [host, { host, pve, ha } as HostFacts]))
+}
+
+function refused(said: Said, target = three, before = nothing, ha: HostFacts['ha'] = 'none'): string {
+  try {
+    planClusterMembership(before, target, renderers, facts(said, ha))
+  } catch (error) {
+    if (error instanceof FailureError) return `${error.failure.what}; ${error.failure.next}`
+    throw error
+  }
+  return 'not refused'
+}
+
+test('of nodes in no cluster the one with guests makes it, for it cannot join one', () => {
+  const said = { pve1: alone, pve2: { ...alone, guests: { pve2: 3 } }, pve3: alone }
+  const formation = planClusterMembership(nothing, three, renderers, facts(said))
+  assert.is(formation?.founder?.host, 'pve2')
+  assert.equal(
+    formation?.joins.map(({ host }) => host),
+    ['pve1', 'pve3'],
+  )
+  const two = { ...said, pve3: { ...alone, guests: { pve3: 1 } } }
+  assert.match(
+    refused(two),
+    /pve3 cannot join the cluster of pve2: Proxmox VE takes no node that has guests \(1 on pve3\)/,
+  )
+})
+
+test('nodes that are one cluster are left alone, also one that somebody made by hand', () => {
+  const all = inside('pve1', 'pve2', 'pve3')
+  assert.is(planClusterMembership(nothing, three, renderers, facts({ pve1: all, pve2: all, pve3: all })), null)
+})
+
+test('what would cost a server is refused', () => {
+  const other = { ...inside('pve3'), cluster: 'L' }
+  assert.match(refused({ pve1: inside('pve1'), pve2: alone, pve3: other }), 'the nodes are in different clusters')
+  assert.match(
+    refused({ pve1: alone, pve2: { ...alone, isMounted: false }, pve3: alone }),
+    'systemctl start pve-cluster',
+  )
+  const written = { ...alone, nodes: ['pve1', 'pve2', 'pve3'] }
+  assert.match(
+    refused({ pve1: written, pve2: alone, pve3: alone }),
+    /after the next restart .*rm \/etc\/pve\/corosync.conf/,
+  )
+  assert.match(refused({ pve1: alone, pve2: alone }), 'pve3 is to be in the cluster, and was not asked')
+  assert.match(refused({ pve1: alone, pve2: alone, pve3: alone }, three, nothing, 'armed'), 'HA is armed on pve1')
+  // Of three one is away: with a fourth on the list two votes are no quorum.
+  const two = inside('pve1', 'pve2', 'pve3')
+  assert.match(
+    refused({ pve1: two, pve2: two, pve4: alone }, four),
+    'would have no quorum while pve4 joins: it needs 3',
+  )
+})
+
+test('a node leaves while it can be asked and has no guests; a dead one goes by hand first', () => {
+  const all = inside(...nodes)
+  const said = Object.fromEntries(nodes.map((node) => [node, all]))
+  assert.equal(planClusterMembership(four, three, renderers, facts(said))?.leaves, ['pve4'])
+  const { pve4: _, ...rest } = said
+  assert.match(refused(rest, three, four), /pve4 leaves the cluster, and cannot be asked.*on pve1: pvecm delnode pve4/)
+  const full = { ...said, pve4: { ...all, guests: { pve4: 2, pve1: 1 } } }
+  assert.match(refused(full, three, four), /pve4 leaves the cluster, and has guests.*qm migrate/)
+})
+
+test('a cluster name that is too long for Proxmox VE is refused', () => {
+  const named = (name: string) =>
+    renderers.map((renderer): Renderer => {
+      const { cluster } = renderer
+      if (cluster === undefined) return renderer
+      return { ...renderer, cluster: (settings) => ({ ...cluster(settings)!, name }) }
+    })
+  const said = facts({ pve1: alone, pve2: alone, pve3: alone })
+  assert.is(planClusterMembership(nothing, three, named('a'.repeat(15)), said)?.founder?.host, 'pve1')
+  assert.throws(() => planClusterMembership(nothing, three, named('a'.repeat(16)), said), /it has 16 characters/)
+})
+
+test('--only does not make half a cluster', () => {
+  const formation = planClusterMembership(nothing, three, renderers, facts({ pve1: alone, pve2: alone, pve3: alone }))
+  assert.throws(() => refusePartialMembershipChange(formation, ['pve1']), /pve2, pve3 would join or leave the cluster/)
+  refusePartialMembershipChange(formation, ['pve1', 'pve2', 'pve3'])
+})
+
+test.run()

@@ -1,0 +1,170 @@
+/** Who may take the place of a dead node, and what becomes of its guests: told by what the living ones say, before anything is touched. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { PveFacts } from '../../../scripts/lib/deployment/state/pve-facts.ts'
+import { parseCorosyncNodeAddresses } from '../../../scripts/lib/deployment/proxmox-cluster/old-server-check.ts'
+import {
+  classifyStrandedGuest,
+  type StrandedGuestFate,
+} from '../../../scripts/lib/deployment/proxmox-cluster/stranded-guests.ts'
+import {
+  checkNodeReplacement,
+  type NodeReplacement,
+} from '../../../scripts/lib/deployment/proxmox-cluster/check-node-replacement.ts'
+import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+import { FailureError } from '../../../scripts/lib/failure.ts'
+
+const alone: PveFacts = { isMounted: true, cluster: null, nodes: [], guests: {}, formed: null, move: 'none' }
+const inside = (...nodes: readonly string[]): PveFacts => ({ ...alone, cluster: 'K', nodes })
+const all = ['pve1', 'pve2', 'pve3']
+
+interface Said {
+  readonly pve?: Readonly<Record<string, PveFacts | null>>
+  readonly name?: string
+  readonly online?: readonly string[]
+  readonly quorate?: number
+  readonly isMarked?: boolean
+}
+
+/** A server stands in the place of pve2, which died. */
+function judged({
+  pve = {},
+  name = 'pve2',
+  online = ['pve1', 'pve3'],
+  quorate = 1,
+  isMarked = false,
+}: Said = {}): NodeReplacement {
+  const hosts = { pve1: inside(...all), pve2: alone, pve3: inside(...all), ...pve }
+  const facts = new Map(Object.entries(hosts).map(([host, each]) => [host, { host, pve: each } as HostFacts]))
+  const nodelist = Object.fromEntries(all.map((node) => [node, { online: online.includes(node) ? 1 : 0 }]))
+  const living = (nodename: string) => JSON.stringify({ nodename, cluster: { quorate }, nodelist })
+  const members = new Map([
+    ['pve1', living('pve1')],
+    ['pve2', JSON.stringify({ nodename: name, version: 1 })],
+    ['pve3', living('pve3')],
+  ])
+  return checkNodeReplacement('pve2', { facts, members, isMarked })
+}
+
+function refused(said: Said): string {
+  try {
+    return `not refused: ${judged(said).place}`
+  } catch (error) {
+    if (error instanceof FailureError) return `${error.failure.what}; ${error.failure.next}`
+    throw error
+  }
+}
+
+test('a fresh server takes the place of one that nobody hears, whether the others still count on that or not', () => {
+  assert.equal(judged(), { node: 'pve2', onlineNodes: ['pve1', 'pve3'], place: 'taken' })
+  const two = inside('pve1', 'pve3')
+  assert.is(judged({ pve: { pve1: two, pve3: two } }).place, 'free')
+  assert.is(judged({ pve: { pve2: inside(...all) }, online: all, isMarked: true }).place, 'joined')
+})
+
+test('no node is replaced while the others are in different clusters', () => {
+  assert.match(refused({ pve: { pve3: { ...inside(...all), cluster: 'L' } } }), 'pve1, pve3 are in different clusters')
+})
+
+test('nobody is taken out who may still be there', () => {
+  assert.match(refused({ pve: { pve2: inside(...all) }, online: all }), 'pve2 is in the cluster, and answers')
+  assert.match(
+    refused({ online: all }),
+    'the old pve2 still runs: pve1, pve3 hear its corosync; switch the old server off',
+  )
+})
+
+test('a server that could not join is refused while the cluster is as it was', () => {
+  assert.match(refused({ pve: { pve2: null } }), 'has no Proxmox VE; install Proxmox VE there, with the host name pve2')
+  assert.match(refused({ name: 'debian' }), 'calls itself "debian", and would join as that')
+  assert.match(refused({ pve: { pve2: { ...alone, guests: { pve2: 1 } } } }), 'has guests of its own')
+  assert.match(refused({ pve: { pve2: { ...inside('pve2'), cluster: 'L' } } }), 'is in another cluster')
+})
+
+test('a quorum that was given by hand is not enough to take anybody out', () => {
+  const alone3 = refused({ pve: { pve3: null }, online: ['pve1'] })
+  assert.match(alone3, 'only pve1 of the 2 other nodes is there')
+  assert.match(alone3, '2 have to be there')
+  const pair = inside('pve1', 'pve2')
+  assert.is(judged({ pve: { pve1: pair, pve3: null }, online: ['pve1'] }).place, 'taken', 'of two the last one can')
+})
+
+test('without a quorum nothing can be taken out', () => {
+  assert.match(refused({ quorate: 0 }), 'pve1, pve3 have no quorum; docs/quorum-lost.md of quorate')
+  assert.match(refused({ pve: { pve1: alone, pve3: alone } }), 'no other node is in a cluster')
+})
+
+test('where a node was reached stands in corosync.conf, in whatever order', () => {
+  const text =
+    'nodelist {\n  node {\n    name: pve1\n    ring0_addr: 10.0.0.1\n  }\n  node {\n    ring1_addr: 2001:db8::2\n    ring0_addr: 10.0.0.2\n    nodeid: 2\n    name: pve2\n  }\n  node {\n    name: pve22\n    ring0_addr: -oProxyCommand=x\n  }\n}\n'
+  assert.equal(parseCorosyncNodeAddresses(text, 'pve2'), ['2001:db8::2', '10.0.0.2'])
+  assert.equal(parseCorosyncNodeAddresses(text, 'pve22'), [], 'what ssh would take for an option')
+  assert.equal(parseCorosyncNodeAddresses(text, 'pve3'), [])
+})
+
+const shared = {
+  storages:
+    'dir: local\n\tpath /var/lib/vz\n\nlvmthin: local-lvm\n\tvgname pve\n\nnfs: nas\n\tserver 10.0.0.9\n\ndir: both\n\tpath /srv\n\tshared 1\n\nzfspool: tank\n\tpool tank\n\n',
+  jobs: 'local: 110-0\n\ttarget pve1\n\tremove_job full\n\nlocal: 110-1\n\ttarget pve3\n\tsource pve2\n\nlocal: 1101-0\n\ttarget pve1\n\n',
+  resources: 'ct: 150\n\tstate started\n\n',
+}
+const living = ['pve1', 'pve3']
+
+const fates: readonly (readonly [
+  why: string,
+  id: string,
+  kind: 'lxc' | 'qemu-server',
+  definition: string,
+  fate: StrandedGuestFate,
+])[] = [
+  [
+    'a disk on the node',
+    '120',
+    'lxc',
+    'rootfs: local-lvm:vm-120-disk-0,size=8G\n',
+    { kind: 'lost', storage: 'local-lvm' },
+  ],
+  [
+    'a disk that all nodes reach',
+    '121',
+    'qemu-server',
+    'scsi0: nas:121/vm-121-disk-0.qcow2,size=8G\n',
+    { kind: 'whole' },
+  ],
+  ['a folder said to be shared', '121', 'lxc', 'rootfs: both:121/vm-121-disk-0.raw\n', { kind: 'whole' }],
+  ['a storage that nobody knows', '122', 'lxc', 'rootfs: gone:vm-122-disk-0\n', { kind: 'lost', storage: 'gone' }],
+  ['an image in the drive', '123', 'qemu-server', 'ide2: local:iso/debian.iso,media=cdrom\n', { kind: 'whole' }],
+  [
+    'a path of the node',
+    '124',
+    'lxc',
+    'rootfs: nas:124/a.raw\nmp0: /srv/data,mp=/data\n',
+    { kind: 'lost', storage: null },
+  ],
+  ['a copy', '110', 'lxc', 'rootfs: tank:subvol-110-disk-0\n', { kind: 'copied', node: 'pve3' }],
+  ['half a copy', '110', 'lxc', 'rootfs: tank:a\nmp0: tank:b,mp=/b,replicate=0\n', { kind: 'lost', storage: 'tank' }],
+  ['HA', '150', 'lxc', 'rootfs: local-lvm:vm-150-disk-0\n', { kind: 'managed' }],
+  [
+    'only a snapshot on the node',
+    '125',
+    'qemu-server',
+    'scsi0: nas:a\n\n[before]\nscsi0: local-lvm:b\n',
+    { kind: 'whole' },
+  ],
+]
+
+for (const [why, id, kind, definition, fate] of fates) {
+  test(`what becomes of a guest with ${why}`, () => {
+    assert.equal(classifyStrandedGuest({ id, kind }, definition, shared, living).fate, fate)
+  })
+}
+
+test('a guest has the name of its definition', () => {
+  assert.is(
+    classifyStrandedGuest({ id: '1', kind: 'lxc' }, 'arch: amd64\nhostname: wiki\n', shared, living).name,
+    'wiki',
+  )
+  assert.is(classifyStrandedGuest({ id: '1', kind: 'qemu-server' }, 'name: db\n', shared, living).name, 'db')
+})
+
+test.run()

@@ -1,0 +1,86 @@
+/**
+ * The deployer is killed while a new server takes the place of a dead one: when guests' definitions are moved, the old one is taken out and the new one begins to
+ * join, before that is carried out and after it was. At every message that changes something for the cluster, which takes many times as long:
+ *
+ *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- replace-kills
+ */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { HostConnector } from '../../../scripts/lib/deployment/ssh/remote.ts'
+import { interceptMessages, neverSettles, type HostMessage } from '../between.ts'
+import { fullQuorumVotes, queryQuorumVotes } from '../labs/fresh-cluster.ts'
+import { runNodeReplacement, startNodeReplacementLab, type NodeReplacementLab } from '../labs/replaced-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+
+const pace = 20
+const leaseSeconds = 60
+
+type At = Pick<HostMessage, 'host' | 'verb' | 'nth'>
+
+const turns = ['cluster-rescue', 'cluster-tell', 'cluster-move']
+
+async function messages(): Promise<readonly At[]> {
+  const lab = await startNodeReplacementLab(pace)
+  const all: At[] = []
+  try {
+    const connect = interceptMessages(lab.bench.connect, ({ host, verb, nth }, send) => {
+      // How often it has to ask whether a move is over differs from run to run, and asking changes nothing.
+      if (verb.startsWith('cluster-') && (verb !== 'cluster-moved' || nth === 1)) all.push({ host, verb, nth })
+      return send()
+    })
+    assert.is((await runNodeReplacement(lab, connect)).exit, 0)
+    return all
+  } finally {
+    await lab.close()
+  }
+}
+
+/** A deployer that is heard of no more from this message on. */
+async function killedAt(lab: NodeReplacementLab, at: At, when: 'before' | 'after'): Promise<void> {
+  let isDead = false
+  await new Promise<void>((resolve, reject) => {
+    const connect: HostConnector = interceptMessages(lab.bench.connect, async (message, send) => {
+      if (isDead) return neverSettles
+      if (message.host !== at.host || message.verb !== at.verb || message.nth !== at.nth) {
+        const answer = await send()
+        return isDead ? neverSettles : answer
+      }
+      if (when === 'after') await send()
+      isDead = true
+      resolve()
+      return neverSettles
+    })
+    runNodeReplacement(lab, connect).then(
+      () => reject(new Error(`${at.verb} ${at.nth} to ${at.host} never came`)),
+      reject,
+    )
+  })
+}
+
+test('whenever the deployer is killed while a dead node is replaced, one more run puts the new server into its place', async () => {
+  const all = await messages()
+  assert.ok(turns.every((verb) => all.some((at) => at.verb === verb)))
+  const cases = all
+    .filter(({ verb, nth }) => isExhaustiveRun || (nth === 1 && turns.includes(verb)))
+    .flatMap((at) => (['before', 'after'] as const).map((when) => ({ at, when })))
+  const faults: string[] = []
+  for (const { at, when } of cases) {
+    await useAndClose(startNodeReplacementLab(pace), async (lab) => {
+      await killedAt(lab, at, when)
+      await lab.bench.lab.clock.sleep((leaseSeconds + 5) * 1000)
+      const outcome = await runNodeReplacement(lab)
+      const votes = await queryQuorumVotes(lab.bench, lab.target)
+      const words = `${when} ${at.verb} ${at.nth} to ${at.host}`
+      if (outcome.exit !== 0) faults.push(`${words}: ${outcome.failure?.what}`)
+      else if (votes.join() !== fullQuorumVotes.join()) faults.push(`${words}: ${votes.join('; ')}`)
+      const kept = join(lab.bench.lab.folder('pve1'), 'etc/pve/replaced/pve2/lxc/110.conf')
+      if (!existsSync(kept)) faults.push(`${words}: the definition of 110 is lost`)
+    })
+  }
+  assert.equal(faults, [])
+})
+
+test.run()

@@ -1,0 +1,61 @@
+/** A server that is gone for good: a new one takes its place, and nothing that the old one left is lost. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { FailureError } from '../../../scripts/lib/failure.ts'
+import { fullQuorumVotes, queryQuorumVotes } from '../labs/fresh-cluster.ts'
+import { reviveOldNode, startNodeReplacementLab, runReplacePreparation } from '../labs/replaced-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+
+test('a new server with another address takes the place of a dead one, and its guests’ definitions are where they are of use', () =>
+  useAndClose(startNodeReplacementLab(20), async (lab) => {
+    const { bench, target } = lab
+    const pve = (path: string) => join(bench.lab.folder('pve1'), 'etc/pve', path)
+    const plan = await runReplacePreparation(lab, { apply: false, isOff: false })
+    assert.is(plan.vacancy.place, 'taken')
+    assert.equal(
+      plan.guests.map(({ id, fate, backup }) => [id, fate.kind, backup?.volume ?? null]),
+      [
+        ['110', 'lost', 'nas:backup/vzdump-lxc-110-2026_12_01-02_30_00.tar.zst'],
+        ['111', 'copied', null],
+        ['120', 'whole', null],
+      ],
+    )
+    assert.ok(existsSync(pve('nodes/pve2/lxc/110.conf')), 'who only looks changes nothing')
+
+    const early = await bench.deploy(target)
+    assert.is(early.exit, 4)
+    assert.match(early.failure?.next ?? '', 'quorate replace pve2')
+
+    const unsaid = await runReplacePreparation(lab, { isOff: false }).catch((error: unknown) => error)
+    assert.match((unsaid as FailureError).failure.next, '--off-for-good')
+    const switchOff = reviveOldNode(lab)
+    const alive = await runReplacePreparation(lab).catch((error: unknown) => error)
+    switchOff()
+    assert.match((alive as FailureError).failure.what, /^the old pve2 still runs: it answers pve1 at 10\./)
+    assert.ok(existsSync(pve('nodes/pve2/lxc/110.conf')), 'who is refused changes nothing')
+
+    const { without, otherKeys } = await runReplacePreparation(lab)
+    const outcome = await bench.deploy(target, { without, acceptKey: otherKeys })
+    assert.is(outcome.exit, 0, JSON.stringify(outcome.failure, null, 2))
+    assert.equal(await queryQuorumVotes(bench, target), fullQuorumVotes)
+    assert.match(readFileSync(pve('replaced/pve2/lxc/110.conf'), 'utf8'), 'hostname: wiki')
+    assert.match(readFileSync(pve('nodes/pve3/lxc/111.conf'), 'utf8'), 'hostname: dns')
+    assert.match(readFileSync(pve('nodes/pve2/qemu-server/120.conf'), 'utf8'), 'name: db')
+    const again = await bench.deploy(target)
+    assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure, null, 2))
+    const report = await runReplacePreparation(lab, { apply: false })
+    assert.equal([report.vacancy.place, report.guests.map(({ id }) => id)], ['joined', ['110', '111', '120']])
+    const resources = join(bench.lab.folder('pve1'), 'run/sim/api/cluster/resources.json')
+    mkdirSync(dirname(resources), { recursive: true })
+    writeFileSync(resources, JSON.stringify([{ vmid: 111, status: 'running' }]))
+    const { guests } = await runReplacePreparation(lab, { apply: false })
+    const left = guests.map(({ id, name, fate }) => [id, name, fate.kind])
+    assert.equal(left, [
+      ['110', 'wiki', 'lost'],
+      ['120', 'db', 'whole'],
+    ])
+  }))
+
+test.run()

@@ -1,0 +1,165 @@
+/** A guest that is to live on when its node dies: its disks are copied to whoever may start it, wherever it is, and HA starts it nowhere else. */
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { renderGuestLab } from '../labs/guest-lab.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+
+const wiki = 'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\ncreate: { storage: tank }\n'
+const labOf = (survives: string, guest = wiki) =>
+  renderGuestLab({
+    'nodes/pve3.yaml': 'id: 3\naddresses: { public: { port: eno1, address: 192.0.2.13, gateway: 192.0.2.1 } }\n',
+    'services/proxmox.yaml': 'version: 9\nstorage: { tank: { zfspool: rpool/data, content: [images, rootdir] } }\n',
+    'guests/wiki.yaml': `${guest}${survives}`,
+  })
+const [plain, living, sooner] = [labOf(''), labOf('survives: { node: 15m }\n'), labOf('survives: { node: 5m }\n')]
+
+const test = suite<{ bench: TestBench }>('copies of a guest')
+
+test.before(async (context) => {
+  context.bench = await startTestBench(plain, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] })
+  await reaches(context.bench, plain)
+})
+test.after(({ bench }) => bench.close())
+
+const shared = ({ lab }: TestBench, path: string) => join(lab.folder('pve1'), 'etc/pve', path)
+const text = (bench: TestBench, path: string) =>
+  existsSync(shared(bench, path)) ? readFileSync(shared(bench, path), 'utf8') : ''
+/** "110-0 pve2 each 6 min" for each job that does not leave. */
+const jobs = (bench: TestBench) =>
+  text(bench, 'replication.cfg')
+    .split(/\n\n+/)
+    .filter((job) => job !== '' && !job.includes('remove_job'))
+    .map((job) => ['local:', 'target', 'schedule'].map((key) => new RegExp(`${key} (.*)`).exec(job)?.[1]).join(' '))
+
+async function reaches(bench: TestBench, target: Rendering, override: readonly string[] = []): Promise<void> {
+  await expectSuccess(bench.deploy(target, { override, acceptOutage: ['watchdog'] }))
+  const again = await bench.deploy(target)
+  assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
+}
+
+/** What Proxmox VE does when a guest goes to a node that has a copy: the job there is turned round (ReplicationConfig.pm, switch_replication_job_target_nolock). */
+function move(bench: TestBench, from: string, to: string): void {
+  const at = (node: string) => shared(bench, `nodes/${node}/lxc`)
+  mkdirSync(at(to), { recursive: true })
+  renameSync(join(at(from), '110.conf'), join(at(to), '110.conf'))
+  const runs = (node: string) => join(bench.lab.folder(node), 'run/guests')
+  mkdirSync(runs(to), { recursive: true })
+  renameSync(join(runs(from), '110'), join(runs(to), '110'))
+  const turned = text(bench, 'replication.cfg')
+    .replaceAll(`target ${to}\n`, `target ${from}\n`)
+    .replaceAll(/source .*/g, `source ${to}`)
+  writeFileSync(shared(bench, 'replication.cfg'), turned)
+}
+
+test('HA is not turned on in a cluster that cannot show 14 quiet days', async ({ bench }) => {
+  const { exit, failure } = await bench.deploy(living)
+  assert.equal([exit, jobs(bench), text(bench, 'ha/resources.cfg')], [4, [], ''])
+  assert.match(failure?.next ?? '', '--accept-outage watchdog')
+})
+
+test('every other node gets a copy, and HA may use only nodes that have one', async ({ bench }) => {
+  await reaches(bench, living)
+  assert.equal(jobs(bench), ['110-0 pve2 */6', '110-1 pve3 */6'])
+  assert.match(text(bench, 'ha/resources.cfg'), /^ct: 110\n\n/m)
+  assert.match(
+    text(bench, 'ha/rules.cfg'),
+    /^node-affinity: survives-wiki\n\tnodes pve1,pve2,pve3\n\tresources ct:110\n\tstrict 1$/m,
+  )
+})
+
+test('a job that a failover has not turned round yet is no drift', async ({ bench }) => {
+  const [at, config] = [(node: string) => shared(bench, `nodes/${node}/lxc`), text(bench, 'replication.cfg')]
+  assert.match(config, 'source pve1')
+  mkdirSync(at('pve2'), { recursive: true })
+  renameSync(join(at('pve1'), '110.conf'), join(at('pve2'), '110.conf'))
+  const { hosts } = await queryLabStatus(living, ['pve1'], bench.connect)
+  renameSync(join(at('pve2'), '110.conf'), join(at('pve1'), '110.conf'))
+  assert.not.match(JSON.stringify(hosts['pve1']), '110.conf')
+})
+
+test('a guest that moved has its copies on the others, and nothing has to be done', async ({ bench }) => {
+  move(bench, 'pve1', 'pve3')
+  await reaches(bench, living)
+  assert.equal(jobs(bench), ['110-0 pve2 */6', '110-1 pve1 */6'])
+})
+
+test('a job that somebody took out is drift, and overridden it comes back, to where the guest is not', async ({
+  bench,
+}) => {
+  writeFileSync(shared(bench, 'replication.cfg'), text(bench, 'replication.cfg').replace(/local: 110-1[^]*?\n\n/, ''))
+  const file = 'pve1:/etc/pve/nodes/pve1/lxc/110.conf'
+  assert.match((await bench.deploy(sooner)).failure?.next ?? '', `--override ${file}`)
+  await reaches(bench, sooner, [file])
+  assert.equal(jobs(bench), ['110-0 pve2 */2', '110-1 pve1 */2'])
+})
+
+test('one that is switched off stays so: it may keep what a node has that came back', async ({ bench }) => {
+  writeFileSync(
+    shared(bench, 'replication.cfg'),
+    text(bench, 'replication.cfg').replace('target pve1\n', 'target pve1\n\tdisable 1\n'),
+  )
+  await reaches(bench, living)
+  assert.match(text(bench, 'replication.cfg'), /target pve1\n\tdisable 1\n/)
+})
+
+test('without "survives" its jobs leave in their own way, and HA lets go of it', async ({ bench }) => {
+  await reaches(bench, plain)
+  assert.equal(jobs(bench), [])
+  // The copy on pve1 is of the job that somebody has switched off.
+  assert.match(text(bench, 'replication.cfg'), /target pve2\n[^]*?\tremove_job full\n/)
+  assert.match(text(bench, 'replication.cfg'), /target pve1\n\tdisable 1\n[^]*?\tremove_job local\n/)
+  assert.not.match(text(bench, 'ha/resources.cfg'), /ct: 110/)
+})
+
+test('and asked for again before they are gone, they stay', async ({ bench }) => {
+  await reaches(bench, living)
+  assert.equal(jobs(bench), ['110-0 pve2 */6', '110-1 pve1 */6'])
+})
+
+test('after any moves and edits it has one job to each other node, with a target and a source', async ({ bench }) => {
+  const nodes = ['pve1', 'pve2', 'pve3']
+  const turns = fc.tuple(fc.constantFrom(...nodes), fc.constantFrom(plain, living, sooner))
+  let at = 'pve3'
+  for (const [to, target] of fc.sample(turns, {
+    seed: 7,
+    numRuns: isExhaustiveRun ? 25 : 2,
+  })) {
+    if (to !== at) move(bench, at, to)
+    at = to
+    await reaches(bench, target)
+    assert.equal(
+      jobs(bench)
+        .map((job) => job.split(' ')[1] ?? '')
+        .toSorted(),
+      target === plain ? [] : nodes.filter((node) => node !== to),
+    )
+    for (const job of text(bench, 'replication.cfg').trim().split(/\n\n+/))
+      assert.match(job, new RegExp(`target [^]*source ${to}`))
+  }
+})
+
+test('status says what a node has found out', async ({ bench }) => {
+  await reaches(bench, living)
+  writeFileSync(join(bench.lab.folder('pve2'), 'run/quorate-health'), 'wiki has no backup\n')
+  const { hosts } = await queryLabStatus(living, ['pve1', 'pve2'], bench.connect)
+  assert.equal(hosts['pve2']?.troubles, ['wiki has no backup'])
+  assert.match(hosts['pve1']?.troubles?.[0] ?? '', 'not looked at lately')
+})
+
+test('with --backup-first a disk does not grow where no backup can be made, and all else goes on', async ({
+  bench,
+}) => {
+  const grown = labOf('survives: { node: 15m }\n', wiki.replace('tank', 'tank, disk: 30GiB'))
+  assert.match((await bench.deploy(grown, { backupFirst: true })).failure?.what ?? '', 'no backup job')
+  assert.is((await bench.deploy(sooner, { backupFirst: true })).exit, 0)
+})
+
+test.run()

@@ -1,0 +1,99 @@
+/**
+ * Sequences of edits to guests/, each deployed to simulated hosts where Proxmox VE's tools can remove a guest and its disks: nothing that quorate does makes them
+ * do so. On every disk stands a random word, which has to survive all of it.
+ *
+ *   QUORATE_SEED=7 npm run -s test:unit -- guest-edits
+ */
+import { spawnSync } from 'node:child_process'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { seededDice } from '../../rollout/simulator/dice.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { renderGuestLab } from '../labs/guest-lab.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+import { useAndClose } from '../../tools/closing.ts'
+
+const seed = Number(process.env['QUORATE_SEED'] ?? 1)
+const edits = isExhaustiveRun ? 25 : 12
+const nodes = ['pve1', 'pve2']
+
+/** By node and volume, the word on it. */
+function disksOn({ lab }: TestBench): ReadonlyMap<string, string> {
+  const all = nodes.flatMap((node) => {
+    const folder = join(lab.folder(node), 'run/volumes')
+    const names = existsSync(folder) ? readdirSync(folder) : []
+    return names.map((name) => [`${node} ${name}`, readFileSync(join(folder, name), 'utf8')] as const)
+  })
+  return new Map(all)
+}
+
+const lost = (before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>) =>
+  [...before].flatMap(([name, word]) => (after.get(name) === word ? [] : [name]))
+
+type Says = Readonly<Record<string, string>>
+
+test('no sequence of edits to guests makes, replaces or removes a disk that was there', async () => {
+  const dice = seededDice(seed)
+  await useAndClose(
+    startTestBench(renderGuestLab(), 40, renderers, { proxmox: 'clustered', unmade: ['wiki'] }),
+    async (bench) => {
+      const own: Says = { type: 'lxc', vmid: '110', node: 'pve1', work: 'wiki', addresses: '{ public: 192.0.2.110 }' }
+      let says = own
+      let create: Says | null = {}
+      let isThere = true
+      const did: string[] = []
+      const ends = new Set<number>()
+      const turn = (words: Says, key: string, values: readonly (string | null)[]): Says => {
+        const { [key]: _, ...others } = words
+        const value = dice.pick(values)
+        return value === null ? others : { ...others, [key]: value }
+      }
+      const kinds: readonly (() => void)[] = [
+        () => void (says = turn(says, 'vmid', ['110', '120'])),
+        () => void (says = turn(says, 'node', nodes)),
+        () => void (says = turn(says, 'memory', [null, '1GiB', '2GiB'])),
+        () => void (says = turn(says, 'tags', [null, '[web]', '[docs, web]'])),
+        () => void (create = turn(create ?? {}, 'disk', [null, '8GiB', '9GiB', '12GiB'])),
+        () => void (create = turn(create ?? {}, 'cores', [null, '1', '2'])),
+        () => void (create = turn(create ?? {}, 'storage', [null, 'local-lvm', 'fast'])),
+        () => void (create = turn(create ?? {}, 'features', [null, '[]', '[keyctl, nesting]'])),
+        () => void (create = turn(create ?? {}, 'mounts', [null, '{ /a: { disk: 1GiB } }', '{ /b: { disk: 2GiB } }'])),
+        () => void (create = dice.pick([null, {}])),
+        () => void (isThere = !isThere),
+      ]
+      let former = renderGuestLab()
+      let disks = disksOn(bench)
+      for (let count = 0; count < edits; count += 1) {
+        // What has left comes back, for otherwise nothing more would happen.
+        if (isThere) dice.pick(kinds)()
+        else isThere = true
+        const written = (words: Says) => Object.entries(words).map(([key, value]) => `${key}: ${value}`)
+        const file = [...written(says), ...(create === null ? [] : [`create: { ${written(create).join(', ')} }`])].join(
+          '\n',
+        )
+        did.push(isThere ? file.replaceAll('\n', '; ') : 'no guest')
+        const target = renderGuestLab({ 'guests/wiki.yaml': isThere ? `${file}\n` : null })
+        const formerWays = Object.fromEntries(Object.values(former.hosts).map(({ host, way }) => [host, way]))
+        const { exit } = await bench.deploy(target, { formerWays })
+        ends.add(exit)
+        const now = disksOn(bench)
+        assert.equal(lost(disks, now), [], did.join('\n'))
+        disks = now
+        if (exit === 0) former = target
+      }
+      assert.ok(ends.has(0) && disks.size > 0, `something was made: ${did.join('\n')}`)
+      const [first] = disks.keys()
+      const [node = '', volume = ''] = (first ?? '').split(' ')
+      const vmid = /vm-(\d+)-/.exec(volume)?.[1] ?? ''
+      const env = { ...process.env, QUORATE_ROOT: bench.lab.folder(node) }
+      const shim = join(bench.lab.folder(node), '../.lab/bin/pct')
+      for (const verb of ['stop', 'destroy']) spawnSync('/bin/sh', [shim, verb, vmid], { env })
+      assert.ok(lost(disks, disksOn(bench)).includes(first ?? ''), 'a disk that somebody removes would be noticed')
+    },
+  )
+})
+
+test.run()

@@ -1,0 +1,137 @@
+/** What is set of guests on nodes of Proxmox VE: by their own tools, where each guest is now. */
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { suite } from 'uvu'
+import * as assert from 'uvu/assert'
+import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import type { DeployEvent } from '../../../scripts/lib/deployment/event.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { renderSharedFileLab, sharedFileRenderer, type SharedFileSettings } from '../labs/shared-lab.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
+
+const test = suite<{ bench: TestBench }>('options of guests')
+
+/** As the lab has it: on n1. */
+const fileOf = (vmid: number, node = 'n1') => `nodes/${node}/qemu-server/${vmid}.conf`
+const options = (vmid: number, text: string, more: Partial<SharedFileSettings> = {}): SharedFileSettings => ({
+  name: fileOf(vmid),
+  text,
+  own: { by: 'keys', waits: true },
+  ...more,
+})
+const placeOf = ({ lab }: TestBench, path: string) => join(lab.folder('n2'), path)
+const read = (bench: TestBench, name: string) => readFileSync(placeOf(bench, `etc/pve/${name}`), 'utf8')
+
+function write(bench: TestBench, path: string, text: string): void {
+  mkdirSync(dirname(placeOf(bench, path)), { recursive: true })
+  writeFileSync(placeOf(bench, path), text)
+}
+
+test.before(async (context) => {
+  context.bench = await startTestBench(renderSharedFileLab(options(200, 'vga: std\n')), 40, [sharedFileRenderer], {
+    proxmox: 'clustered',
+  })
+})
+test.after(async ({ bench }) => {
+  await bench.close()
+})
+
+async function deployed(bench: TestBench, wanted: SharedFileSettings): Promise<readonly string[]> {
+  bench.events.length = 0
+  await expectSuccess(bench.deploy(renderSharedFileLab(wanted)))
+  return bench.events.flatMap((event) => (event.kind === 'waiting' ? [event.detail] : []))
+}
+
+test('one that was moved gets its options where it is now, and keeps all else', async ({ bench }) => {
+  write(bench, `etc/pve/${fileOf(201, 'n2')}`, 'cores: 2\nscsi0: local:201/disk.raw\nvga: std\n\n[before]\nvga: std\n')
+  const refused = await bench.deploy(renderSharedFileLab(options(201, 'vga: qxl\n')))
+  assertFailure(refused.failure, 'unmanaged-files')
+  await deployed(bench, options(201, 'usb0: spice\n'))
+  const conf = 'cores: 2\nscsi0: local:201/disk.raw\nusb0: spice\nvga: std\n\n[before]\nvga: std\n'
+  assert.is(read(bench, fileOf(201, 'n2')), conf)
+  const again = await bench.deploy(renderSharedFileLab(options(201, 'usb0: spice\n')))
+  assert.equal([again.exit, again.steps], [0, []])
+  // It comes home, and the lab knows it on another node: nothing is to be done for either.
+  renameSync(placeOf(bench, `etc/pve/${fileOf(201, 'n2')}`), placeOf(bench, `etc/pve/${fileOf(201)}`))
+  const moved = await bench.deploy(renderSharedFileLab({ ...options(201, 'usb0: spice\n'), name: fileOf(201, 'n2') }))
+  assert.equal([moved.exit, moved.steps], [0, []])
+  await deployed(bench, { ...options(201, 'usb1: spice\n'), name: fileOf(201, 'n2') })
+  assert.is(read(bench, fileOf(201)), conf.replace('usb0', 'usb1'))
+})
+
+test('a running one goes on as it is: what waits for its next start is said, and is no edit of anybody', async ({
+  bench,
+}) => {
+  write(bench, `etc/pve/${fileOf(202)}`, 'cores: 2\n')
+  write(bench, '../n1/run/guests/202', '')
+  const said = await deployed(bench, options(202, 'onboot: 1\nvga: qxl\n'))
+  const waits = 'VM 202 is running, and gets vga when it is started next: qm reboot 202'
+  assert.equal(said, [waits])
+  const { hosts } = await queryLabStatus(renderSharedFileLab(options(202, 'onboot: 1\nvga: qxl\n')), [], bench.connect)
+  assert.equal([hosts['n1']?.pending, hosts['n2']?.pending], [[waits], []], 'its node says so for as long as it waits')
+  assert.is(read(bench, fileOf(202)), 'cores: 2\nonboot: 1\n\n[PENDING]\nvga: qxl\n')
+  const again = await bench.deploy(renderSharedFileLab(options(202, 'onboot: 1\nvga: qxl\n')))
+  assert.equal([again.exit, again.steps], [0, []], JSON.stringify(again.failure))
+  await deployed(bench, options(202, 'vga: std\n'))
+  assert.is(read(bench, fileOf(202)), 'cores: 2\n\n[PENDING]\nvga: std\n')
+})
+
+test('when a later step fails it has what it had before, and what somebody set meanwhile', async ({ bench }) => {
+  write(bench, `etc/pve/${fileOf(203)}`, 'cores: 2\n')
+  const conf = placeOf(bench, `etc/pve/${fileOf(203)}`)
+  const fails = ['sh', '-c', `grep -q onboot ${conf} || { echo 'onboot: 1' >>${conf}; exit 1; }`]
+  const failed = await bench.deploy(renderSharedFileLab(options(203, 'vga: qxl\n', { fails })))
+  assert.is(failed.exit, 3, JSON.stringify(failed.failure))
+  assert.is(read(bench, fileOf(203)), 'cores: 2\nonboot: 1\n')
+})
+
+test('what Proxmox VE does not take is said in its words, and the guest is as before', async ({ bench }) => {
+  const conf = 'cores: 2\n'
+  write(bench, `etc/pve/${fileOf(204)}`, conf)
+  const failed = await bench.deploy(renderSharedFileLab(options(204, 'vga: best\n')))
+  assert.is(failed.exit, 3, JSON.stringify(failed.failure))
+  assert.match(
+    failed.failure?.what ?? '',
+    /204\.conf cannot be written: 400 Parameter verification failed\. vga: invalid/,
+  )
+  assert.is(read(bench, fileOf(204)), conf)
+})
+
+test('a guest that Proxmox VE is at work on is waited for', async ({ bench }) => {
+  write(bench, `etc/pve/${fileOf(206)}`, 'cores: 2\nlock: backup\n')
+  const report = (event: DeployEvent) => {
+    if (event.kind === 'waiting' && event.detail.includes('qm 206 is locked (backup)'))
+      write(bench, `etc/pve/${fileOf(206)}`, 'cores: 2\n')
+  }
+  const { exit, failure } = await bench.deploy(renderSharedFileLab(options(206, 'vga: qxl\n')), { report })
+  assert.is(exit, 0, JSON.stringify(failure))
+  assert.is(read(bench, fileOf(206)), 'cores: 2\nvga: qxl\n')
+})
+
+test('a definition that cannot be looked through does not count as being as it should', async ({ bench }) => {
+  write(bench, `etc/pve/${fileOf(207)}`, 'cores: 2\n')
+  const awk = join(dirname(bench.lab.folder('n1')), '.lab/bin/awk')
+  writeFileSync(awk, '#!/bin/sh\ncase "$*" in *folder=*) exit 2 ;; esac\nexec /usr/bin/awk "$@"\n', { mode: 0o755 })
+  try {
+    const { exit, failure } = await bench.deploy(renderSharedFileLab(options(207, 'vga: qxl\n')))
+    assert.is(exit, 4)
+    assert.match(failure?.what ?? '', 'guests cannot be looked through')
+  } finally {
+    rmSync(awk)
+  }
+  assert.is(read(bench, fileOf(207)), 'cores: 2\n')
+})
+
+test('while /etc/pve is not mounted no option counts as taken back', async ({ bench }) => {
+  const conf = placeOf(bench, `etc/pve/${fileOf(205)}`)
+  const version = placeOf(bench, 'etc/pve/.version')
+  write(bench, `etc/pve/${fileOf(205)}`, 'cores: 2\n')
+  const fails = ['sh', '-c', `! grep -q vga ${conf} || { mv ${conf} ${conf}.hidden; rm -f ${version}; exit 1; }`]
+  const failed = await bench.deploy(renderSharedFileLab(options(205, 'vga: qxl\n', { fails })))
+  assert.match(failed.failure?.now ?? '', /taking back failed: .* cannot be written: \/etc\/pve is not mounted/)
+  renameSync(`${conf}.hidden`, conf)
+  assert.is(read(bench, fileOf(205)), 'cores: 2\nvga: qxl\n')
+})
+
+test.run()

@@ -1,0 +1,80 @@
+/**
+ * Guests that a deployment restarts because a change holds only from their next start on: in the planner's order, with what they run, and taken back where they do
+ * not come up. The deployer is killed at some of the messages; at each:
+ *
+ *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- guest-restarts
+ */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { deployWithDisturbance, type MessageSelector } from '../faults/disturbance.ts'
+import { renderGuestLab } from '../labs/guest-lab.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+
+const guest = (create: string) => `type: lxc
+vmid: 110
+node: pve1
+work: wiki
+addresses: { public: 192.0.2.110 }
+create: { ${create} }
+`
+const old = renderGuestLab({ 'guests/wiki.yaml': guest('cores: 1') })
+const young = renderGuestLab({ 'guests/wiki.yaml': guest('cores: 1, features: [keyctl, nesting]') })
+const definition = ({ lab }: TestBench) =>
+  readFileSync(join(lab.folder('pve1'), 'etc/pve/nodes/pve1/lxc/110.conf'), 'utf8')
+
+async function withGuest(does: (bench: TestBench) => Promise<void>, first: Rendering = old) {
+  await useAndClose(startTestBench(old, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }), async (bench) => {
+    await expectSuccess(bench.deploy(first))
+    await does(bench)
+  })
+}
+
+test('a guest that does not come up with a change has what it had before, and runs', () =>
+  withGuest(async (bench) => {
+    writeFileSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-start'), 'keyctl\n')
+    const failed = await bench.deploy(young)
+    assert.is(failed.exit, 3, JSON.stringify(failed.failure))
+    assert.match(failed.failure?.what ?? '', /pct reboot 110 exited with .*startup for container '110' failed/)
+    assert.match(definition(bench), /^features: nesting=1$/m)
+    assert.not.match(definition(bench), /pve:pending/)
+    const again = await bench.deploy(old)
+    assert.equal([again.exit, again.steps], [0, []], 'the guest answers')
+  }))
+
+test('killed at any message, the guest runs with what it had or with all that is new, and one more run ends it', async () => {
+  const verbs = isExhaustiveRun ? ['open', 'stage', 'arm', 'activate', 'confirm'] : ['activate']
+  const faults: string[] = []
+  for (const verb of verbs) {
+    for (const when of isExhaustiveRun ? (['before', 'after'] as const) : (['after'] as const)) {
+      await withGuest(async (bench) => {
+        const at: MessageSelector = { host: 'pve1', verb, nth: 1 }
+        const held = { bench, clock: bench.lab.clock, note: () => {} }
+        const { isMet } = await deployWithDisturbance(held, { kind: 'fault', fault: 'killed', when, at }, young)
+        // Nobody watches: the node's own timer takes back what was not confirmed.
+        await bench.lab.clock.sleep(300_000)
+        const words = `killed ${when} ${verb}`
+        const isNew = verb === 'confirm' && when === 'after'
+        const features = /^features: (.*)$/m.exec(definition(bench))?.[1]
+        if (!isMet) faults.push(`${words}: it never came`)
+        if (features !== (isNew ? 'keyctl=1,nesting=1' : 'nesting=1') || definition(bench).includes('pve:pending'))
+          faults.push(`${words}: ${definition(bench)}`)
+        const outcome = await bench.deploy(young)
+        if (outcome.exit !== 0) faults.push(`${words}: ${JSON.stringify(outcome.failure)}`)
+        if (!/^features: keyctl=1,nesting=1$/m.test(definition(bench)))
+          faults.push(`${words}, then: ${definition(bench)}`)
+        const again = await bench.deploy(young)
+        if (again.steps.length > 0) faults.push(`${words}: something is left to do`)
+      })
+    }
+  }
+  assert.equal(faults, [])
+})
+
+test.run()

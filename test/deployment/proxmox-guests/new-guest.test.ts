@@ -1,0 +1,446 @@
+/**
+ * Guests that a deployment makes, on simulated hosts. The deployer is killed at some of the messages; at the first of each kind:
+ *
+ *   QUORATE_EVERY_CASE=1 npm run -s test:unit -- new-guest
+ */
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import { queryLabStatus } from '../../../scripts/lib/deployment/drift.ts'
+import { startTestBench, type TestBench } from '../bench.ts'
+import { interceptMessages } from '../between.ts'
+import { deployWithDisturbance, type MessageSelector } from '../faults/disturbance.ts'
+import { renderGuestLab as withNodeFiles, guestLabYaml } from '../labs/guest-lab.ts'
+import { isExhaustiveRun } from '../../tools/cases.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
+
+const pace = 20
+/** Only the guest gets a file: steps on nodes would be half of each test. */
+const guestLab: typeof withNodeFiles = (changed) =>
+  withNodeFiles({ 'services/hosts.yaml': 'network: public\nhosts: [guests]\n', ...changed })
+const lab = guestLab()
+const definition = 'etc/pve/nodes/pve1/lxc/110.conf'
+const note = 'etc/pve/quorate/guests/110'
+
+/** `unmade`: guests that do not exist yet. */
+async function onHosts(
+  does: (
+    bench: TestBench,
+    node: { read(path: string): string; write(path: string, text: string): void },
+  ) => Promise<void>,
+  unmade: readonly string[] = ['wiki'],
+  rendering: Rendering = lab,
+) {
+  await useAndClose(startTestBench(rendering, pace, renderers, { proxmox: 'clustered', unmade }), async (bench) => {
+    const at = (path: string) => join(bench.lab.folder('pve1'), path)
+    await does(bench, {
+      read: (path) => readFileSync(at(path), 'utf8'),
+      write(path, text) {
+        mkdirSync(dirname(at(path)), { recursive: true })
+        writeFileSync(at(path), text)
+      },
+    })
+  })
+}
+
+const disksOn = (bench: TestBench): Readonly<Record<string, string>> => {
+  const folder = join(bench.lab.folder('pve1'), 'run/volumes')
+  const names = existsSync(folder) ? readdirSync(folder) : []
+  return Object.fromEntries(names.map((name) => [name, readFileSync(join(folder, name), 'utf8')]))
+}
+
+test('where /etc/pve is not mounted nobody sees guests: none is made, and nothing is written below it', () =>
+  onHosts(async (bench) => {
+    const tree = join(bench.lab.folder('pve1'), 'etc/pve')
+    rmSync(join(tree, '.version'))
+    const outcome = await bench.deploy(lab)
+    assert.not(existsSync(join(tree, '.version')), 'the stand-in for pmxcfs has not come back meanwhile')
+    assert.is(outcome.exit, 4)
+    assertFailure(outcome.failure, 'pmxcfs-unavailable', ['wiki', 'pve1'])
+    assert.not(existsSync(join(tree, 'quorate')))
+    assert.equal(disksOn(bench), {})
+  }))
+
+test('a guest that does not exist is made when its first step comes, and the next run has nothing to do', () =>
+  onHosts(async (bench, { read }) => {
+    const whole = withNodeFiles()
+    const looked = await bench.deploy(whole, { apply: false })
+    assert.equal([looked.exit, looked.hosts['wiki']?.detail], [0, 'step 3 would be done'])
+    assert.not(existsSync(join(bench.lab.folder('pve1'), definition)), 'a run that only looks makes nothing')
+    const outcome = await expectSuccess(bench.deploy(whole))
+    assert.is(outcome.hosts['wiki']?.outcome, 'applied')
+    assert.match(read(definition), /^hostname: wiki$/m)
+    assert.match(read(definition), /^net0: name=eth0,bridge=vmbr0,hwaddr=\S{17},ip=192\.0\.2\.110\/24,/m)
+    assert.is(read(note), 'made wiki\n')
+    assert.ok(existsSync(join(bench.lab.folder('wiki'), 'etc/hosts')))
+    const disks = disksOn(bench)
+    const again = await bench.deploy(whole)
+    assert.equal([again.exit, again.steps, disksOn(bench)], [0, [], disks])
+  }))
+
+const vmFile = `type: vm
+vmid: 110
+node: pve1
+work: wiki
+addresses: { public: 192.0.2.110 }
+create: { image: 'local:import/debian.qcow2', disk: 20GiB }
+`
+
+test('a VM whose image has no agent tells its key on its console, once, and every later run knows it', () => {
+  const vm = guestLab({ 'guests/wiki.yaml': vmFile })
+  return onHosts(
+    async (bench, { read, write }) => {
+      write('run/sim/no-agent', '')
+      await expectSuccess(bench.deploy(vm))
+      assert.match(read('etc/pve/quorate/guests/110.keys'), /^ssh-ed25519 \S+$/m)
+      const again = await bench.deploy(vm)
+      assert.equal([again.exit, again.steps], [0, []])
+    },
+    ['wiki'],
+    vm,
+  )
+})
+
+test('a VM is made from an image, its agent tells its key, and what cloud-init is told later does not replace it', () => {
+  const vm = guestLab({ 'guests/wiki.yaml': vmFile })
+  return onHosts(
+    async (bench, { read }) => {
+      await expectSuccess(bench.deploy(vm))
+      const conf = read('etc/pve/nodes/pve1/qemu-server/110.conf')
+      assert.match(conf, /^ipconfig0: ip=192\.0\.2\.110\/24$/m)
+      assert.match(conf, /^scsi0: local-lvm:vm-110-disk-0,size=20G$/m)
+      const again = await bench.deploy(vm)
+      assert.equal([again.exit, again.steps], [0, []])
+      const disks = disksOn(bench)
+      const other = guestLab({ 'guests/wiki.yaml': vmFile.replace('192.0.2.110 ', '192.0.2.120 ') })
+      await expectSuccess(bench.deploy(other, { formerWays: { wiki: vm.hosts['wiki']!.way } }))
+      assert.match(read('etc/pve/nodes/pve1/qemu-server/110.conf'), /^ipconfig0: ip=192\.0\.2\.120\/24$/m)
+      assert.equal(disksOn(bench), disks, 'what cloud-init is told replaces no VM')
+    },
+    ['wiki'],
+    vm,
+  )
+})
+
+test('an image is no leftover of an earlier guest, and one that is larger than the disk is refused', () => {
+  const vm = guestLab({ 'guests/wiki.yaml': vmFile })
+  return onHosts(
+    async (bench, { write }) => {
+      const storage = 'run/sim/api/nodes/pve1/storage'
+      write(`${storage}.json`, '[{ "storage": "local" }]')
+      write(`${storage}/local/content/110.json`, '[{ "content": "import", "volid": "local:import/debian.qcow2" }]')
+      write(`${storage}/local/content/local:import/debian.qcow2.json`, `{ "size": ${20 * 2 ** 30 + 1} }`)
+      assert.match((await bench.deploy(vm)).failure?.next ?? '', 'disk: 21GiB')
+      assert.equal(disksOn(bench), {})
+      write(`${storage}/local/content/local:import/debian.qcow2.json`, `{ "size": ${20 * 2 ** 30} }`)
+      write('run/sim/fails-to-resize', 'no space left')
+      assert.match(
+        (await bench.deploy(vm)).failure?.what ?? '',
+        'scsi0 of guest 110 did not grow to 20G: no space left',
+      )
+      rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-resize'))
+      await expectSuccess(bench.deploy(vm))
+    },
+    ['wiki'],
+    vm,
+  )
+})
+
+test("the newest template for the node's architecture is used, and a failed download is reported", () =>
+  onHosts(async (bench, { write }) => {
+    const names = ['13.1-2_amd64', '13.10-1_amd64', '13.11-1_arm64'].map((end) => `debian-13-standard_${end}.tar.zst`)
+    write('run/sim/templates', `${names.join('\n')}\n`)
+    write('run/sim/fails-to-download', 'download failed: connection refused\n')
+    assert.match((await bench.deploy(lab)).failure?.what ?? '', /connection refused.*was not downloaded to local/)
+    rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-download'))
+    await expectSuccess(bench.deploy(lab))
+    assert.equal(readdirSync(join(bench.lab.folder('pve1'), 'var/lib/vz/template/cache')), [names[1]])
+  }))
+
+test('a new guest with survives has its replication jobs before HA gets it, and a second run has nothing to do', () => {
+  const surviving = guestLab({
+    'nodes/pve3.yaml': 'id: 3\naddresses: { public: { port: eno1, address: 192.0.2.13, gateway: 192.0.2.1 } }\n',
+    'services/proxmox.yaml': 'version: 9\nstorage: { tank: { zfspool: rpool/data, content: [images, rootdir] } }\n',
+    'guests/wiki.yaml':
+      'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\ncreate: {}\nsurvives: { node: 15m }\n',
+  })
+  return onHosts(
+    async (bench, { read }) => {
+      const has = (path: string) => existsSync(join(bench.lab.folder('pve1'), 'etc/pve', path))
+      const connect = interceptMessages(bench.connect, (_at, send) => {
+        assert.ok(!has('ha/resources.cfg') || has('replication.cfg'))
+        return send()
+      })
+      await expectSuccess(bench.deploy(surviving, { connect, acceptOutage: ['watchdog'] }))
+      assert.equal(read('etc/pve/replication.cfg').match(/target \w+/g), ['target pve2', 'target pve3'])
+      assert.equal((await expectSuccess(bench.deploy(surviving))).steps, [])
+    },
+    ['wiki'],
+    surviving,
+  )
+})
+
+test('the first deployment changes a guest that exists and has no files, and does not call it new', () => {
+  const larger = guestLab({
+    'services/hosts.yaml': null,
+    'guests/wiki.yaml':
+      'type: lxc\nvmid: 110\nnode: pve1\nmemory: 2GiB\naddresses: { public: 192.0.2.110 }\ncreate: {}\n',
+  })
+  return onHosts(async (bench, { read }) => {
+    await expectSuccess(bench.deploy(larger))
+    assert.match(read(definition), /^memory: 2048$/m)
+    assert.not(bench.events.some((event) => event.kind === 'planned' && event.rollout.makes !== undefined))
+    assert.equal((await expectSuccess(bench.deploy(larger))).steps, [])
+  }, [])
+})
+
+test('where the node does not have the storage nothing is made, and nothing is left', () => {
+  const wrong = guestLab({
+    'guests/wiki.yaml':
+      'type: lxc\nvmid: 110\nnode: pve1\nwork: wiki\naddresses: { public: 192.0.2.110 }\ncreate: { storage: elsewhere }\n',
+  })
+  return onHosts(async (bench) => {
+    const outcome = await bench.deploy(wrong)
+    assertFailure(outcome.failure, 'guest-create-failed', ['pve1', 'wiki', "storage 'elsewhere' does not exist"])
+    assert.equal([existsSync(join(bench.lab.folder('pve1'), definition)), disksOn(bench)], [false, {}])
+    assert.is((await bench.deploy(lab)).exit, 0)
+  })
+})
+
+test('a guest without any files is made, too', () => {
+  const alone = guestLab({ 'services/hosts.yaml': null })
+  return onHosts(
+    async (bench, { read }) => {
+      await expectSuccess(bench.deploy(alone))
+      assert.is(read(note), 'made wiki\n')
+      assert.is((await bench.deploy(alone)).exit, 0)
+      assert.is(bench.events.filter(({ kind }) => kind === 'guest').length, 2)
+    },
+    ['wiki'],
+    alone,
+  )
+})
+
+test('a guest that existed and is gone is never made anew and empty', () =>
+  onHosts(async (bench, { read, write }) => {
+    assert.is((await bench.deploy(lab)).exit, 0)
+    rmSync(join(bench.lab.folder('pve1'), definition))
+    const outcome = await bench.deploy(lab)
+    assert.is(outcome.exit, 4)
+    assertFailure(outcome.failure, 'guest-missing', ['wiki', '110'])
+    const backups = ['22', '24', '23'].map((day) => ({
+      volid: `local:backup/vzdump-lxc-110-2026_12_${day}-01_00_02.tar.zst`,
+      ctime: Number(day),
+    }))
+    write('run/sim/api/nodes/pve1/storage.json', '[{ "storage": "local" }]')
+    write('run/sim/api/nodes/pve1/storage/local/content/110.json', JSON.stringify(backups))
+    const named = await bench.deploy(lab)
+    assert.match(
+      named.failure?.next ?? '',
+      /on pve1: pct restore 110 local:backup\/vzdump-lxc-110-2026_12_24-01_00_02\.tar\.zst --storage local-lvm && pct start 110;/,
+    )
+    const onServer = 'safe:backup/ct/110/2026-12-25T02:30:00Z'
+    write(
+      'run/sim/api/nodes/pve1/storage.json',
+      '[{ "storage": "local" }, { "storage": "safe" }, { "storage": "nas" }]',
+    )
+    write('run/sim/api/nodes/pve1/storage/safe/content/110.json', JSON.stringify([{ volid: onServer, ctime: 25 }]))
+    write('run/sim/api/nodes/pve1/storage/nas/content/110.json', 'no answer')
+    const next = (await bench.deploy(lab)).failure?.next ?? ''
+    assert.match(next, `pct restore 110 ${onServer} --storage`)
+    assert.match(next, 'may have a newer one: pve1, nas')
+    rmSync(join(bench.lab.folder('pve1'), 'run/sim/api/nodes/pve1/storage.json'))
+    // As the message says, where an empty one is wanted.
+    const way = /rm -f \/(\S+)$/.exec(outcome.failure?.next ?? '')?.[1] ?? ''
+    assert.is(read(way), 'made wiki\n')
+    rmSync(join(bench.lab.folder('pve1'), way))
+    rmSync(join(bench.lab.folder('pve1'), 'run/guests/110'))
+    await bench.lab.clock.sleep(5000)
+    assert.match((await bench.deploy(lab)).failure?.what ?? '', 'has left local-lvm:vm-110-disk-0')
+    rmSync(join(bench.lab.folder('pve1'), 'run/volumes'), { recursive: true })
+    assert.is((await bench.deploy(lab)).exit, 0)
+  }))
+
+test('a guest that somebody else made is taken over as it is, and not made anew either once it is gone', () =>
+  onHosts(async (bench, { read, write }) => {
+    write(definition, read(definition).replace('hostname: wiki', 'hostname: Wiki.example.com'))
+    await expectSuccess(bench.deploy(lab))
+    assert.is(read(note), 'made wiki\n')
+    assert.not(bench.events.some(({ kind }) => kind === 'guest'))
+    rmSync(join(bench.lab.folder('pve1'), definition))
+    assert.match((await bench.deploy(lab)).failure?.what ?? '', /existed, and no node has it any more/)
+  }, []))
+
+test('a guest that leaves the lab goes on as it is, and status names it until somebody decides', () =>
+  onHosts(async (bench, { read }) => {
+    assert.is((await bench.deploy(lab)).exit, 0)
+    const before = read(definition)
+    const without = withNodeFiles({ 'guests/wiki.yaml': null })
+    await expectSuccess(bench.deploy(without))
+    assert.is(read(definition), before)
+    const { hosts } = await queryLabStatus(without, [], bench.connect)
+    assert.match(
+      hosts['pve1']?.pending.join() ?? '',
+      /^wiki \(container 110\) is not in the lab any more, and keeps running/,
+    )
+    assert.equal(hosts['pve2']?.pending, [])
+    const whole = await queryLabStatus(lab, ['pve1'], bench.connect)
+    assert.equal(whole.hosts['pve1']?.pending, [])
+  }))
+
+test('a guest that was there before the lab said how to make it is not made either', () =>
+  onHosts(async (bench) => {
+    const { guest: _made, ...way } = lab.hosts['wiki']!.way
+    const outcome = await bench.deploy(lab, { formerWays: { wiki: way } })
+    assertFailure(outcome.failure, 'guest-missing')
+  }))
+
+test('a new guest exists before HA is told of it', () => {
+  const ha = guestLab({
+    'services/hosts.yaml': null,
+    'services/proxmox.yaml': 'version: 9\nha: { resources: { wiki: {} } }\n',
+  })
+  return onHosts(
+    async (bench, { read }) => {
+      const order: string[] = []
+      const connect = interceptMessages(bench.connect, ({ verb, host }, send) => {
+        order.push(verb === 'activate' && read('etc/pve/nodes/pve1/lxc/110.conf') !== '' ? 'told' : `${verb} ${host}`)
+        return send()
+      })
+      await expectSuccess(bench.deploy(ha, { connect }))
+      assert.match(read('etc/pve/ha/resources.cfg'), /^ct: 110$/m)
+      assert.ok(order.indexOf('make pve1') !== -1 && order.indexOf('make pve1') < order.indexOf('told'), order.join())
+    },
+    ['wiki'],
+    ha,
+  )
+})
+
+test('who is quicker to take the number keeps it', () =>
+  onHosts(async (bench, { write, read }) => {
+    const theirs = 'hostname: wiki\nrootfs: local-lvm:vm-110-disk-0,size=8G\n'
+    const connect = interceptMessages(bench.connect, ({ verb }, send) => {
+      if (verb === 'make') write(definition, theirs)
+      return send()
+    })
+    const outcome = await bench.deploy(lab, { connect })
+    assert.match(outcome.failure?.what ?? '', /somebody has made a guest with the number 110 on pve1 meanwhile/)
+    assert.is(read(definition), theirs)
+  }))
+
+test('the number of somebody else’s guest is refused, and what an earlier one has left', async () => {
+  await onHosts(async (bench, { write }) => {
+    write(definition, 'hostname: shop\nrootfs: local-lvm:vm-110-disk-0,size=8G\n')
+    const outcome = await bench.deploy(lab)
+    assertFailure(outcome.failure, 'guest-conflict', ['110', 'wiki', '"shop"', 'pve1'])
+  })
+  await onHosts(async (bench, { write }) => {
+    write('run/sim/api/nodes/pve1/storage.json', '[{ "storage": "local" }]')
+    write(
+      'run/sim/api/nodes/pve1/storage/local/content/110.json',
+      '[{ "volid": "local:backup/vzdump-lxc-110.tar.zst", "vmid": 110 }]',
+    )
+    const outcome = await bench.deploy(lab)
+    assert.is(outcome.exit, 4)
+    assert.match(
+      outcome.failure?.what ?? '',
+      /an earlier guest with it has left local:backup\/vzdump-lxc-110\.tar\.zst/,
+    )
+    assert.not(existsSync(join(bench.lab.folder('pve1'), definition)))
+  })
+})
+
+test('what Proxmox VE says against it is passed on, and the next run makes the guest', () =>
+  onHosts(async (bench, { write, read }) => {
+    write('run/sim/fails-to-create', 'not enough space')
+    const outcome = await bench.deploy(lab)
+    assertFailure(outcome.failure, 'guest-create-failed', ['pve1', 'wiki', '110', 'not enough space'])
+    assert.match(outcome.failure?.what ?? '', 'container 110 does not exist')
+    rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-create'))
+    write('run/sim/fails-to-boot', '')
+    assert.match((await bench.deploy(lab)).failure?.what ?? '', 'container 110 exists on pve1')
+    rmSync(join(bench.lab.folder('pve1'), 'run/sim/fails-to-boot'))
+    assert.is((await bench.deploy(lab)).exit, 0)
+    assert.is(read(note), 'made wiki\n')
+  }))
+
+test('a guest whose services need packages is not made where nobody would install them', () => {
+  const more = { 'services/dnsmasq.yaml': 'network: public\nservers: { wiki: {} }\n' }
+  const bare = guestLab(more)
+  return onHosts(
+    async (bench) => {
+      const { failure } = await bench.deploy(bare)
+      assert.match(
+        `${failure?.what}; ${failure?.next}`,
+        /wiki is to be made, and will need bind9-dnsutils, dnsmasq; write {2}packages: install/,
+      )
+      const whole = guestLab({ ...more, 'lab.yaml': `${guestLabYaml}packages: install\n` })
+      await expectSuccess(bench.deploy(whole))
+    },
+    ['wiki'],
+    bare,
+  )
+})
+
+test('a guest that was being made when its node went down is named, with the way out', () =>
+  onHosts(async (bench, { write }) => {
+    write(definition, 'hostname: wiki\nlock: create\n')
+    write(note, 'making wiki\n')
+    const outcome = await bench.deploy(lab)
+    assert.match(outcome.failure?.next ?? '', /on pve1: pct unlock 110 && pct destroy 110/)
+  }))
+
+test('a guest of which everything was taken back is stopped and stays; the next run starts it', () =>
+  onHosts(async (bench, { read }) => {
+    // Its sshd answers, and then nothing can be put in place there.
+    const full = join(bench.lab.folder('wiki'), 'etc/hosts')
+    mkdirSync(full, { recursive: true })
+    const outcome = await bench.deploy(lab)
+    assert.is.not(outcome.exit, 0)
+    assert.is(read(note), 'stopped wiki\n')
+    const disks = disksOn(bench)
+    rmSync(full, { recursive: true })
+    await expectSuccess(bench.deploy(lab))
+    assert.equal(disksOn(bench), disks)
+    assert.is(read(note), 'made wiki\n')
+  }))
+
+test('killed at any message, one more run makes the guest, once', async () => {
+  const all: MessageSelector[] = []
+  await onHosts(async (bench) => {
+    const connect = interceptMessages(bench.connect, ({ host, verb, nth }, send) => {
+      all.push({ host, verb, nth })
+      return send()
+    })
+    assert.is((await bench.deploy(lab, { connect })).exit, 0)
+  })
+  const verbs = ['fence', 'make', 'made', 'stage', 'arm', 'activate', 'confirm', 'record', 'prune']
+  const writing = isExhaustiveRun ? verbs : ['fence', 'make', 'activate']
+  const cases = all.filter(
+    ({ host, verb, nth }) =>
+      nth === 1 && writing.includes(verb) && (host === 'wiki' || ['make', 'made'].includes(verb)),
+  )
+  assert.ok(cases.some(({ verb }) => verb === 'make') && cases.some(({ host }) => host === 'wiki'))
+  const faults: string[] = []
+  for (const at of cases) {
+    await onHosts(async (bench, { read }) => {
+      const held = { bench, clock: bench.lab.clock, note: () => {} }
+      const { isMet } = await deployWithDisturbance(held, { kind: 'fault', fault: 'killed', when: 'after', at }, lab)
+      await bench.lab.clock.sleep(65_000)
+      const outcome = await bench.deploy(lab)
+      const words = `after ${at.verb} to ${at.host}`
+      if (!isMet) faults.push(`${words}: it never came`)
+      if (outcome.exit !== 0) faults.push(`${words}: ${outcome.failure?.what}`)
+      if (read(note) !== 'made wiki\n' || Object.keys(disksOn(bench)).length !== 1)
+        faults.push(`${words}: ${read(note)}`)
+    })
+  }
+  assert.equal(faults, [])
+})
+
+test.run()

@@ -1,0 +1,205 @@
+/** Guests that are renamed or moved in the lab, on simulated hosts. test/proxmox/relocation.test.ts has the real migrations. */
+import { readFileSync } from 'node:fs'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import type { Rendering } from '../../../scripts/lib/bundle/rendering.ts'
+import type { ClusterGuest } from '../../../scripts/lib/deployment/proxmox-cluster/pvesh-api.ts'
+import {
+  pveConfigFileNames,
+  type PveConfigFiles,
+} from '../../../scripts/lib/deployment/proxmox-cluster/config/config-files.ts'
+import {
+  findMigrationObstacles,
+  type MigrationFacts,
+} from '../../../scripts/lib/deployment/proxmox-migration/migration-obstacles.ts'
+import {
+  planGuestRelocations,
+  migrateOrRenameGuest,
+} from '../../../scripts/lib/deployment/proxmox-migration/migrate-and-rename.ts'
+import type { DeploymentRun } from '../../../scripts/lib/deployment/run/run.ts'
+import { findGuestEdits, applyGuestRenames } from '../../../scripts/lib/deployment/state/guest-edits.ts'
+import type { HostFacts } from '../../../scripts/lib/deployment/state/facts.ts'
+import { applyMergePatch, type LabValues } from '../../keys/lab-files.ts'
+import { renderLabValues } from '../../keys/state.ts'
+import { everydayLab, wiki } from '../../review/everyday-lab.ts'
+import { assertRefused } from '../../tools/assert-refused.ts'
+import { useAndClose } from '../../tools/closing.ts'
+import { expectSuccess } from '../../tools/succeeded.ts'
+import { hostFilePath, startTestBench } from '../bench.ts'
+import { renderGuestLab } from '../labs/guest-lab.ts'
+import { instantClock } from '../labs/stand-in-cluster.ts'
+import { fakeSession } from '../raw-calls.ts'
+
+const edited = (edit: LabValues) => renderLabValues(applyMergePatch(everydayLab, edit))
+const moved = edited({ [wiki]: { node: 'pve2' } })
+
+/** The hosts hold `held`, and wiki runs on `node`. */
+function factsOf(held: Rendering, target: Rendering, node = 'pve1'): ReadonlyMap<string, HostFacts> {
+  const guests = [{ vmid: 110, note: 'made', recordedName: 'wiki', name: 'wiki', node, tool: 'pct' }]
+  const all = Object.values(held.hosts).map((manifest) => {
+    const host = manifest.host === 'wiki' && !('wiki' in target.hosts) ? 'docs' : manifest.host
+    return [host, { host, manifest, guests, texts: {} } as unknown as HostFacts] as const
+  })
+  return applyGuestRenames(new Map(all), target)
+}
+
+test('a guest moves only if its node in the lab has changed since the last deployment', () => {
+  const moves = (held: Rendering, node: string) => findGuestEdits(factsOf(held, moved, node), moved).length
+  const first = { ...moved, hosts: {} }
+  assert.equal(
+    [moves(edited({}), 'pve1'), moves(edited({}), 'pve2'), moves(moved, 'pve3'), moves(first, 'pve1')],
+    [1, 0, 0, 0],
+  )
+})
+
+const live: ClusterGuest = {
+  vmid: 110,
+  type: 'lxc',
+  node: 'pve1',
+  isRunning: true,
+  memoryBytes: 2 ** 30,
+  ha: '',
+  lock: '',
+  tags: [],
+}
+const config = Object.fromEntries(pveConfigFileNames.map((name) => [name, ''])) as PveConfigFiles
+const definition = 'rootfs: tank:subvol-110-disk-0,size=8G\nnet0: name=eth0,bridge=vmbr0\n'
+const target = {
+  name: 'pve2',
+  storages: [{ storage: 'tank', active: 1, avail: 2 ** 34 }],
+  interfaces: ['vmbr0'],
+  spareMemoryBytes: 2 ** 31,
+}
+
+test('each obstacle to a migration is found, and none where there is none', () => {
+  const rule = 'node-affinity: near\n\tresources ct:110\n\tnodes pve1:2,pve2:1\n'
+  const limit = { 'datacenter.cfg': 'bwlimit: default=10240\n' }
+  const cases: readonly (readonly [Partial<MigrationFacts>, RegExp])[] = [
+    [{}, /^$/],
+    [{ guest: { ...live, lock: 'backup' } }, /^it is locked/],
+    [{ target: { ...target, spareMemoryBytes: Number.NaN } }, /^pve2 does not have 1024 MiB/],
+    [{ target: { ...target, interfaces: [] } }, /^pve2 has no bridge vmbr0$/],
+    [{ target: { ...target, storages: [] } }, /^the storage tank is not active/],
+    [{ definition: `${definition}mp0: tank:subvol-110-disk-1,mp=/srv,size=9G\n` }, /does not have 17 GiB free$/],
+    [{ definition: `${definition}mp0: /media,mp=/media\ndev0: /dev/dri/card0\nserial0: socket\n` }, /\(mp0, dev0\)$/],
+    [{ jobs: [{ id: '110-0', guest: 110, target: 'pve2', last_sync: 1, fail_count: 1 }] }, /110-0 is not healthy$/],
+    [{ guest: { ...live, ha: 'started' } }, /^HA would migrate it at full speed/],
+    [
+      { guest: { ...live, ha: 'started' }, config: { ...config, ...limit, 'ha/rules.cfg': rule } },
+      /^the HA rule "near"[^;]*$/,
+    ],
+  ]
+  for (const [more, expected] of cases)
+    assert.match(
+      findMigrationObstacles({ guest: live, definition, config, jobs: [], target, ...more }).join('; '),
+      expected,
+    )
+})
+
+/** Its nodes say that wiki runs on pve1, and nothing else. */
+function runFor(rendering: Rendering, more: Partial<DeploymentRun> = {}): DeploymentRun {
+  const resources = JSON.stringify([{ vmid: 110, type: 'lxc', node: 'pve1', status: 'running' }])
+  const ask = (_host: string, _verb: string, _words: unknown, input: readonly (readonly string[])[]) => {
+    const text = JSON.stringify(input).includes('resources') ? resources : '[]'
+    return Promise.resolve({ refused: null, records: [['ended', '0', Buffer.from(text).toString('base64'), '']] })
+  }
+  const asked = { only: [], without: [], acceptOutage: [], relocatesGuests: true, progress: {}, report() {} }
+  return {
+    target: rendering,
+    renderers,
+    session: fakeSession(ask),
+    clock: instantClock(),
+    ...asked,
+    ...more,
+  } as unknown as DeploymentRun
+}
+
+test('a guest does not migrate to a node that cannot take it', () =>
+  assertRefused(planGuestRelocations(runFor(moved), factsOf(edited({}), moved)), 'guest-migration-blocked', [
+    'wiki',
+    'pve2',
+  ]))
+
+test('a guest does not migrate to a node that is left out', () => {
+  const facts = new Map([...factsOf(edited({}), moved)].filter(([host]) => host !== 'pve2'))
+  return assertRefused(planGuestRelocations(runFor(moved), facts), 'node-excluded', ['pve1', 'pve2'])
+})
+
+test('a container does not migrate if its restart takes a group below its minimum', () => {
+  const dns = { 'services/dnsmasq.yaml': { network: 'lan', servers: { wiki: {}, docker: {} } } }
+  const next = edited({ ...dns, [wiki]: { node: 'pve2' } })
+  const run = runFor(next, { without: ['docker'] })
+  return assertRefused(planGuestRelocations(run, factsOf(edited(dns), next)), 'group-below-minimum', ['dnsmasq'])
+})
+
+test('with --postpone-restarts a container stays, and the command is printed', async () => {
+  const run = runFor(moved, { postponeRestarts: true })
+  const [relocation] = await planGuestRelocations(run, factsOf(edited({}), moved))
+  assert.is(relocation?.needsMove, false)
+  assert.match(run.progress.notices?.warnings?.[0] ?? '', 'pct migrate 110 pve2 --restart')
+})
+
+test('a migration that exits 0 and leaves the guest where it was is a failure', () => {
+  const [facts, calls] = [factsOf(edited({}), moved), [] as string[]]
+  const answer = { exit: 0, stdout: '[{"vmid":110,"type":"lxc","node":"pve1"}]', stderr: '' }
+  const commands = {
+    query: () => Promise.resolve(answer),
+    run: (_host: string, words: readonly string[]) => Promise.resolve((calls.push(words.join(' ')), answer)),
+  }
+  const relocation = { ...findGuestEdits(facts, moved)[0]!, live: { ...live, isRunning: false }, restarts: false }
+  return assertRefused(migrateOrRenameGuest(runFor(moved), commands, facts, relocation), 'guest-relocation-timeout', [
+    'wiki',
+    'pve2',
+  ]).then(() => assert.equal(calls, ['pct migrate 110 pve2 --bwlimit 10240']))
+})
+
+test('a deployment does not rename a member of etcd', () => {
+  const members = (first: string) => ({
+    'services/etcd.yaml': { cluster: 'data', network: 'lan', hosts: [first, 'docker', 'pve3'] },
+  })
+  const next = edited({ [wiki]: null, 'guests/docs.yaml': everydayLab[wiki]!, ...members('docs') })
+  return assertRefused(
+    planGuestRelocations(runFor(next), factsOf(edited(members('wiki')), next)),
+    'guest-rename-refused',
+  )
+})
+
+test('a new default storage does not end the replication of a guest that is on the old one', () => {
+  const file =
+    'type: lxc\nvmid: 110\nnode: pve1\naddresses: { public: 192.0.2.110 }\ncreate: {}\nsurvives: { node: 15m }\n'
+  const withStorage = (more: string) =>
+    renderGuestLab({
+      'guests/wiki.yaml': file,
+      'services/hosts.yaml': null,
+      'services/corosync.yaml': 'cluster: guests\nlinks: [public]\n',
+      'services/proxmox.yaml': `version: 9\nstorage:\n  tank: { zfspool: tank, content: [rootdir] }\n${more}`,
+    })
+  const before = withStorage('')
+  return useAndClose(
+    startTestBench(before, 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }),
+    async (bench) => {
+      await expectSuccess(bench.deploy(before, { acceptOutage: ['watchdog'], adopt: true }))
+      const next = withStorage('  big: { dir: /mnt/big, shared: true, content: [rootdir] }\n')
+      assert.match((await bench.deploy(next, { apply: false })).failure?.what ?? '', 'but its disk is on tank')
+    },
+  )
+})
+
+test('a renamed guest keeps its files, and is not created again', () => {
+  const file = 'type: lxc\nvmid: 110\nnode: pve1\nwork: wiki\naddresses: { public: 192.0.2.110 }\ncreate: {}\n'
+  const renamed = renderGuestLab({ 'guests/wiki.yaml': null, 'guests/docs.yaml': file })
+  return useAndClose(
+    startTestBench(renderGuestLab(), 20, renderers, { proxmox: 'clustered', unmade: ['wiki'] }),
+    async (bench) => {
+      await expectSuccess(bench.deploy(renderGuestLab()))
+      const connect: typeof bench.connect = (host, ...rest) => bench.connect(host === 'docs' ? 'wiki' : host, ...rest)
+      await expectSuccess(bench.deploy(renamed, { connect }))
+      assert.match(readFileSync(hostFilePath(bench, 'wiki', 'var/lib/quorate/manifest.json'), 'utf8'), '"host":"docs"')
+      assert.match(readFileSync(hostFilePath(bench, 'wiki', 'etc/hosts'), 'utf8'), /192\.0\.2\.110\s+docs/)
+      assert.is(readFileSync(hostFilePath(bench, 'pve1', 'etc/pve/quorate/guests/110'), 'utf8'), 'made docs\n')
+    },
+  )
+})
+
+test.run()

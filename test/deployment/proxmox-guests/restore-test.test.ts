@@ -1,0 +1,179 @@
+/** A backup is tried beside its guest, and touches nothing of it. */
+import { readdirSync } from 'node:fs'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { backUpGuest } from '../../../scripts/lib/deployment/proxmox-guests/back-up-guest.ts'
+import {
+  runRestoreTest,
+  type RestoreTestRequest,
+} from '../../../scripts/lib/deployment/proxmox-restore-test/restore-test.ts'
+import { renderVariant } from '../../analysis/variant.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { instantClock, testWithFakeCluster, type FakeProxmoxCluster } from '../labs/stand-in-cluster.ts'
+import { assertFailure } from '../../tools/assert-refused.ts'
+
+const { lab, rendering } = await renderVariant()
+const common = 'memory: 512\nonboot: 1\nprotection: 1\nhookscript: local:snippets/hook\nnovel: 1\n'
+const originals = {
+  lxc: `${common}rootfs: tank:subvol-101-disk-0,size=8G\nmp0: /srv/live,mp=/srv\ndev0: /dev/dri\nlxc.mount.entry: /srv srv none bind\nnet0: name=eth0,bridge=vmbr1,ip=10.0.1.53/24\n`,
+  'qemu-server': `${common}scsi0: tank:vm-101-disk-0,size=8G\nscsi1: /dev/sdb,backup=0\nscsi2: tank:vm-200-disk-0,backup=0\nargs: -netdev tap\nhostpci0: 01:00\nserial0: /dev/ttyS0\nnet3: virtio,bridge=vmbr1\nipconfig3: ip=10.0.1.53/24\n`,
+}
+const guestsIn = ({ root }: FakeProxmoxCluster, folder = 'lxc') => readdirSync(`${root}/etc/pve/nodes/pve3/${folder}`)
+
+/** It has moved away from where the lab has it. */
+async function backedUp(cluster: FakeProxmoxCluster, folder = 'lxc', text = originals.lxc): Promise<void> {
+  cluster.write(`etc/pve/nodes/pve3/${folder}/101.conf`, text)
+  cluster.write('etc/pve/jobs.cfg', 'vzdump: nightly\n\tstorage safe\n\tvmid 100,101\n')
+  await backUpGuest(cluster.commands, 'pve1', 101)
+}
+
+function tried({ commands }: FakeProxmoxCluster, more: Partial<RestoreTestRequest> = {}, program = 'true') {
+  const bundle = rendering.hosts['dns1']!
+  const parts = [{ ...bundle.parts[0]!, probe: [{ title: 'it serves', run: [program], exit: [0], withinSeconds: 1 }] }]
+  const target = { ...rendering, hosts: { ...rendering.hosts, dns1: { ...bundle, parts } } }
+  return runRestoreTest(
+    { commands, clock: instantClock(300_000), target, apply: true, token: 'a1', reportProgress: () => {}, ...more },
+    lab.hosts['dns1']!,
+  )
+}
+
+for (const [folder, original] of Object.entries(originals)) {
+  testWithFakeCluster(
+    `${folder}: the newest backup starts with its own disk and nothing else, and is removed`,
+    async (cluster) => {
+      await backedUp(cluster, folder, original)
+      await backedUp(cluster, folder, original)
+      const result = await tried(cluster)
+      assert.equal(result, {
+        guest: 'dns1',
+        backup: 'safe:backup/101-1',
+        passed: ['it boots', 'it serves'],
+        failure: null,
+      })
+      assertContract('restore-test', { format: 1, lab: lab.name, guests: [result] })
+      assert.match(
+        cluster.state()['started']?.['900000000'] ?? '',
+        /^memory: 512\nonboot: 0\nprotection: 0\n\w+: tank:\w+-900000000-disk-0,size=8G\ntags: \S+\n$/,
+      )
+      assert.match((await tried(cluster, {}, 'false')).failure?.what ?? '', 'it serves: false exited with 1')
+      assert.equal(guestsIn(cluster, folder), ['101.conf'])
+      assert.is(cluster.read(`etc/pve/nodes/pve3/${folder}/101.conf`), original)
+    },
+  )
+}
+
+testWithFakeCluster(
+  'nothing is restored without --apply, without memory, or without room for its full size',
+  async (cluster) => {
+    const commands = { ...cluster.commands, run: () => Promise.reject(new Error('something was changed')) }
+    await backedUp(cluster)
+    assert.is((await tried(cluster, { commands, apply: false })).failure, null)
+    await backedUp(cluster, 'lxc', originals.lxc.replace('512', '12000'))
+    assert.match((await tried(cluster, { commands })).failure?.what ?? '', '11.7 GiB of memory')
+    await backedUp(cluster, 'lxc', `${originals.lxc}mp1: tank:subvol-101-disk-1,backup=1,size=50G\n`)
+    assert.match((await tried(cluster, { commands })).failure?.what ?? '', '58.0 GiB on "tank"')
+  },
+)
+
+testWithFakeCluster(
+  "a guest that takes the copy's number meanwhile is not destroyed, nor is an earlier run's copy",
+  async (cluster) => {
+    await backedUp(cluster)
+    const tell = () => cluster.write('etc/pve/nodes/pve3/lxc/900000000.conf', 'tags: quorate-restore-test-other\n')
+    assert.match(
+      (await tried(cluster, { reportProgress: tell })).failure?.what ?? '',
+      'does not have the mark of this run',
+    )
+    assert.match((await tried(cluster)).failure?.next ?? '', 'pct destroy 900000000')
+    assert.equal(guestsIn(cluster), ['101.conf', '900000000.conf'])
+  },
+)
+
+testWithFakeCluster(
+  'a broken backup of a VM is reported with its own error, and leaves no configuration file',
+  async (cluster) => {
+    await backedUp(cluster, 'qemu-server', originals['qemu-server'])
+    const run: FakeProxmoxCluster['commands']['run'] = (host, words) => {
+      if (!words.includes('--archive')) return cluster.commands.run(host, words)
+      cluster.write('etc/pve/nodes/pve3/qemu-server/900000000.conf', 'memory: 128\n')
+      return Promise.resolve({
+        exit: 255,
+        stdout: "disk image 'vm-900000000-disk-0' already exists; short read",
+        stderr: '',
+      })
+    }
+    assert.match((await tried(cluster, { commands: { ...cluster.commands, run } })).failure?.what ?? '', 'short read')
+    assert.equal(guestsIn(cluster, 'qemu-server'), ['101.conf'])
+  },
+)
+
+testWithFakeCluster(
+  'a VM without a guest agent passes by its login prompt, and its probes are listed as skipped',
+  async (cluster) => {
+    await backedUp(cluster, 'qemu-server', originals['qemu-server'])
+    const ask: FakeProxmoxCluster['commands']['query'] = (host, words) =>
+      words[1] === 'agent'
+        ? Promise.resolve({ exit: 255, stdout: '', stderr: 'QEMU guest agent is not running' })
+        : cluster.commands.query(host, words)
+    const withConsole = (text: string) => {
+      cluster.write('bin/socat', `#!/bin/sh\nprintf '${text}'\n`)
+      cluster.write('bin/sleep', '#!/bin/sh\n')
+      return tried(cluster, { commands: { ...cluster.commands, query: ask } })
+    }
+    const result = await withConsole('\r\ndns1 login: ')
+    assert.equal([result.passed, result.skipped, result.failure], [['it boots to a login prompt'], ['it serves'], null])
+    assertContract('restore-test', { format: 1, lab: lab.name, guests: [result] })
+    assert.match((await withConsole('Press Enter for maintenance')).failure?.what ?? '', 'agent is not running')
+  },
+)
+
+testWithFakeCluster("the restored VM's cloud-init drive is deleted by qm, which frees its volume", async (cluster) => {
+  await backedUp(cluster, 'qemu-server', originals['qemu-server'])
+  const conf = 'etc/pve/nodes/pve3/qemu-server/900000000.conf'
+  const sets: string[] = []
+  const run: FakeProxmoxCluster['commands']['run'] = async (host, words) => {
+    if (words[1] === 'set') sets.push(words.join(' '))
+    const answer = await cluster.commands.run(host, words[1] === 'set' ? ['true'] : words)
+    if (words.includes('--archive'))
+      cluster.write(conf, `ide2: tank:vm-900000000-cloudinit,media=cdrom\n${cluster.read(conf)}`)
+    return answer
+  }
+  const { failure } = await tried(cluster, { commands: { ...cluster.commands, run } })
+  assert.equal([failure, sets], [null, ['qm set 900000000 --delete ide2']])
+})
+
+testWithFakeCluster('an unrelated storage that is offline is named, and does not fail the test', async (cluster) => {
+  await backedUp(cluster)
+  const ask: FakeProxmoxCluster['commands']['query'] = async (host, words) => {
+    if (words[2]?.includes('/storage/nas/') === true)
+      return { exit: 255, stdout: '', stderr: "storage 'nas' is not online" }
+    const answer = await cluster.commands.query(host, words)
+    const offline = '[{ "storage": "nas", "content": "backup", "active": 0 },'
+    return words[2]?.endsWith('/storage') === true ? { ...answer, stdout: answer.stdout.replace('[', offline) } : answer
+  }
+  const told: string[] = []
+  const { failure } = await tried(cluster, {
+    commands: { ...cluster.commands, query: ask },
+    reportProgress: (_host, detail) => told.push(detail),
+  })
+  assert.equal([failure, told[0]], [null, 'nas is offline, and may have a newer backup'])
+})
+
+testWithFakeCluster('an offline storage is named if no backup is found', async (cluster) => {
+  await backedUp(cluster)
+  const ask: FakeProxmoxCluster['commands']['query'] = (host, words) =>
+    words[2]?.endsWith('/storage') === true
+      ? Promise.resolve({ exit: 0, stdout: '[{ "storage": "safe", "content": "backup", "active": 0 }]', stderr: '' })
+      : cluster.commands.query(host, words)
+  const { failure } = await tried(cluster, { commands: { ...cluster.commands, query: ask } })
+  assertFailure(failure, 'backup-not-found', ['101', 'safe', 'offline'])
+})
+
+testWithFakeCluster('a copy that could not be isolated is never started', async (cluster) => {
+  await backedUp(cluster)
+  cluster.write('bin/mv', '#!/bin/sh\nrm "$1"\n')
+  assert.match((await tried(cluster)).failure?.what ?? '', 'still has hookscript')
+  assert.equal([cluster.state()['started'], guestsIn(cluster)], [{}, ['101.conf']])
+})
+
+test.run()

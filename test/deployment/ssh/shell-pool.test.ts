@@ -1,0 +1,90 @@
+import { spawn } from 'node:child_process'
+import { Duplex } from 'node:stream'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { createShellPool, type ExecChannel } from '../../../scripts/lib/deployment/ssh/shell-pool.ts'
+
+const started: (() => void)[] = []
+test.after(() => started.forEach((end) => end()))
+
+/** A real shell, as sshd would have begun it. */
+function local(command: string): Promise<ExecChannel> {
+  const child = spawn('/bin/sh', ['-c', command])
+  started.push(() => child.stdin.end())
+  child.stdin.on('error', () => {})
+  const channel = new Duplex({
+    read: () => {},
+    write: (chunk, _encoding, done) => void child.stdin.write(chunk, () => done()),
+  })
+  child.stdout.on('data', (chunk) => channel.push(chunk))
+  child.on('exit', (code) => channel.emit('exit', code))
+  child.on('close', () => channel.destroy())
+  return Promise.resolve(Object.assign(channel, { stderr: child.stderr }))
+}
+
+const say = { name: 'say', text: 'name=host\nsay() { printf "%s\\n" "$1"; }\n' }
+
+function shells() {
+  const run = createShellPool(local, 1000)
+  return (command: string, text: string) => run(command, text, [say])
+}
+
+test('a shell gets each part once, before the first call that needs it, and a new shell gets it again', async () => {
+  const run = createShellPool(local, 1000)
+  const part = (name: string) => ({ name, text: `got="$got ${name}"\n` })
+  const got = async (...names: readonly string[]) => (await run('sh -s', 'echo $got\n', names.map(part))).stdout
+  assert.equal([await got('a'), await got('a', 'b'), await got('b')], ['a\n', 'a b\n', 'a b\n'])
+  await run('sh -s', 'kill -9 $$\n', [])
+  assert.is(await got('b'), 'b\n')
+})
+
+test('one shell carries out call after call, and nothing of one is left for the next', async () => {
+  const tell = shells()
+  const first = await tell('sh -s', 'name=other; cd /; set -e; say "$$ $name"\n')
+  const second = await tell('sh -s', 'say "$$ $name"\n')
+  assert.match(first.stdout, / other\n$/)
+  assert.is(second.stdout, first.stdout.replace('other', 'host'))
+  assert.equal([second.exit, second.stderr], [0, ''])
+})
+
+test('what is asked at the same time goes to shells of its own', async () => {
+  const tell = shells()
+  const [one, two] = await Promise.all([tell('sh -s', 'sleep 0.1; say $$\n'), tell('sh -s', 'say $$\n')])
+  assert.not.equal(one.stdout, two.stdout)
+  const [three, four] = await Promise.all([tell('sh -s', 'say $$\n'), tell('sh -s', 'say $$\n')])
+  assert.equal([three.stdout, four.stdout].toSorted(), [one.stdout, two.stdout].toSorted(), 'and they are used again')
+})
+
+test('a call may end itself with a code and a complaint, and the next one is answered all the same', async () => {
+  const tell = shells()
+  const failed = await tell('sh -s', 'say half; echo "no way" >&2; exit 3\n')
+  assert.equal(failed, { exit: 3, stdout: 'half\n', stderr: 'no way\n' })
+  assert.equal(await tell('sh -s', 'say well\n'), { exit: 0, stdout: 'well\n', stderr: '' })
+})
+
+test('a shell that is killed is not used again', async () => {
+  const tell = shells()
+  const killed = await tell('sh -s', 'say half; kill -9 $$\n')
+  assert.equal([killed.exit, killed.stdout], [137, 'half\n'])
+  assert.is((await tell('sh -s', 'say well\n')).stdout, 'well\n')
+})
+
+test('nor is one that was ended while nobody asked it anything', async () => {
+  const tell = shells()
+  const { stdout: first } = await tell('sh -s', 'say $$\n')
+  process.kill(Number(first), 'SIGKILL')
+  await new Promise((resolve) => setTimeout(resolve, 100))
+  const { exit, stdout } = await tell('sh -s', 'say $$\n')
+  assert.is(exit, 0)
+  assert.not.equal(stdout, first)
+})
+
+test('an answer that is too long is refused', async () => {
+  const error = await shells()('sh -s', 'printf "%02000d" 0\n').then(
+    () => null,
+    (failed: unknown) => failed,
+  )
+  assert.match((error as Error).message, 'it printed more than 1000 bytes')
+})
+
+test.run()

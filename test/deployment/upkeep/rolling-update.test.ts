@@ -1,0 +1,245 @@
+/** Updates come one host at a time, the same on all, and a run that is killed anywhere is finished by the next. */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../../renderers/index.ts'
+import { compareRenderings } from '../../../scripts/lib/bundle/compare.ts'
+import type { UpkeepOutcome } from '../../../scripts/lib/deployment/upkeep/rolling-update.ts'
+import { isInMaintenanceWindow } from '../../../scripts/lib/deployment/upkeep/maintenance-window.ts'
+import { createGitHubClient } from '../../../scripts/lib/review/github/github-api.ts'
+import { fetchTokenLogin } from '../../../scripts/lib/review/github/post-comment.ts'
+import { announceUpkeep } from '../../../scripts/lib/review/github/announce-upkeep.ts'
+import { formatUpkeepOutcome } from '../../../scripts/lib/review/text/upkeep-text.ts'
+import { planRollout } from '../../../scripts/lib/rollout/plan.ts'
+import { renderVariant } from '../../analysis/variant.ts'
+import { assertContract } from '../../contracts/contract.ts'
+import { startFakeGithub } from '../../review/github-stand-in.ts'
+import { upkeepDemoLab, SimulatedKillError, sundayNightMs, createFakeUpkeepHosts } from './upkeep-hosts.ts'
+import { useAndClose } from '../../tools/closing.ts'
+
+const everything = { corosync: '2', 'linux-image-2': '2', tinc: '2' }
+const dayMs = 86_400_000
+/** Of pve3, pve2 and pve1. */
+const states = ({ hosts }: UpkeepOutcome) =>
+  hosts
+    .slice(2)
+    .map(({ state }) => state)
+    .join(' ')
+
+test('without --apply it says what is pending, security first, and writes nothing', async () => {
+  const { run, state } = createFakeUpkeepHosts(everything)
+  state.writesLeft = 0
+  const outcome = await run({ apply: false })
+  assertContract('upkeep', outcome)
+  assert.match(
+    formatUpkeepOutcome(outcome),
+    /^pve3 {2}pending · 3 packages, 1 for security · about \d+ min\n +tinc 1 → 2 \(security\)\n[^]*corosync 3 → 2, needs 2/m,
+  )
+})
+
+test('plan and upkeep agree on what goes with the VPNs of a node', async () => {
+  const { rendering } = await renderVariant({ 'networks.yaml': [[/mtu: 1400/g, 'mtu: 1380']] })
+  const planned = planRollout(
+    upkeepDemoLab.rendering,
+    rendering,
+    compareRenderings(upkeepDemoLab.rendering, rendering),
+    renderers,
+    {
+      last: [],
+    },
+  )
+  const steps =
+    planned.kind === 'rollout' ? planned.rollout.waves.flat().filter(({ service }) => service === 'tinc') : []
+  assert.is(steps.length, 6)
+  const { hosts } = await createFakeUpkeepHosts(everything).run({ apply: false })
+  for (const { writes, interrupts, groups } of steps) {
+    const turn = hosts.find(({ host }) => host === writes[0]?.host)!
+    assert.equal(
+      interrupts.filter((id) => !turn.interrupts.includes(id)),
+      [],
+    )
+    for (const { group, during } of groups)
+      assert.is(turn.groups.find((each) => each.group === group)?.during, during, group)
+  }
+})
+
+test('the router comes last; VPN and votes have calls of their own; a guest with a copy moves there and back', async () => {
+  const { run, state } = createFakeUpkeepHosts(everything)
+  assert.is(states(await run()), 'updated updated updated')
+  const moves = (to: string) => `pct migrate 111 ${to} --restart --bwlimit 10240`
+  assert.equal(state.done.slice(7), [
+    'pve2 restart 2',
+    'pve1 install tinc',
+    'pve1 install corosync',
+    'pve1 install all',
+    moves('pve2'),
+    'pve1 restart 2',
+    moves('pve1'),
+  ])
+})
+
+test('killed before any of its commands, the next run leaves each node restarted once and each guest as it was', async () => {
+  for (let writes = 0; ; writes += 1) {
+    const { run, state, hosts, guests } = createFakeUpkeepHosts(everything)
+    const before = structuredClone(guests)
+    state.writesLeft = writes
+    if (!((await run().catch((error: unknown) => error)) instanceof SimulatedKillError)) return assert.ok(writes > 50)
+    state.writesLeft = Infinity
+    assert.is((await run()).failure, null, `after ${writes}`)
+    assert.equal(guests, before)
+    for (const { has, boot, isPinned, note } of ['pve1', 'pve2', 'pve3'].map((name) => hosts[name]!))
+      assert.equal([has, boot, isPinned, note.includes('turn')], [everything, 1, false, false], `after ${writes}`)
+  }
+})
+
+test('the others get what the first has lived with, after its head start, though the archive has moved on', async () => {
+  const { run, archive, hosts, clock } = createFakeUpkeepHosts({ tinc: '2' })
+  const lab = { ...upkeepDemoLab.lab, upkeep: { headStartHours: 24 } }
+  assert.is(states(await run({ lab, apply: false })), 'pending waiting waiting')
+  assert.is(states(await run({ lab })), 'updated waiting waiting')
+  archive['tinc'] = '3'
+  await clock.sleep(dayMs)
+  assert.is(states(await run({ lab })), 'up-to-date updated updated')
+  assert.equal(hosts['pve1']?.has, { tinc: '2' })
+})
+
+test('a version that does not work stays on one host, until a better one is fetched', async () => {
+  const { run, archive, hosts } = createFakeUpkeepHosts({ tinc: 'bad' })
+  assert.is(states(await run()), 'unfinished pending pending')
+  assert.equal([(await run({ only: ['pve2'] })).exit, hosts['pve2']?.has], [4, {}])
+  archive['tinc'] = '3'
+  assert.is(states(await run({ fresh: true })), 'updated updated updated')
+})
+
+test('a kernel that did not boot leaves the old one pinned, and goes to no other node', async () => {
+  const { run, hosts } = createFakeUpkeepHosts(everything)
+  hosts['pve3']!.boots = false
+  assert.match((await run()).failure?.what ?? '', 'pve3 came back with the kernel 1')
+  assert.is(states(await run()), 'up-to-date refused refused')
+  assert.ok(hosts['pve3']?.isPinned)
+  assert.match(formatUpkeepOutcome(await run({ apply: false })), 'the kernel 2 did not boot: --retry-kernel')
+  hosts['pve3'].boots = true
+  assert.is(states(await run({ retryKernel: true })), 'updated updated updated')
+  assert.equal([hosts['pve3'].kernel, hosts['pve3'].isPinned], ['2', false])
+})
+
+test('a postponed reboot leaves the running kernel and the names of the NICs pinned', async () => {
+  const { run, hosts, state } = createFakeUpkeepHosts(everything)
+  await run({ postponeRestarts: true, only: ['pve3'] })
+  assert.equal([hosts['pve3']?.isPinned, hosts['pve3']?.boot, state.pinnedPorts.length], [true, 0, 1])
+  await run({ only: ['pve3'] })
+  assert.equal([hosts['pve3']?.isPinned, hosts['pve3']?.kernel], [false, '2'])
+})
+
+test('a source that answers 401 stops the round before any host is updated', async () => {
+  const { run, hosts, state } = createFakeUpkeepHosts(everything)
+  const refusal = 'E: Failed to fetch https://example.org/InRelease  401  Unauthorized'
+  hosts['pve1']!.says = { fetch: refusal, pending_now: refusal }
+  for (const apply of [false, true]) {
+    const { failure } = await run({ apply })
+    assert.match(JSON.stringify(failure), /"on pve1 a package source answers 401.*repository: no-subscription/)
+  }
+  assert.equal(state.done, [])
+})
+
+test('a held security update, a kept configuration file and a missing Proxmox source are reported', async () => {
+  const { run, hosts } = createFakeUpkeepHosts({ tinc: '2' })
+  const upgradable = (name: string, suite: string) => `Upgradable ${name}/${suite} 2 all [upgradable from: 1]\n`
+  const pending_kept = `${upgradable('app', 'stable')}${upgradable('openssl', 'stable-security')}Hold openssl`
+  hosts['pve3']!.says = { pending_kept, look: 'conffile /etc/app.conf.dpkg-dist' }
+  hosts['dns1']!.says = { look: 'caveat it has no package source' }
+  const outcome = await run()
+  assertContract('upkeep', outcome)
+  assert.match(
+    formatUpkeepOutcome(outcome),
+    /pve3 +updated, except for 2 packages[^]*\(security\) is held by apt-mark\n +app 1 → 2 is kept back[^]*dpkg kept \/etc\/app\.conf;/,
+  )
+  assert.match(formatUpkeepOutcome(outcome), /dns1 +waiting\n +it has no package source/)
+})
+
+test('an HA guest is not moved while its replication fails', async () => {
+  const { run, state } = createFakeUpkeepHosts(everything)
+  state.jobs.push({ id: '110-0', guest: 110, target: 'pve3', last_sync: 1, fail_count: 2 })
+  assert.match((await run({ only: ['pve1'] })).failure?.what ?? '', /HA guests of pve1 cannot be moved.*110-0/)
+  assert.equal(state.done, [])
+})
+
+test('no node restarts without a way back from its kernel, nor under the run itself', async () => {
+  const { run, hosts } = createFakeUpkeepHosts(everything)
+  hosts['pve3']!.way = 'none'
+  assert.match(formatUpkeepOutcome(await run({ own: ['pve1'] })), '--power-switch-tried')
+  assert.equal([hosts['pve3']?.boot, hosts['pve2']?.boot, hosts['pve1']?.boot], [0, 1, 0])
+  assert.is(states(await run({ powerSwitchTried: true })), 'updated up-to-date updated')
+})
+
+test('moves without a limit, another release, a removed service and a group below its minimum are refused before the first package', async () => {
+  const together = createFakeUpkeepHosts(everything)
+  together.guests[1]!.node = 'pve1'
+  const unlimited = createFakeUpkeepHosts(everything)
+  unlimited.state.bwlimit = ''
+  const cases = [
+    [unlimited, { only: ['pve1'] }, 'at full speed'],
+    [createFakeUpkeepHosts({ 'base-files': '14' }), {}, 'is another release'],
+    [createFakeUpkeepHosts({ tinc: '2', keepalived: 'gone' }), {}, 'apt would remove keepalived'],
+    [createFakeUpkeepHosts(everything), { without: ['pve3'] }, 'corosync would be left with 1'],
+    [together, {}, 'dnsmasq would be left with 0'],
+  ] as const
+  for (const [{ run, state }, more, why] of cases) {
+    assert.match((await run(more)).failure?.what ?? '', why)
+    assert.equal(state.done, [])
+  }
+})
+
+test('with nobody watching: no restart unless the lab says so, and then one node in each window', async () => {
+  const { run, hosts, clock } = createFakeUpkeepHosts(everything)
+  const asked = (restart: 'attended' | 'unattended') =>
+    run({ unattended: true, lab: { ...upkeepDemoLab.lab, upkeep: { window: 'Sun 03:00-05:00', restart } } })
+  assert.equal([states(await asked('attended')), hosts['pve3']?.boot], ['updated updated updated', 0])
+  assert.is(states(await asked('unattended')), 'updated waiting waiting')
+  assert.is(states(await asked('unattended')), 'up-to-date waiting waiting')
+  await clock.sleep(7 * dayMs)
+  assert.is(states(await asked('unattended')), 'up-to-date updated waiting')
+})
+
+test('a window may go past midnight, and past the end of the week', () => {
+  const open = [-4.1, -4, -2.1, -2, 20].map((hours) =>
+    isInMaintenanceWindow('Sat 23:00–01:00', sundayNightMs + hours * 3_600_000),
+  )
+  assert.equal(open, [false, true, true, false, false])
+})
+
+test('a program that no package brings comes in its own order, which --only does not get round', async () => {
+  const { run, state } = createFakeUpkeepHosts({})
+  const programs = [
+    {
+      name: 'program',
+      version: '2',
+      hosts: ['pve1', 'dns2'],
+      ask: ['program'],
+      install: () => ['program', '2'],
+      refusal: () => null,
+    },
+  ]
+  await run({ programs, only: ['dns2'] })
+  await run({ programs })
+  assert.equal(state.done, ['pve1 program 2', 'dns2 program 2'])
+})
+
+test('one issue is open while updates are pending', () =>
+  useAndClose(startFakeGithub('ghs_token'), async (server) => {
+    const github = createGitHubClient(server.url, 'ghs_token')
+    const audience = { github, repository: 'o/r', author: await fetchTokenLogin(github) }
+    const { run } = createFakeUpkeepHosts(everything)
+    for (const [apply, expected] of [
+      [false, 'open'],
+      [false, 'open'],
+      [true, 'closed'],
+    ] as const) {
+      await announceUpkeep(await run({ apply }), null, audience)
+      assert.equal(
+        server.afterMerge.issues.map(({ state }) => state),
+        [expected],
+      )
+    }
+  }))
+
+test.run()

@@ -1,0 +1,190 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { FailureError } from '../../scripts/lib/failure.ts'
+import { collectInitAnswers, type InitOptionValues } from '../../scripts/lib/repository/collect-answers.ts'
+import { defaultLabName } from '../../scripts/lib/repository/lab-name.ts'
+
+const trio = ['pve1=198.51.100.11/24', 'pve2=203.0.113.12/24', 'pve3=192.0.2.13/24']
+const fromOptions = async (given: Partial<InitOptionValues>) =>
+  await collectInitAnswers({ node: trio, ...given }, 'lab', renderers, null)
+
+/** Has a person type these lines; what was asked, reasons included, and what became of it. */
+async function fromPerson(lines: readonly string[], given: Partial<InitOptionValues> = {}) {
+  const asked: string[] = []
+  const typed = [...lines]
+  const ask = async (question: string) => {
+    asked.push(question)
+    return typed.shift() ?? null
+  }
+  return { answers: await collectInitAnswers({ node: [], ...given }, 'lab', renderers, ask), asked, left: typed }
+}
+
+test('with nothing but nodes, all else is as usual; a gateway is the first address of its subnet', async () => {
+  const { nodes, ...rest } = await fromOptions({})
+  assert.equal(rest, {
+    name: 'lab',
+    domain: 'lab.internal',
+    platform: 'proxmox',
+    port: 'eno1',
+    vpn: '10.0.0.0/24',
+    guests: '10.1.0.0/24',
+    recipients: [],
+    witness: null,
+  })
+  assert.equal(
+    nodes.map(({ gateways }) => gateways),
+    [['198.51.100.1'], ['203.0.113.1'], ['192.0.2.1']],
+  )
+})
+
+test('an address that is a subnet by itself comes with any gateway, or beside another address that has one', async () => {
+  const { nodes } = await fromOptions({
+    node: ['one=198.51.100.11/32,198.51.100.1', 'two=203.0.113.12/24,203.0.113.50/32'],
+  })
+  assert.equal(
+    nodes.map(({ gateways }) => gateways),
+    [['198.51.100.1'], ['203.0.113.1']],
+  )
+})
+
+test('a VPN is usual between two nodes or more, in a subnet that they do not stand in', async () => {
+  assert.is((await fromOptions({ node: ['one=198.51.100.11/24'] })).vpn, null)
+  const near = await fromOptions({ node: ['one=10.0.0.11/16', 'two=10.1.0.12/24,10.1.0.254'] })
+  assert.is(near.vpn, '10.2.0.0/24')
+  assert.equal(near.nodes[1]?.gateways, ['10.1.0.254'])
+})
+
+const refused: readonly (readonly [Partial<InitOptionValues>, RegExp])[] = [
+  [{ name: 'My Lab' }, /"My Lab" is not valid here.*--name.*Lower-case letters/],
+  [{ name: 'lab\nplatform: x' }, /line break.*--name/],
+  [{ domain: 'my lab' }, /"my lab" is not valid here.*--domain/],
+  [{ platform: 'promox' }, /"promox" is not one of.*--platform.*did you mean "proxmox"/],
+  [{ port: 'eno 1' }, /"eno 1" is not valid here.*--port/],
+  [{ node: ['198.51.100.11/24'] }, /is not a node.*--node.*NAME=ADDRESS\/PREFIX/],
+  [{ node: ['pve1=198.51.100.11'] }, /no address with its prefix/],
+  [{ node: ['PVE1=198.51.100.11/24'] }, /"PVE1" cannot be the name of a host.*Lower-case/],
+  [{ node: ['../../etc/passwd=198.51.100.11/24'] }, /cannot be the name of a host/],
+  [{ node: ['localhost=198.51.100.11/24'] }, /"localhost" is reserved.*choose another name/],
+  [{ node: [trio[0]!, trio[0]!] }, /two nodes "pve1"/],
+  [{ node: [trio[0]!, 'pve2=198.51.100.11/24'] }, /198\.51\.100\.11.*--node/],
+  [{ node: ['pve1=198.51.100.0/24'] }, /is the address of the subnet/],
+  [{ node: ['pve1=198.51.100.11/24,203.0.113.1'] }, /the gateway 203\.0\.113\.1 is not in a subnet/],
+  [{ node: ['pve1=198.51.100.11/32'] }, /the gateway of 198\.51\.100\.11\/32 is missing.*--node.*after a comma/],
+  [{ vpn: 'yes' }, /"yes" is not a subnet.*--vpn/],
+  [{ vpn: '10.0.0.1/24' }, /an address inside a subnet.*write 10\.0\.0\.0\/24/],
+  [{ vpn: '10.0.0.0/30' }, /no room for 3 nodes/],
+  [{ vpn: '198.51.100.0/24' }, /overlaps/],
+  [{ guests: '10.0.0.0/24' }, /overlaps/],
+  [{ guests: '10.9.0.0/30' }, /no room for 4 addresses.*--guests/],
+  [{ guests: 'fd00::/64' }, /not an IPv4 subnet.*--guests/],
+  [{ guests: '10.9.0.0/24', vpn: 'none' }, /there is none.*--guests/],
+  [{ recipients: 'age1nobody' }, /"age1nobody" is not a public age key/],
+  [{ witness: '198.51.100.99' }, /for an even number of nodes, and there are 3.*--witness/],
+  [{ node: trio.slice(1), witness: 'elsewhere' }, /"elsewhere" is neither a host.*nor a literal address.*--witness/],
+  [{ node: trio.slice(1), witness: '203.0.113.12' }, /is a node of the cluster.*--witness/],
+]
+
+test('what the rules of a lab refuse is refused at once, with the option and the reason', async () => {
+  for (const [given, words] of refused) {
+    try {
+      await fromOptions(given)
+    } catch (error) {
+      assert.instance(error, FailureError, String(error))
+      assert.match((error as FailureError).message, words)
+      assert.is((error as FailureError).exit, 2)
+      continue
+    }
+    assert.unreachable(`${JSON.stringify(given)} was taken`)
+  }
+})
+
+test('a private key that somebody names by mistake is not shown', async () => {
+  const wrong = 'AGE-SECRET-KEY-1POISON'
+  const { asked } = await fromPerson(['', '', '', '', trio[0]!, '', wrong, ''])
+  assert.match(asked.at(-2) ?? '', 'a private key is not a public age key')
+  assert.not.match(asked.join(), 'POISON')
+})
+
+test('a person is asked for everything, and again, with the reason, for what is refused', async () => {
+  const recipient = `age1${'q'.repeat(58)}`
+  const lines = [
+    'Mine',
+    'mine',
+    '',
+    'debian',
+    '',
+    '',
+    'a',
+    'a=192.0.2.1/24',
+    'b=192.0.2.2/24',
+    '',
+    'none',
+    recipient,
+    '192.0.2.3',
+  ]
+  const { answers, asked, left } = await fromPerson(lines)
+  assert.equal(left, [])
+  assert.is(asked.length, lines.length)
+  assert.match(asked[1] ?? '', /^ {2}"Mine" is not valid here.*\n {2}Lower-case letters.*\nname of the lab \[lab\]: $/)
+  assert.match(asked[2] ?? '', '[mine.internal]')
+  assert.match(asked[6] ?? '', 'at least one node')
+  assert.equal(answers, {
+    name: 'mine',
+    domain: 'mine.internal',
+    platform: 'debian',
+    port: 'eno1',
+    nodes: [
+      { name: 'a', addresses: ['192.0.2.1/24'], gateways: [] },
+      { name: 'b', addresses: ['192.0.2.2/24'], gateways: ['192.0.2.1'] },
+    ],
+    vpn: null,
+    guests: null,
+    recipients: [recipient],
+    witness: '192.0.2.3',
+  })
+})
+
+test('a vote from elsewhere is asked for where the nodes are an even number, and no other', async () => {
+  const asksFor = async (nodes: readonly string[]) => {
+    const { asked } = await fromPerson(['', '', '', '', ...nodes, '', '', '', '', '', ''])
+    return asked.at(-2)?.startsWith('address of a machine elsewhere')
+  }
+  assert.equal(await Promise.all([1, 2, 3].map(async (count) => await asksFor(trio.slice(0, count)))), [
+    false,
+    true,
+    false,
+  ])
+})
+
+test('the package repository is asked for last, and has no default', async () => {
+  const lines = ['', '', '', '', trio[0]!, '', '']
+  const chosen = async (...more: readonly string[]) => (await fromPerson([...lines, ...more])).answers.repository
+  assert.equal([await chosen('free', 'no-subscription'), await chosen('')], ['no-subscription', undefined])
+})
+
+test('a person is not asked for what an option says, and for nothing where nodes are named', async () => {
+  const { asked } = await fromPerson(['', '', '', trio[0]!, '', ''], { name: 'mine' })
+  assert.not.match(asked.join(), 'name of the lab')
+  assert.equal((await fromPerson([], { node: trio })).asked, [])
+})
+
+test('where nobody can be asked, or a person leaves, it says which option is missing', async () => {
+  for (const attempt of [() => collectInitAnswers({ node: [] }, 'lab', renderers, null), () => fromPerson(['', ''])]) {
+    try {
+      await attempt()
+    } catch (error) {
+      assert.match((error as FailureError).message, /no node was named.*nothing was written.*--node pve1=/)
+      continue
+    }
+    assert.unreachable()
+  }
+})
+
+test('a lab is called like its folder, as far as a lab may be called so', () => {
+  const names = { '/srv/My Lab_2': 'my-lab-2', '/srv/2026-lab': 'lab', '/': 'lab', '/srv/Ü': 'lab', '/srv/lab-': 'lab' }
+  for (const [folder, name] of Object.entries(names)) assert.is(defaultLabName(folder), name, folder)
+  assert.match(defaultLabName(`/${'a-'.repeat(40)}`), /^[a-z][a-z0-9-]{0,30}[a-z0-9]$/)
+})
+
+test.run()

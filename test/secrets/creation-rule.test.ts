@@ -1,0 +1,45 @@
+/** .sops.yaml as SOPS reads it (getsops.io, config/config.go). */
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { parseSopsCreationRule } from '../../scripts/lib/secrets/creation-rule.ts'
+
+/** For whom `rule` has lab/secrets.yaml encrypted. */
+function recipientsOf(...rule: readonly string[]) {
+  const { recipients, otherKeys, fault } = parseSopsCreationRule(
+    ['creation_rules:', ...rule].join('\n'),
+    'lab/secrets.yaml',
+  )
+  assert.is(fault, null)
+  return [...recipients, ...otherKeys]
+}
+
+test('who stands beside key groups is not encrypted for', () => {
+  const rule = [
+    '  - age: age1beside',
+    '    pgp: A1B2',
+    '    key_groups:',
+    '      - age: [age1a]',
+    '      - age: [age1b]',
+  ]
+  assert.equal(recipientsOf(...rule), ['age1a', 'age1b'])
+  assert.equal(recipientsOf('  - age: age1beside', '    key_groups: []'), ['age1beside'])
+})
+
+test('who is in a group that another one merges is encrypted for, however deep', () => {
+  const merged = ['      - age: [age1a]', '        merge:', '          - age: [age1b]', '            merge:']
+  const deepest = ['              - age: [age1c]', '                pgp: [A1B2]']
+  assert.equal(recipientsOf('  - key_groups:', ...merged, ...deepest), ['age1a', 'age1b', 'age1c', 'pgp'])
+})
+
+test('a member of a list may be several keys', () => {
+  assert.equal(recipientsOf('  - age: ["age1a, age1b", age1c]'), ['age1a', 'age1b', 'age1c'])
+})
+
+test('the first rule counts whose expression fits, as Go reads it', () => {
+  const rules = ['  - path_regex: (?i)LAB/Secrets\\.YAML$', '    age: age1a', '  - age: age1b']
+  assert.equal(recipientsOf(...rules), ['age1a'])
+  const { fault } = parseSopsCreationRule('creation_rules: [{ path_regex: "(?!a)" }]', 'lab/secrets.yaml')
+  assert.is(fault, 'has an expression in "path_regex" that SOPS or quorate cannot read')
+})
+
+test.run()

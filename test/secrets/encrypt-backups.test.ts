@@ -1,0 +1,51 @@
+/** For whom the copies of `quorate keep` are encrypted. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { FailureError } from '../../scripts/lib/failure.ts'
+import { findNodeBackupSopsRule, createAgeEncrypter } from '../../scripts/lib/secrets/encrypt-backups.ts'
+
+const [anna, ben] = [await generateIdentity(), await generateIdentity()]
+const groups = `{ path_regex: 'secrets\\.yaml$', key_groups: [{ age: [${await identityToRecipient(anna)}] }, { age: [${await identityToRecipient(ben)}] }]`
+const repository = mkdtempSync(join(tmpdir(), 'quorate-seal-'))
+mkdirSync(join(repository, 'lab'))
+test.after(() => rmSync(repository, { recursive: true, force: true }))
+
+async function sealed(...rules: readonly string[]): Promise<Uint8Array> {
+  writeFileSync(join(repository, '.sops.yaml'), `creation_rules:\n${rules.map((rule) => `  - ${rule}\n`).join('')}`)
+  return await (
+    await createAgeEncrypter(await findNodeBackupSopsRule(join(repository, 'lab'), repository))
+  )(Buffer.from('a copy'))
+}
+
+/** Whether somebody can open it alone. */
+async function opens(identity: string, copy: Uint8Array): Promise<boolean> {
+  const decrypter = new Decrypter()
+  decrypter.addIdentity(identity)
+  return await decrypter.decrypt(copy, 'text').then(
+    (text) => text === 'a copy',
+    () => false,
+  )
+}
+
+test('where the secrets are read by several people together only, nobody gets a copy to open alone, until a rule says who', async () => {
+  const refusal = await sealed(`${groups} }`).then(
+    () => null,
+    (error: unknown) => error,
+  )
+  if (!(refusal instanceof FailureError)) throw new Error('a copy was made')
+  assert.match(refusal.failure.what, '2 groups of keys together')
+  const written = /write (\{.*\}), and/.exec(refusal.failure.next)?.[1] ?? ''
+  const copy = await sealed(written.replace('age1…,age1…', await identityToRecipient(anna)), `${groups} }`)
+  assert.equal([await opens(anna, copy), await opens(ben, copy)], [true, false])
+})
+
+test('where any one group is enough, each of them opens the copies', async () => {
+  const copy = await sealed(`${groups}, shamir_threshold: 1 }`)
+  assert.equal([await opens(anna, copy), await opens(ben, copy)], [true, true])
+})
+
+test.run()

@@ -1,0 +1,113 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import { benchCellsRenderer } from '../../scripts/lib/bench/cells-renderer.ts'
+import { generateSyntheticLab } from '../../scripts/lib/bench/synthetic-labs.ts'
+import { emptyRendering } from '../../scripts/lib/bundle/render.ts'
+import type { LabSource } from '../../scripts/lib/definition/read-sources.ts'
+import { generateSitePages } from '../../scripts/lib/site/generate-pages.ts'
+import { passedRehearsal } from '../review/rehearsal-reports.ts'
+import { buildSiteInput, planBetween, sizedLab } from './sized-lab.ts'
+
+const example = sizedLab(3, 2)
+
+function pagesOf(sources: readonly LabSource[]): ReadonlyMap<string, string> {
+  return new Map(generateSitePages(buildSiteInput(sources)).map(({ file, text }) => [file, text]))
+}
+
+/** The example lab with other texts in its files. */
+function changed(change: Readonly<Record<string, (text: string) => string>>): readonly LabSource[] {
+  return example.map((source) => ({ ...source, text: (change[source.path] ?? String)(source.text) }))
+}
+
+test('the same lab gives the same bytes, in whatever order its files are read', () => {
+  assert.equal([...pagesOf(example)], [...pagesOf(example.toReversed())])
+})
+
+test('every host, network and service has a page', () => {
+  const pages = pagesOf(example)
+  for (const name of ['host-pve1', 'host-dns2', 'network-services', 'service-custom', 'index', 'search'])
+    assert.ok(pages.has(`${name}.html`), name)
+  assert.is(pages.has('rollout.html'), false)
+})
+
+test('the front page says that failures beside those of nodes are others, and what carries the votes', () => {
+  const words = (pagesOf(example).get('index.html') ?? '').replaceAll(/<[^>]*>|\s+/g, ' ').replaceAll(/ +/g, ' ')
+  assert.match(words, /any one node may fail; \d other failures cause an outage/)
+  assert.match(words, 'cluster carries the votes of corosync')
+})
+
+const hostile = `</script><script>alert(1)</script><a href="javascript:alert(2)" onclick='x'>`
+
+test('no text of the lab becomes markup, wherever it is shown', () => {
+  const pages = pagesOf(
+    changed({
+      'lab.yaml': (text) => text.replace(/^title: .*$/m, `title: ${JSON.stringify(hostile)}`),
+      'networks.yaml': (text) => text.replace(/title: Guests.*$/m, `title: ${JSON.stringify(hostile)}`),
+      'nodes/pve1.yaml': (text) => text.replace(/^title: .*$/m, `title: ${JSON.stringify(hostile)}`),
+      'requirements.yaml': (text) => text.replace('text: The nodes work as one.', `text: ${JSON.stringify(hostile)}`),
+      'services/custom.yaml': (text) =>
+        text.replace('title: packets are forwarded', `title: ${JSON.stringify(hostile)}`),
+      'files/nodes/etc/sysctl.d/60-forwarding.conf': (text) => `# ${hostile}\n${text}`,
+    }),
+  )
+  for (const file of ['index', 'hosts', 'host-pve1', 'networks', 'network-services', 'search'])
+    assert.match(pages.get(`${file}.html`) ?? '', '&lt;/script&gt;&lt;script&gt;alert(1)', file)
+  for (const [file, text] of pages) {
+    assert.is(text.split('<script').length, 2, file)
+    assert.not.match(text, /<[^>]*(javascript:|onclick=)/, file)
+  }
+})
+
+test('where a secret belongs, its name stands', () => {
+  const text = pagesOf(example).get('host-pve1.html') ?? ''
+  assert.match(text, 'auth_pass &lt;secret keepalived.services.password&gt;')
+})
+
+test('a rollout is shown wave by wave, and why there is none', () => {
+  const all = buildSiteInput(example)
+  const found = planBetween(emptyRendering('example'), all.rendering)
+  const page = (shown: typeof found) =>
+    generateSitePages({ ...all, plan: shown }).find(({ file }) => file === 'rollout.html')?.text ?? ''
+  assert.is(found.kind, 'rollout')
+  assert.match(page(found), /<h2>tinc.cluster on .*pve1/)
+  const why = 'too few votes <b>'
+  const refusal = { group: null, service: 'corosync', part: 'corosync', host: 'gone', why, waysOut: ['add one'] }
+  assert.match(page({ kind: 'refused', refusals: [refusal] }), 'too few votes &lt;b&gt;')
+})
+
+test('a rehearsal is drawn in time, and the table below says the same: what was away longer than it may is marked', () => {
+  const [, step] = passedRehearsal.steps
+  assert.ok(step)
+  const measured = [
+    { id: 'tinc.cluster@pve2', seconds: 7.25 },
+    { id: 'corosync@pve2', seconds: 0.4 },
+    { id: 'dnsmasq@<b>', seconds: 1.5 },
+  ]
+  const report = { ...passedRehearsal, steps: [{ ...step, measured }] }
+  const pages = generateSitePages({ ...buildSiteInput(example), rehearsal: report })
+  const text = (pages.find(({ file }) => file === 'rehearsal.html')?.text ?? '').replaceAll(/\s+/g, ' ')
+  const [drawing = '', table = ''] = text.split('</svg>')
+  assert.equal([drawing.split('class="lost"').length - 1, drawing.split('class="fault"').length - 1], [1, 2])
+  assert.match(drawing, /role="img"/)
+  for (const shown of ['7.3 s', '0.4 s', '1.5 s']) assert.match(drawing, `>${shown} `)
+  assert.match(table, 'tinc.cluster@pve2</a> <span class="bad">7.3 s</span>')
+  assert.match(table, 'corosync@pve2</a> <span class="quiet">0.4 s</span>')
+  assert.match(table, 'dnsmasq@&lt;b&gt;')
+  assert.match(table, /5 s at most/)
+  assert.ok(pages.every((page) => page.text.includes('<a href="rehearsal.html"')))
+})
+
+test('a lab of thirty nodes that nobody has seen before has a site, too: no service is known by name', () => {
+  const sources = generateSyntheticLab({ hosts: 30, shape: 'one-vpn', edition: 0 })
+  const pages = generateSitePages(buildSiteInput(sources, [...renderers, benchCellsRenderer]))
+  assert.match(pages.find(({ file }) => file === 'service-cells.html')?.text ?? '', 'needs 2 of 3 votes')
+  assert.is(pages.filter(({ file }) => file.startsWith('host-')).length, 30)
+})
+
+test('the example lab takes less than 2 MB', () => {
+  const size = generateSitePages(buildSiteInput(example)).reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
+  assert.ok(size < 2_000_000, `${size} bytes`)
+})
+
+test.run()

@@ -1,0 +1,127 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { DeployOutcome } from '../../scripts/lib/deployment/outcome.ts'
+import type { RehearsalFault } from '../../scripts/lib/twin/faults/fault.ts'
+import { buildRehearsalReport, type RehearsalObservations } from '../../scripts/lib/twin/build-report.ts'
+import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
+import type { TwinSamples } from '../../scripts/lib/twin/sampling/start-sampling.ts'
+import type { StateAfterFault } from '../../scripts/lib/twin/rollout-with-fault.ts'
+
+const rendering = { lab: 'x', hosts: {} }
+const wiring = { nodes: [], guests: [], visitors: [], segments: [] }
+
+/** The report of one rollout that a fault of a unit struck, and the run after it went through. */
+function found(name: RehearsalFault['name'], exit: number, left: StateAfterFault) {
+  const fault: RehearsalFault = { name, host: 'a', step: 1, phase: 'gated' }
+  const failure =
+    exit === 0
+      ? null
+      : ({
+          code: 'group-unhealthy',
+          what: 'x.service does not start',
+          where: 'a',
+          now: 'as before',
+          next: 'look',
+        } as const)
+  const outcome = { exit, failure } as DeployOutcome
+  const struck = { fault, host: 'a', at: 0, unit: 'x.service' }
+  const times = new Map<number, { from: number; to: number }>()
+  const rolled = { outcome, recovery: { exit: 0 } as DeployOutcome, rollout: null, times, struck, left, missed: null }
+  const round = { rolled: { ...rolled, began: 0, ended: 1000 }, unwell: null, whole: 1500, held: { a: 'new' } }
+  const seen = {
+    attempts: [round],
+    stopReason: null,
+    killed: [],
+    sampled: { series: [], agreementHistories: [] },
+    groups: [],
+    linkShapingErrors: new Map<string, string>(),
+    busy: null,
+  }
+  const seconds = { boot: 1, base: 1, rollout: 1, total: 3 }
+  const request = { wiring, before: rendering, after: rendering, absent: [], base: null, commit: null, faults: [fault] }
+  return buildRehearsalReport(request as unknown as RehearsalRequest, {
+    ...seen,
+    isBare: false,
+    seconds,
+  } satisfies RehearsalObservations)
+}
+
+const alive = { was: 'active', is: 'active' }
+const dead = { was: 'active', is: 'failed' }
+
+test('a refused configuration that was taken back completely is nothing against the rollout, and the report tells how it ended', () => {
+  const { violations, faults } = found('config-refused', 3, { held: { a: 'old' }, unit: alive })
+  assert.equal(violations, [])
+  assert.is(faults[0]?.rollout, 'ended with exit 3: x.service does not start')
+})
+
+test('a unit that died unnoticed is told of', () => {
+  const { violations, faults } = found('unit-dies', 0, { held: { a: 'new' }, unit: dead })
+  assert.equal(violations, [])
+  assert.is(faults[0]?.rollout, 'succeeded, and nothing in it noticed that x.service of a is failed')
+})
+
+const against: readonly (readonly [
+  what: string,
+  name: RehearsalFault['name'],
+  exit: number,
+  left: StateAfterFault,
+  why: string,
+])[] = [
+  [
+    'that leaves files of the change while it says that all is taken back',
+    'unit-dies',
+    3,
+    { held: { a: 'old', b: 'mixed: /etc/x new' }, unit: alive },
+    'b was not taken back completely: mixed: /etc/x new',
+  ],
+  [
+    'that leaves the unit dead by taking back',
+    'unit-dies',
+    3,
+    { held: { a: 'old' }, unit: dead },
+    'everything was taken back, and x.service is failed',
+  ],
+  [
+    'that goes through although the unit refused its configuration',
+    'config-refused',
+    0,
+    { held: { a: 'new' }, unit: alive },
+    'x.service refused its configuration, and the rollout went on all the same',
+  ],
+]
+for (const [what, name, exit, left, why] of against) {
+  test(`a rollout ${what} is found`, () => {
+    assert.equal(found(name, exit, left).violations, [`with ${name} of a at step 1, gated: ${why}`])
+  })
+}
+
+test('a group that fell below its minimum counts, unless that was accepted', () => {
+  const member = { id: 'web@a', host: 'a', votes: 0, needs: [], provides: [], up: [] }
+  const group = { id: 'web', kind: 'pool', minimum: 1, soakSeconds: 0, members: [member], agree: [] } as const
+  const samples = Array.from({ length: 10 }, (_, nth) => ({ at: nth * 1000, well: nth < 3 || nth > 6 }))
+  const rolled = { recovery: null, rollout: null, times: new Map(), struck: null, left: null, missed: null }
+  const outcome = { exit: 0, failure: null } as unknown as DeployOutcome
+  const round = { rolled: { ...rolled, outcome, began: 0, ended: 9000 }, unwell: null, whole: 9000, held: { a: 'new' } }
+  const violationsWith = (acceptOutage: readonly string[]) => {
+    const request = { wiring, before: rendering, after: rendering, absent: [], faults: [], acceptOutage }
+    return buildRehearsalReport(request as unknown as RehearsalRequest, {
+      attempts: [round],
+      stopReason: null,
+      killed: [],
+      sampled: {
+        series: [{ id: 'web@a', kind: 'member', intervalMs: 1000, samples }],
+        agreementHistories: [],
+      } as unknown as TwinSamples,
+      groups: [group],
+      linkShapingErrors: new Map(),
+      busy: null,
+      isBare: false,
+      seconds: { boot: 1, base: 1, rollout: 1, total: 3 },
+    }).violations
+  }
+  assert.equal(violationsWith([]), ['web fell to 0, and needs 1'])
+  assert.equal(violationsWith(['web']), [])
+})
+
+test.run()

@@ -1,0 +1,113 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { renderers } from '../../renderers/index.ts'
+import type { LinkQuality } from '../../renderers/renderer.ts'
+import { renderLab } from '../../scripts/lib/bundle/render.ts'
+import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
+import { textWithPlaceholders } from '../../scripts/lib/bundle/text.ts'
+import { manuallyInstalledServices, withoutServices } from '../../scripts/lib/twin/machines/manual-services.ts'
+import { listRehearsalGaps } from '../../scripts/lib/twin/limitations.ts'
+import { hostsWithBonds, simplifyInterfacesForTwin } from '../../scripts/lib/twin/machines/simplify-interfaces.ts'
+import type { RehearsalRequest } from '../../scripts/lib/twin/request.ts'
+import { withLabValue } from '../renderers/changed.ts'
+import { loadTestLab } from '../renderers/lab-folder.ts'
+
+const why = 'Error: Specified qdisc kind is unknown.'
+
+/** Sentences of a rehearsal whose nodes have these lines; `refused`: nodes whose line the kernel did not slow down. */
+function sentences(
+  lines: Readonly<Record<string, LinkQuality | null>>,
+  refused: readonly string[],
+  bonded: readonly string[] = [],
+): readonly string[] {
+  const nodes = Object.entries(lines).map(([name, line]) => ({ name, cables: [{ line }] }))
+  const request = {
+    wiring: { nodes, visitors: [] },
+    after: { hosts: {} },
+    absent: [],
+    bonded,
+  } as unknown as RehearsalRequest
+  return listRehearsalGaps(
+    request,
+    [],
+    { series: [], agreementHistories: [] },
+    0,
+    false,
+    new Map(refused.map((name) => [name, why])),
+  )
+}
+
+const slow = { latencyMs: 12, lossPercent: 0.5 }
+const far = { latencyMs: 9.5, lossPercent: 0 }
+
+test('lines that are as slow and lossy as the lab says are no limit of a rehearsal', () => {
+  assert.equal(sentences({ a: slow, b: far }, []), [])
+})
+
+test('where the kernel does not do that, it is said with the lab’s figures and the kernel’s words', () => {
+  assert.equal(sentences({ a: slow, b: far }, ['a', 'b']), [
+    `delay and loss of the lines (a 12 ms and 0.5 % lost; b 9.5 ms and 0 % lost; each way): this machine's kernel does not do that (${why})`,
+  ])
+})
+
+test('a line that the lab says nothing of is named', () => {
+  assert.equal(sentences({ a: slow, b: null, c: null }, []), [
+    'delay and loss of the lines of b, c: the lab does not name them ("line:" beside "port:")',
+  ])
+})
+
+test('a bond is one cable on a twin, which is said', async () => {
+  const attachment = ['hosts', 'pve1', 'addresses', 'public']
+  const bond = { ports: ['eno1', 'eno2'], mode: 'active-backup' }
+  const lab = withLabValue(
+    withLabValue(await loadTestLab('example'), [...attachment, 'port'], 'bond0'),
+    [...attachment, 'bond'],
+    bond,
+  )
+  const { rendering } = renderLab(lab, renderers, {})
+  assert.equal(hostsWithBonds(rendering), ['pve1'])
+  assert.equal(sentences({ a: slow }, [], ['pve1']), ['the bonds of pve1: each is a single port on the copies'])
+  const played = simplifyInterfacesForTwin(rendering)
+  const file = played.hosts['pve1']?.parts
+    .flatMap(({ files }) => files)
+    .find(({ path }) => path.endsWith('/interfaces'))
+  const text = textWithPlaceholders(played.contents[file!.content]!)
+  assert.match(text, /iface bond0 inet manual\n\n/)
+  assert.match(text, 'bridge-ports bond0')
+  assert.not.match(text, 'bond-')
+  assert.equal(played.hosts['pve2'], rendering.hosts['pve2'])
+})
+
+test('what a DHCP server outside of the lab gives a host, its copy has by itself', async () => {
+  const attachment = ['hosts', 'pve1', 'addresses', 'public']
+  const [address] = (await loadTestLab('example')).hosts['pve1']!.addresses['public']!.addresses
+  const fixed = withLabValue(
+    withLabValue(await loadTestLab('example'), [...attachment, 'addresses'], [{ ...address! }]),
+    [...attachment, 'gateways'],
+    [],
+  )
+  const lab = withLabValue(fixed, [...attachment, 'byDhcp'], true)
+  const textOf = ({ hosts, contents }: Rendering) => {
+    const files = hosts['pve1']?.parts.flatMap((part) => part.files) ?? []
+    return textWithPlaceholders(contents[files.find(({ path }) => path.endsWith('/interfaces'))!.content]!)
+  }
+  const { rendering } = renderLab(lab, renderers, {})
+  const { rendering: usual } = renderLab(fixed, renderers, {})
+  assert.match(textOf(rendering), /^iface vmbr0 inet dhcp$/m)
+  assert.is(textOf(simplifyInterfacesForTwin(rendering)), textOf(usual))
+})
+
+test('a service whose program a person installs is left out, with its groups, and all others stay', async () => {
+  const { rendering } = renderLab(await loadTestLab('trinity'), renderers, {})
+  assert.equal(manuallyInstalledServices([rendering]), ['k3s'])
+  const { hosts } = withoutServices(rendering, ['k3s'])
+  const groups = Object.values(hosts).flatMap((bundle) => bundle.groups.map(({ id }) => id))
+  assert.ok(groups.includes('etcd') && groups.includes('keepalived.api'))
+  assert.not.ok(groups.some((id) => id.startsWith('k3s')))
+  assert.equal([...new Set(hosts['k1']?.parts.map(({ service }) => service))], ['keepalived'])
+  assert.equal(Object.keys(hosts['k1']?.services ?? {}), ['keepalived'])
+  const { rendering: duo } = renderLab(await loadTestLab('duo'), renderers, {})
+  assert.equal(manuallyInstalledServices([duo]), [], 'corosync runs without what its quorum device needs')
+})
+
+test.run()

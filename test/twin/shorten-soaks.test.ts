@@ -1,0 +1,112 @@
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import type { Clock } from '../../scripts/lib/deployment/clock.ts'
+import type { DeployEvent, StepPhase } from '../../scripts/lib/deployment/event.ts'
+import type { Rollout } from '../../scripts/lib/rollout/rollout.ts'
+import { finishShortenedSoaks } from '../../scripts/lib/twin/rollout-with-fault.ts'
+import { createSoakShortener } from '../../scripts/lib/twin/shorten-soaks.ts'
+
+/** Passes by itself when somebody sleeps. */
+function wallClock(): Clock {
+  let now = 1000
+  const sleep = async (ms: number) => {
+    await Promise.resolve()
+    now += ms
+  }
+  return { now: () => now, sleep, after: () => () => {} }
+}
+
+const step = (id: number, part: string, host: string) => ({
+  id,
+  part,
+  writes: [{ host, changes: [], acts: [{ unit: `${part}.service`, do: 'restart' }] }],
+})
+const steps = [
+  step(1, 'vpn', 'a'),
+  step(2, 'vpn', 'b'),
+  step(3, 'dns', 'b'),
+  step(4, 'vpn', 'c'),
+  step(5, 'net', 'a'),
+  step(6, 'net', 'b'),
+]
+const rollout = { waves: steps.map((each) => [each]) }
+
+function stage(full: number) {
+  const wall = wallClock()
+  const soaks = createSoakShortener(wall, full)
+  soaks.onEvent({ kind: 'planned', rollout, steps: 6 } as unknown as DeployEvent)
+  const tell = (id: number, phase: StepPhase) =>
+    soaks.onEvent({ kind: 'phase', step: id, steps: 6, hosts: [], phase, detail: '', takingBack: false })
+  /** What a soak of 12 s takes on the wall, and by the deployment's clock. */
+  const soak = async (id: number): Promise<readonly [wall: number, deployment: number]> => {
+    const [began, by] = [wall.now(), soaks.clock.now()]
+    tell(id, 'gated')
+    await soaks.clock.sleep(12_000)
+    const took = [wall.now() - began, soaks.clock.now() - by] as const
+    tell(id, 'probed')
+    return took
+  }
+  return { wall, soaks, tell, soak }
+}
+
+test('what a first host has gone through takes an eighth of the time on the others, and as long as ever by the deployment', async () => {
+  const { soaks, soak } = stage(Infinity)
+  assert.equal(await soak(1), [12_000, 12_000])
+  assert.equal(await soak(2), [1500, 12_000])
+  assert.equal(await soak(3), [12_000, 12_000], 'another kind of step')
+  assert.equal(await soak(4), [1500, 12_000])
+  assert.equal(soaks.shortened(), [2, 4])
+})
+
+test('what the rollout ends with is waited for in full on its last host, and not on its first', async () => {
+  const { soaks, soak } = stage(Infinity)
+  assert.equal(await soak(5), [1500, 12_000])
+  assert.equal(await soak(6), [12_000, 12_000])
+  assert.equal(soaks.shortened(), [5])
+})
+
+test('from the step on in which something is to go wrong, all takes as long as on real hosts', async () => {
+  const { soaks, soak } = stage(4)
+  await soak(1)
+  assert.equal(await soak(2), [1500, 12_000])
+  assert.equal(await soak(4), [12_000, 12_000])
+  assert.equal(soaks.shortened(), [2])
+})
+
+test('nothing is shorter while another step is at work, and daemons that are not up yet have their time', async () => {
+  const { soaks, tell, soak, wall } = stage(Infinity)
+  await soak(1)
+  tell(3, 'gated')
+  assert.equal(await soak(2), [12_000, 12_000])
+  tell(3, 'probed')
+  tell(4, 'gated')
+  const began = wall.now()
+  await soaks.clock.sleep(1000)
+  assert.is(wall.now() - began, 1000)
+})
+
+test('once a step has failed the clock is right again, for the hosts take it back by their own', async () => {
+  const { soaks, tell, wall } = stage(Infinity)
+  tell(1, 'gated')
+  tell(1, 'probed')
+  tell(2, 'gated')
+  await soaks.clock.sleep(12_000)
+  assert.is(soaks.clock.now() - wall.now(), 10_500)
+  soaks.onEvent({ kind: 'failed', step: 2, steps: 6, hosts: ['b'], why: '' })
+  assert.is(soaks.clock.now(), wall.now())
+  const began = wall.now()
+  await soaks.clock.sleep(12_000)
+  assert.is(wall.now() - began, 12_000)
+})
+
+test('a rehearsal goes on to kill a node only when the full time of its last shortened step is over', async () => {
+  const planned = { waves: [[{ ...step(1, 'vpn', 'a'), seconds: 18 }]] } as unknown as Rollout
+  const times = new Map([[1, { from: 1000, to: 5000 }]])
+  const wall = wallClock()
+  await finishShortenedSoaks([1], { collectProblems: () => Promise.resolve([]) }, planned, times, (at) =>
+    wall.sleep(at - wall.now()),
+  )
+  assert.equal([times.get(1)?.to, wall.now()], [19_000, 19_000])
+})
+
+test.run()

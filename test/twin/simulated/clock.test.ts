@@ -1,0 +1,88 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { trackBusyProgram } from '../../../scripts/lib/twin/simulated/track-busy.ts'
+import { createSimulatedClock } from '../../../scripts/lib/twin/simulated/clock.ts'
+
+const wall = (ms: number) => new Promise((resolve) => void setTimeout(resolve, ms))
+
+test('while all only wait, time runs as many times faster as it was asked to', async () => {
+  const clock = createSimulatedClock(100)
+  const before = clock.now()
+  await clock.sleep(5000)
+  const passed = clock.now() - before
+  assert.ok(passed >= 5000, String(passed))
+})
+
+test('while something works, time runs as on the wall, and what waits goes on waiting', async () => {
+  const clock = createSimulatedClock(100)
+  let fired = false
+  clock.after(5000, () => (fired = true))
+  const before = clock.now()
+  const first = clock.markBusy()
+  const second = clock.markBusy()
+  await wall(100)
+  first()
+  first()
+  await wall(100)
+  assert.ok(clock.now() - before < 4000, 'two works, one of them ended twice: the other still holds the time')
+  assert.is(fired, false)
+  second()
+  await clock.sleep(5000)
+  assert.is(fired, true)
+})
+
+test('time in which this process is held up counts once, and no deadline passes over it', async () => {
+  const clock = createSimulatedClock(100_000)
+  let fired = false
+  const callOff = clock.after(3_600_000, () => (fired = true))
+  const [before, slept] = [clock.now(), clock.sleep(1000)]
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100)
+  await slept
+  assert.equal([fired, clock.now() < before + 3_600_000], [false, true])
+  callOff()
+})
+
+test('what was called off does not happen', async () => {
+  const clock = createSimulatedClock(100)
+  let fired = false
+  clock.after(100, () => (fired = true))()
+  await clock.sleep(1000)
+  assert.is(fired, false)
+})
+
+test('a program that waits for others does not hold the time, until it goes on or is gone', async () => {
+  const sim = mkdtempSync(join(tmpdir(), 'quorate-waits-'))
+  let works = 0
+  const clock = {
+    ...createSimulatedClock(1),
+    markBusy() {
+      works += 1
+      return () => void (works -= 1)
+    },
+  }
+  const until = async (is: () => boolean) => {
+    while (!is()) await wall(10)
+  }
+  try {
+    const over = trackBusyProgram(clock, sim)
+    assert.is(works, 1)
+    writeFileSync(join(sim, 'waits'), `${process.pid}\n`)
+    await until(() => works === 0)
+    // No process has this number.
+    writeFileSync(join(sim, 'waits'), '4194305\n')
+    await until(() => works === 1)
+    over()
+    assert.is(works, 0)
+  } finally {
+    rmSync(sim, { recursive: true })
+  }
+})
+
+test('a pace that is none is refused', () => {
+  for (const pace of [0, -1, NaN, Infinity]) assert.throws(() => createSimulatedClock(pace), RangeError)
+})
+
+test.run()
