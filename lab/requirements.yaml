@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../lab.schema.json#/$defs/requirements
-# What this lab is for. `quorate check` tests it against each of them.
+# Requirements for this lab. `quorate check` verifies each one.
 - priority: must
   text: The cluster has three nodes.
   check: { nodes: 3 }

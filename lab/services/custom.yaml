@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/custom
-# The user's own files: lab/files/<host or group>/<path on the host>.
+# Your own files. Their content is in lab/files/<host or group>/<path on the host>.
 masquerade:
   title: Guests reach the internet through the node that is the router
   hosts: [nodes]

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/etcd
-# What Kubernetes knows.
+# The datastore for Kubernetes.
 cluster: kubernetes
 network: services
 hosts: [kubernetes]

@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/firewall
 hosts: [all]
 flows:
-  # People manage Proxmox VE from wherever they are.
+  # The Proxmox VE web interface is reachable from anywhere.
   web-interface:
     from: [anywhere]
     to: [nodes]
     tcp: [8006]
-  # Whoever is in the guests' network may look at what is measured, and at the alerts.
+  # Anyone on the guest network can view metrics and alerts.
   dashboards:
     from: [services]
     to: [monitoring]

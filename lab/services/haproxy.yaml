@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/haproxy
-# The one that has the virtual address comes last.
+# List the host that holds the virtual address last.
 hosts: [front2, front1]
 frontends:
   kubernetes:
@@ -21,7 +21,7 @@ backends:
     network: services
     port: 9090
     check: { path: /-/ready }
-    # Each watches by itself: who looks stays with one.
+    # Each Prometheus has its own data, so keep a client on one server.
     balance: source
     servers: { monitor1: {}, monitor2: {} }
 metrics: { network: services }

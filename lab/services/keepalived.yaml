@@ -6,7 +6,7 @@ routers:
     missed: 7
     password: true
     priorities: { pve1: 250, pve2: 230, pve3: 210 }
-  # What comes in for guests comes to one of the two that run HAProxy.
+  # Incoming traffic for guests goes to one of the two HAProxy hosts.
   ingress:
     network: services
     address: ingress

@@ -8,7 +8,7 @@ storage:
 realms:
   people:
     servers: [10.0.1.55, 10.0.1.56]
-    # Its certificate is the lab's own, which the nodes do not know.
+    # The nodes do not trust the LDAP server's private certificate.
     verify: false
     baseDn: ou=people,dc=example,dc=lab
     userAttribute: uid

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/slapd
-# People are looked after on the first, and the other has a copy.
+# Manage users on the first host. The second is a replica.
 hosts: [ldap1, ldap2]
 network: services
 base: dc=example,dc=lab
 readers:
-  # What the realm "people" of proxmox.yaml logs in with.
+  # The bind account of the realm "people" in proxmox.yaml.
   proxmox: proxmox.people.password

@@ -1,3 +1,3 @@
 # yaml-language-server: $schema=../../lab.schema.json#/$defs/sysctl
-# The nodes are the guests' way to the internet.
+# The nodes route the guests' traffic to the internet.
 forwarding: [nodes]

@@ -2,7 +2,7 @@
 id: 8056c2e21c84a027
 subnets: [10.147.17.0/24]
 hosts: [nodes]
-# By the keys of their members.
+# Each user's ZeroTier member IDs.
 users:
   anna: [87c29dbef6]
   ben: [1d71939404]

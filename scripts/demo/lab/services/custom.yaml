@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../../lab.schema.json#/$defs/custom
-# The user's own files: lab/files/<host or group>/<path on the host>.
+# Your own files. Their content is in lab/files/<host or group>/<path on the host>.
 forwarding:
   title: The nodes forward the guests' packets
   hosts: [nodes]

@@ -6,7 +6,7 @@ lease: 48h
 servers:
   dns1:
     ranges: [10.0.1.100-10.0.1.149]
-  # They do not know each other's leases, so each has addresses of its own.
+  # The servers do not share leases, so each has its own range.
   dns2:
     ranges: [10.0.1.150-10.0.1.199]
 reservations:
