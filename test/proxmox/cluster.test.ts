@@ -15,7 +15,7 @@ let user: LabUser
 let nodes: ProxmoxNodes
 
 const cloudImage = 'local:import/debian-13-genericcloud-amd64.qcow2'
-const wiki = `${manualExample('hosts.md', '# lab/guests/wiki.yaml')}survives: { node: 15m }\nbackup: daily\n`
+const wiki = `${manualExample('guests.md', 'lab/guests/wiki.yaml')}survives: { node: 15m }\nbackup: daily\n`
 const app = (memory: string, address: string) =>
   `type: vm\nvmid: 120\nnode: pve3\nmemory: ${memory}\naddresses: { services: ${address} }\ncreate: { storage: images, disk: 4GiB, image: "${cloudImage}" }\n`
 const proxmox = `version: 9
@@ -62,7 +62,7 @@ const inApp = (address: string, command: string) =>
     60,
   )
 
-test('three fresh nodes become a cluster, by the commands of docs/new-lab.md', async () => {
+test('three fresh nodes become a cluster, by the commands of docs/getting-started.md', async () => {
   user = await createLabUser(
     Object.entries(addresses)
       .map(([name, address]) => `--node ${name}=${address}/24`)

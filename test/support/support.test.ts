@@ -1,17 +1,9 @@
 /** The documentation, from its first command to its last, on simulated hosts: what it tells people to type does what it says. */
-import { execFileSync, spawnSync } from 'node:child_process'
-import {
-  appendFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { execFile, execFileSync, spawnSync } from 'node:child_process'
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { requireRendering } from '../../scripts/lib/bundle/load-lab.ts'
@@ -19,26 +11,10 @@ import type { Rendering } from '../../scripts/lib/bundle/rendering.ts'
 import { loadRenderers } from '../../scripts/lib/definition/load-renderers.ts'
 import { startSimulatedLab, type SimulatedLab } from '../../scripts/lib/twin/simulated/lab.ts'
 import { repositoryRoot } from '../house/source-tree.ts'
+import { readPage, testedElsewhere, typedPages } from './manual.ts'
 import { enter, quorate, startAgent, stepsOf, withKeys } from './typing.ts'
 
-/** In the order in which they are typed: each goes on with the lab that the one before has left. */
-const pages = ['new-lab', 'running-lab', 'daily', 'upkeep', 'preview', 'secrets', 'trouble', 'hosts'].map(
-  (page) => `docs/${page}.md`,
-)
-
-/** Commands that other tests run, because they install, need root or take long. */
-const elsewhere: Readonly<Record<string, string>> = {
-  'npm ci': 'test/package/package.test.ts',
-  'npm install': 'test/package/package.test.ts',
-  'npm ci && npm run demo': 'test/demo/demo.test.ts',
-  'npx quorate init ../my-lab': 'test/repository/init-verb.test.ts',
-  'npm cit': 'test/wrapper',
-  'npx quorate rehearse': 'test/twin',
-  'npx quorate demo --lab lab': 'test/demo/own-lab.test.ts',
-}
-
-const read = (page: string) => readFileSync(join(repositoryRoot, page), 'utf8')
-const steps = pages.flatMap((page) => stepsOf(read(page)))
+const steps = typedPages.flatMap((page) => stepsOf(readPage(page)))
 
 /** Everything that the tasks speak of, the node that comes later too. */
 async function wholeLab(folder: string): Promise<Rendering> {
@@ -46,7 +22,7 @@ async function wholeLab(folder: string): Promise<Rendering> {
   const whole = join(folder, 'whole')
   await quorate(['init', whole, '--name', 'my-lab', ...nodes.flatMap((node) => ['--node', node])])
   for (const { task, line } of steps)
-    if (task === '3. Add what you run' && !line.startsWith('npx')) execFileSync('bash', ['-euc', line], { cwd: whole })
+    if (task !== 'Add a node' && line.startsWith('cat ')) execFileSync('bash', ['-euc', line], { cwd: whole })
   const quiet = { note: () => {}, colour: false, warnings: false }
   return await requireRendering(join(whole, 'lab'), repositoryRoot, await loadRenderers(repositoryRoot), quiet)
 }
@@ -54,7 +30,7 @@ async function wholeLab(folder: string): Promise<Rendering> {
 /** What is there before a task. */
 const before: Readonly<Record<string, (lab: SimulatedLab) => void>> = {
   // An installer's own files.
-  '6. Deploy': (lab) => {
+  Deploy: (lab) => {
     for (const [host, address] of [
       ['pve1', '198.51.100.11'],
       ['pve2', '203.0.113.12'],
@@ -69,7 +45,8 @@ const before: Readonly<Record<string, (lab: SimulatedLab) => void>> = {
       )
     }
   },
-  'Somebody edited a host': (lab) => appendFileSync(join(lab.folder('pve2'), 'etc/tinc/cluster/tinc.conf'), '# mine\n'),
+  'A file was edited on a host': (lab) =>
+    appendFileSync(join(lab.folder('pve2'), 'etc/tinc/cluster/tinc.conf'), '# mine\n'),
 }
 
 /** A shell's command; the one for a host's shell is done in its folder. */
@@ -83,64 +60,25 @@ function inShell(line: string, lab: SimulatedLab): void {
   execFileSync('bash', ['-euc', line], { env: { ...process.env, ...who, ...committer }, stdio: 'pipe' })
 }
 
-const written = ['README.md', 'SUPPORT.md', 'SECURITY.md', 'CONTRIBUTING.md', 'CHANGELOG.md']
-const documents = [...written, ...readdirSync(join(repositoryRoot, 'docs')).map((name) => `docs/${name}`)].filter(
-  (path) => path.endsWith('.md'),
-)
-
-test('every page with commands for a shell is typed', () => {
-  // Those that have a test of their own.
-  const known = [...pages, 'docs/add-a-service.md', 'docs/quorum-lost.md']
-  const others = documents.filter((path) => !known.includes(path)).flatMap((path) => stepsOf(read(path)))
-  const unknown = others.filter(({ line }) => elsewhere[line] === undefined)
-  assert.equal(unknown, [])
-  const gone = Object.values(elsewhere).filter((path) => !existsSync(join(repositoryRoot, path)))
-  assert.equal(gone, [])
-})
-
-test('the README has a link to every page', () => {
-  const linked = new Set([...read('README.md').matchAll(/\]\((docs\/[\w-]+\.md)\)/g)].map(([, path]) => path))
-  const missing = documents.filter((path) => path.startsWith('docs/') && !linked.has(path))
-  assert.equal(missing, [])
-})
-
-/** A heading as GitHub names it in links. */
-const anchorOf = (heading: string) =>
-  heading
-    .toLowerCase()
-    .replaceAll(/[^\w\s-]/g, '')
-    .replaceAll(' ', '-')
-
-test('every link leads to a file, and to a heading of it', () => {
-  const broken = documents.flatMap((path) =>
-    [...read(path).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)]+))?\)/g)].flatMap(([link, to = '', anchor]) => {
-      const target = to === '' ? path : join(dirname(path), to)
-      if (!existsSync(join(repositoryRoot, target))) return [`${path}: ${link}`]
-      if (anchor === undefined) return []
-      const headings = [...read(target).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => anchorOf(heading))
-      return headings.includes(anchor) ? [] : [`${path}: ${link}`]
-    }),
-  )
-  assert.equal(broken, [])
-})
-
-test('every verb and option that a sentence or table names is one', async () => {
-  const helps = new Map<string, string>()
-  const wrong: string[] = []
-  for (const path of documents) {
-    for (const [code, , words = ''] of read(path).matchAll(/`([^`\n]*\| )?npx quorate ([a-z][^`]*)`/g)) {
-      const [verb = '', next = ''] = words.split(' ')
-      const name = verb === 'secrets' ? `${verb} ${next}` : verb
-      if (!helps.has(name)) helps.set(name, (await quorate([...name.split(' '), '--help'])).said)
-      const help = helps.get(name) ?? ''
-      const options = words.match(/--[a-z-]+/g) ?? []
-      if (!help.startsWith(`Usage: quorate ${name} `) || options.some((option) => !help.includes(option)))
-        wrong.push(`${path}: ${code}`)
-    }
-  }
-  assert.ok(helps.size > 5, 'the rule finds what it is for')
-  assert.equal(wrong, [])
-})
+/** Runs the manual's "ssh -J" with OpenSSH. Every name resolves to loopback, except the guest, which the simulated node connects to. */
+async function logInThroughNode(line: string, folder: string, lab: SimulatedLab, { hosts }: Rendering): Promise<void> {
+  const [, nodeAddress = '', guestAddress = ''] = /^ssh -J root@(\S+) root@(\S+)$/.exec(line) ?? []
+  const node = Object.values(hosts).find(({ way }) => way.addresses.includes(nodeAddress))
+  assert.ok(node, `no node has the address in: ${line}`)
+  const config = join(folder, 'ssh_config')
+  const lines = [
+    `Host ${nodeAddress}`,
+    `Port ${lab.node(node.host).port}`,
+    `Host * !${guestAddress}`,
+    'HostName 127.0.0.1',
+    'Host *',
+    'BatchMode yes',
+    'StrictHostKeyChecking no',
+    'UserKnownHostsFile /dev/null',
+  ]
+  writeFileSync(config, `${lines.join('\n')}\n`)
+  await promisify(execFile)('ssh', ['-F', config, '-n', ...line.split(' ').slice(1), 'true'], { timeout: 60_000 })
+}
 
 const name = 'every command of the documentation ends as it says'
 const hasAgent = spawnSync('/bin/sh', ['-c', 'command -v ssh-agent && command -v ssh-add']).status === 0
@@ -159,10 +97,11 @@ const typed = async () => {
     for (const step of steps) {
       if (step.task !== task) before[step.task]?.(lab)
       task = step.task
-      if (elsewhere[step.line] !== undefined) continue
+      if (testedElsewhere[step.line] !== undefined) continue
       const line = withKeys(step.line, lab, rendering)
       const [, words] = /^npx quorate (.*)$/.exec(line) ?? []
-      if (words === undefined) inShell(line, lab)
+      if (line.startsWith('ssh -J ')) await logInThroughNode(line, folder, lab, rendering)
+      else if (words === undefined) inShell(line, lab)
       else {
         const { exit, said } = await quorate(words.split(' '))
         assert.is(exit, step.exit, `${task}: ${line}\n${said}`)

@@ -92,10 +92,10 @@ export async function createLabUser(init: string | null): Promise<LabUser> {
   }
 }
 
-/** Returns the first YAML block on a page of the manual that begins with `firstLine`. */
-export function manualExample(page: string, firstLine: string): string {
-  const blocks = readFileSync(join(repositoryRoot, 'docs', page), 'utf8').split(/^```(?:yaml)?\n/m)
-  const block = blocks.find((text) => text.startsWith(`${firstLine}\n`))
-  assert.ok(block, `docs/${page} has no example "${firstLine}"`)
+/** The content that a page of the manual writes to this path with a here-document. */
+export function manualExample(page: string, path: string): string {
+  const [, rest] = readFileSync(join(repositoryRoot, 'docs', page), 'utf8').split(`cat >${path} <<'END'\n`)
+  const block = rest?.split(/^END$/m)[0]
+  assert.ok(block, `docs/${page} does not write ${path}`)
   return block
 }

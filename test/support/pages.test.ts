@@ -1,0 +1,83 @@
+/** Checks the manual without hosts: links, command names, options and length. */
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { test } from 'uvu'
+import * as assert from 'uvu/assert'
+import { repositoryRoot } from '../house/source-tree.ts'
+import { documents, readPage, testedElsewhere, typedPages } from './manual.ts'
+import { quorate, stepsOf } from './typing.ts'
+
+test('every page with commands for a shell is typed', () => {
+  // Those that have a test of their own.
+  const known = [...typedPages, 'docs/add-a-service.md', 'docs/quorum-lost.md']
+  const others = documents.filter((path) => !known.includes(path)).flatMap((path) => stepsOf(readPage(path)))
+  const unknown = others.filter(({ line }) => testedElsewhere[line] === undefined)
+  assert.equal(unknown, [])
+  const gone = Object.values(testedElsewhere).filter((path) => !existsSync(join(repositoryRoot, path)))
+  assert.equal(gone, [])
+})
+
+test('the README has a link to every page', () => {
+  const linked = new Set([...readPage('README.md').matchAll(/\]\((docs\/[\w-]+\.md)\)/g)].map(([, path]) => path))
+  const missing = documents.filter((path) => path.startsWith('docs/') && !linked.has(path))
+  assert.equal(missing, [])
+})
+
+/** A heading as GitHub names it in links. */
+const anchorOf = (heading: string) =>
+  heading
+    .toLowerCase()
+    .replaceAll(/[^\w\s-]/g, '')
+    .replaceAll(' ', '-')
+
+test('every link leads to a file, and to a heading of it', () => {
+  const broken = documents.flatMap((path) =>
+    [...readPage(path).matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)]+))?\)/g)].flatMap(([link, to = '', anchor]) => {
+      const target = to === '' ? path : join(dirname(path), to)
+      if (!existsSync(join(repositoryRoot, target))) return [`${path}: ${link}`]
+      if (anchor === undefined) return []
+      const headings = [...readPage(target).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => anchorOf(heading))
+      return headings.includes(anchor) ? [] : [`${path}: ${link}`]
+    }),
+  )
+  assert.equal(broken, [])
+})
+
+test('every verb and option that a sentence or table names is one', async () => {
+  const helps = new Map<string, string>()
+  const wrong: string[] = []
+  for (const path of documents) {
+    for (const [code, , words = ''] of readPage(path).matchAll(/`([^`\n]*\| )?npx quorate ([a-z][^`]*)`/g)) {
+      const [verb = '', next = ''] = words.split(' ')
+      const name = verb === 'secrets' ? `${verb} ${next}` : verb
+      if (!helps.has(name)) helps.set(name, (await quorate([...name.split(' '), '--help'])).said)
+      const help = helps.get(name) ?? ''
+      const options = words.match(/--[a-z-]+/g) ?? []
+      if (!help.startsWith(`Usage: quorate ${name} `) || options.some((option) => !help.includes(option)))
+        wrong.push(`${path}: ${code}`)
+    }
+  }
+  assert.ok(helps.size > 5, 'the rule finds what it is for')
+  assert.equal(wrong, [])
+})
+
+test('docs/commands.md lists every command, and marks those that have --apply', async () => {
+  const listed = [...readPage('docs/commands.md').matchAll(/^- `([a-z-]+)`(\\\*)?:/gm)]
+  const { said } = await quorate(['--help'])
+  const commands = [...said.matchAll(/^ {2}([a-z][a-z-]+) /gm)].map(([, name = '']) => name)
+  assert.equal(listed.map(([, name = '']) => name).toSorted(), commands.filter((name) => name !== 'help').toSorted())
+  for (const [, name = '', mark] of listed)
+    assert.is(/^ +--apply /m.test((await quorate([name, '--help'])).said), mark !== undefined, name)
+})
+
+test('the manual has fewer than 15,000 words', () => {
+  const excluded = /services|decisions|add-a-service|CONTRIBUTING|CHANGELOG/
+  const text = documents
+    .filter((path) => !excluded.test(path))
+    .map(readPage)
+    .join(' ')
+  const words = text.trim().split(/\s+/).length
+  assert.ok(words < 15_000, `${words} words`)
+})
+
+test.run()
