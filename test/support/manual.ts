@@ -6,7 +6,11 @@ import { repositoryRoot } from '../house/source-tree.ts'
 export const readPage = (path: string) => readFileSync(join(repositoryRoot, path), 'utf8')
 
 export const documents = [
-  ...['README.md', 'SUPPORT.md', 'SECURITY.md', 'CONTRIBUTING.md', 'CHANGELOG.md'],
+  'README.md',
+  'SUPPORT.md',
+  'SECURITY.md',
+  'CONTRIBUTING.md',
+  'CHANGELOG.md',
   ...readdirSync(join(repositoryRoot, 'docs')).map((name) => `docs/${name}`),
 ].filter((path) => path.endsWith('.md'))
 
