@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -21,7 +21,7 @@ function outcomeOf(
   program('kube-apiserver', 'true')
   program(
     'npm',
-    `echo "npm $*"\ncase "$*" in\n*test:static*) ${npmStatic} ;;\n*test*) ${npmTest} ;;\nci*) ${npmCi} ;;\nesac`,
+    `echo "npm $*"\ncase "$*" in\n"--silent test "*) (${npmStatic}) && { ${npmTest}; } ;;\n*test*) ${npmTest} ;;\nci*) ${npmCi} ;;\nesac`,
   )
   const { status, stdout } = spawnSync('bash', [join(repositoryRoot, '.ci/run'), ...words], {
     env: { PATH: `${folder}:${process.env['PATH']}` },
@@ -40,8 +40,13 @@ test('the whole suite runs, none of it skipped, and the counts come last', () =>
   assert.is(exit, 0)
   assert.is(last, '7 passed, 0 failed, 0 skipped')
   assert.match(out, 'npm ci')
-  assert.match(out, /run test:static\n[\s\S]*run test:all -- --bare --no-skips/)
-  assert.match(out, /\ninstallation \d+ s, static checks \d+ s, tests \d+ s\n7 passed/)
+  assert.match(out, 'npm --silent test -- --bare --no-skips\n')
+  assert.match(out, /\ninstallation \d+ s, checks and tests \d+ s\n7 passed/)
+})
+
+test('npm test runs the static checks first, and passes its arguments to the tests', () => {
+  const { scripts } = JSON.parse(readFileSync(join(top, 'package.json'), 'utf8')) as { scripts: { test: string } }
+  assert.match(scripts.test, /test:static && .*test:all --$/)
 })
 
 test('with a part it is that of all tests there are', () => {
