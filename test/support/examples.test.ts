@@ -7,7 +7,7 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { parse, stringify } from 'yaml'
 import { repositoryRoot } from '../house/source-tree.ts'
-import { merged, type LabFiles } from '../keys/lab-files.ts'
+import { applyMergePatch, type LabValues } from '../keys/lab-files.ts'
 import { documents, readPage } from './manual.ts'
 import { quorate } from './typing.ts'
 
@@ -36,9 +36,9 @@ function applyExamples(page: string, only = /./): void {
 }
 
 function mergeInto(path: string, text: string): void {
-  const old = existsSync(path) ? ({ [path]: parse(readFileSync(path, 'utf8')) as unknown } as LabFiles) : {}
+  const old = existsSync(path) ? ({ [path]: parse(readFileSync(path, 'utf8')) as unknown } as LabValues) : {}
   mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, stringify(merged(old, { [path]: parse(text) as unknown } as LabFiles)[path]))
+  writeFileSync(path, stringify(applyMergePatch(old, { [path]: parse(text) as unknown } as LabValues)[path]))
 }
 
 test.before(async () => {
