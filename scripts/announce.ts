@@ -67,7 +67,7 @@ async function reportDeployment(
   log: (line: string) => void,
 ): Promise<string> {
   if (options.outcome === undefined)
-    throw usageError('nothing says what to report', 'add --outcome FILE or --drift FILE')
+    throw usageError('no file to report on was given', 'add --outcome FILE or --drift FILE')
   const outcome = await readOutcome(options.outcome, terminal)
   const commit = outcome?.commit ?? parseCommitHash(options.commit)
   const result = { outcome, commit, exit: options.exit ?? null }
@@ -83,7 +83,7 @@ async function reportDrift(
   log: (line: string) => void,
 ): Promise<string> {
   if (options.outcome !== undefined)
-    throw usageError('--outcome and --drift cannot be used together', 'use one of the two')
+    throw usageError('--outcome and --drift cannot be used together', 'use only one of them')
   const document = await readDocument<DriftDocument>(file, 'drift')
   const { run } = workflowContext(options, environment)
   if (!options.dryRun) log(await announceDrift(document, run, await resolveReportTarget(options, environment)))
@@ -97,7 +97,7 @@ async function reportUpkeep(
   log: (line: string) => void,
 ): Promise<string> {
   if ((options.outcome ?? options.drift) !== undefined)
-    throw usageError('--upkeep cannot be used with --outcome or --drift', 'use one of them')
+    throw usageError('--upkeep cannot be used with --outcome or --drift', 'use only one of them')
   const outcome = await readDocument<UpkeepOutcome>(file, 'upkeep')
   const { run } = workflowContext(options, environment)
   if (!options.dryRun) log(await announceUpkeep(outcome, run, await resolveReportTarget(options, environment)))
@@ -113,14 +113,14 @@ async function readOutcome(file: string, terminal: Terminal): Promise<DeployOutc
     return await readDocument<DeployOutcome>(file, 'outcome')
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    terminal.note(`there is no outcome: ${error.failure.what}\n`)
+    terminal.note(`the deployment left no usable outcome file: ${error.failure.what}\n`)
     return null
   }
 }
 
 async function readDocument<Document>(file: string, name: DocumentSchemaName): Promise<Document> {
   const failure = (what: string) => {
-    const next = 'the log of the run that wrote it says why'
+    const next = 'check the log of the run that wrote the file'
     return new FailureError(
       {
         code: 'malformed-document',
@@ -133,13 +133,13 @@ async function readDocument<Document>(file: string, name: DocumentSchemaName): P
     )
   }
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    throw failure(`it cannot be read: ${error instanceof Error ? error.message : ''}`)
+    throw failure(`the file cannot be read: ${error instanceof Error ? error.message : ''}`)
   })
   let document: unknown
   try {
     document = JSON.parse(text)
   } catch {
-    throw failure(text === '' ? 'it is empty' : 'it is not JSON')
+    throw failure(text === '' ? 'the file is empty' : 'the file is not valid JSON')
   }
   const violation = findSchemaViolation(name, document)
   if (violation !== null) throw failure(violation)
@@ -161,8 +161,8 @@ async function resolveReportTarget(
   const repository = options.repository ?? environment['GITHUB_REPOSITORY'] ?? ''
   if (!isRepositoryName(repository)) {
     throw usageError(
-      `${JSON.stringify(repository)} is not a repository`,
-      'add --repository OWNER/NAME, or run it in a workflow',
+      `${JSON.stringify(repository)} is not a valid repository name`,
+      'add --repository OWNER/NAME, or run this command in a workflow',
     )
   }
   const url = environment['GITHUB_API_URL'] ?? 'https://api.github.com'
@@ -174,7 +174,10 @@ async function resolveReportTarget(
 function parseCommitHash(hash: string | undefined): string | null {
   if (hash === undefined || hash === '') return null
   if (/^[0-9a-f]{40,64}$/.test(hash)) return hash
-  throw usageError(`--commit ${JSON.stringify(hash)} is not a full hash`, 'give all of its characters')
+  throw usageError(
+    `--commit ${JSON.stringify(hash)} is not a full commit hash`,
+    'use the full hash, as printed by "git rev-parse HEAD"',
+  )
 }
 
 function usageError(what: string, next: string): FailureError {

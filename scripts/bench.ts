@@ -39,9 +39,9 @@ export async function bench(options: BenchOptions, terminal: Terminal): Promise<
     terminal.out(options.json ? formatJson(rollouts) : formatRolloutBenchTable(rollouts, terminal.columns))
     return 0
   }
-  note('size and start-up\n')
+  note('measuring size and startup time\n')
   const size = await measureInstallFootprint(runs)
-  note('preview: check, render both sides, compare, diff, plan\n')
+  note('measuring the preview: check, render both revisions, compare, diff, plan\n')
   const preview = await benchmarkPreviews(runs)
   const hostsReached = sshdPath === null ? null : await benchmarkDeployments(hosts, runs, delay, note)
   const carriers = await measureVpnThroughput()
@@ -56,9 +56,11 @@ export async function bench(options: BenchOptions, terminal: Terminal): Promise<
     hostsReached,
     ...(carriers === null ? {} : { userSpaceCarriers: carriers }),
     notMeasured: [
-      ...(carriers === null ? ['the carriers: it takes namespaces, tinc, wireguard-tools and wireguard-go'] : []),
-      ...(sshdPath === null ? ['everything on hosts: there is no sshd here (apt-get install openssh-server)'] : []),
-      ...(without === null ? [] : [`the same files by Ansible: ${without}`]),
+      ...(carriers === null ? ['VPN throughput, which needs namespaces, tinc, wireguard-tools and wireguard-go'] : []),
+      ...(sshdPath === null
+        ? ['deployments to hosts, because sshd is not installed (apt-get install openssh-server)']
+        : []),
+      ...(without === null ? [] : [`the comparison with Ansible: ${without}`]),
     ],
   }
   terminal.out(options.json ? formatJson(report) : formatBenchReport(report, terminal.columns))
@@ -69,16 +71,16 @@ export async function bench(options: BenchOptions, terminal: Terminal): Promise<
 async function compareRolloutsWithAnsible(
   note: (text: string) => void,
 ): Promise<{ readonly rollouts: readonly RolloutEstimate[]; readonly without: string | null }> {
-  note('rollouts of the example lab\n')
+  note('planning rollouts of the example lab\n')
   const planned = await planBenchmarkRollouts()
   const quorateOnly = planned.map(({ name, hosts, steps, waves, seconds }) => ({ name, hosts, steps, waves, seconds }))
   const version = await ansibleVersion()
   if (version === null)
-    return { rollouts: quorateOnly, without: 'it is not installed here (apt-get install ansible-core)' }
-  if (sshdPath === null) return { rollouts: quorateOnly, without: 'there is no sshd here' }
+    return { rollouts: quorateOnly, without: 'Ansible is not installed (apt-get install ansible-core)' }
+  if (sshdPath === null) return { rollouts: quorateOnly, without: 'sshd is not installed' }
   const rollouts: RolloutEstimate[] = []
   for (const { workloads, ...figures } of planned) {
-    note(`the same files and units by Ansible ${version}: ${figures.name}\n`)
+    note(`deploying the same files and units with Ansible ${version}: ${figures.name}\n`)
     try {
       rollouts.push({ ...figures, ansibleSeconds: await measureAnsibleSeconds(workloads) })
     } catch (error) {
@@ -104,10 +106,10 @@ function parseIntegerOption(option: string, text: string, min: number, max: numb
   throw new FailureError(
     {
       code: 'usage',
-      what: `${option} ${JSON.stringify(text)} is not a whole number from ${min} to ${max}`,
+      what: `${option} ${JSON.stringify(text)} is not an integer from ${min} to ${max}`,
       where: option,
       now: 'nothing was measured',
-      next: `give a number, for example ${option} ${Math.max(min, 3)}`,
+      next: `use a number in that range, for example ${option} ${Math.max(min, 3)}`,
     },
     2,
   )

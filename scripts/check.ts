@@ -114,7 +114,7 @@ function formatText(definition: LabDefinition, colour: boolean): string {
   const { lab, files } = definition
   if (lab === null) return report
   const summary = `lab ${lab.name}: ${summarizeLab(lab)} in ${pluralize(files, 'file')}`
-  return report === '' ? `${summary}; no problems\n` : `${report}${summary}; nothing has to be fixed\n`
+  return report === '' ? `${summary}; no problems\n` : `${report}${summary}; no errors\n`
 }
 
 function summarizeLab(lab: Lab): string {

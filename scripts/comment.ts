@@ -66,7 +66,9 @@ export async function comment(
   const github = createGitHubClient(url, environment['GITHUB_TOKEN'] ?? '')
   const pullRequest = await findPullRequest(options.pullRequest, event, repository, github)
   if (pullRequest === null) {
-    terminal.note('no open pull request has this commit as its latest: the run of a later push makes its own review\n')
+    terminal.note(
+      'no comment was posted, because this commit is not the head of an open pull request; a later push gets its own review\n',
+    )
     if (options.json) terminal.out(formatJson({ action: 'none', number: null, url: null, body: null }))
     return 0
   }
@@ -131,7 +133,7 @@ function formatJson(content: CommentResult): string {
 function describePostedComment({ action, url, author }: PostedComment, expected: string): string {
   const authorHint =
     action === 'created' && author !== null && author !== expected
-      ? `; it is by ${author}, not by ${expected}: add --author ${author}, or every run writes a new one`
+      ? `; its author is ${author}, not ${expected}, so add --author ${author} or every run will post a new comment`
       : ''
   return `the comment ${action === 'unchanged' ? 'is unchanged' : `was ${action}`}${url === null ? '' : `: ${url}`}${authorHint}`
 }
@@ -148,7 +150,7 @@ async function findPullRequest(
   }
   if (event.pullRequest !== null) return event.pullRequest
   if (event.triggeringRun !== null) return await findPullRequestForRun(event.triggeringRun, repository, github)
-  throw usageError('nothing says which pull request this is about')
+  throw usageError('no pull request was specified')
 }
 
 async function readEvent(path: string | undefined): Promise<WorkflowEvent> {
@@ -158,10 +160,10 @@ async function readEvent(path: string | undefined): Promise<WorkflowEvent> {
   } catch (error) {
     const failure: Failure = {
       code: 'file-unreadable',
-      what: `the event of the workflow cannot be read: ${error instanceof Error ? error.message : ''}`,
+      what: `the workflow's event file cannot be read: ${error instanceof Error ? error.message : ''}`,
       where: path,
       now: 'nothing was sent',
-      next: 'run it in a workflow, or add --repository and --pull-request without GITHUB_EVENT_PATH',
+      next: 'run this command in a workflow, or unset GITHUB_EVENT_PATH and add --repository and --pull-request',
     }
     throw new FailureError(failure, 4, { cause: error })
   }
@@ -170,16 +172,16 @@ async function readEvent(path: string | undefined): Promise<WorkflowEvent> {
 function requireRepository(name: string | null): string {
   if (name !== null && isRepositoryName(name)) return name
   throw usageError(
-    name === null ? 'nothing says which repository this is about' : `${JSON.stringify(name)} is not a repository`,
+    name === null ? 'no repository was specified' : `${JSON.stringify(name)} is not a valid repository name`,
   )
 }
 
 function validateArtifactUrl(url: string | null): string | null {
   if (url === null || isSafeLinkUrl(url)) return url
-  throw usageError(`--artifact ${JSON.stringify(url)} is not an https address`)
+  throw usageError(`--artifact ${JSON.stringify(url)} is not an https URL`)
 }
 
 function usageError(what: string): FailureError {
-  const next = 'add --repository OWNER/NAME --pull-request NUMBER, or run it in a workflow for pull requests'
+  const next = 'add --repository OWNER/NAME --pull-request NUMBER, or run this command in a pull request workflow'
   return new FailureError({ code: 'usage', what, where: 'comment', now: 'nothing was sent', next }, 2)
 }

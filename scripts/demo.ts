@@ -30,12 +30,15 @@ export async function demo(options: DemoOptions, terminal: Terminal): Promise<Ex
   }
   const scene = { folder, lab, print, columns: terminal.columns }
   const outcomes = userLab === null ? await runExampleDemo(scene) : await runUserLabDemo(scene, userLab)
-  const displayPath = (name: string) => join(relative(process.cwd(), folder) || '.', name)
-  print(
-    `\nLook around: bundles in ${displayPath('bundles')}, the plan in ${displayPath('plan.json')}, this report in ${displayPath('report.txt')},\n`,
-  )
-  print(`the simulated hosts' files in ${displayPath('hosts')}. The lab that was used is in ${displayPath('lab')}.\n`)
+  print(`\nResults in ${relative(process.cwd(), folder) || '.'}:\n${folderContents}`)
   await writeFile(join(folder, 'report.txt'), report)
   if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep({ format: 1, folder, outcomes }), null, 2)}\n`)
   return outcomes.asTold ? 0 : 4
 }
+
+const folderContents = `   report.txt  this report
+   plan.json   the rollout of the change
+   bundles/    the rendered files
+   hosts/      the simulated hosts' files
+   lab/        the lab that was deployed
+`

@@ -111,8 +111,8 @@ export async function deploy(
 
 function describeHold(hold: HoldDecision): string {
   if (hold.kind === 'free') return ''
-  if (hold.kind === 'held') return `with --apply it would not start: ${hold.outcome.failure?.what}\n`
-  return `this commit changes what failed in the deployment of ${hold.commit.slice(0, 7)}, which was taken back: ${abbreviateFileList(hold.files)}\n`
+  if (hold.kind === 'held') return `with --apply, this deployment would be refused: ${hold.outcome.failure?.what}\n`
+  return `the deployment of ${hold.commit.slice(0, 7)} was rolled back, and this commit changes what failed: ${abbreviateFileList(hold.files)}\n`
 }
 
 /** The jump hosts of guests, plus the hosts that this process runs on or is routed through. */

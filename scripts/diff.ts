@@ -55,7 +55,7 @@ function renderDiagram(marks: TopologyDiff): string {
   const text = labMermaidDiagram(marks)
   if (text !== null) return text
   const what = `${marks.hosts.length} hosts are too many for a diagram`
-  const next = 'use "quorate site", which draws labs of any size, or leave --format mermaid out'
+  const next = 'omit --format mermaid, or use "quorate site", which draws labs of any size'
   throw new FailureError(
     { code: 'too-many-hosts', what, where: '--format mermaid', now: 'nothing was printed', next },
     2,

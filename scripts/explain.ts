@@ -37,9 +37,11 @@ function findTopic(name: string, topics: readonly SchemaKeyDoc[]): SchemaKeyDoc 
     all.map(({ key }) => stripNamePlaceholders(key)),
   )
   const next =
-    suggestion === null ? '"quorate explain" lists everything' : `did you mean "quorate explain ${suggestion}"?`
-  const what = `the lab has no file, service or key ${JSON.stringify(name)}`
-  throw new FailureError({ code: 'unknown-name', what, where: 'command line', now: 'nothing was explained', next }, 2)
+    suggestion === null
+      ? 'run "quorate explain" to list all files and services'
+      : `did you mean "quorate explain ${suggestion}"?`
+  const what = `there is no lab file, service or key named ${JSON.stringify(name)}`
+  throw new FailureError({ code: 'unknown-name', what, where: 'command line', now: 'nothing was printed', next }, 2)
 }
 
 /** NAME is the placeholder for a user-chosen name, and may be omitted from a key. */

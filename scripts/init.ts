@@ -39,7 +39,7 @@ export async function init(
     const paths = Object.keys(files).toSorted()
     const count = pluralize(paths.length, 'file')
     if (options.json) terminal.out(`${JSON.stringify({ format: 1, folder, git, files: paths }, null, 2)}\n`)
-    else terminal.out(`${count} in ${folder}${gitStatusNotes[git]}\n\n${nextSteps(folderArg)}`)
+    else terminal.out(`created ${count} in ${folder}${gitStatusNotes[git]}\n\n${nextSteps(folderArg)}`)
     return 0
   } finally {
     prompter?.close()
@@ -52,16 +52,16 @@ export async function init(
  */
 function nextSteps(folder: string): string {
   const quotedFolder = /^[\w./@:+-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", String.raw`'\''`)}'`
-  return `next, install quorate there, look for mistakes, and try the lab on simulated servers:
+  return `next, install quorate, check the lab, and try it on simulated hosts:
   ${resolve(folder) === process.cwd() ? '' : `cd ${quotedFolder} && `}npm install
   npx quorate check
   npx quorate demo --lab lab
-${join(folder, 'README.md')} leads from there to the first deployment.
+Then follow ${join(folder, 'README.md')} for the first deployment.
 `
 }
 
 const gitStatusNotes: Readonly<Record<GitInitResult, string>> = {
-  begun: ', a git repository without a commit',
-  there: '; GitHub runs workflows only if .github is at the top of a repository',
-  missing: '; git is not installed, and quorate needs it to see what changes',
+  begun: ', a new git repository with no commits yet',
+  there: '; GitHub runs workflows only if .github is in the root of the repository',
+  missing: '; git is not installed, but quorate needs it to detect changes',
 }

@@ -77,7 +77,7 @@ function combineFailures(failures: readonly FailureError[]): FailureError {
       code: failures[0]?.failure.code ?? 'node-backup-failed',
       what,
       where,
-      now: 'their older copies are as they were',
+      now: 'earlier backups of these nodes are unchanged',
       next,
     },
     4,
@@ -99,8 +99,8 @@ export function nodeBackupDocument(
 
 function formatNodeBackups({ folder, nodes }: ReturnType<typeof nodeBackupDocument>): string {
   const lines = Object.entries(nodes).map(([node, { newest, isNew }]) => {
-    if (newest === null) return `${node}  has no copy`
-    return `${node}  ${isNew ? 'copied' : 'newest copy'}: ${join(folder, newest)}`
+    if (newest === null) return `${node}  has no backup`
+    return `${node}  ${isNew ? 'backed up' : 'latest backup'}: ${join(folder, newest)}`
   })
   return `${lines.map(sanitizeForDisplay).join('\n')}\n`
 }

@@ -11,7 +11,7 @@ const publishedEntry = new URL('../dist/quorate.js', import.meta.url)
 async function resolveEntry() {
   if (!existsSync(sourceEntry)) {
     if (existsSync(publishedEntry)) return publishedEntry.href
-    throw new Error('it was not built: npm took it from git, and was told to run no scripts')
+    throw new Error('it was not built, because npm installed it from git with scripts disabled')
   }
   const { freshBuild } = await import('./build/build.js')
   return await freshBuild()
@@ -39,6 +39,6 @@ try {
   process.stderr.write(
     `error: quorate could not be started: ${error instanceof Error ? error.message : String(error)}\n`,
   )
-  process.stderr.write('  next  npm ci; where package.json takes quorate from git, without --ignore-scripts\n')
+  process.stderr.write('  next  run "npm ci", without --ignore-scripts if package.json installs quorate from git\n')
   process.exitCode = 4
 }

@@ -92,16 +92,16 @@ function formatMissingLibrary(error: unknown): string | null {
     return null
   return (
     `error: a library that quorate needs is not installed: ${error.message.split('\n')[0]}\n` +
-    '  now   what was printed above is all that was done\n' +
-    '  next  npm ci, then run it again\n'
+    '  now   nothing was done beyond what is printed above\n' +
+    '  next  run "npm ci", then try again\n'
   )
 }
 
 function formatInternalError(error: unknown): string {
   return (
     `error: this is a bug in quorate: ${error instanceof Error ? error.message : String(error)}\n` +
-    '  now   what was printed above is all that was done\n' +
-    '  next  run it again with --debug and report what it prints\n'
+    '  now   nothing was done beyond what is printed above\n' +
+    '  next  run the command again with --debug and report the output\n'
   )
 }
 

@@ -69,7 +69,7 @@ export async function rehearse(options: RehearseOptions, terminal: Terminal): Pr
   const sides = await compareWithBase(options, terminal)
   if (sides.base.note !== null) terminal.note(`${sides.base.note}\n`)
   const making = (packages: readonly string[], suite: string) =>
-    terminal.note(`making an image of ${suite} with ${packages.join(' ')}; it is kept in ${imageFolder}\n`)
+    terminal.note(`building a ${suite} image with ${packages.join(' ')}; it will be cached in ${imageFolder}\n`)
   const request = {
     ...(await buildRehearsalRequest(options, sides, { quorate: launcher, imageFolder, onImageBuild: making })),
     bases: baseFolder,
@@ -82,7 +82,9 @@ export async function rehearse(options: RehearseOptions, terminal: Terminal): Pr
   const runOnce = () => runInSandbox(request, options, terminal, addPredictions)
   const first = await runOnce()
   if (first.last?.kind !== 'failure' || first.last.failure.code !== 'kept-base-unusable') return toExitCode(first)
-  terminal.note(`${first.last.failure.what}; it was removed, and the base is deployed anew\n`)
+  terminal.note(
+    `${first.last.failure.what}; the cached base was removed, and the base revision will be deployed again\n`,
+  )
   return toExitCode(await runOnce())
 }
 
@@ -142,7 +144,7 @@ const launcher = [process.execPath, join(packageRoot, 'scripts/launcher.js')]
 async function truncateReportFile(file: string): Promise<void> {
   await writeFile(file, '').catch((error: unknown) => {
     const what = `--report ${file} cannot be written: ${error instanceof Error ? error.message : String(error)}`
-    throw rehearsalError('file-unwritable', what, 'name a file in a folder that exists', 2)
+    throw rehearsalError('file-unwritable', what, 'choose a file in an existing folder', 2)
   })
 }
 
@@ -151,7 +153,7 @@ function printReport(report: RehearsalReport, options: RehearseOptions, terminal
   terminal.out(formatReport(report, options, terminal.columns))
   if (options.keep)
     terminal.note(
-      'the copies keep running: "quorate rehearse --shell HOST" opens a shell on one, Ctrl-C here ends them\n',
+      'the rehearsal hosts are still running: open a shell with "quorate rehearse --shell HOST", or press Ctrl-C here to stop them\n',
     )
 }
 
@@ -180,7 +182,7 @@ async function openShell(host: string, lab: string): Promise<ExitCode> {
   if (sandboxPid === null)
     throw rehearsalError(
       'rehearsal-not-running',
-      `no copies of the hosts of ${lab} are running`,
+      `no rehearsal hosts are running for ${lab}`,
       'start them in another terminal: quorate rehearse --keep',
       4,
     )
@@ -189,7 +191,12 @@ async function openShell(host: string, lab: string): Promise<ExitCode> {
   const script = `p=$(pgrep -x -f "systemd-nspawn .*--machine=$1 .*") || exit ${noSuchMachineExit}; exec nsenter --target "$(pgrep -P "$p" | head -n 1)" --all --wd=/ -- /bin/bash -l`
   const { status } = spawnSync('nsenter', [...nsenterArgs, '/bin/sh', '-c', script, 'sh', host], { stdio: 'inherit' })
   if (status === noSuchMachineExit)
-    throw rehearsalError('unknown-host', `no copy of a host "${host}" is running`, 'name one of its hosts', 2)
+    throw rehearsalError(
+      'unknown-host',
+      `no rehearsal host named "${host}" is running`,
+      'name a host that is part of the rehearsal',
+      2,
+    )
   return 0
 }
 

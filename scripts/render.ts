@@ -26,7 +26,7 @@ export async function render(options: RenderOptions, terminal: Terminal): Promis
   const rendering = restrictRenderingToHosts(fullRendering, options.host)
   if (options.out !== undefined) {
     const files = await writeBundles(rendering, resolve(options.out))
-    terminal.note(`${files} files of ${Object.keys(rendering.hosts).length} hosts written to ${options.out}\n`)
+    terminal.note(`wrote ${files} files for ${Object.keys(rendering.hosts).length} hosts to ${options.out}\n`)
   }
   if (options.json) terminal.out(`${JSON.stringify(sortKeysDeep(rendering))}\n`)
   return 0
@@ -35,10 +35,10 @@ export async function render(options: RenderOptions, terminal: Terminal): Promis
 const missingOutputError = new FailureError(
   {
     code: 'usage',
-    what: 'nothing says where to write the files',
+    what: 'no output folder was given',
     where: 'command line',
     now: 'nothing was written',
-    next: 'add --out DIR, or --json for one document on standard output',
+    next: 'add --out DIR, or --json to print one document on standard output',
   },
   2,
 )

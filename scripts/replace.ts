@@ -69,8 +69,8 @@ export async function replace(
     : 0
   if (dryRunExit !== 0) {
     // The deployment's error advises deploying again, which would only lead back here.
-    const at = options.at === undefined ? '; where a commit has to be named: --at COMMIT' : ''
-    note(`nothing was changed. Do what is said above, then run quorate replace ${request.node} again${at}\n`)
+    const at = options.at === undefined ? ' (add --at COMMIT if a commit is required)' : ''
+    note(`nothing was changed. Fix the error above, then run quorate replace ${request.node} again${at}\n`)
     return dryRunExit
   }
   if (!options.apply) {

@@ -24,7 +24,7 @@ export async function testRestores(
   )
   const node = hosts.find(({ guest }) => guest === null)
   if (hosts.length === 0 || node !== undefined) {
-    const what = node === undefined ? 'no guest has "backup" in its file' : `${node.name} is a node`
+    const what = node === undefined ? 'no guest has "backup" in its file' : `${node.name} is a node, not a guest`
     throw new FailureError(
       { code: 'usage', what, where: 'quorate restore-test', now: 'nothing was restored', next: 'name a guest' },
       2,
@@ -42,9 +42,10 @@ export async function testRestores(
 function formatRestoreResult({ guest, backup, passed, skipped, failure }: RestoreTestResult): readonly string[] {
   if (failure !== null)
     return [`${guest}  failed: ${failure.what} (${failure.where})`, `  now   ${failure.now}`, `  next  ${failure.next}`]
-  if (passed.length === 0) return [`${guest}  there is room for ${backup}; --apply restores and tries it`]
-  const line = `${guest}  ${backup} was restored, tried and removed: ${passed.join(' · ')}`
+  if (passed.length === 0)
+    return [`${guest}  there is enough space to restore ${backup}; add --apply to restore and test it`]
+  const line = `${guest}  ${backup} was restored and tested, and the restored guest was removed: ${passed.join(' · ')}`
   if (skipped === undefined) return [line]
   const names = skipped.length === 0 ? '' : ` (${skipped.join(' · ')})`
-  return [line, `  note  Its services were not probed${names}. That needs qemu-guest-agent in the VM.`]
+  return [line, `  note  The guest's services were not probed${names}, because that needs qemu-guest-agent in the VM.`]
 }

@@ -58,7 +58,7 @@ export async function site(options: SiteOptions, terminal: Terminal): Promise<Ex
   await writeSite(pages, resolve(options.out))
   const bytes = pages.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
   const index = join(options.out, 'index.html')
-  terminal.note(`${pages.length} pages, ${Math.ceil(bytes / 1024)} KiB: open ${index}\n`)
+  terminal.note(`wrote ${pages.length} pages (${Math.ceil(bytes / 1024)} KiB); open ${index}\n`)
   if (options.json) terminal.out(`${JSON.stringify({ format: 1, lab: lab.name, index, pages: pages.length, bytes })}\n`)
   return 0
 }
@@ -73,7 +73,7 @@ async function queryLiveState(options: SiteOptions, terminal: Terminal): Promise
 const missingOutputError = new FailureError(
   {
     code: 'usage',
-    what: 'nothing says where to write the pages',
+    what: 'no output folder was given',
     where: 'command line',
     now: 'nothing was written',
     next: 'add --out DIR',

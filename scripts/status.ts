@@ -50,7 +50,9 @@ async function formatUnknownCommits(
 ): Promise<string> {
   const all = Object.entries(hosts).map(([host, { commit }]) => ({ host, commit }))
   const newer = await findHostsAheadOfCheckout(all, isInHistory)
-  return newer.length === 0 ? '' : `${describeHostsAhead(newer)}: "git pull" brings it, if somebody has pushed it\n`
+  return newer.length === 0
+    ? ''
+    : `${describeHostsAhead(newer)}; run "git pull" to fetch what is missing, if it has been pushed\n`
 }
 
 /** Builds the --json output. */

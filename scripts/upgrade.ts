@@ -27,13 +27,15 @@ export function upgradeDocument({ from, to, changes, files }: RepositoryUpgradeR
 
 export function formatUpgradeResult({ from, to, changes, files }: RepositoryUpgradeResult): string {
   const state =
-    from === to ? `the lab's files are in format ${to}, the newest` : `the lab's files go from format ${from} to ${to}`
+    from === to
+      ? `the lab's files are already in the latest format (${to})`
+      : `the lab's files were upgraded from format ${from} to ${to}`
   if (files.length === 0) return `${state}; everything is up to date\n`
   return [
     `${state}; ${pluralize(files.length, 'file')} updated:`,
     ...files.map((file) => `  ${file}`),
-    ...(changes.length === 0 ? [] : ['what changed in the lab:', ...changes.map((change) => `  ${change}`)]),
-    'next: read "git diff"; "npx quorate diff --base HEAD" shows whether any host would get another file',
+    ...(changes.length === 0 ? [] : ['changes to the lab:', ...changes.map((change) => `  ${change}`)]),
+    'next: review "git diff", and run "npx quorate diff --base HEAD" to see whether any host\'s files would change',
     '',
   ].join('\n')
 }

@@ -28,20 +28,20 @@ export async function keepUp(options: UpkeepOptions, terminal: Terminal, transpo
   refuseUnknownHosts(target, options.without, '--without')
   const window = lab.upkeep?.window
   if (options.unattended && window === undefined) {
-    const next = 'add  upkeep: { window: Sun 03:00-05:00 }'
+    const next = 'add a window to lab.yaml, for example upkeep: { window: Sun 03:00-05:00 }'
     throw new FailureError(
       {
         code: 'usage',
-        what: 'the lab names no time for --unattended',
+        what: '--unattended needs a maintenance window, but the lab has none',
         where: 'lab.yaml',
-        now: 'no host was asked',
+        now: 'no host was contacted',
         next,
       },
       2,
     )
   }
   if (options.unattended && !isInMaintenanceWindow(window, transport.clock.now())) {
-    terminal.note(`it is not ${window} UTC: no host was asked\n`)
+    terminal.note(`no host was contacted, because it is outside the maintenance window (${window} UTC)\n`)
     if (options.json)
       terminal.out(`${JSON.stringify({ format: 1, lab: lab.name, hosts: [], failure: null, exit: 0 })}\n`)
     return 0

@@ -38,7 +38,7 @@ export function createCliRunner(
       .command(name.split(' ').at(-1)!)
       .description(summary)
       .option('--json', 'print one JSON document on standard output', false)
-      .option('--debug', 'with an error, print where in the code it came from', false)
+      .option('--debug', 'print a stack trace with errors', false)
       .addHelpText('after', `\nExample:\n  $ quorate ${example}\n`)
       .action(async (...actionArgs: unknown[]) => {
         const { args: words } = actionArgs.at(-1) as Command
@@ -78,12 +78,11 @@ function parentCommand(program: Command, name: string): Command {
   return existing ?? program.command(group!).description(groupDescriptions[group!] ?? '')
 }
 
-const groupDescriptions: Readonly<Record<string, string>> = { secrets: "show and change the lab's encrypted secrets" }
+const groupDescriptions: Readonly<Record<string, string>> = {
+  secrets: "check, set, edit or rotate the lab's encrypted secrets",
+}
 
-const interruptWarning = `
-Ctrl-C: the deployment goes on, so that no host is left with half a step.
-  Press Ctrl-C again to end this process now: hosts take an unconfirmed step back by themselves, and the next deployment finishes or reverts the rest.
-`
+const interruptWarning = `\nCtrl-C: the deployment continues, so that no host is left in the middle of a step.\n  Press Ctrl-C again to quit now. Hosts roll back an unconfirmed step automatically,\n  and the next deployment finishes or rolls back the rest.\n`
 
 function createProgram(terminal: Terminal): Command {
   const { version } = JSON.parse(readFileSync(join(packageRoot, 'package.json'), 'utf8')) as { version: string }
@@ -110,5 +109,4 @@ function optionDescription({ description, argChoices, defaultValue }: Option): s
   return notes.length === 0 ? description : `${description} (${notes.join('; ')})`
 }
 
-const exitCodesHelp = `
-Exit codes: 0 all well, 1 problems or drift found, 2 wrong usage, 3 failed and reverted, 4 needs a person, 5 another deployment is running`
+const exitCodesHelp = `\nExit codes:\n  0  success                       3  failed and rolled back\n  1  errors in the lab, or drift   4  refused, or stopped partway\n  2  invalid usage                 5  another run holds the lock`

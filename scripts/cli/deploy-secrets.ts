@@ -45,7 +45,7 @@ async function tryDecrypt(lab: string, rendering: Rendering, apply: boolean, ter
   } catch (error) {
     if (apply || error instanceof TamperedSecretsError || !(error instanceof FailureError)) throw error
     const { what, where } = error.failure
-    terminal.note(`${what} (${where}): for files with secrets, the hosts are asked whether anything changed\n`)
+    terminal.note(`${what} (${where}); files that contain secrets are checked for changes on the hosts instead\n`)
     return null
   }
 }

@@ -20,7 +20,7 @@ complete -o default -F _quorate quorate
 }
 
 function zsh(specs: readonly CompletionSpec[]): string {
-  return `# In ~/.zshrc, behind compinit: source <(quorate completion zsh)
+  return `# In ~/.zshrc, after compinit: source <(quorate completion zsh)
 ${shellCandidatesFunction(specs)}
 _quorate() {
   compadd -- \${=$(_quorate_candidates "\${(@)words[2,CURRENT-1]}")} || _files

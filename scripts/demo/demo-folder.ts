@@ -46,7 +46,7 @@ export async function applyDemoEdits(lab: string, edits: readonly DemoLabEdit[])
     const path = join(lab, file)
     const before = await readFile(path, 'utf8')
     if (before.split(from).length !== 2)
-      throw new Error(`${file} of the example lab does not hold ${JSON.stringify(from)} once`)
+      throw new Error(`${file} of the example lab does not contain ${JSON.stringify(from)} exactly once`)
     const after = before.replace(from, () => to)
     await writeFile(path, after)
     diffs.push(`lab/${file}\n${changedLines(before, after)}`)
@@ -67,10 +67,10 @@ function foreignFolderError(folder: string, file: string): FailureError {
   return new FailureError(
     {
       code: 'folder-not-empty',
-      what: `the demo deletes everything in its folder, and this one has other files ("${file}")`,
+      what: `the demo would delete everything in this folder, which contains other files such as "${file}"`,
       where: folder,
       now: 'nothing was changed',
-      next: 'name another folder: quorate demo --folder DIR',
+      next: 'choose another folder: quorate demo --folder DIR',
     },
     2,
   )

@@ -54,7 +54,7 @@ async function showIntroduction(scene: DemoContext, renderers: readonly Renderer
   const { definition, rendering } = await renderLabFolder(scene.lab, scene.folder, renderers)
   if (definition.lab === null || rendering === null) throw new Error('the example lab has problems: see quorate check')
   scene.print(`${labAsciiDiagram(definition.lab).join('\n')}\n${introduction}`)
-  printDemoHeading(scene, 1, 'The lab as it runs, set up by hand: checked, rendered, and taken over')
+  printDemoHeading(scene, 1, 'Adopt a cluster that was set up by hand')
   const files = await writeBundles(rendering, join(scene.folder, 'bundles'))
   scene.print(
     `   no problems in ${definition.files} files; ${files} files rendered for ${Object.keys(rendering.hosts).length} hosts\n`,
@@ -69,34 +69,24 @@ async function runDeployments(
   base: Rendering,
 ): Promise<ExampleDemoOutcomes> {
   const first = await cluster.deploy(base, () => undefined)
-  const takenOver = 'every host has these files already: recorded as deployed, no file changed and nothing restarted'
+  const takenOver = 'the hosts already have these files, so nothing was changed or restarted'
   scene.print(`   ${first.failure?.what ?? takenOver}\n`)
-  scene.print(
-    `   (the hosts are simulated in this process; SSH, SFTP and sh are real, and time runs ${demoSpeedFactor} times faster)\n`,
-  )
+  scene.print(`   (simulated hosts with real SSH, SFTP and sh; time runs ${demoSpeedFactor} times faster)\n`)
 
-  printDemoHeading(
-    scene,
-    2,
-    'One good change: a smaller MTU on the VPN that carries the votes, and one more reservation',
-  )
+  printDemoHeading(scene, 2, 'A good change: a lower MTU on the cluster VPN, and a new DHCP reservation')
   const changed = await editAndRender(scene, renderers, goodChange)
   await printDemoReview(scene, renderers, base, changed)
   const change = await deployWithProgress(scene, cluster, changed)
 
-  printDemoHeading(scene, 3, 'The same again: nothing is left to do')
+  printDemoHeading(scene, 3, 'Deploy again: there is nothing to do')
   const again = await deployWithProgress(scene, cluster, changed)
 
-  printDemoHeading(
-    scene,
-    4,
-    'One bad change that no check can see: the other network port of pve2, the one without a cable',
-  )
+  printDemoHeading(scene, 4, 'A bad change that passes every check: pve2 switches to an unplugged NIC')
   const bad = await editAndRender(scene, renderers, badChange)
   const last = await deployWithProgress(scene, cluster, bad)
   const asTold =
     first.exit === 0 && first.steps.length === 0 && change.exit === 0 && again.steps.length === 0 && last.exit === 3
-  scene.print(asTold ? conclusion : '\n   The demo did not go as it should: the first error above says why.\n')
+  scene.print(asTold ? conclusion : '\n   The demo did not run as expected. See the first error above.\n')
   return { first, change, again, mistake: last, asTold }
 }
 
@@ -111,14 +101,6 @@ async function editAndRender(
   return rendering
 }
 
-const introduction = `
-Three rented servers, each in a network of its own, that nobody can walk to. They need a quorum: 2 of the 3 have to reach each other.
-Without it nothing can be changed any more, and the watchdog resets every server. Their votes go through a VPN, and one bad network
-change cuts that VPN off. So quorate changes one server at a time, checks all of them before and after, and a server takes its change
-back by itself unless quorate can still log in and finds everything healthy.
-`
+const introduction = `\nThese three rented servers are in separate networks, with no physical access.\nTwo of them must reach each other to keep quorum. Without quorum, the cluster is\nread-only and the watchdog resets every server. Corosync runs over a VPN, which\none bad network change can break. So quorate changes one server at a time, and\nchecks all of them before and after. A server rolls its change back\nautomatically unless quorate can still log in and every health check passes.\n`
 
-const conclusion = `
-   Nobody could reach pve2 any more. It took the change back by itself, and the two others never stopped working.
-   Without quorate, the same change would have gone on to the next server.
-`
+const conclusion = `\n   pve2 became unreachable and rolled the change back automatically. The other\n   two nodes kept running. Without quorate, the same change would have gone on\n   to the next server.\n`

@@ -49,15 +49,11 @@ export async function runUserLabDemo(
   const stage = await startDemoCluster(combined, renderers, join(scene.folder, 'hosts'), 'bare')
   try {
     const count = Object.keys(begun.hosts).length
-    printDemoHeading(
-      scene,
-      1,
-      `The first deployment, to ${count === 1 ? 'a host' : `${count} hosts`} with nothing but their system`,
-    )
+    printDemoHeading(scene, 1, `The first deployment, to ${count} freshly installed ${count === 1 ? 'host' : 'hosts'}`)
     const unsimulated = findUnsimulatedServices(combined)
-    const caveat = unsimulated.length === 0 ? '' : `; whether ${unsimulated.join(', ')} would work is not asked`
+    const caveat = unsimulated.length === 0 ? '' : `; health checks are skipped for ${unsimulated.join(', ')}`
     scene.print(
-      `   (simulated in this process: no server is asked, and time runs ${demoSpeedFactor} times faster${caveat})\n\n`,
+      `   (simulated hosts: no server is contacted, and time runs ${demoSpeedFactor} times faster${caveat})\n\n`,
     )
     const first = await deployWithProgress(scene, stage, begun)
     if (first.exit !== 0) return { first, asTold: false }
@@ -83,7 +79,7 @@ async function deployChanges(
       : null
   const target = own ?? mtuEdit?.rendering ?? null
   if (target !== null) {
-    printDemoHeading(scene, 2, own === null ? 'A change: smaller packets in one network' : 'Your change')
+    printDemoHeading(scene, 2, own === null ? 'A change: a lower MTU on one network' : 'Your change')
     scene.print(mtuEdit === null ? '' : indentDemoText(mtuEdit.lines))
     await printDemoReview(scene, renderers, begun, target)
   }
@@ -91,11 +87,11 @@ async function deployChanges(
   const current = target ?? begun
   const badEdit = await findValidEdit(scene, renderers, current, /(?<=^ +port: )[a-z][a-z0-9]*$/m, () => 'eth99')
   if (badEdit === null) return { first, ...(change === null ? {} : { change }), asTold: (change?.exit ?? 0) === 0 }
-  printDemoHeading(scene, 3, 'A mistake that no check can see: a network port without a cable')
+  printDemoHeading(scene, 3, 'A bad change that passes every check: a node switches to an unplugged NIC')
   scene.print(`${indentDemoText(badEdit.lines)}\n`)
   const mistake = await deployWithProgress(scene, stage, badEdit.rendering)
   const asTold = (change?.exit ?? 0) === 0 && mistake.exit === 3
-  if (asTold) scene.print(`\n   Nobody could reach ${badEdit.host} any more. It took the change back by itself.\n`)
+  if (asTold) scene.print(`\n   ${badEdit.host} became unreachable and rolled the change back automatically.\n`)
   return { first, ...(change === null ? {} : { change }), mistake, asTold }
 }
 

@@ -35,7 +35,7 @@ function formatText(found: LabSecretsReport, colour: boolean): string {
   const { secrets } = secretsCheckDocument(found)
   const widest = Math.max(0, ...secrets.map(({ id }) => id.length))
   const lines = secrets.map(({ id, kind, set, madeOn }) => {
-    const use = madeOn === undefined ? (kind ?? 'unused') : `${kind}, made on ${madeOn}`
+    const use = madeOn === undefined ? (kind ?? 'unused') : `${kind}, generated on ${madeOn}`
     return `${set ? 'set  ' : madeOn === undefined ? 'unset' : 'host '}  ${id.padEnd(widest)}  ${use}\n`
   })
   const report = formatProblems({ problems: found.problems, files: 1 }, { colour })
@@ -46,7 +46,7 @@ function summary({ declared, rule }: LabSecretsReport): string {
   const hostGenerated = Object.values(declared).filter(({ madeOn }) => madeOn !== undefined).length
   const count = Object.keys(declared).length - hostGenerated
   if (count === 0)
-    return hostGenerated === 0 ? 'the lab needs no secret' : 'nothing to set: the hosts make these themselves'
+    return hostGenerated === 0 ? 'the lab needs no secrets' : 'nothing to set, because the hosts generate these secrets'
   const recipientsNote = rule === null ? '' : `, encrypted for ${pluralize(rule.recipients.length, 'recipient')}`
   return `${pluralize(count, 'secret')}, all set${recipientsNote}; no problems`
 }

@@ -23,8 +23,8 @@ export async function edit(options: SecretsCommandOptions, terminal: Terminal): 
     throw sopsFailure(
       'save the edited secrets',
       file,
-      'what it said is above',
-      'follow what it says above, then run this again',
+      'see its output above',
+      'fix the error that sops reported, then try again',
     )
   }
   const changed = (await readIfExists(file)) !== before

@@ -21,8 +21,8 @@ export async function rotate(options: SecretsCommandOptions, terminal: Terminal)
   try {
     // Update the recipients before rotating, so that removed recipients never get the new data key.
     if (rule !== null)
-      await runSopsOrThrow(['updatekeys', '--yes', file], 'encrypt the secrets for the people in .sops.yaml', lab)
-    await runSopsOrThrow(['rotate', '--in-place', file], 'make a new data key', lab)
+      await runSopsOrThrow(['updatekeys', '--yes', file], 'encrypt the secrets for the recipients in .sops.yaml', lab)
+    await runSopsOrThrow(['rotate', '--in-place', file], 'generate a new data key', lab)
   } catch (error) {
     // Restore the backup. With new recipients but the old data key, removed recipients could still decrypt all later
     // values.
@@ -37,7 +37,7 @@ export async function rotate(options: SecretsCommandOptions, terminal: Terminal)
 
 async function runSopsOrThrow(args: readonly string[], action: string, { file }: LabSecretsReport): Promise<void> {
   const { code, words } = await runSops(args, { folder: dirname(file), input: '' })
-  const next = 'make sure that sops finds your age identity (SOPS_AGE_KEY_FILE), then run this again'
+  const next = 'make sure that sops can find your age identity (SOPS_AGE_KEY_FILE), then try again'
   if (code !== 0) throw sopsFailure(action, file, words, next)
 }
 
@@ -45,8 +45,8 @@ function formatSuccess(file: string, recipientCount: number | null): string {
   const recipients =
     recipientCount === null ? 'for the same recipients as before' : `for ${pluralize(recipientCount, 'recipient')}`
   return (
-    `${file} has a new data key, ${recipients}; commit it\n` +
-    'Whoever could read the secrets before still knows them: set new values for those that they should not know.\n'
+    `${file} was re-encrypted with a new data key ${recipients}; commit it\n` +
+    'Former recipients still know the old values, so change any secret that they should no longer have.\n'
   )
 }
 
@@ -59,7 +59,7 @@ function noSecretsError(where: string): FailureError {
 }
 
 function invalidRuleError(where: string, fault: string): FailureError {
-  const next = 'fix it, then run this again: until then it is not known whom to encrypt for'
+  const next = 'fix the file so that the recipients can be determined, then try again'
   return new FailureError(
     { code: 'recipients-unusable', what: `${where} ${fault}`, where, now: 'nothing was changed', next },
     1,

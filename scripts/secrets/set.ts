@@ -28,14 +28,17 @@ export async function set(
   requireDeclaredSecret(id, lab.declared)
   const isInteractive = keyboard.isTTY === true
   const value = isInteractive
-    ? await promptHidden(`value of ${id} (it is not shown): `, keyboard, redacted)
+    ? await promptHidden(`value of ${id} (input is hidden): `, keyboard, redacted)
     : await text(keyboard)
   if (value.trim() === '') throw missingValueError(id)
   redacted.hide([{ id, value }])
   await setSecret(lab, id, stripTrailingNewline(value))
   const file = relative(lab.repoRoot, lab.file)
   if (options.json) redacted.out(`${JSON.stringify({ format: 1, file, changed: true }, null, 2)}\n`)
-  else redacted.out(`"${id}" is set in ${file}; commit it, and the next deployment brings it to the hosts\n`)
+  else
+    redacted.out(
+      `"${id}" is set in ${file}; commit the file, and the next deployment will install the secret on the hosts\n`,
+    )
   return 0
 }
 
@@ -46,7 +49,7 @@ function stripTrailingNewline(value: string): string {
 }
 
 function missingValueError(id: string): FailureError {
-  const what = `there is no value for "${id}" on standard input`
-  const next = `type it when asked, or pipe it in: quorate secrets set ${id} <FILE`
+  const what = `no value for "${id}" was given on standard input`
+  const next = `type the value at the prompt, or pipe it in: quorate secrets set ${id} <FILE`
   return new FailureError({ code: 'usage', what, where: 'secrets set', now: 'nothing was changed', next }, 2)
 }

@@ -20,6 +20,6 @@ export function withLabOption(command: Command): Command {
 
 export function withHostOptions(command: Command): Command {
   return withLabOption(command)
-    .option('--identity <file>', 'private key for SSH; without it, the keys of the SSH agent')
-    .option('--known-hosts <file>', "the hosts' pinned keys (default: known_hosts in the lab's folder)")
+    .option('--identity <file>', "SSH private key (default: the SSH agent's keys)")
+    .option('--known-hosts <file>', "pinned SSH host keys (default: known_hosts in the lab's folder)")
 }

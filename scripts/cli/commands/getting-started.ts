@@ -2,68 +2,59 @@ import { type AddCommand, withLabOption } from './add-command.ts'
 
 /** Registers the commands for trying quorate and for creating or upgrading a lab's repository. */
 export function addGettingStartedCommands(add: AddCommand): void {
-  add('demo', 'show how quorate works, on simulated hosts', 'demo', async () => (await import('../../demo.ts')).demo)
-    .option('--folder <dir>', 'the folder for the rendered files, the plan and the report (default: quorate-demo)')
-    .option('--lab <dir>', 'try your own lab: its first deployment, and a change (default: an example lab)')
+  add('demo', 'try quorate on simulated hosts', 'demo', async () => (await import('../../demo.ts')).demo)
+    .option('--folder <dir>', 'output folder for the rendered files, the plan and the report (default: quorate-demo)')
+    .option(
+      '--lab <dir>',
+      'simulate the first deployment of your own lab, and a change to it (default: an example lab)',
+    )
 
   addInit(add)
   const loadUpgrade = async () => (await import('../../upgrade.ts')).upgrade
-  withLabOption(
-    add(
-      'upgrade',
-      "update the workflows and the lab's files to the installed version of quorate",
-      'upgrade',
-      loadUpgrade,
-    ),
-  )
+  withLabOption(add('upgrade', 'update the workflows and lab format to this quorate version', 'upgrade', loadUpgrade))
 
   const loadBench = async () => (await import('../../bench.ts')).bench
-  add(
-    'bench',
-    'measure how fast quorate is on this machine, compared with plain ssh and sftp',
-    'bench --hosts 3',
-    loadBench,
-  )
-    .option('--hosts <number>', 'how many OpenSSH servers to start on loopback', '3')
-    .option('--runs <number>', 'how often each is measured, at least; the median counts', '5')
-    .option('--delay <ms>', 'added to every message, where distant hosts are measured', '80')
-    .option('--rollouts', 'only the rollouts of the example lab, with Ansible beside them', false)
+  add('bench', "measure quorate's performance against plain ssh and sftp", 'bench --hosts 3', loadBench)
+    .option('--hosts <number>', 'number of OpenSSH servers to start on loopback', '3')
+    .option('--runs <number>', 'minimum number of runs per measurement; the median is reported', '5')
+    .option('--delay <ms>', 'latency added to each message to simulate distant hosts', '80')
+    .option('--rollouts', "measure only the example lab's rollouts, compared with Ansible", false)
 }
 
 function addInit(add: AddCommand): void {
   const example = 'init my-lab --node pve1=198.51.100.11/24 --node pve2=203.0.113.12/24 --node pve3=192.0.2.13/24'
   add(
     'init',
-    "write a new lab's repository, with its workflows",
+    'create a lab repository with GitHub workflows',
     example,
     async () => (await import('../../init.ts')).init,
   )
-    .argument('<dir>', 'the folder: a new one, or one with nothing in it')
+    .argument('<dir>', 'a new or empty folder')
     .option(
       '--node <name=address...>',
-      'a node, its address and the prefix, as in pve1=198.51.100.11/24; more addresses follow after commas, and so does the gateway if it is not the first address of the subnet. Without --node you are asked for everything',
+      'a node with its address and prefix length, such as pve1=198.51.100.11/24. After commas, add any further addresses, and the gateway if it is not the first address of the subnet. Without --node, init asks for all settings',
       [],
     )
-    .option('--name <name>', "the lab's name (default: the folder's)")
-    .option('--domain <domain>', "the domain of the lab's own names (default: NAME.internal)")
-    .option('--platform <platform>', 'what the nodes run: proxmox or debian (default: proxmox)')
-    .option(
-      '--repository <name>',
-      "Proxmox's package repository: no-subscription or enterprise (default: left as it is)",
-    )
-    .option('--port <interface>', 'the network interface of the nodes (default: eno1)')
+    .option('--name <name>', "the lab's name (default: the folder's name)")
+    .option('--domain <domain>', "the lab's DNS domain (default: NAME.internal)")
+    .option('--platform <platform>', "the nodes' operating system: proxmox or debian (default: proxmox)")
+    .option('--repository <name>', 'Proxmox VE package repository: no-subscription or enterprise (default: unchanged)')
+    .option('--port <interface>', "the nodes' network interface (default: eno1)")
     .option(
       '--vpn <subnet>',
-      'the subnet of a new VPN between the nodes, or "none" (default: a free one, if there are two nodes or more)',
+      'subnet for a new VPN between the nodes, or "none" (default: a free subnet if there are two or more nodes)',
     )
-    .option('--carrier <service>', 'what carries that VPN: tinc or wireguard; guests stay on tinc (default: tinc)')
+    .option(
+      '--carrier <service>',
+      'VPN software: tinc or wireguard; the guest network always uses tinc (default: tinc)',
+    )
     .option(
       '--guests <subnet>',
-      'the subnet of a network for guests that the nodes share and are the router of, or "none" (default: a free one, if there is a new VPN)',
+      'subnet for a guest network that the nodes share and route, or "none" (default: a free subnet if there is a new VPN)',
     )
-    .option('--recipients <keys>', 'public age keys of the people who may read the secrets, separated by commas')
+    .option('--recipients <keys>', 'comma-separated age public keys of the people who may read the secrets')
     .option(
       '--witness <address>',
-      'the address of a machine elsewhere that adds one vote to an even number of nodes, or "none" (default: none; two nodes then form no cluster)',
+      'address of an external quorum device, which adds a vote to an even number of nodes, or "none" (default: none, in which case two nodes do not form a cluster)',
     )
 }

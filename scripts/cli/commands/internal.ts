@@ -9,12 +9,9 @@ export function addCompletionCommand(add: AddCommand, program: Command): void {
     const { completion } = await import('../../completion.ts')
     return async (options, terminal) => await completion(program, options, terminal)
   }
-  add(
-    'completion',
-    'print a script that lets a shell complete commands and options',
-    'completion bash',
-    load,
-  ).addArgument(new Argument('<shell>', 'the shell that you use').choices(['bash', 'zsh', 'fish']))
+  add('completion', 'print a shell completion script', 'completion bash', load).addArgument(
+    new Argument('<shell>', 'your shell').choices(['bash', 'zsh', 'fish']),
+  )
 }
 
 /** Registers the hidden commands that `rehearse` and `bench` start as child processes. */

@@ -11,79 +11,73 @@ import { type AddCommand, type CommandHandler, withHostOptions, withLabOption } 
 export function addReviewCommands(add: AddCommand, isWorkflow: boolean): void {
   const wrap = isWorkflow ? withAnnotations : <Options>(handler: CommandHandler<Options>) => handler
   const loadCheck = async () => wrap((await import('../../check.ts')).check)
-  withLabOption(add('check', "find every problem in the lab's files", 'check --lab lab', loadCheck))
+  withLabOption(add('check', "validate the lab's files", 'check --lab lab', loadCheck))
     .option(
       '--daemons',
-      "also test the files with the daemons' own checkers, as far as they are installed on this machine",
+      "also validate the rendered files with the daemons' own checkers, if they are installed",
       false,
     )
-    .option('--require-checkers', 'the same, and a checker that is not installed is an error', false)
+    .option('--require-checkers', 'like --daemons, but fail if a checker is not installed', false)
 
   const loadRender = async () => wrap((await import('../../render.ts')).render)
-  withLabOption(add('render', "write every host's files", 'render --out out', loadRender))
-    .option('--out <dir>', 'the folder to write to: DIR/<host>/<path on the host>')
-    .option('--host <name...>', 'these hosts only', [])
+  withLabOption(add('render', "write the hosts' files to a folder", 'render --out out', loadRender))
+    .option('--out <dir>', 'output folder; files are written to DIR/<host>/<path on the host>')
+    .option('--host <name...>', 'limit to these hosts', [])
 
   const loadDiff = async () => wrap((await import('../../diff.ts')).diff)
-  withLabOption(add('diff', 'show what changes on which host', 'diff --base main', loadDiff))
-    .option('--base <rev>', 'the revision to compare with (default: where this branch left the main branch)')
+  withLabOption(add('diff', 'show which files change on which host', 'diff --base main', loadDiff))
+    .option('--base <rev>', 'revision to compare with (default: the merge base with the main branch)')
     .addOption(
-      new Option('--format <form>', 'how to print it').choices(['text', 'markdown', 'mermaid', 'json']).default('text'),
+      new Option('--format <form>', 'output format').choices(['text', 'markdown', 'mermaid', 'json']).default('text'),
     )
 
   const loadPlan = async () => wrap((await import('../../plan.ts')).plan)
-  withLabOption(add('plan', 'show the steps in which the change would be deployed', 'plan --base main', loadPlan))
-    .option('--base <rev>', 'the revision the hosts are at (default: where this branch left the main branch)')
-    .addOption(new Option('--format <form>', 'how to print it').choices(['text', 'mermaid', 'json']).default('text'))
+  withLabOption(add('plan', 'show the rollout: the steps that would deploy the change', 'plan --base main', loadPlan))
+    .option('--base <rev>', 'revision that is deployed on the hosts (default: the merge base with the main branch)')
+    .addOption(new Option('--format <form>', 'output format').choices(['text', 'mermaid', 'json']).default('text'))
 
   const loadFailures = async () => (await import('../../failures.ts')).failures
-  withLabOption(
-    add('failures', 'show what stops working when a host fails, and how to repair it', 'failures', loadFailures),
-  )
+  withLabOption(add('failures', 'show what breaks if a host fails, and how to fix it', 'failures', loadFailures))
 
   const loadSite = async () => wrap((await import('../../site.ts')).site)
   withHostOptions(add('site', "write the lab's documentation as web pages", 'site --out quorate-site', loadSite))
-    .option('--out <dir>', 'the folder to write to; open its index.html')
+    .option('--out <dir>', 'output folder; open its index.html in a browser')
     .option(
       '--review <dir>',
-      'a folder with the output of "plan --json" as rollout.json and of "rehearse --json" as rehearsal.json, to show that as well',
+      'include the plan and the rehearsal from this folder: rollout.json from "plan --json" and rehearsal.json from "rehearse --json"',
     )
-    .option('--live', 'also ask the hosts what is deployed on them, as "status" does, and show it', false)
+    .option('--live', 'connect to the hosts and include what is deployed, as shown by "status"', false)
 
   const loadNext = async () => (await import('../../next.ts')).next
-  withLabOption(add('next', 'find a free address, VMID, virtual router id or port', 'next address cluster', loadNext))
+  withLabOption(add('next', 'find a free address, VMID, virtual router ID or port', 'next address cluster', loadNext))
     .addArgument(new Argument('<what>', 'what to find').choices(['address', 'vmid', 'vrid', 'port']))
-    .argument('[of]', 'the network of the address, or the service of the port')
+    .argument('[of]', 'the network (for an address) or the service (for a port)')
 
   const loadExplain = async () => (await import('../../explain.ts')).explain
-  withLabOption(
-    add('explain', 'explain a file, a service or a key of the lab', 'explain haproxy', loadExplain),
-  ).argument(
+  withLabOption(add('explain', 'describe a lab file, a service or a key', 'explain haproxy', loadExplain)).argument(
     '[key...]',
-    'for example haproxy or haproxy.backends; without a key, everything that can be explained is listed',
+    'for example haproxy or haproxy.backends (default: list all files and services)',
   )
 
   const loadRehearse = async () => (await import('../../rehearse.ts')).rehearse
-  withLabOption(
-    add('rehearse', 'test the rollout on throwaway copies of the hosts', 'rehearse --base main', loadRehearse),
-  )
-    .option('--base <rev>', 'the revision the hosts are at (default: where this branch left the main branch)')
+  withLabOption(add('rehearse', 'test the rollout on temporary machines', 'rehearse --base main', loadRehearse))
+    .option('--base <rev>', 'revision that is deployed on the hosts (default: the merge base with the main branch)')
     .option(
       '--fault <name...>',
-      `repeat the rollout for each fault, and cause it on the way: NAME[:HOST][@STEP[.PHASE]], for example node-killed:pve2@3.armed, or line-cut:pve1-pve2; names: ${rehearsalFaultNames.join(', ')}`,
+      `repeat the rollout once per fault, injecting that fault. Write NAME[:HOST][@STEP[.PHASE]], such as node-killed:pve2@3.armed or line-cut:pve1-pve2. Names: ${rehearsalFaultNames.join(', ')}`,
       [],
     )
-    .addOption(new Option('--format <form>', 'how to print it').choices(['text', 'markdown', 'json']).default('text'))
+    .addOption(new Option('--format <form>', 'output format').choices(['text', 'markdown', 'json']).default('text'))
     .option('--report <file>', 'also write the report to this file, as JSON')
     .option(
       '--each-node',
-      'after the rollout, let every node fail in turn, and not only the one that is the router',
+      'after the rollout, test the failure of each node in turn, not only of the active router',
       false,
     )
-    .option('--accept-outage <group...>', 'let these groups fall below their minimum, as in deploy', [])
-    .option('--node-image <dir>', 'boot the nodes from this root file system, which has the real Proxmox VE installed')
-    .option('--keep', 'keep the copies running afterwards, until Ctrl-C', false)
-    .option('--shell <host>', 'open a shell on a copy that is kept running')
+    .option('--accept-outage <group...>', 'allow these groups to fall below their minimum, as in deploy', [])
+    .option('--node-image <dir>', 'boot the nodes from this root file system, which has Proxmox VE installed')
+    .option('--keep', 'keep the rehearsal hosts running until you press Ctrl-C', false)
+    .option('--shell <host>', 'open a shell on a rehearsal host left running by --keep')
 }
 
 /** Skips annotations in JSON mode, because they go to standard output, which must then contain only the document. */

@@ -6,7 +6,7 @@ export function addSecretsCommands(add: AddCommand): void {
   withLabOption(
     add(
       'secrets check',
-      'check that all secrets are set, and encrypted for the right people',
+      'check that all secrets are set and encrypted for the right recipients',
       'secrets check',
       loadCheck,
     ),
@@ -14,8 +14,8 @@ export function addSecretsCommands(add: AddCommand): void {
 
   const loadSet = async () => (await import('../../secrets/set.ts')).set
   withLabOption(
-    add('secrets set', 'set a secret: type it without seeing it, or pipe it in', setExample, loadSet),
-  ).argument('<name>', 'the secret, as "secrets check" lists it')
+    add('secrets set', 'set a secret from a hidden prompt or standard input', setExample, loadSet),
+  ).argument('<name>', 'the name of the secret, as listed by "secrets check"')
 
   const loadEdit = async () => (await import('../../secrets/edit.ts')).edit
   withLabOption(add('secrets edit', 'open the secrets in an editor', 'secrets edit', loadEdit))
@@ -24,7 +24,7 @@ export function addSecretsCommands(add: AddCommand): void {
   withLabOption(
     add(
       'secrets rotate',
-      'encrypt the secrets with a new data key, for the people in .sops.yaml',
+      're-encrypt the secrets with a new data key, for the recipients in .sops.yaml',
       'secrets rotate',
       loadRotate,
     ),
