@@ -48,8 +48,15 @@ const privateDomainSuffix =
 
 function checkPublicDomain({ domain }: Lab): readonly Finding[] {
   if (domain === null || !registrableDomain.test(domain) || privateDomainSuffix.test(domain)) return []
-  const message = `dnsmasq answers for all of ${domain}, so public names such as www.${domain} do not resolve in the lab`
-  return [warningFinding('public-domain', { file: labFile, path: ['domain'] }, message, `write  domain: lab.${domain}`)]
+  const message = `dnsmasq answers all queries for ${domain}, so public names such as www.${domain} do not resolve in the lab`
+  return [
+    warningFinding(
+      'public-domain',
+      { file: labFile, path: ['domain'] },
+      message,
+      `use a subdomain, such as  domain: lab.${domain}`,
+    ),
+  ]
 }
 
 /**
@@ -60,9 +67,17 @@ function checkOptions({ additions = true, options: lines = [] }: DnsmasqService)
   return lines.flatMap((line, index) => {
     if (!isReservedDnsmasqOption(line, additions)) return []
     const at = serviceLabPath('dnsmasq', 'options', index)
-    if (!additions) return [errorFinding('port-of-dnsmasq', at, `"${line}": clients ask at port 53`, 'remove the line')]
-    const help = 'remove the line, or write all of dnsmasq.conf yourself, with "additions: false"'
-    return [errorFinding('option-of-the-lab', at, `"${line}" is written by quorate, from the lab`, help)]
+    if (!additions)
+      return [
+        errorFinding(
+          'port-of-dnsmasq',
+          at,
+          `"${line}" is not allowed, because clients send DNS queries to port 53`,
+          'remove the line',
+        ),
+      ]
+    const help = 'remove the line, or set "additions: false" and write all of dnsmasq.conf yourself'
+    return [errorFinding('option-of-the-lab', at, `"${line}" sets an option that quorate generates from the lab`, help)]
   })
 }
 
@@ -72,7 +87,7 @@ function checkServers(lab: Lab, service: DnsmasqService): readonly Finding[] {
     const at = serviceLabPath('dnsmasq', 'servers', name)
     if (host === undefined) return [unknownHostError(Object.keys(lab.hosts), name, at)]
     if (hostIpsInNetwork(host, service.network).length > 0) return checkServerInterface(lab, service, host)
-    const message = `${name} serves "${service.network}" and has no address in it`
+    const message = `${name} serves "${service.network}" but has no address in that network`
     return [
       keyErrorFinding(
         'server-without-address',
@@ -92,8 +107,8 @@ function checkServerInterface(lab: Lab, { network, servers }: DnsmasqService, ho
   const [configured, actual] = [servers[host.name]?.interface, nodeInterfaceName(lab, host, network)]
   if (configured === undefined || actual === null || configured === actual) return []
   const at = serviceLabPath('dnsmasq', 'servers', host.name, 'interface')
-  const message = `${host.name} has its address in "${network}" on ${actual}, not on ${configured}`
-  return [warningFinding('server-on-another-interface', at, message, `write ${actual}, or leave "interface" out`)]
+  const message = `the address of ${host.name} in "${network}" is on ${actual}, not on ${configured}`
+  return [warningFinding('server-on-another-interface', at, message, `set "interface" to ${actual}, or remove it`)]
 }
 
 function checkUpstream(service: DnsmasqService): readonly Finding[] {
@@ -105,7 +120,7 @@ function checkUpstream(service: DnsmasqService): readonly Finding[] {
             'not-an-address',
             serviceLabPath('dnsmasq', 'upstream', index),
             `"${ip}" is not an IP address`,
-            'give the address of the DNS server, for example 192.0.2.53',
+            'use the IP address of the DNS server, for example 192.0.2.53',
           ),
         ],
   )
@@ -130,7 +145,12 @@ function checkRanges(lab: Lab, service: DnsmasqService): readonly Finding[] {
       .map(({ text, at }) => {
         const subnets = lab.networks[service.network]?.subnets.filter((subnet) => !subnet.includes(':')) ?? []
         const message = `"${text}" is not a range of IPv4 addresses in network "${service.network}" (${subnets.join(', ')})`
-        return errorFinding('range-outside-network', at, message, 'write FIRST-LAST, both in the network')
+        return errorFinding(
+          'range-outside-network',
+          at,
+          message,
+          'write FIRST-LAST, with both addresses in the network',
+        )
       }),
     ...valid.flatMap(({ text, at }, index) => {
       const other = valid.slice(0, index).find((earlier) => rangesOverlap(earlier.text, text))
@@ -139,17 +159,22 @@ function checkRanges(lab: Lab, service: DnsmasqService): readonly Finding[] {
         errorFinding(
           'ranges-overlap',
           at,
-          `${text} overlaps ${other.text}, and servers do not know which addresses the others gave out`,
-          'give each server a range of its own',
+          `${text} overlaps ${other.text}, so the same address could be leased twice`,
+          'use ranges that do not overlap',
         ),
       ]
     }),
     ...valid.flatMap(({ text, at }) => {
       const [first, ...more] = usedAddresses(lab, service).filter(({ ip }) => isInAddressRange(ip, text))
       if (first === undefined) return []
-      const others = more.length === 0 ? '' : `, and ${more.map(({ ip }) => ip).join(', ')}, which are also taken`
+      const others =
+        more.length === 0
+          ? ''
+          : `, and ${more.map(({ ip }) => ip).join(', ')}, which ${more.length === 1 ? 'is' : 'are'} also in use`
       const message = `${text} contains ${first.ip}, which is ${first.by}${others}`
-      return [errorFinding('range-holds-static-address', at, message, 'choose a range in which no address is taken')]
+      return [
+        errorFinding('range-holds-static-address', at, message, 'choose a range that contains only free addresses'),
+      ]
     }),
   ]
 }
@@ -174,12 +199,12 @@ function usedAddresses(lab: Lab, service: DnsmasqService): readonly { readonly i
     ),
     ...(lab.networks[service.network]?.router ?? []).map((ip) => ({ ip, by: 'the address of the virtual router' })),
     ...Object.entries(lab.networks[service.network]?.virtual ?? {}).flatMap(([name, ips]) =>
-      ips.map((ip) => ({ ip, by: `the virtual address "${name}"` })),
+      ips.map((ip) => ({ ip, by: `the virtual IP "${name}"` })),
     ),
     ...(lab.networks[service.network]?.subnets ?? []).flatMap((subnet) =>
       networkAndBroadcastAddresses(subnet).map((ip) => ({
         ip,
-        by: `the first or last address of ${subnet}, which no host can have`,
+        by: `the network or broadcast address of ${subnet}`,
       })),
     ),
   ]
@@ -206,7 +231,7 @@ function checkReservations(lab: Lab, service: DnsmasqService): readonly Finding[
           'address-outside-network',
           at('address'),
           `${address} is not in network "${service.network}" (${subnets.join(', ')})`,
-          'take a free address of the network',
+          'use a free address in the network',
         ),
       )
     }
@@ -220,7 +245,7 @@ function checkReservations(lab: Lab, service: DnsmasqService): readonly Finding[
           'address-taken',
           at('address'),
           `${address} is already ${holder}`,
-          'take a free address of the network',
+          'use a free address in the network',
         ),
       )
     const macOwner = byMac.get(mac.toLowerCase())
@@ -231,7 +256,7 @@ function checkReservations(lab: Lab, service: DnsmasqService): readonly Finding[
           'mac-taken',
           at('mac'),
           `${macOwner} already has the MAC address ${mac}`,
-          'look it up in the guest',
+          "look up the guest's actual MAC address",
         ),
       )
     if ((Number.parseInt(mac.slice(0, 2), 16) & 1) === 1) {
@@ -239,8 +264,8 @@ function checkReservations(lab: Lab, service: DnsmasqService): readonly Finding[
         errorFinding(
           'mac-is-multicast',
           at('mac'),
-          `${mac} is a multicast address, which no interface can have`,
-          'use one whose first byte is even, for example bc:24:11:…',
+          `${mac} is a multicast address and cannot be assigned to an interface`,
+          'use a MAC address whose first byte is even, for example bc:24:11:…',
         ),
       )
     }
@@ -250,7 +275,7 @@ function checkReservations(lab: Lab, service: DnsmasqService): readonly Finding[
         keyErrorFinding(
           'name-taken',
           at(),
-          `${name} is a host of this lab, with another address in "${service.network}"`,
+          `${name} is already a host in this lab, and does not have this address in "${service.network}"`,
           'choose another name, or use the host’s own address',
         ),
       )

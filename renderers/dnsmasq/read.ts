@@ -79,7 +79,9 @@ function readService(
     at: options.find(({ key }) => key === 'server')?.at ?? { host: host.name, path: conf, line: 0 },
     value: upstreamResolvers(options).join(', '),
   }))
-  const upstreamServers = (reconcileObservedValues('the DNS servers that dnsmasq asks', upstream, disagreements) ?? '')
+  const upstreamServers = (
+    reconcileObservedValues('the upstream DNS servers of dnsmasq', upstream, disagreements) ?? ''
+  )
     .split(', ')
     .filter(Boolean)
   const lease = reconcileObservedValues('the lease time', leases, disagreements)
@@ -106,7 +108,7 @@ function readService(
     options
       .filter((option) => !sharedOptions.includes(formatDnsmasqOption(option)))
       .map(({ key, at }) => {
-        return { at, message: `a lab has no setting for "${key}" of dnsmasq, or not for this value` }
+        return { at, message: `quorate does not support the dnsmasq option "${key}", or not with this value` }
       }),
   )
   return { service: value, remarks, disagreements }

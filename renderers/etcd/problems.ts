@@ -38,8 +38,8 @@ function checkAddresses(hosts: readonly Host[], network: string): readonly Findi
   return hosts
     .filter((host) => firstHostAddress(host, network, family) === null)
     .map((host) => {
-      const message = `${host.name} is a member of etcd and has no IPv${family} address in "${network}"`
-      const help = `give ${host.name} one: all members need addresses of the same kind`
+      const message = `${host.name} is an etcd member but has no IPv${family} address in "${network}"`
+      const help = `give ${host.name} an IPv${family} address, because all members must use the same IP version`
       return keyErrorFinding('member-without-address', hostLabPath(host, 'addresses'), message, help)
     })
 }
@@ -55,7 +55,7 @@ function checkMembers(hosts: readonly Host[]): readonly Finding[] {
   })
   if (hosts.length % 2 === 1 || hosts.length === 0) return sameNodeFindings
   const toleratedLosses = hosts.length / 2 - 1
-  const message = `etcd has ${hosts.length} members, an even number: it survives the loss of ${toleratedLosses}, the same as with ${hosts.length - 1}`
+  const message = `etcd has an even number of members (${hosts.length}), so it survives the loss of only ${toleratedLosses}, the same as with ${hosts.length - 1}`
   return [...sameNodeFindings, warningFinding('even-members', at, message, 'add or remove a member')]
 }
 
@@ -64,13 +64,13 @@ function checkTimers(service: EtcdService): readonly Finding[] {
   const { heartbeat, election } = etcdTimers(service)
   if (election >= 5 * heartbeat) return []
   const at = serviceLabPath('etcd', service.election === undefined ? 'heartbeat' : 'election')
-  const message = `the election timeout is ${election} ms; it has to be at least 5 times the heartbeat (${heartbeat} ms)`
+  const message = `the election timeout is ${election} ms, but must be at least 5 times the heartbeat interval (${heartbeat} ms)`
   return [errorFinding('election-too-short', at, message, `set  election: ${10 * heartbeat}`)]
 }
 
 function checkClientAccess({ clients, network }: EtcdService): readonly Finding[] {
   if (clients !== undefined) return []
-  const message = `etcd has no passwords: whoever reaches its members in "${network}" can read and change everything`
-  const help = `make sure that only trusted hosts are in "${network}", and accept the risk:  clients: anybody  or let a firewall shut out all others, and write  clients: members`
+  const message = `etcd has no authentication, so anyone who can reach its members in "${network}" can read and change all data`
+  const help = `if all hosts in "${network}" are trusted, accept the risk with  clients: anybody  or else block non-members with a firewall and set  clients: members`
   return [warningFinding('clients-unauthenticated', serviceLabPath('etcd', 'network'), message, help)]
 }

@@ -20,8 +20,8 @@ export function etcdTransition(before: PerHost<EtcdSettings>, after: PerHost<Etc
 
 function clusterTransition(previous: EtcdCluster, next: EtcdCluster): RolloutTransition {
   if (previous.name !== next.name) {
-    const why = `the cluster's name changes from ${previous.name} to ${next.name}, which would start a new, empty cluster`
-    const manual = `Keep the name ${previous.name}, and run quorate deploy. Or take the data along. ${snapshotMigrationInstructions(previous, next)}`
+    const why = `the cluster name changes from ${previous.name} to ${next.name}, which would start a new, empty cluster`
+    const manual = `Keep the name ${previous.name}, and run quorate deploy. Or migrate the data as follows. ${snapshotMigrationInstructions(previous, next)}`
     return { kind: 'refuse', why, manual }
   }
   const [moved, ...more] = next.members.filter((member) =>
@@ -29,7 +29,7 @@ function clusterTransition(previous: EtcdCluster, next: EtcdCluster): RolloutTra
   )
   if (moved !== undefined && (more.length > 0 || next.members.length === 1)) {
     const names = [moved, ...more].map(({ name }) => name).join(', ')
-    const why = `the addresses of ${names} change, by which the members know each other`
+    const why = `the members identify each other by address, and the address changes for ${names}`
     return { kind: 'refuse', why, manual: snapshotMigrationInstructions(previous, next) }
   }
   if (moved !== undefined) return refuseAddressChange(moved)
@@ -40,7 +40,7 @@ function clusterTransition(previous: EtcdCluster, next: EtcdCluster): RolloutTra
   if (joined.length === 0 && left.length === 0) return { kind: 'rolling' }
   if (joined.length + left.length > 1 || remaining.length === 0) return refuseMultipleMemberChanges(joined, left)
   const done = {
-    ...etcdMemberListProbe('etcd has the members of the definition', remaining, next.members),
+    ...etcdMemberListProbe('etcd has the members that the lab defines', remaining, next.members),
     withinSeconds: 0,
   }
   const [newMember] = joined
@@ -78,18 +78,18 @@ function joinInstructions(
     `--initial-advertise-peer-urls ${etcdPeerUrl(newMember)} --listen-peer-urls ${etcdPeerUrl(newMember)}`,
     `--listen-client-urls ${etcdClientUrl(newMember)} --advertise-client-urls ${etcdClientUrl(newMember)}`,
   ].join(' ')
-  return `When the rest is in place, on ${remaining[0]?.name}: ${etcdctl} member add ${newMember.name} --learner --peer-urls=${etcdPeerUrl(newMember)}; on ${newMember.name}: systemctl stop etcd, move ${folder} away if it is there, and ${start}; on ${remaining[0]?.name}: ${etcdctl} member promote ID, with the ID that "member add" gave; on ${newMember.name}: end etcd with Ctrl-C. Then run quorate deploy again at once: it sees that the cluster has the member, and starts it for good.`
+  return `Once the other changes are deployed, on ${remaining[0]?.name}: ${etcdctl} member add ${newMember.name} --learner --peer-urls=${etcdPeerUrl(newMember)}; on ${newMember.name}: systemctl stop etcd, move ${folder} aside if it exists, and run ${start}; on ${remaining[0]?.name}: ${etcdctl} member promote ID, with the ID that "member add" printed; on ${newMember.name}: stop etcd with Ctrl-C. Then run quorate deploy again immediately. It detects the new member and starts it as a service.`
 }
 
 /** etcd exits by itself once it is no longer a member. */
 function leaveInstructions(oldMember: EtcdMember, remaining: readonly EtcdMember[]): string {
   const etcdctl = etcdctlCommand(remaining).join(' ')
-  return `On ${remaining[0]?.name}: ${etcdctl} member list; and with the ID of ${oldMember.name} in it: ${etcdctl} member remove ID. Then run quorate deploy again: it sees that the cluster no longer has the member, and goes on.`
+  return `On ${remaining[0]?.name}: ${etcdctl} member list; then, with the ID listed for ${oldMember.name}: ${etcdctl} member remove ID. Then run quorate deploy again. It detects that the member was removed and continues.`
 }
 
 function refuseAddressChange({ name, address }: EtcdMember): RolloutTransition {
-  const why = `the address of the member ${name} changes to ${address}, and the others would look for it at the old one`
-  const manual = `In separate commits: remove ${name} from hosts: in services/etcd.yaml, and run quorate deploy; then change its address, add it again, and run quorate deploy.`
+  const why = `the address of the member ${name} changes to ${address}, but the other members would keep using the old one`
+  const manual = `Use separate commits: remove ${name} from "hosts" in services/etcd.yaml, and run quorate deploy; then change its address, add it again, and run quorate deploy.`
   return { kind: 'refuse', why, manual }
 }
 
@@ -97,8 +97,8 @@ function refuseMultipleMemberChanges(joined: readonly EtcdMember[], left: readon
   const names = (members: readonly EtcdMember[]) => members.map(({ name }) => name).join(', ')
   const why = [
     ...(joined.length > 0 ? [`${names(joined)} would join the cluster`] : []),
-    ...(left.length > 0 ? [`${names(left)} would leave it`] : []),
+    ...(left.length > 0 ? [`${names(left)} would leave the cluster`] : []),
   ].join(' and ')
-  const manual = 'One member at a time, each in a commit of its own: first remove, then add.'
-  return { kind: 'refuse', why: `${why} at once`, manual }
+  const manual = 'Change one member per commit. Remove members first, then add the new ones.'
+  return { kind: 'refuse', why: `${why} at the same time`, manual }
 }

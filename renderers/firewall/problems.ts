@@ -43,7 +43,14 @@ function checkFlow(lab: Lab, service: FirewallService, name: string, flow: Firew
     ...checkTargetsHaveFirewall(lab, service, flow, at('to')),
     ...((tcp ?? udp ?? protocols)
       ? []
-      : [keyErrorFinding('flow-of-nothing', at(), `"${name}" allows nothing`, 'add "tcp:" or "udp:" with ports')]),
+      : [
+          keyErrorFinding(
+            'flow-of-nothing',
+            at(),
+            `the flow "${name}" allows no traffic`,
+            'add "tcp:" or "udp:" with ports',
+          ),
+        ]),
     ...(['tcp', 'udp'] as const).flatMap((protocol) => checkPortRanges(flow[protocol] ?? [], at(protocol))),
   ]
 }
@@ -52,9 +59,14 @@ function checkSources(lab: Lab, entries: readonly string[], at: LabPath): readon
   return entries.flatMap((entry, index) => {
     const location = { ...at, path: [...at.path, index] }
     if (Object.hasOwn(lab.networks, entry) && selectHosts(lab, [entry]).length > 0) {
-      const message = `"${entry}" is the name of a network and of hosts`
+      const message = `"${entry}" is ambiguous, because it names both a network and a host or group`
       return [
-        errorFinding('source-is-two', location, message, 'name the hosts one by one, or the subnet of the network'),
+        errorFinding(
+          'source-is-two',
+          location,
+          message,
+          'list the hosts individually, or use the subnet of the network',
+        ),
       ]
     }
     if (resolveFlowSource(lab, entry) !== null) return []
@@ -87,8 +99,10 @@ function checkPortRanges(entries: readonly (number | string)[], at: LabPath): re
   return entries.flatMap((entry, index) => {
     const ports = parsePorts(entry)
     if (typeof ports === 'number' || (ports[0] < ports[1] && ports[1] <= 65_535)) return []
-    const help = 'write FIRST-LAST, both from 1 to 65535'
-    return [errorFinding('not-a-range', { ...at, path: [...at.path, index] }, `${entry} is not a range of ports`, help)]
+    const help = 'write FIRST-LAST, with both ports between 1 and 65535'
+    return [
+      errorFinding('not-a-range', { ...at, path: [...at.path, index] }, `${entry} is not a valid port range`, help),
+    ]
   })
 }
 
@@ -98,8 +112,8 @@ function checkPortRanges(entries: readonly (number | string)[], at: LabPath): re
  */
 function checkSshLockout(lab: Lab, { management }: FirewallService): readonly Finding[] {
   if (management === undefined || management.some((entry) => isReachableWithoutVpn(lab, entry))) return []
-  const message = `SSH would be allowed only from ${management.join(', ')}, which can be reached only while the nodes' own services work`
-  const help = 'add an address or a network from which quorate connects when no VPN works'
+  const message = `SSH would be allowed only from ${management.join(', ')}, so a VPN failure on the nodes would lock you out`
+  const help = 'add an address or network from which quorate can connect without a VPN'
   return [errorFinding('management-carried', serviceLabPath('firewall', 'management'), message, help)]
 }
 

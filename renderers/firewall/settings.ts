@@ -25,7 +25,8 @@ export type FirewallSettings = {
 export function firewallSettings(lab: Lab): PerHost<FirewallSettings> {
   const service = serviceDefinition<FirewallService>(lab, 'firewall')
   if (service === null) return {}
-  if (lab.flows === undefined) throw new Error('nothing says what the other services need: they would be shut out')
+  if (lab.flows === undefined)
+    throw new Error('the flows of the other services are missing, so the firewall would block their traffic')
   const flows = [
     ...sshFlows(lab, service),
     ...proxmoxFlows(lab),

@@ -51,7 +51,7 @@ function allListeners({ frontends, metrics }: HaproxyService): readonly Listener
   if (metrics === undefined) return listeners
   const at = serviceLabPath('haproxy', 'metrics')
   const port = metrics.port === undefined ? at : serviceLabPath('haproxy', 'metrics', 'port')
-  return [...listeners, { listen: { port: haproxyMetricsPort, ...metrics }, label: 'the metrics', at, port }]
+  return [...listeners, { listen: { port: haproxyMetricsPort, ...metrics }, label: 'the metrics endpoint', at, port }]
 }
 
 function checkListenAddress(lab: Lab, instances: readonly Host[], { listen, at }: Listener): readonly Finding[] {
@@ -62,24 +62,24 @@ function checkListenAddress(lab: Lab, instances: readonly Host[], { listen, at }
   if (address !== 'own' && address !== 'router' && network.virtual?.[address] === undefined) {
     const knownNames = ['own', 'router', ...Object.keys(network.virtual ?? {})]
     const help = suggestValidName(address, knownNames, 'address')
-    const message = `network "${network.name}" has no virtual address "${address}"`
+    const message = `network "${network.name}" has no virtual IP "${address}"`
     return [errorFinding('unknown-virtual-address', location, message, help)]
   }
   if (address === 'router' && virtualIps(network, address).length === 0) {
-    const message = `network "${network.name}" has no address of a virtual router to listen at`
-    const help = `add "router:" with a free address to "${network.name}" in networks.yaml, or listen at the hosts' own addresses`
+    const message = `network "${network.name}" has no virtual router address to listen on`
+    const help = `add "router:" with a free address to "${network.name}" in networks.yaml, or listen on the hosts' own addresses`
     return [errorFinding('no-virtual-address', location, message, help)]
   }
   const guest = address === 'router' ? instances.find(({ kind }) => kind === 'guest') : undefined
   if (guest !== undefined) {
-    const message = `the virtual router of "${network.name}" is on one of the nodes, never on ${guest.name}, which is a guest`
-    const help = 'run HAProxy on nodes, or give it an address of its own under "virtual:" in networks.yaml'
+    const message = `${guest.name} is a guest, and the virtual router of "${network.name}" runs only on nodes`
+    const help = 'run HAProxy on nodes, or give it its own virtual IP under "virtual:" in networks.yaml'
     return [errorFinding('router-elsewhere', location, message, help)]
   }
   return instances
     .filter((host) => (host.addresses[network.name]?.addresses ?? []).length === 0)
     .map((host) => {
-      const message = `${host.name} runs HAProxy for clients in "${network.name}" and has no address there`
+      const message = `${host.name} runs HAProxy for clients in "${network.name}" but has no address in that network`
       const help = `give ${host.name} an address in "${network.name}"`
       return keyErrorFinding('instance-without-address', hostLabPath(host, 'addresses'), message, help)
     })
@@ -91,11 +91,11 @@ function checkReservedPort(lab: Lab, instances: readonly Host[], { listen, port 
   const ssh = [management.port, ...(management.otherPorts ?? [])]
   const host = instances.find(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
   const proxmox = host === undefined ? undefined : proxmoxPorts[listen.port]
-  const owner = ssh.includes(listen.port) ? 'sshd, by which the deployer comes in,' : proxmox
+  const owner = ssh.includes(listen.port) ? 'sshd, which quorate connects to,' : proxmox
   if (owner === undefined) return null
   const hostLabel = ssh.includes(listen.port) ? 'every host' : (host?.name ?? '')
-  const message = `on ${hostLabel} ${owner} listens at port ${listen.port} of all addresses`
-  return errorFinding('port-in-use', port, message, 'take another port, or run HAProxy on other hosts')
+  const message = `${owner} already listens on port ${listen.port} on all addresses of ${hostLabel}`
+  return errorFinding('port-in-use', port, message, 'use another port, or run HAProxy on other hosts')
 }
 
 /** From "Ports used by Proxmox VE" in the Proxmox VE administration guide. */
@@ -117,13 +117,13 @@ function checkDuplicateListener(
         listenSockets(lab, host, listen).some((socket) => formatSocketAddress(socket) === text),
       )
       if (other === undefined) continue
-      const message = `${other.label} listens at ${text} already: each would get some of what comes in`
+      const message = `${other.label} already listens on ${text}, so connections would be split between the two`
       return [
         errorFinding(
           'port-taken',
           listener.port,
           message,
-          'take another port; one frontend can lead to several backends',
+          'use another port, or use one frontend that routes to several backends',
         ),
       ]
     }

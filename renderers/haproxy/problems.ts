@@ -53,15 +53,15 @@ function checkBackendReference(
   }
   const backendMode = backend.mode ?? 'http'
   if (backendMode === mode) return []
-  const message = `the frontend is of mode ${mode}, and "${target.backend}" is of mode ${backendMode}`
-  return [errorFinding('modes-differ', at, message, `give both the same "mode:"; where it is left out, it is http`)]
+  const message = `the frontend uses ${mode} mode, but the backend "${target.backend}" uses ${backendMode} mode`
+  return [errorFinding('modes-differ', at, message, 'give both the same "mode:" (the default is http)')]
 }
 
 function checkHasBackend(name: string, frontend: FrontendDefinition): readonly Finding[] {
   const redirectsAll =
     frontend.redirect !== undefined && frontend.listen.every(({ certificate }) => certificate === undefined)
   if (redirectsAll || backendReferences(name, frontend).length > 0) return []
-  const message = `"${name}" leads to no backend: every client gets an error`
+  const message = `the frontend "${name}" has no backend, so every client gets an error`
   return [
     errorFinding('leads-nowhere', serviceLabPath('haproxy', 'frontends', name), message, 'add "backend:" or "routes:"'),
   ]
@@ -73,8 +73,8 @@ function checkHttpOnlyKeys(name: string, frontend: FrontendDefinition): readonly
   const keys = (['redirect', 'routes'] as const).filter((key) => frontend[key] !== undefined)
   return keys.map((key) => {
     const at = serviceLabPath('haproxy', 'frontends', name, key)
-    const message = `"${name}" is of mode tcp, in which nobody reads requests: "${key}" would do nothing`
-    return { ...errorFinding('needs-http', at, message, `leave out "mode: tcp" or "${key}:"`), onKey: true }
+    const message = `"${key}" has no effect, because "${name}" uses tcp mode, in which HAProxy does not parse requests`
+    return { ...errorFinding('needs-http', at, message, `remove "mode: tcp" or "${key}:"`), onKey: true }
   })
 }
 
@@ -86,7 +86,7 @@ function checkUnusedBackends(service: HaproxyService): readonly Finding[] {
   const names = Object.keys(service.backends).filter((name) => !used.has(name))
   return names.map((name) => {
     const at = serviceLabPath('haproxy', 'backends', name)
-    const help = 'name it in a frontend, or take it out'
-    return { ...warningFinding('backend-unused', at, `no frontend leads to "${name}"`, help), onKey: true }
+    const help = 'use it in a frontend, or remove it'
+    return { ...warningFinding('backend-unused', at, `no frontend uses the backend "${name}"`, help), onKey: true }
   })
 }

@@ -37,8 +37,8 @@ function checkServerAddress(
   if (definition.address !== undefined) {
     const location = { ...at, path: [...at.path, 'address'] }
     if (host !== undefined) {
-      const message = `${server} is a host of the lab, which knows its addresses`
-      return keyErrorFinding('server-is-a-host', location, message, 'leave the address out, or choose another name')
+      const message = `${server} is a host in the lab, so its address is already defined`
+      return keyErrorFinding('server-is-a-host', location, message, 'remove "address:", or choose another name')
     }
     const subnets = lab.networks[backend.network]?.subnets ?? []
     if (
@@ -46,19 +46,24 @@ function checkServerAddress(
       (subnets.length === 0 || findContainingSubnet(definition.address, subnets) !== null)
     )
       return null
-    const message = `${definition.address} is no address in network "${backend.network}" (${subnets.join(', ')})`
-    return errorFinding('server-outside-network', location, message, 'write its address there, or name another network')
+    const message = `${definition.address} is not an address in network "${backend.network}" (${subnets.join(', ')})`
+    return errorFinding(
+      'server-outside-network',
+      location,
+      message,
+      "use the server's address in that network, or choose another network",
+    )
   }
   if (host === undefined) return unknownServer(lab, server, at)
   if (backendServerIp(lab, backend, server, definition) !== null) return null
-  const message = `${server} is a server in "${backend.network}" and has no address there`
+  const message = `${server} is a backend server in "${backend.network}" but has no address in that network`
   const help = `give ${server} an address in "${backend.network}"`
   return keyErrorFinding('server-without-address', hostLabPath(host, 'addresses'), message, help)
 }
 
 function unknownServer(lab: Lab, server: string, at: Finding['at']): Finding {
   const finding = unknownHostError(Object.keys(lab.hosts), server, at)
-  return { ...finding, help: `give it an "address:" if it is no host of the lab; ${finding.help}` }
+  return { ...finding, help: `add "address:" if the server is not a host in the lab; ${finding.help}` }
 }
 
 /** Checks whether the last of these servers duplicates an earlier one or points at an HAProxy frontend. */
@@ -79,13 +84,13 @@ function checkDuplicateServer(
   const target = targets.at(-1) ?? ''
   const at = serviceLabPath('haproxy', 'backends', name, 'servers', server)
   if (frontendSockets.includes(target)) {
-    const message = `${target} is where HAProxy itself listens: requests would go round in circles`
-    return [keyErrorFinding('server-is-haproxy', at, message, 'write the port of the server behind it')]
+    const message = `HAProxy itself listens on ${target}, so requests would loop`
+    return [keyErrorFinding('server-is-haproxy', at, message, 'use the port of the backend server')]
   }
   const firstIndex = targets.indexOf(target)
   if (firstIndex === targets.length - 1) return []
-  const message = `${target} is the server ${entries[firstIndex]?.[0]} already`
+  const message = `${target} is already listed as the server ${entries[firstIndex]?.[0]}`
   return [
-    keyErrorFinding('server-twice', at, message, 'correct its address or port, or give one of the two more weight'),
+    keyErrorFinding('server-twice', at, message, 'correct the address or port, or keep one entry and raise its weight'),
   ]
 }

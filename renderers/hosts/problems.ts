@@ -21,7 +21,7 @@ export function hostsFileProblems(lab: Lab): readonly Finding[] {
   return [
     ...unknownHostListErrors(lab, hosts ?? [], serviceLabPath('hosts', 'hosts')),
     ...withoutAddress.map((host) => {
-      const message = `${host.name} has no address in "${network}" that /etc/hosts could give its name`
+      const message = `${host.name} has no address in "${network}", so its /etc/hosts would not contain its own name`
       const help = `give ${host.name} an address in "${network}", or choose another network for /etc/hosts`
       return keyErrorFinding('name-without-address', hostLabPath(host, 'addresses'), message, help)
     }),

@@ -64,7 +64,7 @@ function rollback({ files }: PartActivation): RollbackScope {
   const hasHooks = files.some((changed) => /^\s*(?:pre-|post-)?up\s/m.test(changed.text()))
   if (!hasHooks) return { state: ['network', 'sysctl'] }
   const hooks =
-    'what the "up" commands in /etc/network/interfaces change besides kernel variables, nftables and the network'
+    'changes made by the "up" commands in /etc/network/interfaces, other than to kernel variables, nftables and the network'
   return { state: ['network', 'nftables', 'sysctl'], irreversible: [hooks] }
 }
 
@@ -116,9 +116,9 @@ function leavesDhcpClientRunning(old: NodeLink, next: NodeLink): boolean {
 function refuseDhcpSwitch(hosts: readonly string[]): RolloutTransition {
   return {
     kind: 'refuse',
-    why: `${hosts.join(', ')}: an address by DHCP and a fixed one take each other's place while there are further addresses; the DHCP client would go on, and take the address away hours later`,
+    why: `${hosts.join(', ')}: an interface with additional addresses switches between DHCP and a static address, so the DHCP client would keep running and remove the address hours later`,
     manual:
-      'Change "dhcp:" in a commit without the further addresses of that network, and run quorate deploy. Add them in the next one.',
+      'Change "dhcp:" in a commit that omits the additional addresses in that network, and run quorate deploy. Add them in the next commit.',
   }
 }
 

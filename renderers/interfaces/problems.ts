@@ -23,8 +23,8 @@ export function interfacesProblems(lab: Lab): readonly Finding[] {
   return [
     ...unknownHostListErrors(lab, service.hosts, at),
     ...guests.map(({ name }) => {
-      const message = `"${name}" is a guest; the node that carries it configures its network`
-      return errorFinding('interfaces-of-a-guest', at, message, 'name nodes only')
+      const message = `"${name}" is a guest, so its network is configured by its node`
+      return errorFinding('interfaces-of-a-guest', at, message, 'list only nodes')
     }),
     ...selectHosts(lab, service.hosts).flatMap((host) => [
       ...virtualPortProblems(lab, host),

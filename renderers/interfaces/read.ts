@@ -129,7 +129,7 @@ function unsourcedFileRemarks(host: RunningHost): readonly ImportRemark[] {
   )
   return others.map(([file]) => {
     const message =
-      'no file there has this one read; once the lab writes /etc/network/interfaces it is: delete it before'
+      'this file is not sourced now, but will be once quorate manages /etc/network/interfaces, so delete it first'
     return { at: { host: host.name, path: file, line: 0 }, message }
   })
 }
@@ -167,9 +167,9 @@ interface UnsupportedLine {
 function unsupportedLines({ kind, words, line }: StanzaWithPath): readonly UnsupportedLine[] {
   if (['auto', 'allow-hotplug', 'allow-auto', 'source', 'source-directory'].includes(kind)) return []
   const [name, family = '', method = ''] = words
-  if (kind !== 'iface') return [{ line, message: `a lab has no setting for "${kind}"` }]
+  if (kind !== 'iface') return [{ line, message: `quorate does not support "${kind}" stanzas` }]
   const isSupported = ['static', 'manual', 'loopback'].includes(method) || (family === 'inet' && method === 'dhcp')
   if (!isSupported)
-    return [{ line, message: `a lab has no word for how ${name} gets its address ("${family} ${method}")` }]
+    return [{ line, message: `quorate does not support the address method of ${name} ("${family} ${method}")` }]
   return []
 }

@@ -15,8 +15,8 @@ export const unconfiguredPortWarnings: NonNullable<Renderer['missed']> = ({ host
   return [...new Set(virtualPorts.map(({ port }) => port))].map((port) => {
     const uses = virtualPorts.filter((use) => use.port === port)
     const { host, network } = uses[0]!
-    const message = `nothing sets up ${port} on ${uses.map((use) => use.host.name).join(', ')}: the lab does not write their /etc/network/interfaces`
-    const help = 'write "hosts: [nodes]" into services/interfaces.yaml, or set it up on the nodes by hand'
+    const message = `quorate will not create ${port} on ${uses.map((use) => use.host.name).join(', ')}, because the lab does not manage /etc/network/interfaces`
+    const help = 'add "hosts: [nodes]" to services/interfaces.yaml, or create the interface on the nodes manually'
     return warningFinding('port-not-set-up', hostLabPath(host, 'addresses', network, 'port'), message, help)
   })
 }

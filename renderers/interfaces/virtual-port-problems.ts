@@ -32,15 +32,15 @@ export function virtualPortProblems(lab: Lab, host: Host): readonly Finding[] {
     const [name = port] = port.split('.')
     if (/^(?:bond|team)/.test(name)) {
       if (bonds.includes(name) || isPortDefined(lab, host, name)) return []
-      const bondMessage = `the lab does not say which ports "${name}" has: ${host.name} loses this network, unless a file of its own says so`
-      const bondHelp = 'name them beside "port:", for example  bond: { ports: [eno1, eno2] }'
+      const bondMessage = `the lab does not list the ports of "${name}", so ${host.name} will lose this network unless a file on the host defines them`
+      const bondHelp = 'list them next to "port:", for example  bond: { ports: [eno1, eno2] }'
       return [warningFinding('port-not-made', hostLabPath(host, 'addresses', network, 'port'), bondMessage, bondHelp)]
     }
     const lines = virtualPortHints.find(([pattern]) => pattern.test(port))?.[1]
     if (lines === undefined) return []
     const file = `/etc/network/interfaces.d/${port}`
-    const message = `"${port}" is no port of the hardware, and no file of the lab says how it is made: where ${host.name} has none either, it loses this network`
-    const help = `have ${file} of ${host.name} say "iface ${port} inet manual" with ${lines}, as a file of your own (services/custom.yaml)`
+    const message = `"${port}" is not a physical NIC and the lab does not define it, so ${host.name} will lose this network unless a file on the host defines it`
+    const help = `add ${file} for ${host.name} as a custom file (services/custom.yaml), containing "iface ${port} inet manual" with ${lines}`
     return [warningFinding('port-not-made', hostLabPath(host, 'addresses', network, 'port'), message, help)]
   })
 }

@@ -7,8 +7,8 @@ export const k3sTokenSecretId = 'k3s.token'
  * Renders config.yaml, which contains the flags of "k3s server" or "k3s agent" without their dashes
  * (docs.k3s.io/installation/configuration). The file is written as JSON, which is valid YAML, so that no value can
  * break out of its field. An empty list produces no flag (pkg/configfilearg/parser.go). Names and defaults are from
- * k3s's pkg/cli/cmds/server.go and agent.go. docs/kubernetes.md lists which flags must match, which ones a restart
- * applies, and the version in which each was checked.
+ * k3s's pkg/cli/cmds/server.go and agent.go. docs/decisions.md, "Sources for the k3s options", lists which flags
+ * must match and which ones a restart applies.
  */
 export function renderK3sConfig(settings: K3sSettings): string {
   const flags =

@@ -39,8 +39,13 @@ function checkAddresses(hosts: readonly Host[], network: string): readonly Findi
   return hosts
     .filter((host) => firstHostAddress(host, network) === null)
     .map((host) => {
-      const message = `${host.name} runs k3s and has no IPv4 address in "${network}"`
-      return keyErrorFinding('k3s-without-address', hostLabPath(host, 'addresses'), message, `give ${host.name} one`)
+      const message = `${host.name} runs k3s but has no IPv4 address in "${network}"`
+      return keyErrorFinding(
+        'k3s-without-address',
+        hostLabPath(host, 'addresses'),
+        message,
+        `give ${host.name} an IPv4 address in "${network}"`,
+      )
     })
 }
 
@@ -51,7 +56,7 @@ function checkApiAddress(lab: Lab, { network, api: name }: K3sService): readonly
     Object.keys(lab.networks[network]?.virtual ?? {}),
     'name under "virtual:" in networks.yaml',
   )
-  const message = `network "${network}" has no virtual address "${name}"`
+  const message = `network "${network}" has no virtual IP "${name}"`
   return [errorFinding('unknown-virtual-address', serviceLabPath('k3s', 'api'), message, help)]
 }
 
@@ -59,12 +64,12 @@ function checkRoleOverlap(servers: readonly Host[], agents: readonly Host[]): re
   return agents
     .filter((host) => servers.includes(host))
     .map(({ name }) => {
-      const message = `${name} is already a server, and a server does all that an agent does`
+      const message = `${name} is already a server, and every server also acts as an agent`
       return errorFinding(
         'server-and-agent',
         serviceLabPath('k3s', 'agents'),
         message,
-        `remove ${name} from one of the two`,
+        `remove ${name} from "servers" or "agents"`,
       )
     })
 }
@@ -80,8 +85,8 @@ function checkServerPlacement(servers: readonly Host[], { datastore }: K3sServic
   })
   const count = servers.length
   if (datastore !== undefined || count % 2 === 1 || count === 0) return sameNodeFindings
-  const message = `k3s has ${count} servers, an even number: its etcd survives the loss of ${count / 2 - 1}, the same as with ${count - 1}`
-  return [...sameNodeFindings, warningFinding('even-servers', at, message, 'add a server, or make one an agent')]
+  const message = `k3s has an even number of servers (${count}), so its etcd survives the loss of only ${count / 2 - 1}, the same as with ${count - 1}`
+  return [...sameNodeFindings, warningFinding('even-servers', at, message, 'add a server, or turn one into an agent')]
 }
 
 /**
@@ -108,12 +113,17 @@ function checkAddressRanges(lab: Lab, service: K3sService): readonly Finding[] {
     const [ip = '', bits] = range.split('/')
     if (!isIpAddress(ip) || Number(bits) > 28)
       return [
-        errorFinding('k3s-range', at, `${range} is not a range of addresses for ${key}`, 'write it like 10.42.0.0/16'),
+        errorFinding(
+          'k3s-range',
+          at,
+          `${range} is not a valid address range for ${key}`,
+          'use a range such as 10.42.0.0/16',
+        ),
       ]
-    const others = [...networks, ...hosts, ...(key === 'services' ? [{ subnet: pods, of: 'the pods' }] : [])]
+    const others = [...networks, ...hosts, ...(key === 'services' ? [{ subnet: pods, of: 'the range for pods' }] : [])]
     const conflict = others.find(({ subnet }) => isIpAddress(subnetAddress(subnet)) && subnetsOverlap(range, subnet))
     if (conflict === undefined) return []
-    const message = `${range}, the addresses of ${key}, overlaps with ${conflict.of} (${conflict.subnet})`
+    const message = `the range for ${key} (${range}) overlaps ${conflict.of} (${conflict.subnet})`
     return [errorFinding('k3s-range-taken', at, message, `set "${key}" to a range that nothing else in the lab uses`)]
   })
 }

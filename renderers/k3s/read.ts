@@ -40,7 +40,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service:
   const remarks = members.flatMap((host) =>
     [unsupportedReason(host, host.flags) ?? []]
       .flat()
-      .map((reason) => ({ at: host.at, message: `k3s stays as it is: ${reason}` })),
+      .map((reason) => ({ at: host.at, message: `k3s was not imported, because ${reason}` })),
   )
   const servers = members
     .filter(({ enabled }) => enabled.includes('k3s.service'))
@@ -50,7 +50,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service:
   const disagreements: ImportConflict[] = []
   const sharedFlag = (flag: string) =>
     reconcileObservedValues(
-      `${flag} of k3s`,
+      `the k3s option ${flag}`,
       servers.map(({ at, flags }) => ({ at, value: flags.get(flag)?.join(',') || null })),
       disagreements,
     ) ?? undefined
@@ -77,7 +77,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isLegal: (service:
   if (!isLegal(json))
     return {
       service: null,
-      remarks: [{ at: first.at, message: 'k3s stays as it is: the lab has no word for one of its values' }],
+      remarks: [{ at: first.at, message: 'k3s was not imported, because quorate does not support one of its values' }],
     }
   const tokenFromFile = first.files[k3sTokenPath]?.text.trim()
   const [value, at] =
@@ -93,12 +93,14 @@ function unsupportedReason({ name, files }: RunningHost, flags: Flags): string |
     (file.startsWith('/etc/systemd/system/k3s') && /^K3S_|^ExecStart=(?:.*\\\n)*.*--/m.test(text))
   if (Object.entries(files).some(hasOptionsElsewhere))
     return 'it has options in its unit or in config.yaml.d; move them to config.yaml'
-  if ([...flags.keys()].some((flag) => !knownFlags.includes(flag))) return 'it has options that the lab has no word for'
-  if (!['cluster-init', 'server', 'datastore-endpoint'].some((flag) => flags.has(flag))) return 'its data are in SQLite'
+  if ([...flags.keys()].some((flag) => !knownFlags.includes(flag)))
+    return 'it uses options that quorate does not support'
+  if (!['cluster-init', 'server', 'datastore-endpoint'].some((flag) => flags.has(flag)))
+    return 'it stores its data in SQLite'
   // Other datastore URLs contain passwords.
   if (flags.get('datastore-endpoint')?.some((url) => !/^http:\/\/[^@]*$/.test(url)) === true)
-    return 'its datastore is no plain etcd'
-  return (flags.get('node-name')?.[0] ?? name) === name ? null : 'its node has another name than the host'
+    return 'its datastore is not etcd over plain HTTP without credentials'
+  return (flags.get('node-name')?.[0] ?? name) === name ? null : 'its node name differs from the hostname'
 }
 
 /**

@@ -10,9 +10,9 @@ const dataDirectory = '/var/lib/rancher/k3s'
 export function recreateClusterInstructions(previous: K3sCluster, next: K3sCluster): string {
   const keepsDatastore = next.datastore.length > 0 && String(previous.datastore) === String(next.datastore)
   const clearDatastoreStep = keepsDatastore
-    ? `; on a member of its datastore: etcdctl --endpoints=${next.datastore[0]} del --prefix /`
+    ? `; on a datastore member: etcdctl --endpoints=${next.datastore[0]} del --prefix /`
     : ''
-  return withServiceRemoved(`on each of its hosts: k3s-killall.sh, and rm -rf ${dataDirectory}${clearDatastoreStep}`)
+  return withServiceRemoved(`on each k3s host: k3s-killall.sh, and rm -rf ${dataDirectory}${clearDatastoreStep}`)
 }
 
 /**

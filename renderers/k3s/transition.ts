@@ -16,7 +16,7 @@ export function k3sTransition(
   if (next === undefined) return { kind: 'rolling' }
   if (secrets.has(k3sTokenSecretId) && Object.keys(before).length > 0) {
     const why =
-      'the token changes, which protects the data that the servers share: with another one, none of them starts'
+      "the token changes, but the servers' shared data is encrypted with the old one, so no server would start"
     return refuse(why, 'Restore the old token (quorate secrets set k3s.token), and run quorate deploy.')
   }
   const refusals = Object.values(before).flatMap(({ cluster }) => refuseUnsafeChange(cluster, next) ?? [])
@@ -30,9 +30,9 @@ function refuseUnsafeChange(previous: K3sCluster, next: K3sCluster): RolloutTran
     (key) => String(previous[key]) !== String(next[key]) && !(key === 'datastore' && isSameStore),
   )
   if (immutableKey !== undefined) {
-    const why = `"${immutableKey}" changes, and k3s cannot move what the cluster has already`
-    const recreateOption = `Or create a new cluster, without anything that runs in this one. ${recreateClusterInstructions(previous, next)}`
-    return refuse(why, `Leave "${immutableKey}" as it was, and run quorate deploy. ${recreateOption}`)
+    const why = `"${immutableKey}" changes, and k3s cannot migrate an existing cluster to the new value`
+    const recreateOption = `Or create a new cluster, which loses everything that runs in this one. ${recreateClusterInstructions(previous, next)}`
+    return refuse(why, `Restore the old value of "${immutableKey}", and run quorate deploy. ${recreateOption}`)
   }
   // Servers only track each other by name and address if they use embedded etcd.
   return next.datastore.length > 0 ? null : refuseUnsafeMemberChange(previous, next)
@@ -44,20 +44,20 @@ function refuseUnsafeMemberChange(previous: K3sCluster, next: K3sCluster): Rollo
   const [joined, left] = [missing(next, previous), missing(previous, next)]
   const first = next.servers[0]?.name ?? ''
   if (joined.includes(first)) {
-    const why = `${first} joins as the first server, and the first server creates a cluster of its own`
-    return refuse(why, `Move ${first} behind the others under servers: in services/k3s.yaml, and run quorate deploy.`)
+    const why = `${first} is new and listed as the first server, so it would create a separate cluster`
+    return refuse(why, `Move ${first} to the end of "servers" in services/k3s.yaml, and run quorate deploy.`)
   }
   // See CriticalControlArgs in k3s's pkg/daemons/config/types.go, which pkg/cluster/bootstrap.go compares.
   if (joined.length > 0 && previous.disable.includes('servicelb') !== next.disable.includes('servicelb')) {
-    const why = `${joined.join(', ')} would join while the servers do not agree on servicelb`
-    return refuse(why, 'Change "disable" in a commit of its own, run quorate deploy, and add the server afterwards.')
+    const why = `${joined.join(', ')} would join while the servers disagree on whether servicelb is enabled`
+    return refuse(why, 'Change "disable" in a separate commit, run quorate deploy, and then add the server.')
   }
   if (joined.length > 0 && left.length > 0) {
-    const why = `${joined.join(', ')} would join while ${left.join(', ')} still counts as a member of the servers' etcd`
+    const why = `${joined.join(', ')} would join while the embedded etcd still counts ${left.join(', ')} among its members`
     const [removed = ''] = left
     return refuse(
       why,
-      `In a commit of its own, remove ${left.join(', ')}, run quorate deploy, and on a server: k3s kubectl delete node ${removed}. Then add the new one.`,
+      `In a separate commit, remove ${left.join(', ')}, run quorate deploy, and run this on a server: k3s kubectl delete node ${removed}. Then add the new server.`,
     )
   }
   const [moved, ...more] = next.servers.filter(({ name, address }) =>
@@ -66,13 +66,13 @@ function refuseUnsafeMemberChange(previous: K3sCluster, next: K3sCluster): Rollo
   if (moved === undefined) return null
   if (more.length > 0 || next.servers.length === 1) {
     const names = [moved, ...more].map(({ name }) => name).join(', ')
-    const why = `the addresses of ${names} change, by which the servers' etcd knows its members`
+    const why = `the embedded etcd identifies its members by address, and the address changes for ${names}`
     return refuse(why, readdressClusterInstructions(next))
   }
-  const why = `the address of the server ${moved.name} changes, and the others' etcd would look for it at the old one`
+  const why = `the address of the server ${moved.name} changes, but etcd on the other servers would keep using the old one`
   return refuse(
     why,
-    `In separate commits: remove ${moved.name}, run quorate deploy, and on a server: k3s kubectl delete node ${moved.name}. Then add it again with its new address, as the last.`,
+    `Use separate commits: remove ${moved.name}, run quorate deploy, and run this on a server: k3s kubectl delete node ${moved.name}. Then add it again at the end of "servers", with its new address.`,
   )
 }
 

@@ -44,11 +44,11 @@ function versionSkewError(
   for (const host of hosts) {
     const running = versions[host] ?? ''
     const behind = minorVersion(wanted) - minorVersion(running)
-    if (Number.isNaN(behind)) return `the version of k3s on ${host} is not known: bring it back first`
+    if (Number.isNaN(behind)) return `the k3s version on ${host} is unknown: bring the host back online first`
     if (behind < 0)
-      return `${host} runs k3s ${running}, and Kubernetes cannot go back to ${wanted}: write that version into services/k3s.yaml`
+      return `${host} runs k3s ${running}, and Kubernetes cannot be downgraded to ${wanted}: set the version in services/k3s.yaml to ${running}`
     if (behind > maxBehind)
-      return `${host} runs k3s ${running}, too far behind ${wanted}: go to v1.${minorVersion(running) + maxBehind} first`
+      return `${host} runs k3s ${running}, which is too far behind ${wanted}: upgrade to v1.${minorVersion(running) + maxBehind} first`
   }
   return null
 }

@@ -35,7 +35,12 @@ function checkPrefixLength(lab: Lab, name: string, router: RouterDefinition): re
   if (router.prefix === undefined || router.prefix <= 32 || ipv4 === undefined) return []
   const at = serviceLabPath('keepalived', 'routers', name, 'prefix')
   return [
-    errorFinding('prefix-too-long', at, `${ipv4} has 32 bits, and no prefix of ${router.prefix}`, 'take 32 or less'),
+    errorFinding(
+      'prefix-too-long',
+      at,
+      `the prefix length ${router.prefix} is too long for the IPv4 address ${ipv4}`,
+      'use 32 or less',
+    ),
   ]
 }
 
@@ -47,12 +52,12 @@ const generatedWithAdditions = new RegExp(
 
 function checkCustomLines(lines: readonly string[], path: readonly string[], reserved: RegExp): readonly Finding[] {
   if (!hasBalancedBlocks(lines)) {
-    const help = 'let a line that begins a block end in "{", and write "}" as a line of its own behind the block'
+    const help = 'end the first line of each block with "{", and close the block with "}" on its own line'
     return [
       errorFinding(
         'open-block',
         serviceLabPath('keepalived', ...path),
-        'a block has no beginning or no end here',
+        'the braces in these lines are unbalanced',
         help,
       ),
     ]
@@ -60,11 +65,11 @@ function checkCustomLines(lines: readonly string[], path: readonly string[], res
   return splitKeepalivedStatements(lines).flatMap(([head = '']) => {
     if (!reserved.test(head)) return []
     const at = serviceLabPath('keepalived', ...path, lines.indexOf(head))
-    const customConfHelp = 'remove the line, or write all of keepalived.conf yourself, with "additions: false"'
+    const customConfHelp = 'remove the line, or set "additions: false" and write all of keepalived.conf yourself'
     const help =
       generatedStatement.test(head) || head.startsWith('vrrp_instance')
         ? 'remove the line, and change the router under "routers"'
         : customConfHelp
-    return [errorFinding('option-of-the-lab', at, `"${head}" is written by quorate, from the lab`, help)]
+    return [errorFinding('option-of-the-lab', at, `"${head}" sets an option that quorate generates from the lab`, help)]
   })
 }

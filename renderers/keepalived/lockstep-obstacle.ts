@@ -12,28 +12,28 @@ export function findLockstepObstacle(
   const leavingHost = hostsBefore.find((entry) => !hostsAfter.includes(entry))
   if (leavingHost !== undefined) {
     return {
-      why: `${leavingHost} leaves the router in the same change`,
-      manual: `In two commits, each with its quorate deploy: first this change with ${leavingHost} still among the router's priorities, then remove ${leavingHost}.`,
+      why: `${leavingHost} is removed from the router in the same change`,
+      manual: `Use two commits, and run quorate deploy after each: first make this change with ${leavingHost} still in the router's priorities, then remove ${leavingHost}.`,
     }
   }
   const absentHost = Object.keys(next.priorities).find((entry) => !hostsAfter.includes(entry))
   if (absentHost !== undefined) {
     return {
-      why: `${absentHost} has a part in it and is not there: it would come back with what is old`,
-      manual: `Bring ${absentHost} back first, or remove it from the router's priorities. Then run quorate deploy.`,
+      why: `${absentHost} belongs to the router but is absent, so it would return with the old configuration`,
+      manual: `Bring ${absentHost} back online first, or remove it from the router's priorities. Then run quorate deploy.`,
     }
   }
   if (previous !== null && changesSourceWithoutOverlap(previous, next)) {
     const { network } = next
     return {
-      why: `the address of ${host} that the others speak to has to be there first, and the old one still`,
-      manual: `In three commits, each with its quorate deploy: let ${host} have both addresses in "${network}", ${network}: [${previous.source}, ${next.source}]; then the other way round, [${next.source}, ${previous.source}]; then the new one alone.`,
+      why: `${host} must have both its old and its new address while the other hosts switch to the new one`,
+      manual: `Use three commits, and run quorate deploy after each: give ${host} both addresses with ${network}: [${previous.source}, ${next.source}]; then swap them to [${next.source}, ${previous.source}]; then keep only the new one.`,
     }
   }
   const interval = Math.min(previous?.interval ?? next.interval, next.interval)
   if (interval >= 1) return null
   return {
-    why: `with adverts every ${interval} s there is too little time before a second master comes up`,
+    why: `with VRRP advertisements every ${interval} s, a second master would take over before all hosts are updated`,
     manual: manualChangeInstructions(next),
   }
 }
@@ -51,5 +51,5 @@ function routerHosts(byHost: PerHost<KeepalivedSettings>, router: string): reado
 }
 
 function manualChangeInstructions({ addresses, priorities }: VrrpInstance): string {
-  return `Accept that ${addresses.join(', ')} is away for some seconds. Render the bundles (quorate render --out DIR) and copy keepalived.conf to all hosts of the router (${Object.keys(priorities).join(', ')}), with the password filled in. Then systemctl stop keepalived on the backups, systemctl restart keepalived on the master, systemctl start keepalived on the backups. Then run: quorate deploy --adopt.`
+  return `This makes ${addresses.join(', ')} unreachable for a few seconds. Render the bundles (quorate render --out DIR) and copy keepalived.conf to all hosts of the router (${Object.keys(priorities).join(', ')}), with the password filled in. Run systemctl stop keepalived on the standby hosts, systemctl restart keepalived on the master, and systemctl start keepalived on the standby hosts. Then run: quorate deploy --adopt.`
 }

@@ -51,7 +51,7 @@ function checkVirtualAddress(lab: Lab, name: string, router: RouterDefinition): 
   if (routerAddressName(router) !== 'router') {
     const help = suggestValidName(routerAddressName(router), Object.keys(network.virtual ?? {}), virtualNameHint)
     const location = serviceLabPath('keepalived', 'routers', name, 'address')
-    const description = `network "${network.name}" has no virtual address "${routerAddressName(router)}"`
+    const description = `network "${network.name}" has no virtual IP "${routerAddressName(router)}"`
     return [errorFinding('unknown-virtual-address', location, description, help)]
   }
   const message = `network "${router.network}" has no address for its virtual router`
@@ -76,7 +76,14 @@ function checkMembers(lab: Lab, name: string, router: RouterDefinition): readonl
     const host = lab.hosts[member]
     if (host === undefined) return [unknownHostError(Object.keys(lab.hosts), member, at)]
     if (host.kind === 'guest' && routerAddressName(router) === 'router') {
-      return [keyErrorFinding('router-is-a-guest', at, `${member} is a guest; routers are nodes`, 'name a node')]
+      return [
+        keyErrorFinding(
+          'router-is-a-guest',
+          at,
+          `${member} is a guest, and only nodes can be routers`,
+          'use a node instead',
+        ),
+      ]
     }
     return families
       .filter((family) => firstAddressInFamily(host, router.network, family) === null)
@@ -84,7 +91,7 @@ function checkMembers(lab: Lab, name: string, router: RouterDefinition): readonl
         keyErrorFinding(
           'router-without-address',
           hostLabPath(host, 'addresses'),
-          `${member} ${routerAddressName(router) === 'router' ? 'is a router' : `may hold "${routerAddressName(router)}"`} of "${router.network}" and has no IPv${family} address there to speak from`,
+          `${member} ${routerAddressName(router) === 'router' ? 'is a router' : `can take over the virtual IP "${routerAddressName(router)}"`} in "${router.network}" but has no IPv${family} address there to send VRRP advertisements from`,
           `give ${member} an IPv${family} address in "${router.network}"`,
         ),
       )
@@ -102,8 +109,8 @@ function checkPriorities(name: string, router: RouterDefinition): readonly Findi
       warningFinding(
         'priority-taken',
         at,
-        `priority ${priority} of ${member} is the one of ${other[0]} already: the one with the higher address goes first`,
-        'give every router a priority of its own',
+        `${member} and ${other[0]} both have priority ${priority}, so the one with the higher IP address is preferred`,
+        'give each host a different priority',
       ),
     ]
   })
@@ -112,8 +119,8 @@ function checkPriorities(name: string, router: RouterDefinition): readonly Findi
   const skew = ((256 - backup) / 256) * (router.interval ?? 1)
   if (skew <= 0.3) return duplicates
   const at = serviceLabPath('keepalived', 'routers', name, 'priorities')
-  const message = `the best backup has priority ${backup}, so it waits ${skew.toFixed(2)} s longer than it has to when the master stops`
-  const help = 'take high priorities close together, e.g. 250, 230, 210, or a shorter interval'
+  const message = `the first standby host has priority ${backup}, which delays failover by ${skew.toFixed(2)} s`
+  const help = 'use high priorities that are close together, such as 250, 230, 210, or a shorter interval'
   return [...duplicates, warningFinding('slow-takeover', at, message, help)]
 }
 
@@ -123,8 +130,8 @@ function checkPasswordInterval(name: string, router: RouterDefinition): readonly
     errorFinding(
       'password-needs-whole-seconds',
       serviceLabPath('keepalived', 'routers', name, 'interval'),
-      `an interval of ${router.interval} s needs VRRP version 3, which has no passwords`,
-      'take whole seconds, or leave out the password',
+      `an interval of ${router.interval} s needs VRRP version 3, which does not support passwords`,
+      'use whole seconds, or remove the password',
     ),
   ]
 }
@@ -139,8 +146,8 @@ function checkMixedAsFound(lab: Lab, name: string, router: RouterDefinition): re
   const [first] = asFoundHosts
   if (first === undefined || asFoundHosts.length === routerHosts.length) return []
   const others = routerHosts.filter((member) => !asFoundHosts.includes(member)).join(', ')
-  const message = `keepalived.conf stays as found on ${asFoundHosts.join(', ')} and not on ${others}: they might not hear each other, and all be masters`
-  const help = `take lab/${asFoundFolder}${first}${keepalivedConfPath} out for every host of the router in one commit, or for none`
+  const message = `keepalived.conf is kept as found on ${asFoundHosts.join(', ')} but generated on ${others}, so the hosts might miss each other's advertisements and all become master`
+  const help = `delete lab/${asFoundFolder}${first}${keepalivedConfPath} and the same file for the router's other hosts in one commit, or keep it for all of them`
   return [errorFinding('found-in-part', serviceLabPath('keepalived', 'routers', name, 'priorities'), message, help)]
 }
 
@@ -148,7 +155,9 @@ const virtualNameHint = 'name under "virtual:" in networks.yaml'
 
 /** Two routers with the same addresses must be merged, because both would claim them. */
 function mergeHelp(router: RouterDefinition): string {
-  return routerAddressName(router) === 'router' ? 'merge the two: a network has one virtual router' : 'merge the two'
+  return routerAddressName(router) === 'router'
+    ? 'merge the two routers, because a network can have only one virtual router'
+    : 'merge the two routers'
 }
 
 function checkDuplicateRouters(routers: readonly (readonly [string, RouterDefinition])[]): readonly Finding[] {
@@ -168,22 +177,24 @@ function checkDuplicateRouters(routers: readonly (readonly [string, RouterDefini
         errorFinding(
           'router-id-taken',
           at,
-          `virtual router id ${router.id} is the one of "${sameId[0]}" in network "${router.network}" already`,
+          `virtual router ID ${router.id} is already used by "${sameId[0]}" in network "${router.network}"`,
           routerAddressName(router) === routerAddressName(sameId[1])
             ? mergeHelp(router)
-            : 'take another id: hosts that hear each other take them for one',
+            : 'use another ID, because VRRP treats routers with the same ID in a network as one',
         ),
       ]
     }
     if (sameAddress === undefined) return []
     const at = serviceLabPath('keepalived', 'routers', name, 'network')
     const description =
-      routerAddressName(router) === 'router' ? 'is the virtual router' : `holds "${routerAddressName(router)}"`
+      routerAddressName(router) === 'router'
+        ? 'is already the virtual router'
+        : `already manages the virtual IP "${routerAddressName(router)}"`
     return [
       errorFinding(
         'two-routers',
         at,
-        `"${sameAddress[0]}" ${description} of network "${router.network}" already`,
+        `"${sameAddress[0]}" ${description} of network "${router.network}"`,
         mergeHelp(router),
       ),
     ]
@@ -198,8 +209,8 @@ function checkUnassignedVips(lab: Lab, routers: readonly (readonly [string, Rout
           !routers.some(([, candidate]) => candidate.network === network.name && routerAddressName(candidate) === name),
       )
       .map((name) => {
-        const message = `nobody holds the virtual address "${name}" of "${network.name}"`
-        const help = 'add it to the routers in services/keepalived.yaml, or take it out'
+        const message = `no router manages the virtual IP "${name}" of network "${network.name}"`
+        const help = 'add a router for it in services/keepalived.yaml, or remove it'
         return {
           ...warningFinding('virtual-address-unheld', virtualIpLabPath(network.name, name), message, help),
           onKey: true,

@@ -54,7 +54,7 @@ function readService(
     const router = base === null || !isHandWritten ? base : { ...base, ...customRouterSettings(routerInstances, name) }
     if (router !== null && isLegal({ routers: { [name]: router } })) return [[name, router]]
     const reason =
-      router === null ? 'has no address in a network of the lab' : 'has a value that a lab has no setting for'
+      router === null ? "has no address in any of the lab's networks" : 'uses a value that quorate does not support'
     remarks.push(...routerInstances.map(({ at }) => ({ at, message: `"${name}" ${reason}` })))
     return []
   })
@@ -182,8 +182,8 @@ function unsupportedStatementRemarks({ name: host, files }: RunningHost): readon
   return unknownStatements(statements, []).map(({ text, line }) => {
     const isLate = text.startsWith('vrrp_script ') && line > first
     const message = isLate
-      ? `"${text}" stands behind the vrrp_instance, where keepalived does not find it (2.2.7): move it before`
-      : `a lab has no setting for "${text.split(' ')[0]}" of keepalived, or not beside the rest of this file`
+      ? `"${text}" is defined after a vrrp_instance, so keepalived (2.2.7) does not find it: move it above the first vrrp_instance`
+      : `quorate does not support the keepalived option "${text.split(' ')[0]}", or not in combination with the rest of this file`
     return { at: { host, path: keepalivedConfPath, line }, message }
   })
 }

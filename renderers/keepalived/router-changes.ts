@@ -39,7 +39,7 @@ export function findRouterChanges(
       const description =
         previous === null ? `${host} joins the router "${next.name}"` : describeChange(previous, next, secrets)
       if (description !== null) return [{ host, previous, next, description, byHand: byHand.has(host) }]
-      const handWrittenReason = `the hosts of the router "${next.name}" have a keepalived.conf as it was found`
+      const handWrittenReason = `the hosts of the router "${next.name}" have a keepalived.conf that was kept as found`
       return byHand.has(host) ? [{ host, previous, next, description: handWrittenReason, byHand: true }] : []
     }),
   )
@@ -60,21 +60,21 @@ function describeChange(previous: VrrpInstance, next: VrrpInstance, secrets: Rea
     return `the network ${ofRouter} changes from ${previous.network} to ${next.network}`
   if (previous.interface !== next.interface)
     return `the interface ${ofRouter} changes from ${previous.interface} to ${next.interface}`
-  if (previous.id !== next.id) return `the id ${ofRouter} changes from ${previous.id} to ${next.id}`
+  if (previous.id !== next.id) return `the ID ${ofRouter} changes from ${previous.id} to ${next.id}`
   if (previous.interval !== next.interval)
     return `the interval ${ofRouter} changes from ${previous.interval} s to ${next.interval} s`
   if (previous.version !== next.version)
     return `the VRRP version ${ofRouter} changes from ${previous.version} to ${next.version}`
   if ((previous.password === null) !== (next.password === null))
-    return `the password ${ofRouter} is ${next.password === null ? 'taken away' : 'introduced'}`
+    return `the password ${ofRouter} is ${next.password === null ? 'removed' : 'added'}`
   // Order does not matter, because a backup looks up each of its addresses in the master's advert (keepalived 2.2.7,
   // vrrp.c).
   if (!isDeepStrictEqual(previous.addresses.toSorted(), next.addresses.toSorted()))
-    return `the virtual addresses ${ofRouter} change from ${previous.addresses.join(', ')} to ${next.addresses.join(', ')}`
+    return `the virtual IPs ${ofRouter} change from ${previous.addresses.join(', ')} to ${next.addresses.join(', ')}`
   if (previous.password !== next.password)
-    return `the password ${ofRouter} is another secret, for it was called "${previous.router}"`
-  if (!isDeepStrictEqual(previous.speaks, next.speaks)) return `how the hosts ${ofRouter} speak to each other changes`
-  if (previous.source !== next.source) return `the hosts' own addresses in the router "${next.name}" change`
+    return `the password ${ofRouter} is read from a different secret, because the router was renamed from "${previous.router}"`
+  if (!isDeepStrictEqual(previous.speaks, next.speaks)) return `the VRRP communication settings ${ofRouter} change`
+  if (previous.source !== next.source) return `the source addresses ${ofRouter} change`
   if (next.peers.some((peer) => !previous.peers.includes(peer))) return `the peers ${ofRouter} change`
   if (next.password !== null && secrets.has(next.password)) return `the password ${ofRouter} changes`
   return null

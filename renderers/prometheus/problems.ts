@@ -74,7 +74,7 @@ function checkAddresses(lab: Lab, service: PrometheusService): readonly Finding[
         keyErrorFinding(
           'monitor-without-address',
           hostLabPath(host, 'addresses'),
-          `${host.name} ${role} in "${service.network}" and has no address in it`,
+          `${host.name} ${role} in "${service.network}" but has no address in that network`,
           `give ${host.name} an address in "${service.network}", or remove it from services/prometheus.yaml`,
         ),
       ]
@@ -90,8 +90,8 @@ function addressFamilyError(lab: Lab, { network }: PrometheusService, host: Host
   return errorFinding(
     'no-common-family',
     hostLabPath(host, 'addresses', network),
-    `${host.name} has no IPv6 address in "${network}", and ${other?.name ?? 'another'} has no IPv4 address: they cannot reach each other`,
-    'give both an address of the same kind',
+    `${host.name} has no IPv6 address in "${network}" and ${other?.name ?? 'another host'} has no IPv4 address, so they cannot reach each other`,
+    'give both hosts an address of the same IP version',
   )
 }
 
@@ -104,7 +104,7 @@ function checkQuorumMonitored(lab: Lab, service: PrometheusService): readonly Fi
       errorFinding(
         'quorum-not-watched',
         labPath('quorum'),
-        `${name} is in the quorum and is not monitored, so it would always seem to be missing`,
+        `${name} is listed under "quorum" but is not monitored, so it would always be reported as missing`,
         `add ${name} to "exporters"`,
       ),
     )
@@ -116,13 +116,13 @@ function jobProblems(name: string, { hosts, port, addresses = [] }: ScrapeJobDef
   const at = (...path: readonly (string | number)[]) => labPath('targets', name, ...path)
   const findings: Finding[] = []
   if (builtinJobs.includes(name)) {
-    const help = 'choose another name; exporters and servers of the lab are monitored anyway'
-    findings.push(keyErrorFinding('job-taken', at(), `the lab already has a job "${name}"`, help))
+    const help = "choose another name; the lab's exporters and servers are monitored automatically"
+    findings.push(keyErrorFinding('job-taken', at(), `"${name}" is the name of a built-in job`, help))
   }
   if ((hosts === undefined) !== (port === undefined)) {
     const [present, missing] = hosts === undefined ? ['a port', 'hosts'] : ['hosts', 'port']
     findings.push(
-      keyErrorFinding('target-incomplete', at(), `"${name}" has ${present} and no ${missing}`, `add "${missing}"`),
+      keyErrorFinding('target-incomplete', at(), `"${name}" has ${present} but no ${missing}`, `add "${missing}"`),
     )
   }
   if (hosts === undefined && port === undefined && addresses.length === 0) {
@@ -130,7 +130,7 @@ function jobProblems(name: string, { hosts, port, addresses = [] }: ScrapeJobDef
       keyErrorFinding(
         'target-incomplete',
         at(),
-        `"${name}" names nothing to monitor`,
+        `"${name}" has no targets to monitor`,
         'add hosts and a port, or addresses',
       ),
     )
@@ -139,7 +139,7 @@ function jobProblems(name: string, { hosts, port, addresses = [] }: ScrapeJobDef
     if (isEndpoint(address)) continue
     const help = /\/|^https?:/.test(address)
       ? 'write only ADDRESS:PORT; "scheme" and "path" are separate keys'
-      : 'write ADDRESS:PORT, 192.0.2.10:9100 or [2001:db8::10]:9100'
+      : 'write ADDRESS:PORT, for example 192.0.2.10:9100 or [2001:db8::10]:9100'
     findings.push(
       errorFinding('not-a-target', at('addresses', index), `"${address}" is not an address with a port`, help),
     )
@@ -166,7 +166,7 @@ function checkDuplicateTargets(lab: Lab, service: PrometheusService): readonly F
       seen.set(`${address}${path}`, other ?? name)
       if (other === undefined || service.targets?.[name] === undefined) return []
       const message = `${address} is already monitored as "${other}"`
-      return [keyErrorFinding('target-twice', labPath('targets', name), message, 'remove it from one of the two')]
+      return [keyErrorFinding('target-twice', labPath('targets', name), message, 'remove it from one of the two jobs')]
     }),
   )
 }
@@ -175,9 +175,9 @@ function checkRules(service: PrometheusService): readonly Finding[] {
   return Object.entries(service.rules ?? {}).flatMap(([name, { expr }]) => {
     const findings: Finding[] = []
     if (reservedAlertNames.includes(name)) {
-      const help = 'choose another name; this alert is made from the lab'
+      const help = 'choose another name'
       findings.push(
-        keyErrorFinding('alert-taken', labPath('rules', name), `the lab already has an alert "${name}"`, help),
+        keyErrorFinding('alert-taken', labPath('rules', name), `"${name}" is the name of a built-in alert`, help),
       )
     }
     const error = findPromqlError(expr)
@@ -190,7 +190,9 @@ function checkRules(service: PrometheusService): readonly Finding[] {
 function checkReceiver({ alertmanager }: PrometheusService): readonly Finding[] {
   if (alertmanager === undefined) {
     const help = 'add  alertmanager:  with a webhook or e-mail'
-    return [warningFinding('nobody-is-told', labPath(), 'there is no Alertmanager, so nobody is told of alerts', help)]
+    return [
+      warningFinding('nobody-is-told', labPath(), 'there is no Alertmanager, so no alert notifications are sent', help),
+    ]
   }
   const url = alertmanager.webhook?.url ?? ''
   if (!/^https?:\/\/[^/?#]*@/.test(url)) return []
@@ -199,8 +201,8 @@ function checkReceiver({ alertmanager }: PrometheusService): readonly Finding[] 
     keyErrorFinding(
       'secret-in-url',
       labPath('alertmanager', 'webhook'),
-      'the address contains a user or a password, which everybody who reads the lab would see',
-      'remove them, and set  token: true  to use a secret',
+      'the URL contains a username or password, which anyone who can read the lab would see',
+      'remove the credentials, and set  token: true  to use a secret',
     ),
   ]
 }

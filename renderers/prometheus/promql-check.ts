@@ -18,7 +18,10 @@ export function findPromqlError(expr: string): PromqlError | null {
     if (character === '"' || character === "'" || character === '`') {
       const end = endOfString(expr, index)
       if (end === null)
-        return { message: `a quote that starts at ${expr.slice(index, index + 20)} is not closed`, help: 'close it' }
+        return {
+          message: `the string that starts at ${expr.slice(index, index + 20)} is not closed`,
+          help: 'add the closing quote',
+        }
       index = end
     } else if (closingBrackets[character] !== undefined) {
       open.push(closingBrackets[character])
@@ -28,7 +31,7 @@ export function findPromqlError(expr: string): PromqlError | null {
     } else if (character === '=' && open.at(-1) !== '}') {
       if (!isComparison(expr, index)) {
         return {
-          message: `"=" compares nothing: ${expr.slice(Math.max(0, index - 12), index + 6).trim()}`,
+          message: `"=" is not a comparison operator: ${expr.slice(Math.max(0, index - 12), index + 6).trim()}`,
           help: 'write ==',
         }
       }
@@ -58,6 +61,6 @@ function isComparison(expr: string, index: number): boolean {
 }
 
 function unbalancedBracketError(character: string, expected: string | undefined): PromqlError {
-  if (expected === undefined) return { message: `"${character}" closes nothing`, help: 'remove it' }
-  return { message: `there is a "${character}" where a "${expected}" belongs`, help: 'close the inner brackets first' }
+  if (expected === undefined) return { message: `"${character}" has no matching opening bracket`, help: 'remove it' }
+  return { message: `expected "${expected}" but found "${character}"`, help: 'close the inner brackets first' }
 }

@@ -11,7 +11,7 @@ export function resolverProblems(lab: Lab): readonly Finding[] {
   const invalidServers = servers.flatMap((ip, index) => {
     if (isIpAddress(ip)) return []
     const at = serviceLabPath('resolver', 'servers', index)
-    return [errorFinding('not-an-address', at, `"${ip}" is not an IP address`, 'give the address of the DNS server')]
+    return [errorFinding('not-an-address', at, `"${ip}" is not an IP address`, 'use the IP address of the DNS server')]
   })
   return [
     ...unknownHostListErrors(lab, hosts, serviceLabPath('resolver', 'hosts')),
@@ -27,9 +27,9 @@ export function resolverProblems(lab: Lab): readonly Finding[] {
 function circularDependencyProblems(lab: Lab, { hosts, servers }: ResolverService): readonly Finding[] {
   const node = selectHosts(lab, hosts).find(({ kind }) => kind === 'node')
   if (node === undefined || servers.some((ip) => !dependsOnLab(lab, ip))) return []
-  const message = `${node.name} could not look up any name while the lab's own DNS servers are down: ${servers.join(', ')} all depend on the lab`
+  const message = `${node.name} cannot resolve names while the lab's own DNS servers are down, because all its servers (${servers.join(', ')}) depend on the lab`
   const help =
-    "add one that does not, such as your provider's or a public one; it is asked only if those before it do not answer"
+    "add an external DNS server, such as your provider's or a public one; it is queried only if the servers listed before it do not respond"
   return [errorFinding('resolvers-all-of-lab', serviceLabPath('resolver', 'servers'), message, help)]
 }
 

@@ -21,8 +21,8 @@ export function slapdProblems(lab: Lab): readonly Finding[] {
   return [
     ...unknownHostListErrors(lab, hosts, serviceLabPath('slapd', 'hosts')),
     ...missing.map((host) => {
-      const message = `${host.name} runs slapd for "${network}" and has no ${kind} in it`
-      const help = `give ${host.name} one, or choose a network in which it has one`
+      const message = `${host.name} runs slapd for "${network}" but has no ${kind} in that network`
+      const help = `give ${host.name} an ${kind} in "${network}", or choose another network`
       return keyErrorFinding('directory-without-address', hostLabPath(host, 'addresses'), message, help)
     }),
   ]

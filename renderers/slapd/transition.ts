@@ -16,14 +16,14 @@ export function slapdTransition(before: PerHost<SlapdSettings>, after: PerHost<S
   }
   const isRenamed = previous.base !== next.base
   const description = isRenamed
-    ? `its base changes from ${previous.base} to ${next.base}`
-    : `it moves from ${previous.main} to ${next.main}`
-  const renameNote = isRenamed ? ', with the new base in every line of the file that names the old one' : ''
+    ? `the base DN changes from ${previous.base} to ${next.base}`
+    : `the primary server changes from ${previous.main} to ${next.main}`
+  const renameNote = isRenamed ? ', after replacing the old base DN with the new one throughout people.ldif' : ''
   const manual = [
     `On ${previous.main}: ldapsearch -LLL -o ldif-wrap=no -Q -Y EXTERNAL -H ldapi:/// -b ${previous.base} >people.ldif`,
     'remove services/slapd.yaml from the lab, and run quorate deploy',
-    'restore it as it is now, and run quorate deploy',
+    'add services/slapd.yaml again as it is now, and run quorate deploy',
     `on ${next.main}${renameNote}: ldapadd -c -Q -Y EXTERNAL -H ldapi:/// -f people.ldif`,
   ].join('; ')
-  return { kind: 'refuse', why: `${description}, and the server there would know nobody`, manual }
+  return { kind: 'refuse', why: `${description}, so the directory would be empty`, manual }
 }

@@ -3,8 +3,8 @@ import { defineEffect, selectHosts, serviceDefinition, setDifference, type Lab, 
 import type { SshdService } from './schema.ts'
 
 const granted = defineEffect('access-granted', 'info', 'Grants SSH access to', 'account')
-const revoked = defineEffect('access-revoked', 'notice', 'Revokes SSH access of', 'account')
-const passwords = defineEffect('passwords-allowed', 'unprotected', 'Allows SSH passwords on', 'host')
+const revoked = defineEffect('access-revoked', 'notice', 'Revokes SSH access for', 'account')
+const passwords = defineEffect('passwords-allowed', 'unprotected', 'Allows SSH password login on', 'host')
 
 export function sshdEffects(before: Lab, after: Lab): readonly LabEffect[] {
   const [old, next] = [before, after].map((lab) => serviceDefinition<SshdService>(lab, 'sshd') ?? undefined)

@@ -46,13 +46,13 @@ function deduplicate(findings: readonly Finding[]): readonly Finding[] {
 function lockoutProblems(lab: Lab, service: SshdService, host: Host): readonly Finding[] {
   const settings = sshdHostSettings(lab, service, host)
   if (service.listen !== undefined && settings.listen.length === 0) {
-    const message = `${host.name} has no address in any of these networks: sshd would listen everywhere`
+    const message = `${host.name} has no address in any of these networks, so sshd would listen on all addresses`
     return [
       errorFinding(
         'listens-nowhere',
         serviceLabPath('sshd', 'listen'),
         message,
-        'add a network in which it has an address',
+        `add a network in which ${host.name} has an address`,
       ),
     ]
   }
@@ -77,14 +77,14 @@ function locateLockout(
     case 'listenaddress':
       return {
         at: serviceLabPath('sshd', 'listen'),
-        help: `add a network through which quorate connects: ${network} on nodes`,
+        help: `add a network that quorate connects through (${network} for nodes)`,
       }
     case 'allowusers':
       return { at: serviceLabPath('sshd', 'users'), help: `add ${user}` }
     case 'permitrootlogin':
       return {
         at: serviceLabPath('sshd', 'rootLogin'),
-        help: 'leave it out, or name another management.user in lab.yaml',
+        help: 'remove "rootLogin", or set management.user in lab.yaml to another user',
       }
     default:
       return { at: serviceLabPath('sshd'), help }
@@ -97,8 +97,8 @@ function rootBetweenNodesProblems(lab: Lab, service: SshdService, host: Host): r
   const isRootExcluded = service.users !== undefined && !service.users.includes('root')
   const key = service.rootLogin === false ? 'rootLogin' : isRootExcluded ? 'users' : null
   if (key === null) return []
-  const message = `root cannot log in to ${host.name}, and Proxmox VE nodes log in to each other as root, with keys: migration and replication would fail`
-  const help = key === 'users' ? 'add root' : 'leave it out: root can never log in with a password'
+  const message = `root cannot log in to ${host.name}, so migration and replication would fail, because Proxmox VE nodes connect to each other as root with SSH keys`
+  const help = key === 'users' ? 'add root' : 'remove "rootLogin"; root can never log in with a password anyway'
   return [errorFinding('root-between-nodes', serviceLabPath('sshd', key), message, help)]
 }
 
@@ -106,12 +106,12 @@ function disallowedKeyUserProblems({ users, keys = {} }: SshdService): readonly 
   return Object.keys(keys)
     .filter((user) => users?.includes(user) === false)
     .map((user) => {
-      const message = `${user} has keys and is not among the users who may log in`
+      const message = `${user} has keys but is not allowed to log in`
       return errorFinding(
         'keys-of-nobody',
         serviceLabPath('sshd', 'keys', user),
         message,
-        `add ${user} to users, or remove the keys`,
+        `add ${user} to "users", or remove the keys`,
       )
     })
 }
@@ -121,13 +121,13 @@ function malformedKeyProblems({ keys = {} }: SshdService): readonly Finding[] {
   return Object.entries(keys).flatMap(([user, userKeys]) =>
     userKeys.flatMap((key, index) => {
       if (isWellFormedKey(key)) return []
-      const message = `"${key.slice(0, 40)}…" is not a complete key: something is missing or was changed`
+      const message = `"${key.slice(0, 40)}…" is not a valid public key, because it is truncated or corrupted`
       return [
         errorFinding(
           'broken-key',
           serviceLabPath('sshd', 'keys', user, index),
           message,
-          'copy the line of the .pub file again',
+          'copy the whole line from the .pub file again',
         ),
       ]
     }),

@@ -32,11 +32,15 @@ function unsettableVariableProblems(lab: Lab, group: string, key: string): reado
   const at = serviceLabPath('sysctl', 'values', group, key)
   const node = hosts.find(({ kind, platform }) => kind === 'node' && platform === 'proxmox')
   if (node !== undefined && key.startsWith('net.bridge.bridge-nf-')) {
-    const message = `the firewall of Proxmox VE sets ${key} on ${node.name} itself, and would set it back`
-    return [keyErrorFinding('left-to-proxmox', at, message, 'leave it out; the firewall needs 1 while it is on')]
+    const message = `the Proxmox VE firewall manages ${key} on ${node.name} and would overwrite this value`
+    return [
+      keyErrorFinding('left-to-proxmox', at, message, 'remove it; the firewall needs the value 1 while it is enabled'),
+    ]
   }
   const container = hosts.find(({ guest }) => guest?.type === 'lxc')
   if (container === undefined || key.startsWith('net.')) return []
-  const message = `${key} cannot be set in a container: ${container.name} uses the value of its node`
-  return [keyErrorFinding('not-in-a-container', at, message, 'set it for "nodes", or for single machines by name')]
+  const message = `${key} cannot be set on ${container.name}, because containers use the value of their node`
+  return [
+    keyErrorFinding('not-in-a-container', at, message, 'set it for "nodes", or for individual nodes or VMs by name'),
+  ]
 }

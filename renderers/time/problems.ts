@@ -12,7 +12,7 @@ export function timeProblems(lab: Lab): readonly Finding[] {
       .filter(({ name, guest }) => guest?.type === 'lxc' && hosts.includes(name))
       .map(({ name }) => {
         const message = `${name} is a container, which uses the clock of its node`
-        return errorFinding('clock-of-a-container', at(name), message, 'leave it out')
+        return errorFinding('clock-of-a-container', at(name), message, `remove ${name} from "hosts"`)
       }),
   ]
 }

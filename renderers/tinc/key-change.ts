@@ -42,7 +42,7 @@ export function tincKeyChangeTransition(
   const others = isNew ? Object.fromEntries(Object.entries(after).filter(([host]) => host !== first.host)) : after
   const excludedHost = isNew ? first.host : null
   if (!isDeepStrictEqual(withoutKeys(before, excludedHost), withoutKeys(others, excludedHost)))
-    return refuseKeyChange(`the key of ${describeHosts(changed)} changes together with other settings of tinc`)
+    return refuseKeyChange(`the key of ${describeHosts(changed)} changes together with other tinc settings`)
   const peerEffect = (peer: string, network: string) => {
     const [previous, next] = [before[peer]?.vpns[network], after[peer]?.vpns[network]]
     return previous === undefined || next === undefined || hasSameEndpoints(first.host, previous, next)
@@ -96,8 +96,8 @@ function describeHosts(changed: readonly { readonly host: string; readonly vpn: 
 function refuseKeyChange(description: string): RolloutTransition {
   return {
     kind: 'refuse',
-    why: `${description}; the other hosts let a host with a new key in only once they have its public half, and that can be tested for one host at a time`,
+    why: `${description}; peers accept a new key only after they have its public key, and quorate can verify that for only one host at a time`,
     manual:
-      'Change one key per commit, and deploy it before the next (keys that hosts are to make themselves can be named one by one: keys: { HOST: on-host }). If secrets.yaml was only encrypted again and no value changed, quorate deploy sees that and refuses nothing.',
+      'Change one key per commit, and deploy each commit before the next. To generate keys on the hosts, switch them one at a time with keys: { HOST: on-host }. If secrets.yaml was only re-encrypted and no value changed, quorate deploy detects that and proceeds.',
   }
 }

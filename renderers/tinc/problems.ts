@@ -60,7 +60,9 @@ function checkPortConflict(service: TincService, name: string): readonly Finding
   let free = 655
   while (taken.has(free)) free++
   const at = serviceLabPath('tinc', 'networks', name, 'port')
-  return [errorFinding('port-taken', at, `"${other}" already has port ${port}`, `take a free one, for example ${free}`)]
+  return [
+    errorFinding('port-taken', at, `"${other}" already uses port ${port}`, `use a free port, for example ${free}`),
+  ]
 }
 
 /** Warns about hosts that listen on a different port than their hosts file announces. */
@@ -73,8 +75,8 @@ function checkPortInHostFiles(
   return tincVpnNodes(lab, name)
     .filter((node) => !nodes[node.name]?.options?.includes(`Port = ${port}`))
     .map((node) => {
-      const message = `${node.name} listens at port ${port} in the VPN "${name}", and its file in hosts/ does not say so: nobody can connect to it`
-      const help = 'take "Port" out of the options: then the lab writes it into hosts/'
+      const message = `${node.name} listens on port ${port} in the VPN "${name}", but its file in hosts/ does not list that port, so peers cannot connect to it`
+      const help = 'remove "Port" from "options", so that quorate writes the port to hosts/'
       return warningFinding('port-untold', serviceLabPath('tinc', 'networks', name, 'options', 'Port'), message, help)
     })
 }
@@ -87,8 +89,8 @@ function checkNodes(lab: Lab, name: string, { mode, nodes = {} }: TincNetworkDef
   const nodeNames = tincVpnNodes(lab, name).map((node) => node.name)
   const bridge = lab.networks[name]?.bridge
   const isBridged = mode === 'router' && bridge !== undefined && bridge !== null
-  const message = `the VPN "${name}" is a router, and nothing on the bridge ${bridge} would reach it`
-  const help = 'let it be a switch, or take the bridge out in networks.yaml'
+  const message = `the VPN "${name}" is in router mode, so traffic on the bridge ${bridge} would not reach it`
+  const help = 'set "mode: switch", or remove the bridge from networks.yaml'
   return [
     ...(isBridged
       ? [errorFinding('bridged-router', serviceLabPath('tinc', 'networks', name, 'mode'), message, help)]
@@ -101,7 +103,7 @@ function checkNodes(lab: Lab, name: string, { mode, nodes = {} }: TincNetworkDef
         const [variable = ''] = line.split(' ')
         if (tincHostFileVariables.includes(variable)) return []
         const location = { ...at, path: [...at.path, 'options', index] }
-        const description = `"${variable}" is no variable that a file in hosts/ can have from here`
+        const description = `"${variable}" is not a variable that you can set for a file in hosts/`
         return [
           errorFinding(
             'unknown-tinc-option',
@@ -124,13 +126,20 @@ function checkDetours(
   if (!isEnabled) return []
   const at = serviceLabPath('tinc', 'networks', name, 'detours')
   if (!additions) {
-    const message = `"detours" does nothing in the VPN "${name}", whose tinc.conf has only what stands under "options" (additions: false)`
-    const help = `remove it, and set  ${manualReroutingOptionsText}  there`
+    const message = `"detours" has no effect in the VPN "${name}", because with "additions: false" tinc.conf gets only the settings under "options"`
+    const help = `remove "detours", and set  ${manualReroutingOptionsText}  under "options"`
     return [warningFinding('detours-unsaid', at, message, help)]
   }
   if (tincVpnNodes(lab, name).length > 2) return []
-  const message = `the VPN "${name}" has no third node by way of which packets could go round a broken line`
-  return [warningFinding('no-detour', at, message, 'remove it: two nodes lose each other sooner with it')]
+  const message = `the VPN "${name}" has no third node to reroute through if a link fails`
+  return [
+    warningFinding(
+      'no-detour',
+      at,
+      message,
+      'remove "detours"; with two nodes it only makes the connection time out sooner',
+    ),
+  ]
 }
 
 function checkOptions(lab: Lab, name: string, network: TincNetworkDefinition): readonly Finding[] {
@@ -144,14 +153,14 @@ function checkOptions(lab: Lab, name: string, network: TincNetworkDefinition): r
     if (isCustomOnly && (requiredValues[option] ?? String(value)) === String(value)) return []
     const reason = Object.hasOwn(reservedTincVariables, option) ? reservedTincVariables[option] : undefined
     if (reason !== undefined)
-      return [keyErrorFinding('tinc-option-reserved', at, `"${option}" cannot be set: ${reason}`, 'remove it')]
+      return [keyErrorFinding('tinc-option-reserved', at, `"${option}" cannot be set, because ${reason}`, 'remove it')]
     if (tincConfVariables.includes(option)) return []
     const help = suggestValidName(option, [...tincConfVariables, ...Object.keys(reservedTincVariables)], 'variable')
     return [
       keyErrorFinding(
         'unknown-tinc-option',
         at,
-        `"${option}" is not a variable of tinc.conf; tinc would ignore it silently`,
+        `"${option}" is not a tinc.conf variable, so tinc would silently ignore it`,
         help,
       ),
     ]
@@ -175,6 +184,6 @@ function checkKeyHosts(lab: Lab, name: string, { keys: keyHosts = {} }: TincNetw
 /** This error also ensures that no key has to be generated on a guest that the deployment has yet to create. */
 function vpnOnGuestError(name: string, guest: string, at: LabPath): Finding {
   const message = `${guest} is a guest, and tinc runs on nodes only`
-  const help = `remove it here; with an address in "${name}" in guests/${guest}.yaml it is in the VPN, by the bridge of its node`
+  const help = `remove ${guest} here, and give it an address in "${name}" in guests/${guest}.yaml; it then reaches the VPN through its node's bridge`
   return keyErrorFinding('vpn-on-a-guest', at, message, help)
 }

@@ -156,11 +156,11 @@ function unsupportedSettingRemarks(hosts: readonly RunningHost[], vpn: RunningTi
   const up = parseTincUp(text, tincVariableValues(vpn.conf, 'Interface')[0] ?? vpn.network)
   return [
     ...vpn.conf.filter(isUnsupportedVariable).map(({ name, line }) => {
-      const message = `a lab has no setting for "${name}" of the VPN "${vpn.network}", or not for this value`
+      const message = `quorate does not support "${name}" in the VPN "${vpn.network}", or not with this value`
       return { at: vpn.location('tinc.conf', line), message }
     }),
     ...up.others.map((line) => {
-      const message = `a lab has no setting for what this line of tinc-up does in the VPN "${vpn.network}"`
+      const message = `quorate does not support this line of tinc-up in the VPN "${vpn.network}"`
       return { at: vpn.location('tinc-up', line), message }
     }),
   ]

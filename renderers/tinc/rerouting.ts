@@ -15,8 +15,10 @@ export function tincReroutingSupport(lab: Lab): readonly OverlayNetwork[] {
 }
 
 function reroutingHelp({ own, peers }: TincVpn): string {
-  if (peers.length < 2) return 'give a third node an address in it, and set  detours: true  there'
-  return own === true ? `set  ${manualReroutingOptionsText}  under its options` : 'set  detours: true  there'
+  if (peers.length < 2) return 'add a third node to this VPN, and set  detours: true'
+  return own === true
+    ? `set  ${manualReroutingOptionsText}  under this VPN's "options"`
+    : 'set  detours: true  for this VPN'
 }
 
 /**

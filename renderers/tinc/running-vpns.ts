@@ -28,13 +28,14 @@ export function tincVpnSkipReason(
   { enabled }: RunningHost,
   { network, conf }: Pick<RunningTincVpn, 'network' | 'conf'>,
 ): string | null {
-  if (!/^[a-z][a-z0-9_-]{0,31}$/.test(network)) return `"${network}" cannot be the name of a network in a lab`
+  if (!/^[a-z][a-z0-9_-]{0,31}$/.test(network))
+    return `the VPN "${network}" was not imported, because its name is not a valid network name`
   const mode = tincVariableValues(conf, 'Mode')[0]?.toLowerCase() ?? 'router'
   if (mode !== 'switch' && mode !== 'router')
-    return `the VPN "${network}" is a ${mode}, and those of a lab are switches or routers: it was left out`
+    return `the VPN "${network}" was not imported, because it is in ${mode} mode and quorate supports only switch and router mode`
   const units = enabled.filter((unit) => unit.startsWith('tinc@'))
   if (units.length === 0 || units.includes(`tinc@${network}.service`)) return null
-  return `tinc@${network}.service does not start at boot, so the VPN was left out`
+  return `the VPN "${network}" was not imported, because tinc@${network}.service does not start at boot`
 }
 
 export function readTincVpns({ name: host, files }: RunningHost): readonly RunningTincVpn[] {

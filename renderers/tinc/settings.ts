@@ -91,7 +91,7 @@ function vpnPerNode(lab: Lab, service: TincService, name: string): readonly Tinc
     // in files.ts) cannot communicate until the keys expire, after an hour by default. This can still happen if a third
     // host joins two that have not connected yet, as in the first deployment to bare hosts (seen twice in about sixty).
     // The cost of a short KeyExpire is that a packet in flight is lost at each renewal, which corosync tolerates if it
-    // pings often (docs/safety.md, "corosync over tinc").
+    // pings often (docs/high-availability.md, "corosync over tinc").
     options: {
       ...(definition.additions === false ? {} : { MaxTimeout: '10', KeyExpire: '15' }),
       ...(detours ? reroutingOptions : {}),

@@ -88,8 +88,8 @@ function removedBridge(before: PerHost<TincSettings>, after: PerHost<TincSetting
 function refuseAddressChanges(network: string, hosts: readonly string[]): RolloutTransition {
   return {
     kind: 'refuse',
-    why: `${hosts.join(' and ')} change their address in the VPN "${network}" at the same time; hosts with new and old files would look for each other in the wrong place, so the VPN would break while one host after the other is changed`,
-    manual: "Change one host's address per commit, and run quorate deploy before the next.",
+    why: `${hosts.join(' and ')} change their addresses in the VPN "${network}" at the same time; the VPN would break during the rolling update, because hosts with old and new files could not find each other`,
+    manual: "Change one host's address per commit, and run quorate deploy after each.",
   }
 }
 

@@ -56,8 +56,8 @@ function moveEffect(host: string, vpn: TincVpn, needsRestart: boolean): HostEffe
 }
 
 function describeChange(previous: TincVpn, next: TincVpn): string {
-  if (hasModeChanged(previous, next)) return `how the hosts of the VPN "${next.network}" speak to each other changes`
+  if (hasModeChanged(previous, next)) return `the packet forwarding settings of the VPN "${next.network}" change`
   return previous.port === next.port
-    ? `the VPN "${next.network}" runs over "${next.over}" and no longer over "${previous.over}"`
+    ? `the VPN "${next.network}" moves from network "${previous.over}" to "${next.over}"`
     : `the port of the VPN "${next.network}" changes from ${previous.port} to ${next.port}`
 }

@@ -53,18 +53,18 @@ export const tincHostFileVariables: readonly string[] = [
 
 /** Valid tinc variables that users must not set here, each with the reason. */
 export const reservedTincVariables: Readonly<Record<string, string>> = {
-  Broadcast: 'it has to be the same on all hosts at any time, or packets go in circles',
-  ConnectTo: 'it is "connect" of a node, under "nodes"',
+  Broadcast: 'packets would loop if it ever differed between hosts',
+  ConnectTo: 'quorate generates it from each node\'s "connect" under "nodes"',
   Device: 'the interface is named after the network',
   DeviceType: 'the interface is named after the network',
   GraphDumpFile: 'it can run a command',
-  Interface: 'it is the interface of the network, in networks.yaml',
-  Mode: 'it is "mode", beside these options',
-  Name: "it is made from the host's name",
-  Port: 'it is the port of the network, beside these options',
-  PrivateKey: 'a key is a secret',
-  PrivateKeyFile: 'the key is in rsa_key.priv',
+  Interface: "quorate generates it from the network's interface in networks.yaml",
+  Mode: 'quorate generates it from the VPN\'s "mode"',
+  Name: 'quorate generates it from the hostname',
+  Port: 'quorate generates it from the VPN\'s "port"',
+  PrivateKey: 'private keys must be stored as secrets',
+  PrivateKeyFile: 'the key is always in rsa_key.priv',
   Proxy: 'it can run a command',
-  StrictSubnets: 'it needs subnets, which a switch does not have',
+  StrictSubnets: 'it needs subnets, which are not used in switch mode',
   TunnelServer: 'it hides the hosts from each other',
 }

@@ -63,7 +63,9 @@ function reroutingSupport(lab: Lab): readonly OverlayNetwork[] {
   return Object.entries(serviceDefinition<WireguardService>(lab, 'wireguard')?.networks ?? {}).map(
     ([network, { detours = false }]) => {
       const hasThird = listNodes(lab, network).length > 2
-      const help = `${hasThird ? '' : 'give a third node an address in it, and '}set  detours: true  there`
+      const help = hasThird
+        ? 'set  detours: true  for this VPN'
+        : 'add a third node to this VPN, and set  detours: true'
       return { network, detours: detours && hasThird, at: serviceLabPath('wireguard', 'networks', network), help }
     },
   )

@@ -71,11 +71,11 @@ function checkNameCollision(
     return errorFinding(
       'name-of-a-detour',
       other.at,
-      `${subject} has the name that "${network}" needs for its detour over ${peer.name}`,
+      `${subject} has the name that "${network}" needs for rerouting through ${peer.name}`,
       help,
     )
   if (other.isTunnel) {
-    const message = `${subject} has a name that is reserved for detours of "${network}", and a host that was deployed by an older quorate deletes it whenever ${main} is reloaded`
+    const message = `${subject} has a name that is reserved for the rerouting interfaces of "${network}", and hosts deployed by an older version of quorate delete it whenever ${main} is reloaded`
     // Imported tunnels have "keys: secrets". They run from their own files, which delete nothing.
     return keys === 'secrets'
       ? warningFinding('name-of-a-detour', other.at, message, help)
@@ -85,7 +85,7 @@ function checkNameCollision(
   return warningFinding(
     'name-of-a-detour',
     other.at,
-    `${subject} has a name that is reserved for detours of "${network}", so babeld runs on it too`,
+    `${subject} has a name that is reserved for the rerouting interfaces of "${network}", so babeld also runs on it`,
     help,
   )
 }

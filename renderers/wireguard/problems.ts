@@ -42,8 +42,10 @@ function checkRoutedOnly(lab: Lab, name: string): readonly Finding[] {
   const { bridge, router, virtual } = lab.networks[name]!
   const key = bridge !== null ? 'bridge' : router.length > 0 ? 'router' : virtual === undefined ? null : 'virtual'
   if (key === null) return []
-  const message = `WireGuard carries only the nodes' own addresses, so "${name}" can have no bridge and no address that moves`
-  return [errorFinding('routed-only', networkLabPath(name, key), message, 'remove it, or let tinc carry this network')]
+  const message = `WireGuard routes only the nodes' own addresses, so "${name}" cannot have a bridge or a virtual IP`
+  return [
+    errorFinding('routed-only', networkLabPath(name, key), message, `remove "${key}", or use tinc for this network`),
+  ]
 }
 
 function checkPortConflict({ networks }: WireguardService, name: string): readonly Finding[] {
@@ -54,12 +56,12 @@ function checkPortConflict({ networks }: WireguardService, name: string): readon
       : otherVpn.detours === true && port > otherVpn.port && port <= otherVpn.port + maxDetourNodeId,
   )
   if (other === undefined) return []
-  const help = `take one that is more than ${maxDetourNodeId} away from all others`
+  const help = `use a port that differs from all other WireGuard ports by more than ${maxDetourNodeId}`
   return [
     errorFinding(
       'port-taken',
       serviceLabPath('wireguard', 'networks', name, 'port'),
-      `"${other[0]}" already has port ${port}`,
+      `"${other[0]}" already uses port ${port}`,
       help,
     ),
   ]
@@ -70,12 +72,9 @@ function checkDetourRequirements(lab: Lab, { networks }: WireguardService, name:
   const { interface: interfaceName, mtu, subnets } = lab.networks[name]!
   const first = Object.keys(networks).find((otherName) => networks[otherName]?.detours === true)
   const requirements = [
-    [first === name, `babeld to itself, which "${first}" has`],
-    [
-      listNodes(lab, name).every(({ id }) => (id ?? 0) <= maxDetourNodeId),
-      `nodes whose ids are ${maxDetourNodeId} at most`,
-    ],
-    [(interfaceName ?? name).length <= 12, 'an interface whose name has 12 characters at most'],
+    [first === name, `exclusive use of babeld, which "${first}" already uses`],
+    [listNodes(lab, name).every(({ id }) => (id ?? 0) <= maxDetourNodeId), `node IDs of ${maxDetourNodeId} or less`],
+    [(interfaceName ?? name).length <= 12, 'an interface name of at most 12 characters'],
     [(mtu ?? 1280) >= 1280, 'an MTU of 1280 or more'],
     [subnets.length > 0, 'a subnet'],
   ] as const
@@ -87,8 +86,8 @@ function checkDetourRequirements(lab: Lab, { networks }: WireguardService, name:
           errorFinding(
             'no-detours',
             at,
-            `for detours "${name}" needs ${requirement}`,
-            'change that, or remove "detours"',
+            `"detours" in "${name}" requires ${requirement}`,
+            'meet this requirement, or remove "detours"',
           ),
         ],
   )
@@ -102,13 +101,13 @@ function checkCommonAddressFamily(lab: Lab): readonly Finding[] {
         (peer) => peer.host < self.host && (peerEndpointIp(self, peer) ?? peerEndpointIp(peer, self)) === null,
       )
       if (other === undefined) return []
-      const message = `of ${self.host} and ${other.host}, one has only IPv4 in "${over}" and the other only IPv6`
+      const message = `${self.host} and ${other.host} cannot reach each other in "${over}", because one has only IPv4 and the other only IPv6`
       return [
         errorFinding(
           'no-way-to-peer',
           hostLabPath({ name: self.host, kind: 'node' }, 'addresses', over),
           message,
-          'give one of them both',
+          'give one of them both an IPv4 and an IPv6 address',
         ),
       ]
     })

@@ -63,7 +63,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
       .filter((tunnel) => !imported.includes(tunnel))
       .map((tunnel) => ({
         at: tunnel.at,
-        message: `this tunnel stays as it is: ${skipReason(tunnel, tunnels) ?? 'so does its other end'}`,
+        message: `this tunnel was not imported, because ${skipReason(tunnel, tunnels) ?? 'its other end cannot be imported'}`,
       })),
   }
 }
@@ -82,24 +82,24 @@ function skipReason(tunnel: Tunnel, tunnels: readonly Tunnel[]): string | null {
   const { name, isStarted, own: interfaceSection, peers } = tunnel
   if (!isStarted) return 'neither wg-quick nor ifupdown brings it up'
   const others = tunnels.filter((other) => other !== tunnel && other.name === name)
-  if (!/^[a-z][a-z0-9-]*$/.test(name)) return 'no network can have its name'
+  if (!/^[a-z][a-z0-9-]*$/.test(name)) return 'its name is not a valid network name'
   if ([interfaceSection, ...peers].some((section) => [...section.keys()].some((key) => !supportedKeys.has(key))))
-    return 'it has settings that the lab has no word for'
+    return 'it uses settings that quorate does not support'
   if (
     !interfaceSection.has('privatekey') ||
     !interfaceSection.has('listenport') ||
     !/\/(?!32$|128$)/.test(firstValue(interfaceSection, 'address'))
   )
-    return 'its file lacks a key, a port or a subnet'
+    return 'its configuration lacks a private key, a listen port or a subnet'
   if (others.some((other) => firstValue(other.own, 'listenport') !== firstValue(interfaceSection, 'listenport')))
-    return 'its ends have different ports'
+    return 'its ends listen on different ports'
   const allowed = peers.flatMap((peer) => peer.get('allowedips') ?? []).map((ip) => ip.replace(/\/(32|128)$/, ''))
   const peerAddresses = others.flatMap((other) => other.own.get('address') ?? []).map((ip) => ip.replace(/\/.*/, ''))
   const isMesh =
     others.length > 0 &&
     peers.length === others.length &&
     String(allowed.toSorted()) === String(peerAddresses.toSorted())
-  return isMesh ? null : 'its peers are not exactly the other nodes'
+  return isMesh ? null : 'it is not a full mesh of the nodes'
 }
 
 function readTunnels({ name: host, files, enabled }: RunningHost): readonly Tunnel[] {

@@ -86,16 +86,15 @@ function identityChangeMoves(hosts: readonly VpnChange[], secrets: ReadonlySet<I
 function refuseUnsafeChange({ previous, next }: VpnChange): RolloutTransition | null {
   if (previous === undefined) return null
   if (previous.interface !== next.interface) {
-    const manual =
-      'Leave the name as it was; or add a second network, run quorate deploy, and take the first one out afterwards.'
+    const manual = 'Keep the old name. Or add a second network, run quorate deploy, and then remove the first one.'
     return {
       kind: 'refuse',
-      why: `the interface of the VPN "${next.network}" gets another name, and the old one would keep its port`,
+      why: `the interface of the VPN "${next.network}" is renamed, but the old interface would still occupy the port`,
       manual,
     }
   }
   if (!previous.detours || previous.port === next.port || Math.abs(previous.port - next.port) > maxDetourNodeId)
     return null
-  const manual = `Take a port that is more than ${maxDetourNodeId} away from ${previous.port}, and run quorate deploy.`
-  return { kind: 'refuse', why: `the new ports of the VPN "${next.network}" overlap those that it has`, manual }
+  const manual = `Use a port that differs from ${previous.port} by more than ${maxDetourNodeId}, and run quorate deploy.`
+  return { kind: 'refuse', why: `the new port range of the VPN "${next.network}" overlaps its current one`, manual }
 }

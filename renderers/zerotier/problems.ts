@@ -41,14 +41,14 @@ function checkSubnets(lab: Lab, service: ZerotierService): readonly Finding[] {
           'not-a-subnet',
           at,
           `"${subnet}" is not a subnet`,
-          'write it as the controller does, for example 10.147.17.0/24',
+          'use the subnet shown by the ZeroTier controller, for example 10.147.17.0/24',
         ),
       ]
     }
     const other = taken.find((entry) => subnetsOverlap(entry.subnet, subnet))
     if (other === undefined) return []
-    const message = `visitors have addresses in ${subnet}, and network "${other.name}" has ${other.subnet}`
-    const help = 'let the controller of the ZeroTier network use other addresses'
+    const message = `the ZeroTier subnet ${subnet} overlaps network "${other.name}" (${other.subnet})`
+    const help = 'choose another subnet in the ZeroTier controller'
     return [errorFinding('visitors-in-lab-network', at, message, help)]
   })
 }
@@ -67,7 +67,7 @@ function checkSharedMembers(users: NonNullable<ZerotierService['users']>): reado
         'member-of-two-users',
         serviceLabPath('zerotier', 'users', user, index),
         message,
-        'remove it from one of the two',
+        'remove it from one of the two users',
       ),
     ]
   })
@@ -95,7 +95,7 @@ function checkAccessRule(lab: Lab, users: object, name: string, rule: ZerotierAc
           keyErrorFinding(
             'access-to-nothing',
             at(),
-            `"${name}" leads nowhere`,
+            `the access rule "${name}" is missing a destination or ports`,
             'add "hosts" or "address", and "tcp" or "udp"',
           ),
         ]
@@ -117,12 +117,12 @@ function checkAccessTargets(
   return [
     ...unknownHostListErrors(lab, hosts, at('hosts')),
     ...unattached.map((host) => {
-      const message = `visitors of "${name}" are to reach ${host.name} in "${network}", where it has no address`
+      const message = `the access rule "${name}" allows access to ${host.name} in "${network}", but ${host.name} has no address in that network`
       return keyErrorFinding(
         'visited-without-address',
         hostLabPath(host, 'addresses'),
         message,
-        `give ${host.name} one`,
+        `give ${host.name} an address in "${network}"`,
       )
     }),
     ...(address === undefined || virtualIps(labNetwork, address).length > 0
@@ -131,8 +131,8 @@ function checkAccessTargets(
           errorFinding(
             'unknown-virtual-address',
             at('address'),
-            `network "${network}" has no virtual address "${address}"`,
-            suggestValidName(address, ['router', ...Object.keys(labNetwork?.virtual ?? {})], 'virtual address'),
+            `network "${network}" has no virtual IP "${address}"`,
+            suggestValidName(address, ['router', ...Object.keys(labNetwork?.virtual ?? {})], 'virtual IP'),
           ),
         ]),
   ]
