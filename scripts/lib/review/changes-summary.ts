@@ -18,10 +18,10 @@ export function summarizeChanges(diffs: readonly FileDiff[]): string {
 export function summarizeFileDiff({ kind, added, removed, hunks }: FileDiff): string {
   if (kind === 'new') return `new, ${pluralize(added, 'line')}`
   if (kind === 'removed') return `removed, ${pluralize(removed, 'line')}`
-  return hunks === '' ? 'same text' : `+${added} −${removed}`
+  return hunks === '' ? 'content unchanged' : `+${added} −${removed}`
 }
 
 /** Explains why a file has no line-by-line diff. */
 export function describeOmittedDiff({ added, removed }: FileDiff): string {
-  return `too different to show line by line, or not known here: ${pluralize(removed, 'line')} before, ${pluralize(added, 'line')} after`
+  return `no diff is shown, because it is too large or the content is not available (${pluralize(removed, 'line')} before, ${pluralize(added, 'line')} after)`
 }

@@ -1,5 +1,5 @@
 /**
- * Summarizes the effects of a change in a few sentences: "Reboots docker (about 1 min). Creates wiki. Quorum holds."
+ * Summarizes the effects of a change in a few sentences: "Reboots docker (about 1 min). Creates wiki. Quorum is maintained."
  */
 import type { LabEffect } from '../../../renderers/renderer.ts'
 import { pluralize } from '../plural.ts'
@@ -29,8 +29,8 @@ export function formatEffectsHeadline(effects: readonly LabEffect[], rollout: Ro
     ...(more === 0 ? [] : [`Has ${pluralize(more, 'more effect')}.`]),
     ...(effects.length === 0 ? [describeFiles(rollout)] : []),
   ]
-  if (margins.some(({ margin }) => margin < 0)) return ['NOT safe, and accepted.', ...sentences].join(' ')
-  return [...sentences, ...(margins.some(({ kind }) => kind === 'quorum') ? ['Quorum holds.'] : [])].join(' ')
+  if (margins.some(({ margin }) => margin < 0)) return ['NOT safe (outage accepted).', ...sentences].join(' ')
+  return [...sentences, ...(margins.some(({ kind }) => kind === 'quorum') ? ['Quorum is maintained.'] : [])].join(' ')
 }
 
 function describeGroup(group: readonly LabEffect[]): string {

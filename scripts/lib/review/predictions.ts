@@ -42,6 +42,6 @@ function describeMismatches({ host, fewest, predicted = [] }: MeasuredFault): re
   return predicted.flatMap(({ group, left: expected }) => {
     const measured = fewest.find((entry) => entry.group === group)?.fewest
     if (measured === undefined || measured === expected) return []
-    return [`without ${host}, ${group} had ${measured} at the lowest, and quorate failures says ${expected}`]
+    return [`while ${host} was down, ${group} dropped to ${measured}, but "quorate failures" predicts ${expected}`]
   })
 }

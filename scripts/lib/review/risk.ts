@@ -27,7 +27,7 @@ function refusedRisks(refusals: readonly PlanRefusal[]): (diff: FileDiff) => Cha
   const refused = new Set(refusals.map(({ part, host }) => JSON.stringify([part, host])))
   return ({ hosts, part }) =>
     hosts.some((host) => refused.has(JSON.stringify([part, host])))
-      ? { weight: 1, reasons: ['no safe way is known for it'], unitActions: [] }
+      ? { weight: 1, reasons: ['cannot be deployed safely'], unitActions: [] }
       : noRisk
 }
 
@@ -64,11 +64,11 @@ function riskReasons(step: Step): readonly string[] {
   const interrupted = [...new Set(step.interrupts.filter((id) => !id.includes(':')).map(stripHostSuffix))]
   return [
     ...quorumsLosingVotes(step).map(
-      ({ group, before, during, needs }) => `${group} goes from ${before} to ${during}, needs ${needs}`,
+      ({ group, before, during, needs }) => `${group} drops from ${before} to ${during}, needs ${needs}`,
     ),
-    ...(step.ways.length > 0 ? ["quorate's own access to the host"] : []),
+    ...(step.ways.length > 0 ? ["affects quorate's SSH access to the host"] : []),
     ...(interrupted.length > 0
-      ? [`away${step.maxSeconds > 0 ? ` for ${step.maxSeconds} s at most` : ''}: ${interrupted.join(', ')}`]
+      ? [`interrupted${step.maxSeconds > 0 ? ` for up to ${step.maxSeconds} s` : ''}: ${interrupted.join(', ')}`]
       : []),
   ]
 }

@@ -19,7 +19,7 @@ export type DocumentSchemaName = keyof typeof schemas
 export function findSchemaViolation(name: DocumentSchemaName, document: unknown): string | null {
   const validate = getValidator(name)
   if (validate(document)) return null
-  const { instancePath = '', message = 'it is something else' } = validate.errors?.[0] ?? {}
+  const { instancePath = '', message = 'does not match the schema' } = validate.errors?.[0] ?? {}
   return `${instancePath === '' ? 'the document' : instancePath} ${message}`
 }
 

@@ -18,7 +18,7 @@ export function formatReviewVerdict({
   const errors = (problems ?? []).filter(({ severity }) => severity === 'error').length
   if (errors > 0) return `❌ ${pluralize(errors, 'error')} in the lab: nothing can be deployed`
   if (problems === null || changes === null || plan === null)
-    return '❌ not known: the review broke off, and the log of its run says why'
+    return '❌ result unknown: the review did not finish; see the workflow log'
   if (plan.kind === 'refused') return `❌ ${summarizeChanges(changes.diffs)}: not safe in any order`
   return rolloutVerdict(plan, problems, { rehearsal, code })
 }
@@ -30,8 +30,8 @@ function rolloutVerdict(
 ): string {
   const remarks = [
     problems.length > 0 && `Has ${pluralize(problems.length, 'warning')}.`,
-    !code.every(isTrustFile) && 'Changes code too.',
-    code.some(isTrustFile) && 'Changes whom it trusts too.',
+    !code.every(isTrustFile) && 'Also changes code.',
+    code.some(isTrustFile) && 'Also changes trusted keys.',
     rollout.byHand !== undefined && 'Needs a manual step.',
   ].filter((remark) => remark !== false)
   const headline = formatEffectsHeadline(effects, rollout)

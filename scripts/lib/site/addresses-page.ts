@@ -18,13 +18,13 @@ export function addressesPage({ lab, renderers }: SiteData): PageContent {
   const guests = Object.values(lab.hosts).flatMap(({ name, guest }) => (guest === null ? [] : [{ name, ...guest }]))
   const ids = serviceConfigValues(lab).filter(({ path, value }) => path.at(-1) === 'id' && typeof value === 'number')
   const flows = allowedFlows(lab, renderers)
-  const content = html`<h1>Addresses and numbers</h1>
-    <p class="lead">What is taken, and what is free for the next one.</p>
+  const content = html`<h1>Addresses and IDs</h1>
+    <p class="lead">Which addresses and IDs are in use, and which are free.</p>
     ${Object.values(lab.networks).map((network) => networkSection(lab, network))}
     ${
       flows.length === 0
         ? null
-        : html`<h2 id="ports">Who can reach what</h2>
+        : html`<h2 id="ports">Allowed traffic</h2>
             ${openPortsTable(flows)}`
     }
     ${
@@ -33,7 +33,7 @@ export function addressesPage({ lab, renderers }: SiteData): PageContent {
         : html`<h2 id="vmids">VMIDs</h2>
             ${htmlTable(
               { label: 'VMIDs', kind: 'sortable' },
-              ['VMID', 'Guest', 'On'],
+              ['VMID', 'Guest', 'Node'],
               guests
                 .toSorted((a, b) => a.vmid - b.vmid)
                 .map(({ vmid, name, node }) => [vmid, pageLink('host', name), pageLink('host', node)]),
@@ -42,25 +42,25 @@ export function addressesPage({ lab, renderers }: SiteData): PageContent {
     ${
       ids.length === 0
         ? null
-        : html`<h2 id="ids">Ids</h2>
-            <p>Ids of virtual routers and of other services.</p>
+        : html`<h2 id="ids">IDs</h2>
+            <p>IDs of virtual routers and other services.</p>
             ${htmlTable(
-              { label: 'Ids of services', kind: 'sortable' },
-              ['Id', 'Of'],
+              { label: 'Service IDs', kind: 'sortable' },
+              ['ID', 'Used by'],
               ids.map((setting) => [setting.value, settingLabel(setting)]),
             )}`
     }`
-  return { file: 'addresses.html', title: 'Addresses and numbers', content }
+  return { file: 'addresses.html', title: 'Addresses and IDs', content }
 }
 
 function networkSection(lab: SiteData['lab'], network: Network): Markup {
   const plans = network.subnets.map((subnet) => ({ subnet, stretches: subnetAddressPlan(lab, network, subnet) }))
   return html`<h2 id="${network.name}"><a href="${detailPageUrl('network', network.name)}">${network.name}</a></h2>
-    ${plans.length === 0 ? html`<p>Each host is in a subnet of its own, so there are no free addresses to list.</p>` : null}
+    ${plans.length === 0 ? html`<p>Each host has its own subnet, so there are no free addresses to list.</p>` : null}
     ${plans.map(
       ({ subnet, stretches }) =>
         html`<h3>${subnet}</h3>
-          ${htmlTable({ label: subnet }, ['Address', 'Whose', 'How many'], stretches.map(addressRangeRow))}`,
+          ${htmlTable({ label: subnet }, ['Address', 'Used by', 'Count'], stretches.map(addressRangeRow))}`,
     )}`
 }
 
@@ -73,7 +73,7 @@ function addressRangeRow({ first, last, count, use }: AddressBlock): readonly Ma
 function rangeUsage(use: AddressBlock['use']): Markup {
   if (use.kind === 'free') return html`<span class="good">free</span>`
   if (use.kind === 'host') return pageLink('host', use.host)
-  if (use.kind === 'moving') return html`${use.name}, moves between hosts`
+  if (use.kind === 'moving') return html`${use.name} (virtual IP)`
   return use.kind === 'gateway' ? html`gateway` : settingLabel(use.by)
 }
 

@@ -10,9 +10,9 @@ import { htmlPlainList, htmlTable } from './table.ts'
 
 const outcomeLabels = {
   outage: html`<span class="bad">outage</span>`,
-  pause: html`<span class="doubtful">goes on after minutes</span>`,
-  'no-margin': html`<span class="doubtful">goes on; one more failure may stop it</span>`,
-  fine: html`<span class="good">goes on</span>`,
+  pause: html`<span class="doubtful">recovers within minutes</span>`,
+  'no-margin': html`<span class="doubtful">keeps running; one more failure may cause an outage</span>`,
+  fine: html`<span class="good">keeps running</span>`,
 } as const
 
 /** Failures with the same impact share a row. */
@@ -31,7 +31,7 @@ export function failureImpactTable({ lab }: SiteData, failures: readonly Failure
   })
   return htmlTable(
     { label: 'Failures', kind: 'sortable' },
-    ['What fails', 'Outcome', 'What is left', 'What moves'],
+    ['What fails', 'Outcome', 'Still available', 'Failover'],
     rows,
   )
 }

@@ -14,28 +14,24 @@ export function failuresPage(site: SiteData): PageContent {
   const { fixes: points, failoverProblems, linkProblems } = collectFailureFixes(site.failures, site.located)
   const content = html`<h1>When something fails</h1>
     <p class="lead">
-      ${
-        points.length === 0
-          ? 'No single point of failure: any one thing may fail, and everything goes on.'
-          : `${pluralize(points.length, 'single point')} of failure.`
-      }
+      ${points.length === 0 ? 'No single point of failure.' : `${pluralize(points.length, 'single point')} of failure.`}
     </p>
     ${points.length === 0 ? null : fixTable('Single points of failure', 'Problem', points)}
     ${
       failoverProblems.length === 0
         ? null
-        : html`<h2>Guests that may not start on another node</h2>
-            ${fixTable('Guests that may not start on another node', 'Why', failoverProblems)}`
+        : html`<h2>Guests that may fail to start on another node</h2>
+            ${fixTable('Guests that may fail to start on another node', 'Why', failoverProblems)}`
     }
     ${
       linkProblems.length === 0
         ? null
-        : html`<h2>A broken line between two nodes</h2>
-            ${fixTable('A broken line between two nodes', 'Problem', linkProblems)}`
+        : html`<h2>Link failures between two nodes</h2>
+            ${fixTable('Link failures between two nodes', 'Problem', linkProblems)}`
     }
-    <h2>Every failure</h2>
+    <h2>All failures</h2>
     <p>
-      Each node, guest, carrier of a network and line between two nodes by itself, and any two nodes at once.
+      Covers the failure of each node, guest, network carrier and link between two nodes, and of any two nodes at once.
       ${pairsLeftOut === null ? '' : `${pairsLeftOut.charAt(0).toUpperCase()}${pairsLeftOut.slice(1)}.`}
     </p>
     ${failureImpactTable(site, site.failures)}`

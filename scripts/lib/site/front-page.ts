@@ -65,18 +65,18 @@ function statusItems({
 }: SiteData): readonly (readonly [string, MarkupValue])[] {
   const single = failures.filter(({ kind }) => kind !== 'two-nodes')
   const outageCount = single.filter(({ outcome }) => outcome === 'outage').length
-  const later = single.some(({ outcome }) => outcome === 'pause') ? ', some of it after minutes' : ''
+  const later = single.some(({ outcome }) => outcome === 'pause') ? ', but failover can take minutes' : ''
   const musts = requirements.filter(({ priority }) => priority === 'must')
   const mustsHold = musts.every(({ kept }) => kept)
   return [
-    ...(live === null ? [] : [['Hosts now', liveStatusSummary(live)] as const]),
+    ...(live === null ? [] : [['Host status', liveStatusSummary(live)] as const]),
     musts.length === 0
       ? ['Requirements', 'none']
       : ['Requirements', statusLink(mustsHold, 'requirements', formatMustsMet(requirements))],
     [
-      'When one thing fails',
+      'After a single failure',
       outageCount === 0
-        ? html`<a class="good" href="failures.html">everything goes on${later}</a>`
+        ? html`<a class="good" href="failures.html">everything keeps running${later}</a>`
         : html`<a class="bad" href="failures.html">${describeOutages(single, outageCount)}</a>`,
     ],
     [
@@ -119,7 +119,7 @@ const priorities = { must: 'must', should: 'should', could: 'could', wont: "won'
 /** An unmet "could" requirement is not shown as an error. */
 function requirementRow({ priority, text, kept, found }: RequirementReport): readonly MarkupValue[] {
   const tone = kept ? 'good' : { must: 'bad', should: 'doubtful', could: 'quiet', wont: 'doubtful' }[priority]
-  const status = priority === 'wont' ? (kept ? 'not so' : 'is so') : kept ? 'met' : 'not met'
+  const status = priority === 'wont' ? (kept ? 'absent' : 'present') : kept ? 'met' : 'not met'
   return [
     text,
     priorities[priority],

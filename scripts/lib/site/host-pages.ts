@@ -26,7 +26,7 @@ export function hostListPage({ lab, rendering }: SiteData): PageContent {
     ),
     pageLinkList('service', Object.keys(rendering.hosts[host.name]?.services ?? {})),
   ])
-  const heads = ['Host', 'What it is', 'Kind', 'Addresses', 'Services']
+  const heads = ['Host', 'Description', 'Kind', 'Addresses', 'Services']
   const content = html`<h1>Hosts</h1>
     ${htmlTable({ label: 'Hosts', kind: 'sortable' }, heads, rows)}`
   return { file: 'hosts.html', title: 'Hosts', content }
@@ -52,14 +52,14 @@ function hostPage(
     ${htmlDefinitionList(hostFacts(site, host))} ${site.live === null ? null : liveHostSection(site.live, host)}
     <h2>Addresses</h2>
     ${htmlTable({ label: 'Addresses' }, ['Network', 'Address', 'Interface', 'Gateway'], addressRows(site, host))}
-    <h2>When it fails</h2>
+    <h2>If this host fails</h2>
     ${dependentHosts(host, failures)} ${failures.length === 0 ? null : failureImpactTable(site, failures)}
     ${bundle === undefined || bundle.parts.length === 0 ? noServicesSection : [partsSection(bundle), filesSection(site, bundle, shared)]}`
   return { file: `host-${host.name}.html`, title: host.name, navSection: 'hosts.html', content }
 }
 
-const noServicesSection = html`<h2>What runs on it</h2>
-  <p>No service of this lab: quorate writes no files to this host.</p>`
+const noServicesSection = html`<h2>Services</h2>
+  <p>The lab has no services on this host, so quorate writes no files to it.</p>`
 
 function hostFacts({ lab }: SiteData, host: Host): readonly (readonly [string, MarkupValue])[] {
   const guests = guestsOfNode(lab, host).map(({ name }) => name)
@@ -67,7 +67,7 @@ function hostFacts({ lab }: SiteData, host: Host): readonly (readonly [string, M
   return [
     ['Kind', host.guest === null ? 'node' : html`${host.guest.type} on ${pageLink('host', host.guest.node)}`],
     ['Platform', host.platform],
-    ['Number', host.id],
+    ['ID', host.id],
     ['VMID', host.guest?.vmid ?? null],
     ['Memory', host.memoryMiB === undefined ? null : formatMebibytes(host.memoryMiB)],
     ['Disk', disk === undefined ? null : formatMebibytes(disk * 1024)],
@@ -102,8 +102,8 @@ function partsSection({ parts }: Bundle): Markup {
     Object.keys(part.needs.packages).join(', '),
     htmlPlainList(part.probe.map(({ title }) => title)),
   ])
-  return html`<h2>What runs on it</h2>
-    ${htmlTable({ label: 'What runs on it' }, ['Part', 'Units', 'Packages', 'Works when'], rows)}`
+  return html`<h2>Services</h2>
+    ${htmlTable({ label: 'Services' }, ['Part', 'Units', 'Packages', 'Health checks'], rows)}`
 }
 
 /** Returns the systemd units that are acted on when one of the part's files changes or the part is removed. */
@@ -124,7 +124,8 @@ function filesSection(
       html`<details>
         <summary><code>${path}</code></summary>
         <p class="quiet" id="${path}">
-          ${mode} ${owner}${own === undefined ? '' : ', only these entries: others write to this file as well'}
+          ${mode}
+          ${owner}${own === undefined ? '' : ', quorate manages only these entries, because other programs also write to this file'}
         </p>
         ${sharedTextLink(host, shared.get(content)) ?? preformatted(textWithPlaceholders(rendering.contents[content] ?? []))}
       </details>`,
@@ -137,7 +138,7 @@ function filesSection(
 function sharedTextLink(host: string, shared: SharedFileLocation | undefined): Markup | null {
   if (shared === undefined || shared.host === host) return null
   return html`<p>
-    ${shared.hosts} hosts have the same text: see ${hostFileLink(shared.host, shared.path, shared.host)}.
+    ${shared.hosts} hosts have identical content. See ${hostFileLink(shared.host, shared.path, shared.host)}.
   </p>`
 }
 

@@ -27,9 +27,9 @@ export function liveHostsTable({ at, state }: LiveLabState): Markup {
       driftCell(host),
       htmlPlainList(extraStatus(host)),
     ])
-  return html`<h2 id="now">Hosts now</h2>
-    <p>State at ${formatTimestamp(at)}.</p>
-    ${htmlTable({ label: 'Hosts now', kind: 'sortable' }, ['Host', 'Answers', 'Commit', 'Drift', 'Also'], rows)}`
+  return html`<h2 id="now">Host status</h2>
+    <p>As of ${formatTimestamp(at)}.</p>
+    ${htmlTable({ label: 'Host status', kind: 'sortable' }, ['Host', 'Reachable', 'Commit', 'Drift', 'Notes'], rows)}`
 }
 
 /** Summarizes the hosts' state in a few words, linked to the table. */
@@ -38,10 +38,10 @@ export function liveStatusSummary({ state }: LiveLabState): Markup {
   const count = (predicate: (host: HostDriftStatus) => boolean) => hosts.filter(predicate).length
   const unreachable = count(({ reachable }) => !reachable)
   const issues = [
-    [unreachable, `${pluralize(unreachable, 'host')} ${unreachable === 1 ? 'does' : 'do'} not answer`],
+    [unreachable, `${pluralize(unreachable, 'host')} unreachable`],
     [count(({ drift }) => drift.length > 0), 'drift on'],
-    [count(({ pending }) => pending.length > 0), 'a deployment is not finished on'],
-    [count(({ reachable, deployedAt }) => reachable && deployedAt === null), 'nothing was deployed yet to'],
+    [count(({ pending }) => pending.length > 0), 'unfinished deployment on'],
+    [count(({ reachable, deployedAt }) => reachable && deployedAt === null), 'nothing deployed yet on'],
   ] as const
   const messages = issues.flatMap(([number, text], index) =>
     number === 0 ? [] : [index === 0 ? text : `${text} ${number}`],
@@ -54,19 +54,19 @@ export function liveStatusSummary({ state }: LiveLabState): Markup {
 export function liveHostSection({ at, state }: LiveLabState, { name }: Host): Markup {
   const host = Object.hasOwn(state.hosts, name) ? state.hosts[name] : undefined
   if (host === undefined) {
-    return html`<h2>Now</h2>
-      <p>Not asked at ${formatTimestamp(at)}: quorate writes no files to this host.</p>`
+    return html`<h2>Status</h2>
+      <p>Not checked at ${formatTimestamp(at)}, because quorate writes no files to this host.</p>`
   }
   const files = host.drift.map(({ path, kind }) => html`${monospaceSpan(path)} ${driftKindLabels[kind]}`)
   const others = extraStatus(host)
-  return html`<h2>Now</h2>
-    <p>State at ${formatTimestamp(at)}.</p>
+  return html`<h2>Status</h2>
+    <p>As of ${formatTimestamp(at)}.</p>
     ${htmlDefinitionList([
-      ['Answers', reachableCell(host)],
+      ['Reachable', reachableCell(host)],
       ['Commit', host.reachable ? commitCell(host) : null],
       ['Deployed', host.deployedAt === null ? null : formatTimestamp(host.deployedAt)],
       ['Drift', host.reachable ? (files.length === 0 ? driftCell(host) : htmlPlainList(files)) : null],
-      ['Also', others.length === 0 ? null : htmlPlainList(others)],
+      ['Notes', others.length === 0 ? null : htmlPlainList(others)],
     ])}`
 }
 
@@ -80,13 +80,13 @@ function reachableCell({ reachable, why }: HostDriftStatus): Markup {
 }
 
 function commitCell({ reachable, commit, deployedAt }: HostDriftStatus): MarkupValue {
-  if (!reachable) return html`<span class="quiet">not known</span>`
+  if (!reachable) return html`<span class="quiet">unknown</span>`
   if (commit !== null) return monospaceSpan(commit.slice(0, 7))
-  return deployedAt === null ? 'nothing was deployed yet' : 'none: the host has files that are in no commit'
+  return deployedAt === null ? 'nothing deployed yet' : 'none (deployed from uncommitted files)'
 }
 
 function driftCell({ reachable, drift }: HostDriftStatus): Markup {
-  if (!reachable) return html`<span class="quiet">not known</span>`
+  if (!reachable) return html`<span class="quiet">unknown</span>`
   if (drift.length === 0) return html`<span class="good">none</span>`
   return html`<span class="bad">${pluralize(drift.length, 'file')}</span>`
 }
@@ -95,7 +95,7 @@ function driftCell({ reachable, drift }: HostDriftStatus): Markup {
 function extraStatus({ pending, lease, ha }: HostDriftStatus): readonly MarkupValue[] {
   return [
     ...pending.map((text) => html`<span class="doubtful">${text}</span>`),
-    ...(lease === null ? [] : [`${lease.owner} deploys`]),
+    ...(lease === null ? [] : [`${lease.owner} is deploying`]),
     ...(ha !== null && ['armed', 'disarming', 'disarmed'].includes(ha) ? [`HA ${ha}`] : []),
   ]
 }

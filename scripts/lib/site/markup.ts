@@ -32,7 +32,7 @@ export function fillHtmlTemplate(
   const ends = rest.map((piece) => piece.indexOf(' -->'))
   const names = rest.map((piece, index) => piece.slice(0, ends[index]))
   const missing = names.find((name) => !Object.hasOwn(values, name))
-  if (missing !== undefined) throw new Error(`nothing was given for <!-- ${missing} -->`)
+  if (missing !== undefined) throw new Error(`no value was given for <!-- ${missing} -->`)
   const literals = [first, ...rest.map((piece, index) => piece.slice((ends[index] ?? 0) + ' -->'.length))]
   return new Markup(
     literals,

@@ -81,7 +81,7 @@ function layOutColumns(left: number, lab: Lab): readonly Column[] {
 
 function networkBar({ network, x, room }: Column, bottom: number): Markup {
   const isCarried = network.carrier !== 'physical'
-  const carrier = isCarried ? `carried by ${network.carrier}` : 'physical'
+  const carrier = isCarried ? `over ${network.carrier}` : 'physical'
   return html`<a href="${detailPageUrl('network', network.name)}"
       >${svgText(x - 4, 16, network.name, 'name', room - 10)}</a
     >
@@ -145,7 +145,7 @@ function virtualIpRow({ network, name, addresses }: VirtualIp, y: number, column
   const column = columns.find((entry) => entry.network.name === network)
   const [first = '', ...more] = addresses
   const text = more.length === 0 ? first : `${first} +${more.length}`
-  return html`${svgText(0, y + 4.5, `${name}, moves`, 'small')}
+  return html`${svgText(0, y + 4.5, `${name} (VIP)`, 'small')}
   ${
     column === undefined
       ? null

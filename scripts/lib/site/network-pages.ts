@@ -20,7 +20,7 @@ export function networkListPage({ lab }: SiteData): PageContent {
   ])
   const content = html`<h1>Networks</h1>
     ${networkDiagram(lab)}
-    ${htmlTable({ label: 'Networks', kind: 'sortable' }, ['Network', 'What it is for', 'Carrier', 'Subnets', 'Hosts'], rows)}`
+    ${htmlTable({ label: 'Networks', kind: 'sortable' }, ['Network', 'Description', 'Carrier', 'Subnets', 'Hosts'], rows)}`
   return { file: 'networks.html', title: 'Networks', content }
 }
 
@@ -41,16 +41,16 @@ export function networkDetailPage({ lab }: SiteData, network: Network): PageCont
     <p class="lead">${title}</p>
     ${htmlDefinitionList([
       ['Carrier', carrierLink(lab, network)],
-      ['Subnets', subnets.length === 0 ? 'each host is in one of its own' : htmlPlainList(subnets.map(monospaceSpan))],
+      ['Subnets', subnets.length === 0 ? 'a separate subnet per host' : htmlPlainList(subnets.map(monospaceSpan))],
       ...virtualIps.map(
-        ([what, addresses]) => [`Moves: ${what}`, htmlPlainList(addresses.map(monospaceSpan))] as const,
+        ([what, addresses]) => [`Virtual IP: ${what}`, htmlPlainList(addresses.map(monospaceSpan))] as const,
       ),
       ['Bridge', bridge],
       ['MTU', mtu],
-      ['Free', html`<a href="addresses.html#${name}">address plan</a>`],
+      ['Free addresses', html`<a href="addresses.html#${name}">address plan</a>`],
     ])}
-    <h2>Hosts in it</h2>
-    ${htmlTable({ label: 'Hosts in it', kind: 'sortable' }, ['Host', 'What it is', 'Address', 'Interface'], rows)}
+    <h2>Hosts</h2>
+    ${htmlTable({ label: 'Hosts', kind: 'sortable' }, ['Host', 'Description', 'Address', 'Interface'], rows)}
     ${
       flows.length === 0
         ? null

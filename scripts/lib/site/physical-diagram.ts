@@ -80,7 +80,7 @@ function quorumRail(nodes: readonly Host[], grid: Grid, top: number, { network, 
   const isOneRow = nodes.length <= columns
   const last = nodes.slice(0, columns)
   const rail = top + 26
-  const caption = `carries the votes of ${quorum}${isOneRow ? '' : ' between all of them'}`
+  const caption = `carries the ${quorum} traffic${isOneRow ? '' : ' between all nodes'}`
   return html`${last.map((node, column) => {
       const x = left + column * (width + gap) + width / 2
       return isOneRow && Object.hasOwn(node.addresses, network) ? svgLine(x, top, x, rail - 2, 'wire') : null
@@ -163,5 +163,5 @@ function physicalAddressLabels(lab: Lab, node: Host): readonly string[] {
 
 function describeNode(lab: Lab, node: Host): string {
   const guests = guestsOfNode(lab, node).map(({ name }) => name)
-  return `${node.name} carries ${guests.length === 0 ? 'no guests' : guests.join(', ')}`
+  return `${node.name} runs ${guests.length === 0 ? 'no guests' : guests.join(', ')}`
 }

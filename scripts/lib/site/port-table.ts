@@ -15,7 +15,7 @@ export function openPortsTable(flows: readonly Flow[]): Markup {
     flow.to.length > maxNames ? `${flow.to.length} hosts` : pageLinkList('host', flow.to),
     sourceText(flow),
   ])
-  return htmlTable({ label: 'Ports', kind: 'sortable' }, ['What for', 'Port', 'Network', 'On', 'From'], rows)
+  return htmlTable({ label: 'Ports', kind: 'sortable' }, ['Purpose', 'Port', 'Network', 'Destination', 'Source'], rows)
 }
 
 /** For example "tcp 80, 443", "udp 5405–5412" or "vrrp". */

@@ -22,10 +22,10 @@ export function rehearsalPage(lab: Lab, report: RehearsalReport): PageContent {
     ${
       offers.length === 0
         ? null
-        : html`<h2>What people noticed</h2>
+        : html`<h2>Impact on users</h2>
             ${htmlTable(
-              { label: 'What people noticed' },
-              ['What', 'Asked', 'Lost', 'Longest outage'],
+              { label: 'Impact on users' },
+              ['Service', 'Requests', 'Lost', 'Longest outage'],
               offers.map(({ title, asked, lost, longestSeconds }) => [
                 title,
                 asked,
@@ -35,7 +35,7 @@ export function rehearsalPage(lab: Lab, report: RehearsalReport): PageContent {
             )}`
     }
     ${faults.map((fault) => titledList(formatInjectedFaultTitle(fault), describeFaultImpact(fault)))}
-    ${titledList('Ran on', describeNodeImage(report))} ${titledList('Simulated by a stand-in', standIns)}
+    ${titledList('Ran on', describeNodeImage(report))} ${titledList('Simulated', standIns)}
     ${titledList('Not rehearsed', notRehearsed)}`
   return { file: 'rehearsal.html', title: 'Rehearsal', content }
 }
@@ -48,7 +48,7 @@ function stepTimeline(steps: readonly MeasuredStep[]): Markup {
     most: step.predicted.interrupts.length === 0 ? 0 : step.predicted.maxSeconds,
     away: measuredInterruptions(step),
   }))
-  return timelineDiagram('The steps of the rehearsal in time', lines)
+  return timelineDiagram('Timeline of the rehearsal', lines)
 }
 
 /** A gap shorter than the measurement floor is not an interruption, because one check takes that long. */
@@ -72,7 +72,7 @@ function stepTable(lab: Lab, steps: readonly MeasuredStep[]): Markup {
       // A host that is being removed from the lab has no page.
       joinWithCommas(step.hosts.map((host) => (Object.hasOwn(lab.hosts, host) ? pageLink('host', host) : host))),
       `${formatOutageSeconds(step.from)}–${formatOutageSeconds(step.to)} s`,
-      interrupts.length === 0 ? 'nothing' : [htmlPlainList(interrupts), `${maxSeconds} s at most`],
+      interrupts.length === 0 ? 'nothing' : [htmlPlainList(interrupts), `up to ${maxSeconds} s`],
       away.length === 0 ? 'nothing' : htmlPlainList(away),
     ]
   })

@@ -24,7 +24,7 @@ function rolloutContent(lab: Lab, rollout: Rollout, effects: readonly LabEffect[
   return html`<h1>Rollout</h1>
     ${effects.length === 0 ? null : effectList(effects, rollout)}
     <p class="lead">
-      ${pluralize(steps, 'step')} in ${pluralize(waves, 'wave')}: the steps of a wave may run at the same time.
+      ${pluralize(steps, 'step')} in ${pluralize(waves, 'wave')}. Steps in the same wave can run in parallel.
     </p>
     ${interruptionTimeline(rows)}
     <ol class="plain timeline">
@@ -32,7 +32,7 @@ function rolloutContent(lab: Lab, rollout: Rollout, effects: readonly LabEffect[
     </ol>
     ${(rollout.byHand ?? []).map(
       ({ service, why, manual }) =>
-        html`<h2>Then a person has to act: ${service}</h2>
+        html`<h2>Manual step afterwards: ${service}</h2>
           <p>${why}</p>
           <pre tabindex="0">${manual}</pre>`,
     )}`
@@ -66,9 +66,7 @@ function interruptionTimeline(rows: readonly RolloutRow[]): Markup | null {
       away: [],
     }))
   })
-  return lines.some(({ most }) => most > 0)
-    ? timelineDiagram('How long each step may interrupt something', lines)
-    : null
+  return lines.some(({ most }) => most > 0) ? timelineDiagram('Maximum interruption per step', lines) : null
 }
 
 function rowSection({ hosts }: Lab, row: RolloutRow): Markup {
@@ -78,7 +76,7 @@ function rowSection({ hosts }: Lab, row: RolloutRow): Markup {
     groups.filter(({ kind, before, during }) => kind === 'quorum' && during < before),
   )
   const voteWarnings = losses.map(({ group, before, during, needs }) => {
-    const last = during === needs ? ': if one more failed meanwhile, the quorum would be lost' : ''
+    const last = during === needs ? '; one more failure during this step would break quorum' : ''
     return `${group}: ${before} → ${during} votes, needs ${needs}${last}`
   })
   const interrupts = row.interrupts.map((text) => text.replaceAll(nonBreakingSpace, ' '))
@@ -99,6 +97,6 @@ function refusalContent(refusals: readonly PlanRefusal[]): Markup {
     htmlPlainList(waysOut),
   ])
   return html`<h1>No safe rollout</h1>
-    <p class="lead">Nothing would be changed: no order of the steps is safe.</p>
-    ${htmlTable({ label: 'Reasons' }, ['What', 'Why', 'Ways out'], rows)}`
+    <p class="lead">Nothing would be changed, because no order of the steps is safe.</p>
+    ${htmlTable({ label: 'Reasons' }, ['Change', 'Reason', 'How to fix it'], rows)}`
 }

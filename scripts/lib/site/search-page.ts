@@ -17,7 +17,7 @@ export function searchPage(site: SiteData, services: readonly ServiceOverview[])
   ]
   const content = html`<h1>Search</h1>
     <p class="lead" role="status">${rows.length} entries</p>
-    ${htmlTable({ label: 'Everything', kind: 'index' }, ['Name', 'Kind', 'About'], rows)}`
+    ${htmlTable({ label: 'Everything', kind: 'index' }, ['Name', 'Kind', 'Details'], rows)}`
   return { file: 'search.html', title: 'Search', content }
 }
 

@@ -43,7 +43,7 @@ export function serviceDiagram(lab: Lab, services: readonly ServiceOverview[]): 
 }
 
 function serviceRows(lab: Lab, { hosts, groups }: ServiceOverview): readonly DiagramRow[] {
-  if (groups.length === 0) return [{ title: '', hosts, rule: 'each host for itself', addresses: [] }]
+  if (groups.length === 0) return [{ title: '', hosts, rule: 'independent hosts', addresses: [] }]
   return groups.map((group) => ({
     title: group.id.split('.').slice(1).join('.'),
     hosts: groupMemberHosts(lab, group),

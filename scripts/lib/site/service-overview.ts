@@ -68,9 +68,7 @@ export function describeGroupMinimum(group: Group): string {
   }
   const carried = members.flatMap(({ provides }) => provides.flatMap((id) => /^net:(.*)@/.exec(id)?.[1] ?? []))
   if (carried.length > 0) return `carries ${[...new Set(carried)].toSorted(compareCodeUnits).join(', ')}`
-  if (members.length === 1) return 'the only one'
-  if (minimum === 0) return 'each host for itself'
-  return groupFailoverAddresses(group).length > 0
-    ? 'one has it, the others wait'
-    : `${minimum} of ${members.length} is enough`
+  if (members.length === 1) return 'single instance'
+  if (minimum === 0) return 'independent hosts'
+  return groupFailoverAddresses(group).length > 0 ? 'active/standby' : `needs ${minimum} of ${members.length}`
 }

@@ -27,7 +27,7 @@ export function serviceListPage({ lab }: SiteData, services: readonly ServiceOve
   ])
   const content = html`<h1>Services</h1>
     ${serviceDiagram(lab, services)}
-    ${htmlTable({ label: 'Services', kind: 'sortable' }, ['Service', 'What it is', 'Hosts'], rows)}`
+    ${htmlTable({ label: 'Services', kind: 'sortable' }, ['Service', 'Description', 'Hosts'], rows)}`
   return { file: 'services.html', title: 'Services', content }
 }
 
@@ -48,9 +48,9 @@ export function serviceDetailPage(site: SiteData, service: ServiceOverview): Pag
     ${
       groups.length === 0
         ? null
-        : html`<h2>What has to be up</h2>
+        : html`<h2>Availability requirements</h2>
             ${htmlTable(
-              { label: 'What has to be up' },
+              { label: 'Availability requirements' },
               ['Group', 'Rule', 'Members', 'Provides'],
               groups.map((group) => groupRow(site, group)),
             )}`
@@ -97,5 +97,5 @@ function filesTable({ parts }: ServiceOverview): Markup {
       const more = all.length - hosts.length
       return [html`<code>${path}</code>`, [joinWithCommas(hosts), more === 0 ? null : ` and ${more} more`]]
     })
-  return htmlTable({ label: 'Files' }, ['File', 'On'], rows)
+  return htmlTable({ label: 'Files' }, ['File', 'Hosts'], rows)
 }

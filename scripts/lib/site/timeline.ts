@@ -59,15 +59,10 @@ export function timelineDiagram(title: string, steps: readonly TimelineStep[]): 
   const heads = [
     svgText(nameColumn.x, 14, 'Step', 'small'),
     ...(isMeasured ? [svgText(timeColumn.x, 14, 'When', 'small'), ticks(time, y)] : []),
-    svgText(
-      lengths.x,
-      14,
-      isMeasured ? 'Away: measured, and at most' : 'Away at most, one wave after the other',
-      'small',
-    ),
+    svgText(lengths.x, 14, isMeasured ? 'Downtime: measured and maximum' : 'Maximum downtime, wave by wave', 'small'),
     ticks(length, y),
   ]
-  const description = 'The table below says the same in words.'
+  const description = 'The table below has the same information as text.'
   return svgDiagram(
     { name: 'time-line', title, description, isPicture: true },
     { width: pageWidthPx, height: y + 1, content: [...heads, ...rows] },
@@ -108,7 +103,7 @@ function drawInterruptions({ after = 0, most, away }: TimelineStep, y: number, {
   }
   const bound = (row: number) => (most === 0 ? null : bar(most, row, barHeight, 'bound'))
   if (away.length === 0) {
-    const limit = most === 0 ? 'nothing' : `${most} s at most`
+    const limit = most === 0 ? 'nothing' : `up to ${most} s`
     return html`${bound(0)}${svgText(noteColumn.x, y + 15, limit, 'small', noteColumn.width)}`
   }
   return html`${away.map(

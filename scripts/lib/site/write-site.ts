@@ -17,7 +17,7 @@ const pageNamePattern = /^[a-z0-9][a-z0-9._-]*\.html$/
  */
 export async function writeSite(pages: readonly SitePage[], out: string): Promise<void> {
   const invalid = pages.find(({ file }) => !pageNamePattern.test(file))
-  if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid.file)} is no name for a page`)
+  if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid.file)} is not a valid page name`)
   const folder = await ensureFolder(out)
   await refuseForeignFiles(folder)
   const [staging, old] = [siblingTempPath(folder, 'half'), siblingTempPath(folder, 'old')]
@@ -67,7 +67,7 @@ async function refuseForeignFiles(folder: string): Promise<void> {
   const foreign = entries.find((entry) => !isOurs(entry))
   if (foreign === undefined) return
   const what = `${folder} contains "${foreign.name}", which is not a page of a quorate site`
-  throw siteError('folder-not-empty', what, folder, 'name a new or empty folder with --out DIR')
+  throw siteError('folder-not-empty', what, folder, 'choose a new or empty folder with --out DIR')
 }
 
 /** Returns an empty list if the file was not written by quorate. */
@@ -82,10 +82,10 @@ function parseMarkerFile(text: string): readonly string[] {
 
 function writeError(where: string, cause: unknown): FailureError {
   const reason = cause instanceof Error ? cause.message : String(cause)
-  const next = 'name a folder with --out DIR that can be created: its parent has to be writable'
+  const next = 'use --out DIR with a folder whose parent is writable'
   return siteError('file-unwritable', `the site cannot be written: ${reason}`, where, next, cause)
 }
 
 function siteError(code: FailureCode, what: string, where: string, next: string, cause?: unknown): FailureError {
-  return new FailureError({ code, what, where, now: 'what was there is as it was', next }, 2, { cause })
+  return new FailureError({ code, what, where, now: 'the folder is unchanged', next }, 2, { cause })
 }

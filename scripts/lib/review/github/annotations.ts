@@ -32,7 +32,7 @@ function annotationsForSeverity(
   const all = problems.filter((problem) => problem.severity === severity).map(toAnnotation)
   const last = all[maxPerSeverity - 1]
   if (all.length <= maxPerSeverity || last === undefined) return all
-  const message = `${last.message}\n${all.length - maxPerSeverity} more (${severity}) are only in the log of this step.`
+  const message = `${last.message}\nSee this step's log for ${all.length - maxPerSeverity} more (${severity}).`
   return [...all.slice(0, maxPerSeverity - 1), { ...last, message }]
 }
 

@@ -78,7 +78,7 @@ async function closeDeploymentIssue(
   const issue = await findOpenIssue(github, issueTarget(result, repository, author))
   if (issue === null) return null
   await closeIssue(github, repository, issue, deploymentIssueClosingComment(result))
-  return `issue ${issue.number} is closed`
+  return `issue ${issue.number} was closed`
 }
 
 /**
@@ -99,7 +99,7 @@ async function raiseDeploymentIssue(
     title: deploymentIssueTitle(result),
     body,
   })
-  return `issue ${number} is ${action}`
+  return `issue ${number} was ${action}`
 }
 
 async function commentOnBlockingIssue(
@@ -111,7 +111,7 @@ async function commentOnBlockingIssue(
   const find = (bodies: readonly string[]) => findMarkedBodyIndex(bodies, deploymentLabName(result), 'waiting')
   const buildBody = (before: string | null) => blockedCommitCommentBody(result, reportContext, before)
   const { action } = await createOrUpdateComment(github, { repository, number, author, find }, buildBody)
-  return `the comment on issue ${number} about waiting commits was ${action}`
+  return `the comment about blocked commits on issue ${number} was ${action}`
 }
 
 /** Only a failure creates a comment. An existing comment is also updated after a success. */
@@ -147,7 +147,7 @@ async function setCommitStatus(
     description: commitStatusDescription(status),
     ...link,
   })
-  return `commit ${commit.slice(0, 7)} is marked: ${state}`
+  return `the status of commit ${commit.slice(0, 7)} was set to ${state}`
 }
 
 /**
@@ -169,16 +169,22 @@ async function recordDeployment(
   const request = { ref: commit, environment, description, auto_merge: false, required_contexts: [] }
   const id = getNestedProperty(await github.send('POST', listing, request), 'id')
   if (!Number.isSafeInteger(id)) {
-    const what = 'GitHub does not say which deployment it has made'
+    const what = 'GitHub did not return the ID of the deployment that it created'
     throw new FailureError(
-      { code: 'github-malformed-reply', what, where: repository, now: 'it has no status', next: 'run it again' },
+      {
+        code: 'github-malformed-reply',
+        what,
+        where: repository,
+        now: 'the deployment has no status on GitHub',
+        next: 'run the command again',
+      },
       4,
     )
   }
   const state = isDeploymentSuccessful(status) ? 'success' : status.kind === 'unknown' ? 'error' : 'failure'
   const link = run === null ? {} : { log_url: run }
   await github.send('POST', `${listing}/${String(id)}/statuses`, { state, description, environment, ...link })
-  return `deployment ${String(id)} of ${environment} is recorded: ${state}`
+  return `deployment ${String(id)} to ${environment} was recorded as ${state}`
 }
 
 function environmentName(result: DeploymentExitInfo): string {

@@ -30,16 +30,17 @@ const maxTableChars = 40_000
 export function driftSummaryMarkdown({ hosts }: DriftDocument, run: string | null): string {
   const drifted = Object.entries(hosts).flatMap(([host, { drift }]) => drift.map((file) => ({ host, ...file })))
   const unreachable = Object.entries(hosts).filter(([, { reachable }]) => !reachable)
-  const unreachableNote = unreachable.length === 0 ? '' : `; ${pluralize(unreachable.length, 'host')} did not answer`
+  const unreachableNote = unreachable.length === 0 ? '' : `; ${pluralize(unreachable.length, 'host')} unreachable`
   const behind = Object.keys(hosts).filter((host) => hosts[host]?.behind !== undefined)
   const [number, noun] = drifted.length === 0 ? [behind.length, 'host'] : [drifted.length, 'file']
-  const count = `${pluralize(number, noun)} ${number === 1 ? 'is' : 'are'} not as deployed`
-  const artifactHint = run === null ? 'in the artifact "drift"' : `in the artifact "drift" of its [run](${run})`
+  const count = `${pluralize(number, noun)} ${number === 1 ? 'differs' : 'differ'} from what was deployed`
+  const artifactHint =
+    run === null ? 'in the artifact "drift"' : `in the artifact "drift" of the [workflow run](${run})`
   const rows = [
     ...behind.map((host) => [
       truncatedCodeSpan(host, 80),
       '–',
-      'lacks the last deployment: run `quorate deploy --apply`',
+      'missed the last deployment: run `quorate deploy --apply`',
     ]),
     ...drifted.map(({ host, path, kind }) => [
       truncatedCodeSpan(host, 80),
@@ -49,20 +50,20 @@ export function driftSummaryMarkdown({ hosts }: DriftDocument, run: string | nul
     ...unreachable.map(([host, { why }]) => [
       truncatedCodeSpan(host, 80),
       '–',
-      `not known: ${truncatedCodeSpan(why ?? 'no answer', 300)}`,
+      `unknown: ${truncatedCodeSpan(why ?? 'unreachable', 300)}`,
     ]),
   ]
   const blocks = [
-    `### ${number === 0 ? (unreachable.length === 0 ? '✅ no drift' : '❓ no drift seen') : `⚠️ ${count}`}${unreachableNote}`,
-    truncatedMarkdownTable(['host', 'file', 'what'], rows, maxTableChars, 'line', artifactHint),
+    `### ${number === 0 ? (unreachable.length === 0 ? '✅ no drift' : '❓ no drift found') : `⚠️ ${count}`}${unreachableNote}`,
+    truncatedMarkdownTable(['host', 'file', 'drift'], rows, maxTableChars, 'line', artifactHint),
     drifted.length === 0 ? '' : nextSteps,
-    run === null ? '' : `[Its run](${run}) has the log.`,
+    run === null ? '' : `See the [workflow run](${run}) for the log.`,
   ]
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`
 }
 
-const nextSteps = `**What now?** A deployment does not overwrite what somebody edited. \`quorate deploy\` shows the edit: put it into the lab, or replace it
-with \`--override HOST:PATH\`. This issue is closed by the first run that finds no drift on any host.`
+const nextSteps = `**What now?** A deployment does not overwrite manual edits. Run \`quorate deploy\` to see the edit, then add it to the lab or overwrite it
+with \`--override HOST:PATH\`. This issue closes automatically when a run finds no drift on any host.`
 
 /**
  * Opens, updates or closes the issue, and returns a line that says which. An unreachable host does not open an issue,
@@ -76,15 +77,15 @@ export async function announceDrift(
   const hosts = Object.values(document.hosts)
   const isDrifted = hosts.some(({ drift, behind }) => drift.length > 0 || behind !== undefined)
   const before = await findOpenIssue(github, { repository, author, lab: document.lab, about: 'drift' })
-  if (before === null && !isDrifted) return 'there is no drift, and no issue about any'
+  if (before === null && !isDrifted) return 'no drift, and no open drift issue'
   if (before !== null && !isDrifted && hosts.every(({ reachable }) => reachable)) {
     await closeIssue(
       github,
       repository,
       before,
-      `Every file on ${pluralize(hosts.length, 'host')} is as it was deployed.\n`,
+      `All files on ${pluralize(hosts.length, 'host')} match what was deployed.\n`,
     )
-    return `issue ${before.number} is closed`
+    return `issue ${before.number} was closed`
   }
   const marker = commentMarker(document.lab, before?.body ?? null, 'drift')
   const desired = {
@@ -92,7 +93,7 @@ export async function announceDrift(
     body: `${marker}\n${driftSummaryMarkdown(document, run)}`,
   }
   const { action, number } = await createOrUpdateIssue(github, repository, before, desired)
-  return `issue ${number} is ${action}`
+  return `issue ${number} was ${action}`
 }
 
 function safeLabName({ lab }: DriftDocument): string {

@@ -20,7 +20,9 @@ export function upkeepSummaryMarkdown({ hosts, failure }: UpkeepOutcome, run: st
     cell(formatHostUpdateNotes(update)),
   ])
   const blocks = [
-    failure === null ? `### Updates are pending on ${pluralize(due.length, 'host')}` : '### ❌ Updates need a person',
+    failure === null
+      ? `### Updates are pending on ${pluralize(due.length, 'host')}`
+      : '### ❌ Updates need manual action',
     ...(failure === null ? [] : [failure.what, failure.now, failure.next].map((text) => truncatedCodeSpan(text, 1500))),
     rows.length === 0
       ? ''
@@ -31,8 +33,8 @@ export function upkeepSummaryMarkdown({ hosts, failure }: UpkeepOutcome, run: st
           'host',
           'in the artifact "upkeep"',
         ),
-    '`npx quorate upkeep --apply` brings them, one host at a time.',
-    run === null ? '' : `[Its run](${run}) has the log.`,
+    'Run `npx quorate upkeep --apply` to install the updates, one host at a time.',
+    run === null ? '' : `See the [workflow run](${run}) for the log.`,
   ]
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`
 }
@@ -44,19 +46,19 @@ export async function announceUpkeep(
   { github, repository, author }: GitHubReportTarget,
 ): Promise<string> {
   const { lab, hosts, failure } = outcome
-  if (hosts.length === 0 && failure === null) return 'no host was asked'
+  if (hosts.length === 0 && failure === null) return 'no host was checked'
   const before = await findOpenIssue(github, { repository, author, lab, about: 'upkeep' })
   if (failure === null && !hosts.some(hasPendingWork)) {
     if (before === null) return 'all hosts are up to date'
     await closeIssue(github, repository, before, 'All hosts are up to date.\n')
-    return `issue ${before.number} is closed`
+    return `issue ${before.number} was closed`
   }
   const body = `${commentMarker(lab, before?.body ?? null, 'upkeep')}\n${upkeepSummaryMarkdown(outcome, run)}`
   const { action, number } = await createOrUpdateIssue(github, repository, before, {
     title: `Updates for the hosts of ${lab}`,
     body,
   })
-  return `issue ${number} is ${action}`
+  return `issue ${number} was ${action}`
 }
 
 function hasPendingWork({ state, restart, notes, held, keptConfigs, failedKernel }: HostUpdatePlan): boolean {

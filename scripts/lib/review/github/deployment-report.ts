@@ -58,26 +58,28 @@ export function deploymentSummaryMarkdown(result: DeploymentExitInfo, context: D
   const status = classifyDeployment(result)
   const { outcome } = result
   const artifactHint =
-    context.run === null ? 'in the artifact "outcome"' : `in the artifact "outcome" of its [run](${context.run})`
+    context.run === null
+      ? 'in the artifact "outcome"'
+      : `in the artifact "outcome" of the [workflow run](${context.run})`
   const commit = result.commit === null ? '' : ` &nbsp; ${markdownCodeSpan(shortHash(result.commit))}`
   const blocks = [
     `### ${statusIcons[status.kind]} ${status.description}${commit}`,
     ...(outcome === null ? [] : outcomeMarkdownBlocks(outcome, artifactHint)),
     isDeploymentSuccessful(status) ? '' : nextStepsMarkdown(result, status, context),
-    context.run === null ? '' : `[Its run](${context.run}) has the log.`,
+    context.run === null ? '' : `See the [workflow run](${context.run}) for the log.`,
   ]
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`
 }
 
 export function deploymentIssueTitle(result: DeploymentExitInfo): string {
   const suffix = result.commit === null ? '' : ` of ${shortHash(result.commit)}`
-  return `The deployment${suffix} to ${deploymentLabName(result) ?? 'the hosts'} needs a person`
+  return `The deployment${suffix} to ${deploymentLabName(result) ?? 'the hosts'} needs manual action`
 }
 
 export function deploymentIssueClosingComment(result: DeploymentExitInfo): string {
   const commit =
-    result.commit === null ? 'The hosts' : `${markdownCodeSpan(shortHash(result.commit))} is deployed: all hosts`
-  return `${commit} are as the lab describes them. Commits that had to wait are deployed with the next run; to start one, run the workflow "deploy" by hand.\n`
+    result.commit === null ? 'All hosts' : `${markdownCodeSpan(shortHash(result.commit))} is deployed, and all hosts`
+  return `${commit} match the lab. Commits that were blocked will be deployed by the next run. To start one now, run the workflow "deploy" manually.\n`
 }
 
 /** Truncated to 140 characters, GitHub's limit for a status. */
@@ -101,11 +103,13 @@ function nextStepsMarkdown(
   const retry =
     failed === null
       ? []
-      : [`again: run the deployment of ${markdownCodeSpan(shortHash(failed))} once more ("Re-run jobs" of its run)`]
+      : [
+          `Retry: run the deployment of ${markdownCodeSpan(shortHash(failed))} again ("Re-run jobs" in its workflow run)`,
+        ]
   if (!isHeld) {
-    const lines = [...retry, 'or: merge what is missing; a later commit is deployed automatically']
+    const lines = [...retry, 'Fix: merge a commit that adds what is missing; it will be deployed automatically']
     return [
-      '**What now?** Nothing was changed, and later commits can be deployed:',
+      '**What now?** Nothing was changed, and later commits are not blocked. Your options:',
       '',
       ...lines.map((line) => `- ${line}`),
     ].join('\n')
@@ -114,20 +118,18 @@ function nextStepsMarkdown(
     ...(files.length === 0
       ? []
       : [
-          `fix: merge a change of what failed (${truncatedCodeSpan(abbreviateFileList(files), 300)}); it is deployed automatically`,
+          `Fix: merge a change to the files that failed (${truncatedCodeSpan(abbreviateFileList(files), 300)}); it will be deployed automatically`,
         ]),
     ...retry,
-    `on: run the workflow "deploy" by hand with ${commit === null ? 'a commit' : markdownCodeSpan(shortHash(commit))} or a later commit as ${markdownCodeSpan('at')}`,
+    `Continue: run the workflow "deploy" manually, with ${markdownCodeSpan('at')} set to ${commit === null ? 'the commit to deploy' : `${markdownCodeSpan(shortHash(commit))} or a later commit`}`,
     ...(commit === null || held !== undefined ? [] : revertInstructions(commit, revert, repository)),
     ...(held?.deployed == null
       ? []
       : [
-          `back: run the workflow "deploy" by hand with ${markdownCodeSpan(shortHash(held.deployed))} as ${markdownCodeSpan('at')}`,
+          `Roll back: run the workflow "deploy" manually, with ${markdownCodeSpan('at')} set to ${markdownCodeSpan(shortHash(held.deployed))}`,
         ]),
   ]
-  const head = `**What now?** ${files.length === 0 ? 'No later commit' : 'No other commit'} is deployed until a person has decided (${markdownCodeSpan(unfinishedRef)} records that)${
-    kind === 'unknown' ? `; ${markdownCodeSpan('quorate status')} says what each host is at` : ''
-  }:`
+  const head = `**What now?** ${files.length === 0 ? 'Later commits' : 'Other commits'} are blocked (by ${markdownCodeSpan(unfinishedRef)}) until you choose an option.${kind === 'unknown' ? ` ${markdownCodeSpan('quorate status')} shows which commit each host has.` : ''}`
   return [head, '', ...lines.map((line) => `- ${line}`)].join('\n')
 }
 

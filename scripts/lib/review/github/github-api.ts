@@ -47,8 +47,8 @@ export function createGitHubClient(
   const origin = requireSecureOrigin(url)
   if (!/^[\x21-\x7e]+$/.test(token))
     throw environmentError(
-      'GITHUB_TOKEN is empty or not a token',
-      'give the token of a workflow or of a person in GITHUB_TOKEN',
+      'GITHUB_TOKEN is empty or is not a valid token',
+      'set GITHUB_TOKEN to a workflow token or a personal access token',
     )
   const baseUrl = url.replace(/\/+$/, '')
   let waited = 0
@@ -60,9 +60,9 @@ export function createGitHubClient(
       // Do not attach the error as the cause, because it may contain the request and --debug would print it.
       throw apiError(
         'github-unreachable',
-        `GitHub does not answer ${method} ${where}: ${redact(message)}`,
+        `GitHub did not respond to ${method} ${where}: ${redact(message)}`,
         origin,
-        'run it again',
+        'run the command again',
       )
     })
     if (response.status >= 200 && response.status < 300) return response
@@ -72,7 +72,7 @@ export function createGitHubClient(
       await pause(response.retryAfter * 1000)
       return request(method, address, body)
     }
-    const what = `GitHub answers ${response.status} to ${method} ${where}: ${redact(errorMessage(response.json))}`
+    const what = `GitHub returned ${response.status} for ${method} ${where}: ${redact(errorMessage(response.json))}`
     throw new StatusError(response.status, apiError('github-refused', what, origin, suggestRemedy(response)))
   }
   const orFailure = (error: unknown): never => {
@@ -92,7 +92,7 @@ export function createGitHubClient(
         if (page === maxPages)
           throw apiError(
             'github-malformed-reply',
-            `GitHub lists more than ${maxPages} pages`,
+            `GitHub returned more than ${maxPages} pages of results`,
             origin,
             'delete old comments',
           )
@@ -100,13 +100,18 @@ export function createGitHubClient(
         if (requireSecureOrigin(next) !== origin)
           throw apiError(
             'github-malformed-reply',
-            'GitHub names a next page that is not its own',
+            "GitHub's link to the next page points to a different server",
             origin,
-            'run it again',
+            'run the command again',
           )
         const response: ApiResponse = await request('GET', next).catch(orFailure)
         if (!Array.isArray(response.json))
-          throw apiError('github-malformed-reply', 'GitHub answers a listing with no list', origin, 'run it again')
+          throw apiError(
+            'github-malformed-reply',
+            'GitHub returned something other than the expected list',
+            origin,
+            'run the command again',
+          )
         items.push(...(response.json as unknown[]))
         next = response.next
       }
@@ -174,18 +179,17 @@ function parseJsonOrText(text: string): unknown {
 
 function errorMessage(json: unknown): string {
   if (typeof json === 'object' && json !== null && 'message' in json) return String(json.message)
-  return typeof json === 'string' && json !== '' ? json : 'without a reason'
+  return typeof json === 'string' && json !== '' ? json : 'no reason given'
 }
 
 function suggestRemedy({ status, isRateLimited, retryAfter: seconds }: ApiResponse): string {
-  if (seconds !== null) return `GitHub wants a pause: run it again in ${Math.ceil(seconds / 60)} min`
-  if (isRateLimited) return 'the limit of requests is reached: run it again in an hour'
-  if (status === 401) return 'GITHUB_TOKEN is no longer valid: create another one'
-  if (status === 403)
-    return 'the token may not do that: the job needs the permission for it, such as "pull-requests: write"'
-  if (status === 404) return 'name a repository and a pull request that exist and that the token may see'
-  if (status >= 300 && status < 400) return 'the repository has another name now: add --repository OWNER/NAME'
-  return status >= 500 ? 'run it again' : 'report it as a bug, with this text'
+  if (seconds !== null) return `GitHub is rate limiting requests; try again in ${Math.ceil(seconds / 60)} min`
+  if (isRateLimited) return 'the rate limit is exceeded; try again in an hour'
+  if (status === 401) return 'create a new token, because GITHUB_TOKEN is no longer valid'
+  if (status === 403) return 'give the job the permission that its token lacks, such as "pull-requests: write"'
+  if (status === 404) return 'check that the repository and the pull request exist, and that the token can access them'
+  if (status >= 300 && status < 400) return 'the repository was renamed; add --repository OWNER/NAME'
+  return status >= 500 ? 'run the command again' : 'report this as a bug, and include this message'
 }
 
 function requireSecureOrigin(url: string): string {
@@ -193,8 +197,8 @@ function requireSecureOrigin(url: string): string {
   const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname)
   if (protocol === 'https:' || (protocol === 'http:' && isLoopback)) return origin
   throw environmentError(
-    `GITHUB_API_URL is not the address of an API: ${JSON.stringify(sanitizeForDisplay(url))}`,
-    'leave it out, or use the https address of your GitHub',
+    `GITHUB_API_URL is not a valid API URL: ${JSON.stringify(sanitizeForDisplay(url))}`,
+    "unset it, or set it to the https URL of your GitHub server's API",
   )
 }
 
@@ -207,7 +211,13 @@ function environmentError(what: string, next: string): FailureError {
 
 function apiError(code: FailureCode, what: string, where: string, next: string): FailureError {
   return new FailureError(
-    { code, what, where, now: 'what is there is as it was, unless this was about changing it', next },
+    {
+      code,
+      what,
+      where,
+      now: 'if this request was a write, it may have taken effect; otherwise it changed nothing',
+      next,
+    },
     4,
   )
 }

@@ -75,7 +75,7 @@ export async function findPullRequestForRun(
   })
   if (numbers.length > 1) {
     const what = `${numbers.length} open pull requests have ${run.head} as their latest commit: ${numbers.join(', ')}`
-    const next = 'close all but one, or say which with --pull-request NUMBER'
+    const next = 'close all but one, or choose one with --pull-request NUMBER'
     throw new FailureError(
       { code: 'pull-request-ambiguous', what, where: repository, now: 'nothing was sent', next },
       4,
@@ -88,9 +88,9 @@ export async function findPullRequestForRun(
 export async function fetchPullRequest(number: number, repository: string, github: GitHubClient): Promise<PullRequest> {
   const head = asCommitHash(getNestedProperty(await github.get(`/repos/${repository}/pulls/${number}`), 'head', 'sha'))
   if (head !== null) return { number, head }
-  const what = `GitHub does not name the latest commit of pull request ${number}`
+  const what = `GitHub did not return the latest commit of pull request ${number}`
   throw new FailureError(
-    { code: 'github-malformed-reply', what, where: repository, now: 'nothing was sent', next: 'run it again' },
+    { code: 'github-malformed-reply', what, where: repository, now: 'nothing was sent', next: 'run the command again' },
     4,
   )
 }

@@ -24,14 +24,14 @@ export function revertInstructions(
       : `[${markdownCodeSpan(branch)}](${repository}/compare/${branch}?expand=1)`
   switch (revert) {
     case 'made':
-      return [`back: open a pull request from ${name} and merge it; it has exactly the files that are deployed`]
+      return [`Revert: open a pull request from ${name} and merge it; that branch matches what is deployed`]
     case 'conflicts':
       return [
-        `back: ${name} has exactly the files that are deployed, and conflicts with later merges, which a person has to resolve`,
+        `Revert: ${name} matches what is deployed, but conflicts with later merges; resolve the conflicts and merge it`,
       ]
     case 'refused':
       return [
-        `back: no branch could be prepared (GitHub takes none that touches a workflow); ${markdownCodeSpan(`git revert ${commit.slice(0, 7)}`)} makes one`,
+        `Revert: run ${markdownCodeSpan(`git revert ${commit.slice(0, 7)}`)} yourself; quorate could not push a revert branch (GitHub rejects one that changes a workflow)`,
       ]
     case 'none':
     case null:

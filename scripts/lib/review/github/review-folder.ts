@@ -62,7 +62,7 @@ async function readDocument<Document>(folder: string, name: DocumentSchemaName):
   try {
     document = JSON.parse(text)
   } catch (error) {
-    throw unreadableError(file, 'it is not JSON', error)
+    throw unreadableError(file, 'the file is not valid JSON', error)
   }
   const violation = findSchemaViolation(name, document)
   if (violation !== null) throw unreadableError(file, truncateWithCount(sanitizeForDisplay(violation), 300))
@@ -74,15 +74,15 @@ async function readRegularFile(file: string): Promise<string | null> {
   const handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK).catch(
     (error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return null
-      throw unreadableError(file, error.code === 'ELOOP' ? 'it is a symbolic link' : error.message, error)
+      throw unreadableError(file, error.code === 'ELOOP' ? 'the file is a symbolic link' : error.message, error)
     },
   )
   if (handle === null) return null
   try {
     const stat = await handle.stat()
-    if (!stat.isFile()) throw unreadableError(file, 'it is not a file')
+    if (!stat.isFile()) throw unreadableError(file, 'the path is not a regular file')
     if (stat.size > maxFileBytes)
-      throw unreadableError(file, `it has ${stat.size} bytes, and ${maxFileBytes} at most are read`)
+      throw unreadableError(file, `the file has ${stat.size} bytes, and the limit is ${maxFileBytes}`)
     return await handle.readFile('utf8')
   } finally {
     await handle.close()
@@ -95,7 +95,7 @@ function unreadableError(file: string, reason: string, cause?: unknown): Failure
     what: `the review cannot be read: ${reason}`,
     where: file,
     now: 'nothing was sent',
-    next: 'the log of the run that wrote it says why; check, diff, plan and rehearse write it with --json',
+    next: 'see the log of the run that wrote the file; it is the --json output of check, diff, plan or rehearse',
   }
   return new FailureError(failure, 4, { cause })
 }

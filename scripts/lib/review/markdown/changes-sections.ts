@@ -39,7 +39,7 @@ export function changedFilesSection(
   for (const { diff, risk } of ordered) {
     const head = diffHeader(diff, risk)
     const full = [head, truncatedDiff(diff, artifactHint)].filter((text) => text !== '').join('\n\n')
-    const fitted = used + full.length + 2 <= maxCharsWithDiffs ? full : `${head} (its lines: ${artifactHint})`
+    const fitted = used + full.length + 2 <= maxCharsWithDiffs ? full : `${head} (diff ${artifactHint})`
     if (used + fitted.length + 2 > maxChars) omitted.push(diff)
     else {
       blocks.push(fitted)
@@ -105,8 +105,11 @@ export function removedFilesSection(
   const unmanagedLines = unmanaged.map(
     (diff) => `- ${truncatedCodeSpan(diff.path, maxLineChars)} on ${formatHosts(diff.hosts)}`,
   )
-  const unmanagedList = titledList('Files that stay, unmanaged', unmanagedLines, maxChars / 2, (from) =>
-    omittedFilesNote(unmanaged.slice(from), artifactHint),
+  const unmanagedList = titledList(
+    'Files that remain on the host but are no longer managed',
+    unmanagedLines,
+    maxChars / 2,
+    (from) => omittedFilesNote(unmanaged.slice(from), artifactHint),
   )
   const lines = removed.map((diff) => {
     const { unitActions } = lookUpRisk(diff)

@@ -9,8 +9,8 @@ import { truncatedCodeSpan } from './markdown.ts'
 const maxPathChars = 200
 
 const warnings = {
-  trust: '**This changes whom a deployment trusts**: the pinned SSH keys, or who can read the secrets.',
-  code: '**This changes code** that made this review and that a deployment runs with access to the keys. Read it as code before you trust the rest.',
+  trust: '**This changes which keys are trusted**: the pinned SSH host keys, or the keys that can decrypt the secrets.',
+  code: '**This changes code** that generated this review and that runs with access to your keys during a deployment. Review that code before you trust the rest of this comment.',
 }
 
 /**

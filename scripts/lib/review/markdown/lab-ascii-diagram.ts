@@ -33,14 +33,14 @@ function networkLines(lab: Lab, network: Network, nodes: readonly Host[]): strin
     centreText(node.addresses[network.name] === undefined ? ' ' : '│', columnWidth),
   )
   const width = Math.min(nodes.length, maxColumns) * columnWidth
-  const title = ` ${network.name} ${network.subnets.join(' ')}${network.carrier === 'physical' ? '' : `, carried by ${network.carrier}`} `
+  const title = ` ${network.name} ${network.subnets.join(' ')}${network.carrier === 'physical' ? '' : `, over ${network.carrier}`} `
   const rail = `══${title}`.padEnd(width - 1, '═')
   const guests = Object.values(lab.hosts).filter(
     (host) => host.kind === 'guest' && host.addresses[network.name] !== undefined,
   )
   const attached = [
-    ...network.router.map((address) => `router ${address} (moves between the nodes)`),
-    ...Object.entries(network.virtual ?? {}).map(([name, ips]) => `${name} ${ips.join(' ')} (moves between hosts)`),
+    ...network.router.map((address) => `router ${address} (virtual IP)`),
+    ...Object.entries(network.virtual ?? {}).map(([name, ips]) => `${name} ${ips.join(' ')} (virtual IP)`),
     ...guests.map((guest) => `${guest.name} ${firstAddress(guest, network.name)} (on ${guest.guest?.node})`),
   ]
   return [

@@ -53,7 +53,7 @@ function nodeLines(
   return [`  subgraph ${nodeBox}`, '    direction LR', ...boxes, '  end']
 }
 
-const markLabels = { added: 'new', removed: 'goes', changed: 'changes' } as const
+const markLabels = { added: 'new', removed: 'removed', changed: 'changed' } as const
 
 /** Also shows the change as a word, because not every reader can distinguish the colours. */
 function formatLabel(name: string, mark: TopologyChangeKind, parts: readonly string[]): string {

@@ -50,7 +50,7 @@ export function outcomeMarkdownBlocks(outcome: DeployOutcome, artifactHint: stri
     packagesBlock(packages, artifactHint),
     logs.length === 0
       ? ''
-      : `What the services said:\n\n${truncatedCodeBlock('', logs.join('\n'), maxSectionChars.logs, artifactHint)}`,
+      : `Service logs:\n\n${truncatedCodeBlock('', logs.join('\n'), maxSectionChars.logs, artifactHint)}`,
     edits.length === 0
       ? ''
       : truncatedCodeBlock('', edits.map(formatManualEdit).join('').trimStart(), maxSectionChars.edits, artifactHint),
@@ -74,17 +74,17 @@ function failureBlock({ failure }: DeployOutcome, artifactHint: string): string 
 
 function carriedCommitsBlock(carries: NonNullable<DeployOutcome['held']>['carries'], artifactHint: string): string {
   if (carries.length === 0) return ''
-  const head = `It would also deploy ${pluralize(carries.length, 'commit')}:`
+  const head = `This would also deploy ${pluralize(carries.length, 'commit')}:`
   return `${head}\n\n${truncatedCodeBlock('', formatCommitList(carries), maxSectionChars.carries, artifactHint)}`
 }
 
 /** Display order. States that need an operator come first, so that they are never truncated. */
 const hostStateLabels = [
-  '❌ not known: a person has to look',
+  '❌ unknown: check manually',
   '⚠️ partly updated',
-  '↩️ as before: taken back',
-  '⚪ as before: not updated',
-  '⚪ not asked: nothing was written',
+  '↩️ rolled back',
+  '⚪ not updated',
+  '⚪ not checked: nothing was written',
   '✅ updated',
   '✅ up to date',
 ] as const
@@ -99,13 +99,13 @@ export function hostOutcomeLabel(
     case 'applied':
       return isComplete ? '✅ updated' : '⚠️ partly updated'
     case 'reverted':
-      return '↩️ as before: taken back'
+      return '↩️ rolled back'
     case 'unchanged':
-      return isComplete ? '✅ up to date' : '⚪ as before: not updated'
+      return isComplete ? '✅ up to date' : '⚪ not updated'
     case 'unknown':
       return steps.every((step) => step.outcome === 'not-started')
-        ? '⚪ not asked: nothing was written'
-        : '❌ not known: a person has to look'
+        ? '⚪ not checked: nothing was written'
+        : '❌ unknown: check manually'
   }
 }
 
@@ -117,7 +117,7 @@ function hostsBlock({ hosts, steps }: DeployOutcome, artifactHint: string): stri
     state,
     truncatedCodeSpan(host.detail, 300),
   ])
-  return truncatedMarkdownTable(['host', 'state', 'what is known'], rows, maxSectionChars.hosts, 'host', artifactHint)
+  return truncatedMarkdownTable(['host', 'state', 'details'], rows, maxSectionChars.hosts, 'host', artifactHint)
 }
 
 function packagesBlock(packages: NonNullable<DeployOutcome['packages']>, artifactHint: string): string {
@@ -131,9 +131,9 @@ function packagesBlock(packages: NonNullable<DeployOutcome['packages']>, artifac
 
 const stepOutcomeLabels: Readonly<Record<StepOutcome['outcome'], string>> = {
   confirmed: 'done',
-  reverted: 'taken back',
-  unknown: '❌ not known',
-  'not-started': 'not begun',
+  reverted: 'rolled back',
+  unknown: '❌ unknown',
+  'not-started': 'not started',
   'nothing-to-do': 'nothing to do',
 }
 
@@ -148,7 +148,7 @@ function stepsBlock(steps: readonly StepOutcome[], artifactHint: string): string
     `${stepOutcomeLabels[outcome]}${ha === 'disarmed' ? ', ❌ HA is still disarmed' : ''}`,
     [detail, ...faults.slice(0, 5)].map((text) => truncatedCodeSpan(text, 300)).join('<br>'),
   ])
-  const all = truncatedMarkdownTable(['step', 'end', 'why'], rows, maxSectionChars.steps, 'step', artifactHint)
+  const all = truncatedMarkdownTable(['step', 'result', 'details'], rows, maxSectionChars.steps, 'step', artifactHint)
   return `<details><summary>${pluralize(steps.length, 'step')}: ${counts.join(', ')}</summary>\n\n${all}\n\n</details>`
 }
 

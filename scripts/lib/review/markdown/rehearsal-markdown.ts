@@ -20,12 +20,12 @@ export function rehearsalMarkdownBlocks(report: RehearsalReport): readonly strin
     `${well ? '✅' : '❌'} **${safeMarkdownText(formatRehearsalVerdict(report), 800)}**`,
     titledList('Problems', violations),
     tableOrEmpty(['step', 'host', 'part', 'when', 'predicted', 'measured'], steps.map(stepRow)),
-    tableOrEmpty(['what users noticed', 'asked', 'lost', 'longest outage'], offers.map(offerRow)),
+    tableOrEmpty(['impact on users', 'requests', 'lost', 'longest outage'], offers.map(offerRow)),
     ...faults.map((fault) =>
       titledList(safeMarkdownText(formatInjectedFaultTitle(fault), 200), describeFaultImpact(fault)),
     ),
     titledList('Ran on', describeNodeImage(report)),
-    titledList('Simulated by a stand-in', standIns),
+    titledList('Simulated', standIns),
     titledList('Not rehearsed', notRehearsed),
   ]
   return blocks.filter((block) => block !== '')

@@ -154,14 +154,14 @@ function formatCommitRange({ changes, head }: PullRequestReview): string {
 
 function unchangedSinceNote({ head }: PullRequestReview, since: string | null, previous: ReviewedState | null): string {
   if (previous === null || since === null || head === null || since === head) return ''
-  return ` &nbsp; the hosts get the same as with ${truncatedCodeSpan(since.slice(0, 7), 40)}: what was pushed since changes nothing there`
+  return ` &nbsp; unchanged since ${truncatedCodeSpan(since.slice(0, 7), 40)}: later pushes make no difference to the hosts`
 }
 
 function reachabilitySection(reach: ReachabilityDiff | undefined, artifactHint: string): string {
   const text = reach === undefined ? '' : formatReachabilityChange(reach)
   return text === ''
     ? ''
-    : `#### Who can reach what\n\n${truncatedBulletList(text, maxSectionChars.reach - 30, artifactHint)}`
+    : `#### Firewall changes\n\n${truncatedBulletList(text, maxSectionChars.reach - 30, artifactHint)}`
 }
 
 /** Empty if no host or network changes. */
@@ -170,9 +170,9 @@ function labDiagramSection(marks: TopologyDiff | undefined, artifactHint: string
   const text = labMermaidDiagram(marks)
   const inside =
     text === null || text.length > maxSectionChars.lab - 200
-      ? `more changes than fit into a diagram: ${artifactHint}`
+      ? `Too many changes for a diagram. They are listed ${artifactHint}.`
       : `\`\`\`mermaid\n${text}\`\`\``
-  return `<details><summary>The lab, and what changes in it</summary>\n\n${inside}\n\n</details>`
+  return `<details><summary>Diagram of the changes</summary>\n\n${inside}\n\n</details>`
 }
 
 /** Violations are always visible, and the measurements are collapsed. */
@@ -189,23 +189,23 @@ function rehearsalSection(report: RehearsalReport, artifactHint: string): string
   const figures = joinBlocksWithinLimit(
     blocks,
     maxSectionChars.rehearsal - above.length - 100,
-    () => `… and more figures: ${where}`,
+    () => `… and more measurements ${where}`,
   )
-  return figures === '' ? above : `${above}\n\n<details><summary>Figures</summary>\n\n${figures}\n\n</details>`
+  return figures === '' ? above : `${above}\n\n<details><summary>Measurements</summary>\n\n${figures}\n\n</details>`
 }
 
 function undeployedSection(since: CommitsSinceDeployment | null, artifactHint: string): string {
   const text = formatUndeployedCommits(since)
   return text === ''
     ? ''
-    : `#### Merged and not deployed\n\n${truncatedCodeBlock('', text, maxSectionChars.undeployed - 40, artifactHint)}`
+    : `#### Merged but not deployed\n\n${truncatedCodeBlock('', text, maxSectionChars.undeployed - 40, artifactHint)}`
 }
 
 function footer({ changes, plan }: PullRequestReview, artifactHint: string): string {
-  if (plan === null || changes === null) return `Everything that is known is ${artifactHint}.`
+  if (plan === null || changes === null) return `All available details are ${artifactHint}.`
   const base =
     changes.base === null
       ? ''
-      : ` · ${truncatedCodeSpan(`quorate plan --base ${changes.base.slice(0, 7)}`, 60)} gives the same`
-  return `Complete differences, files and plan: ${artifactHint}${base}`
+      : ` · reproduce with ${truncatedCodeSpan(`quorate plan --base ${changes.base.slice(0, 7)}`, 60)}`
+  return `The full diff, files and plan are ${artifactHint}${base}`
 }

@@ -35,7 +35,7 @@ export function rolloutMarkdown(
     return `#### No safe rollout\n\n${truncatedBulletList(formatRolloutRefusals(plan.refusals), maxChars - 50, artifactHint)}`
   const { rollout } = plan
   const manualList = truncatedBulletList(formatManualSteps(rollout), maxNotesChars, artifactHint)
-  if (rollout.waves.length === 0) return manualList === '' ? '' : `#### By hand\n\n${manualList}`
+  if (rollout.waves.length === 0) return manualList === '' ? '' : `#### Manual steps\n\n${manualList}`
   const head = `#### Steps\n\n${stepSummaryMarkdown(rollout)}${manualList === '' ? '' : `\n${manualList}`}`
   const reasons = truncatedBulletList(formatRolloutNotes({ ...rollout, byHand: [] }), maxNotesChars / 2, artifactHint)
   const below = `${reasons}\n\n${diagramSection(rollout, artifactHint)}`
@@ -59,7 +59,7 @@ function stepTable(rollout: Rollout, lines: LineCountLookup, maxChars: number, a
   const top = `${title}\n${rule}`
   const describeOmitted = (from: number) => {
     const omittedRows = rows.length - (from - 1)
-    return formatOmissionNote(omittedRows, 'row', `${steps} steps in all ${artifactHint}`)
+    return formatOmissionNote(omittedRows, 'row', `all ${steps} steps are ${artifactHint}`)
   }
   return `${joinBlocksWithinLimit([top, ...body], maxChars - omissionNoteChars, describeOmitted, '\n')}${more}`
 }
@@ -80,7 +80,7 @@ function diagramSection(rollout: Rollout, artifactHint: string): string {
   const text = rolloutMermaidDiagram(rollout)
   const inside =
     text.length > maxDiagramChars
-      ? `too many steps to be drawn here: ${artifactHint}`
+      ? `Too many steps for a diagram. They are listed ${artifactHint}.`
       : ['```mermaid', `${text}\`\`\``].join('\n')
   return `<details><summary>As a diagram</summary>\n\n${inside}\n\n</details>`
 }

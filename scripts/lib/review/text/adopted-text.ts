@@ -6,7 +6,7 @@ import type { AdoptedFile } from '../../deployment/state/adopted.ts'
 import type { DeployOutcome } from '../../deployment/outcome.ts'
 import { escapeInvisibleChars } from '../escape-invisible.ts'
 
-const matchLabels = { bytes: 'equal bytes', meaning: 'equal meaning' } as const
+const matchLabels = { bytes: 'identical', meaning: 'equivalent' } as const
 
 /** Returns a blank line, a heading and one line per file. Empty if there are none. */
 export function formatAdoptedFiles(adopted: readonly AdoptedFile[]): string {
@@ -14,9 +14,9 @@ export function formatAdoptedFiles(adopted: readonly AdoptedFile[]): string {
   const width = Math.max(...adopted.map(({ host }) => host.length))
   const lines = adopted.map(
     ({ host, path, equal }) =>
-      `  ${host.padEnd(width)}  ${matchLabels[equal].padEnd(13)}  ${escapeInvisibleChars(path)}\n`,
+      `  ${host.padEnd(width)}  ${matchLabels[equal].padEnd(10)}  ${escapeInvisibleChars(path)}\n`,
   )
-  return `\nalready on the hosts, and kept as they are; nothing is restarted for them:\n${lines.join('')}`
+  return `\nthese files are already on the hosts and are kept unchanged, so they cause no restart:\n${lines.join('')}`
 }
 
 /** Lists the files that quorate no longer manages, in the same layout. */
@@ -24,5 +24,5 @@ export function formatUnmanagedFiles(files: NonNullable<DeployOutcome['left']>):
   if (files.length === 0) return ''
   const width = Math.max(...files.map(({ host }) => host.length))
   const lines = files.map(({ host, path }) => `  ${host.padEnd(width)}  ${escapeInvisibleChars(path)}\n`)
-  return `\nleft as they are, because their hosts may need them; quorate no longer manages them:\n${lines.join('')}`
+  return `\nquorate no longer manages these files, but leaves them in place because the hosts may need them:\n${lines.join('')}`
 }

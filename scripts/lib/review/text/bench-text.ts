@@ -18,8 +18,8 @@ export function formatBenchReport(report: BenchReport, columns: number): string 
   ]
   const rows = [
     ...hostRows,
-    startRow('quorate --help, against node -e 0', starts.help),
-    startRow('quorate check on the example lab, against node -e 0', starts.check),
+    startRow('quorate --help vs. node -e 0', starts.help),
+    startRow('quorate check on the example lab vs. node -e 0', starts.check),
   ]
   const previewRows = Object.entries({
     'example lab': preview.example,
@@ -32,7 +32,7 @@ export function formatBenchReport(report: BenchReport, columns: number): string 
   ])
   const cells = (all: readonly (readonly string[])[]) => all.map((row) => row.map((cell) => [cell]))
   return [
-    `Medians of ${runs} or more, in turn with what they are compared with; ${hosts} hosts on loopback, ${machine.cores} cores, Node ${machine.node}\n`,
+    `Medians of at least ${runs} runs, alternating with the baseline; ${hosts} hosts on loopback, ${machine.cores} cores, Node ${machine.node}\n`,
     formatTextTable(['', 'quorate', 'without quorate', 'ratio'], cells(rows), columns),
     formatTextTable(
       ['Preview, ms', 'check', 'render', 'compare', 'diff', 'plan', 'total'],
@@ -42,11 +42,11 @@ export function formatBenchReport(report: BenchReport, columns: number): string 
     rollouts.length === 0 ? '' : formatRolloutBenchTable(rollouts, columns),
     hostsReached === null ? '' : formatRoundTrips(hostsReached.roundTrips, hostsReached.changed.soakSeconds),
     size === null
-      ? 'Installed size: npm could not tell\n'
-      : `Installed size: ${formatMebibytes(size.own + size.dependencies)} MiB, ${formatMebibytes(size.own)} of it quorate's own and the rest ${size.packages} packages\n`,
+      ? 'Installed size: not reported by npm\n'
+      : `Installed size: ${formatMebibytes(size.own + size.dependencies)} MiB (${formatMebibytes(size.own)} MiB for quorate, the rest for ${size.packages} packages)\n`,
     ...(speeds.length === 0
       ? []
-      : [`Carriers in user space, which says nothing of a kernel's: ${speeds.join(', ')}\n`]),
+      : [`Throughput of user-space carriers (not representative of kernel implementations): ${speeds.join(', ')}\n`]),
     ...notMeasured.map((what) => `Not measured: ${what}\n`),
   ].join('\n')
 }
@@ -78,13 +78,13 @@ function hostBenchRows({
     formatTiming(floor),
     formatRatio(factor),
   ]
-  const late = `${delayed.ms} ms late`
-  const work = `${changed.files} files and a unit per host, against sftp and ssh`
+  const late = `delayed by ${delayed.ms} ms`
+  const work = `${changed.files} files and a unit per host vs. sftp and ssh`
   return [
-    row('nothing changed, against ssh true', unchanged),
-    ...(againstNode === undefined ? [] : [row('nothing changed, against a Node.js program that logs in', againstNode)]),
+    row('no changes vs. ssh true', unchanged),
+    ...(againstNode === undefined ? [] : [row('no changes vs. a Node.js program that only logs in', againstNode)]),
     row(work, changed),
-    row(`nothing changed, every message ${late}`, delayed.unchanged),
+    row(`no changes, every message ${late}`, delayed.unchanged),
     row(`${work}, every message ${late}`, delayed.changed),
   ]
 }
@@ -94,8 +94,8 @@ function formatRoundTrips(
   soakSeconds: number,
 ): string {
   return (
-    `Round trips per host: ${formatInteger(unchanged)} with nothing changed, ${formatInteger(changed)} with a step, so ${formatInteger(step)} for the step\n` +
-    `Not counted: the ${soakSeconds} s that each step waits on purpose, to see that services keep running\n`
+    `Round trips per host: ${formatInteger(unchanged)} with no changes, ${formatInteger(changed)} with one step, so ${formatInteger(step)} per step\n` +
+    `Not counted: the ${soakSeconds} s that each step waits to check that services keep running\n`
   )
 }
 

@@ -10,8 +10,8 @@ const maxCommits = 10
 export function formatUndeployedCommits(since: CommitsSinceDeployment | null): string {
   if (since === null || since.deployed === null || since.ahead.length === 0) return ''
   const { deployed, ahead } = since
-  const count = `${pluralize(ahead.length, 'commit')} of the base ${ahead.length === 1 ? 'touches' : 'touch'} the lab`
-  const head = `${count} and ${ahead.length === 1 ? 'is' : 'are'} not deployed: the hosts are at ${shortHash(deployed)}, and get this as well`
+  const count = `${pluralize(ahead.length, 'commit')} in the base ${ahead.length === 1 ? 'changes' : 'change'} the lab`
+  const head = `${count} but ${ahead.length === 1 ? 'is' : 'are'} not deployed yet; the hosts are at ${shortHash(deployed)} and will also get:`
   return `${head}\n${formatCommitList(ahead)}`
 }
 
@@ -21,23 +21,23 @@ export function formatUndeployedCommits(since: CommitsSinceDeployment | null): s
  */
 export function formatNeverDeployedWarning(since: CommitsSinceDeployment | null): string {
   if (since === null || since.deployed !== null) return ''
-  return `no deployment of this lab is known here: the first one brings all of it, not only what changes (if there was one, ${fetchHint})\n`
+  return `no deployment is recorded in this clone, so the first one will apply the whole lab, not only these changes (${fetchHint})\n`
 }
 
 /** For `status`: the deployed commit, and the later commits that wait to be deployed. */
 export function formatDeployedCommit(since: CommitsSinceDeployment | null): string {
   if (since === null) return ''
   const { deployed, ahead } = since
-  if (deployed === null) return `no commit is known to be deployed: there is no ${deployedRef} here (${fetchHint})\n`
-  const head = `all hosts were last at ${shortHash(deployed)}`
-  if (ahead.length === 0) return `${head}; no later commit touches the lab\n`
-  return `${head}; ${pluralize(ahead.length, 'later commit')} that ${ahead.length === 1 ? 'touches' : 'touch'} the lab:\n${formatCommitList(ahead)}`
+  if (deployed === null) return `no deployment is recorded, because this clone has no ${deployedRef} (${fetchHint})\n`
+  const head = `the last commit deployed to all hosts is ${shortHash(deployed)}`
+  if (ahead.length === 0) return `${head}; no later commit changes the lab\n`
+  return `${head}; ${pluralize(ahead.length, 'later commit')} ${ahead.length === 1 ? 'changes' : 'change'} the lab:\n${formatCommitList(ahead)}`
 }
 
 /** For `status`: `unfinished` is the full commit hash of a deployment that did not finish. Empty if there is none. */
 export function formatUnfinishedDeployment(unfinished: string | null): string {
   if (unfinished === null) return ''
-  return `the deployment of ${shortHash(unfinished)} did not reach all hosts (${unfinishedRef}): to deploy another commit, name it with --at\n`
+  return `the deployment of ${shortHash(unfinished)} did not reach all hosts (${unfinishedRef}); to deploy a different commit, use --at COMMIT\n`
 }
 
 /** Says from which commit to which a deployment goes. `to` is a full hash, or null if the target is not a commit. */
@@ -46,26 +46,26 @@ export function formatDeploymentRange(
   to: string | null,
   uncommitted: boolean,
 ): string {
-  if (since === null || to === null) return 'the hosts have files that are in no commit\n'
+  if (since === null || to === null) return 'the hosts have files that were deployed without being committed\n'
   const { deployed, ahead, behind } = since
-  const target = `${shortHash(to)}${uncommitted ? ' and what is not committed' : ''}`
+  const target = `${shortHash(to)}${uncommitted ? ' plus uncommitted changes' : ''}`
   if (deployed === null)
-    return `deploys ${target}; the commit before is not known: there is no ${deployedRef} here (${fetchHint})\n`
-  if (deployed === to) return `deploys ${target}, which all hosts have already\n`
+    return `deploying ${target}; the previous commit is unknown, because this clone has no ${deployedRef} (${fetchHint})\n`
+  if (deployed === to) return `deploying ${target}; all hosts are already at that commit\n`
   const isRollback = ahead.length === 0 && behind.length > 0
-  const head = `goes from ${shortHash(deployed)}${isRollback ? ' back' : ''} to ${target}`
+  const head = `${isRollback ? 'rolling back' : 'updating'} from ${shortHash(deployed)} to ${target}`
   const parts = [
     ...(ahead.length === 0
       ? []
       : [
-          `${pluralize(ahead.length, 'commit')} that ${ahead.length === 1 ? 'touches' : 'touch'} the lab:\n${formatCommitList(ahead)}`,
+          `${pluralize(ahead.length, 'commit')} ${ahead.length === 1 ? 'changes' : 'change'} the lab:\n${formatCommitList(ahead)}`,
         ]),
-    ...(behind.length === 0 ? [] : [`takes back ${pluralize(behind.length, 'commit')}:\n${formatCommitList(behind)}`]),
+    ...(behind.length === 0 ? [] : [`this undoes ${pluralize(behind.length, 'commit')}:\n${formatCommitList(behind)}`]),
   ]
-  return parts.length === 0 ? `${head}; no commit in between touches the lab\n` : `${head}; ${parts.join('')}`
+  return parts.length === 0 ? `${head}; no commit in between changes the lab\n` : `${head}; ${parts.join('')}`
 }
 
-const fetchHint = `git fetch origin "+refs/quorate/*:refs/quorate/*" brings it`
+const fetchHint = `if you deployed from elsewhere, run: git fetch origin "+refs/quorate/*:refs/quorate/*"`
 
 /** One line per commit, each with its newline. Shows at most ten, then a count of the rest. */
 export function formatCommitList(commits: readonly CommitSummary[]): string {

@@ -49,13 +49,13 @@ export function classifyDeployment({ outcome, exit }: DeploymentExitInfo): Deplo
 
 function classifyByExitCode(exit: string | null): DeploymentStatus {
   if (exit === '1')
-    return { kind: 'untouched', description: 'not deployed: the lab has problems, and no host was contacted' }
+    return { kind: 'untouched', description: 'not deployed: the lab has errors, and no host was contacted' }
   if (exit === '2')
-    return { kind: 'untouched', description: 'not deployed: it was refused before any host was contacted' }
+    return { kind: 'untouched', description: 'not deployed: the deployment was refused before any host was contacted' }
   if (exit === 'skipped')
     return { kind: 'untouched', description: 'not deployed: the run ended before any host was contacted' }
   return {
     kind: 'unknown',
-    description: 'it is not known how it ended: it broke off or could not start; see the log of its run',
+    description: 'result unknown: the deployment was interrupted or could not start; see the workflow log',
   }
 }

@@ -61,7 +61,7 @@ export function createProgressFormatter({ now, groups }: ProgressFormatterOption
         case 'guest':
           return line(event.host, event.detail)
         case 'made':
-          return line(event.host, `made its key ${event.key}, ${event.fingerprint}`)
+          return line(event.host, `generated key ${event.key}, ${event.fingerprint}`)
         case 'planned':
           return event.steps === 0 ? '' : group(`rollout ${event.rollout.digest.slice(0, 8)}, ${event.steps} steps`)
         case 'phase': {
@@ -76,7 +76,7 @@ export function createProgressFormatter({ now, groups }: ProgressFormatterOption
         case 'reverted':
           return line(event.host, `${formatStepPosition(event)} ${event.detail}`)
         case 'kept':
-          return line(event.host, `the replaced ${event.path} is kept there in ${event.at}`)
+          return line(event.host, `the previous ${event.path} was saved on the host in ${event.at}`)
         case 'ha':
           return line('ha', `${formatStepPosition(event)} ${event.detail}`)
         case 'warning':
@@ -123,15 +123,17 @@ export function formatDeploymentOutcome(outcome: DeployOutcome, apply: boolean):
 
 /** The headline for a deployment that did not succeed. */
 export function deploymentFailureHeading({ exit, steps, held, rollout, packages = [] }: DeployOutcome): string {
-  if (held !== undefined) return 'not deployed: the deployment before is not finished'
+  if (held !== undefined) return 'not deployed: the previous deployment is unfinished'
   const rolledBack = steps.filter(({ outcome }) => outcome === 'reverted').length
   if (exit === 3 && rolledBack > 0) {
-    const caveat = packages.some(({ state }) => state === 'installed') ? ', but for new packages' : ''
-    return `rolled back: everything this run had changed is as before${caveat}`
+    const caveat = packages.some(({ state }) => state === 'installed')
+      ? ', except that new packages remain installed'
+      : ''
+    return `rolled back: all changes from this run were undone${caveat}`
   }
   if (exit === 5) return 'another deployment is running'
-  if (exit === 4 && rollout === null) return 'not deployed: something has to be done first'
-  if (exit === 4) return 'stopped: a person has to look at this'
+  if (exit === 4 && rollout === null) return 'not deployed: manual action is needed first'
+  if (exit === 4) return 'stopped: manual action is needed'
   return 'not deployed'
 }
 
@@ -143,7 +145,7 @@ export function formatNothingToDeploy(hosts: DeployOutcome['hosts']): string {
   const allUpToDate = Object.values(hosts).every(({ outcome, behind }) => outcome === 'unchanged' && behind !== true)
   return allUpToDate
     ? 'nothing to do: every host is up to date'
-    : 'nothing to do here, but not every host is up to date'
+    : 'nothing to do in this run, but some hosts are not up to date'
 }
 
 /** For example "3 applied, 1 unchanged". */
@@ -158,32 +160,32 @@ export function summarizeHostOutcomes({ hosts }: DeployOutcome): string {
 
 function formatDryRun({ steps, hosts }: DeployOutcome): string {
   if (steps.length === 0) return formatNothingToDeploy(hosts)
-  return `${steps.length} ${steps.length === 1 ? 'step' : 'steps'} would be carried out; nothing was changed (do it with --apply)`
+  return `${steps.length} ${steps.length === 1 ? 'step' : 'steps'} would run; nothing was changed (add --apply to deploy)`
 }
 
 function formatInspection({ hosts, away, drifted }: Extract<DeployEvent, { readonly kind: 'inspected' }>): string {
   const count = `${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`
-  const unreachableNote = away.length === 0 ? '' : ` · no answer from ${away.join(' ')}`
-  const drift = drifted === 0 ? 'no drift' : `${drifted} ${drifted === 1 ? 'file' : 'files'} changed on the hosts`
+  const unreachableNote = away.length === 0 ? '' : ` · unreachable: ${away.join(' ')}`
+  const drift = drifted === 0 ? 'no drift' : `drift in ${drifted} ${drifted === 1 ? 'file' : 'files'}`
   return `${count}${unreachableNote} · ${drift}`
 }
 
 function formatPhase(name: StepPhase, detail: string, takingBack: boolean): string {
   switch (name) {
     case 'staged':
-      return `${takingBack ? 'taking back: ' : ''}staged ${detail}`
+      return `${takingBack ? 'rolling back: ' : ''}staged ${detail}`
     case 'validated':
       return detail
     case 'gated':
-      return `gate ok (${detail})`
+      return `safety check passed (${detail})`
     case 'armed':
-      return `revert armed, ${detail}`
+      return `rollback timer set, ${detail}`
     case 'activated':
       return detail
     case 'probed':
       return detail
     case 'confirmed':
-      return takingBack ? 'taken back' : 'confirmed'
+      return takingBack ? 'rolled back' : 'confirmed'
   }
 }
 

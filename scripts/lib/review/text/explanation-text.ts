@@ -5,9 +5,7 @@ import { formatTextTable } from './text-table.ts'
 /** Lists all topics, one per line. `columns` is the available width in characters. */
 export function formatExplainTopics(topics: readonly SchemaKeyDoc[], columns: number): string {
   const rows = topics.map(({ key, file, description }) => [[key], [file], [firstSentence(description)]])
-  return `${formatTextTable(['name', 'file in the lab', 'what it is'], rows, columns)}
-More about one:  quorate explain haproxy
-`
+  return `${formatTextTable(['name', 'file in the lab', 'description'], rows, columns)}\nFor details, run for example:  quorate explain haproxy\n`
 }
 
 /** Shows one file, service or key with its description, an example and its direct sub-keys. */
@@ -31,8 +29,10 @@ function formatKeys({ key, keys }: SchemaKeyDoc, columns: number): string {
   ])
   const deeper = keys.find((entry) => entry.keys.length > 0)
   const more =
-    deeper === undefined ? '' : `\nMore about a key:  quorate explain ${deeper.key.replaceAll('.NAME', '')}\n`
-  return `${formatTextTable(['key', 'type', 'default', 'what it means'], rows, columns)}${more}`
+    deeper === undefined
+      ? ''
+      : `\nFor details on a key, run for example:  quorate explain ${deeper.key.replaceAll('.NAME', '')}\n`
+  return `${formatTextTable(['key', 'type', 'default', 'description'], rows, columns)}${more}`
 }
 
 /** Says what applies if the key is omitted. */

@@ -9,9 +9,9 @@ import { groupByKey } from '../../rollout/group-by-key.ts'
 import { formatTextTable } from './text-table.ts'
 import { pluralize } from '../../plural.ts'
 
-const outcomeLabels = { outage: 'OUTAGE', pause: 'minutes', 'no-margin': 'no margin', fine: 'fine' } as const
+const outcomeLabels = { outage: 'OUTAGE', pause: 'short outage', 'no-margin': 'no margin', fine: 'fine' } as const
 
-const noMarginLegend = 'no margin: everything goes on, but one more failure may stop it'
+const noMarginLegend = 'no margin: everything keeps running, but one more failure may cause an outage'
 
 /**
  * Returns a table, worst first, in which failures with the same impact share a row, followed by the fixes with their
@@ -26,14 +26,14 @@ export function formatFailureAnalysis(
   const { same, pairsLeftOut } = groupNotableFailures(all)
   const rows = failureRows(same.flat())
   return [
-    formatTextTable(['', 'fails', 'left', 'moves'], rows, columns),
+    formatTextTable(['result', 'what fails', 'still available', 'failover'], rows, columns),
     ...(all.some(({ outcome }) => outcome === 'no-margin') ? [`${noMarginLegend}\n`] : []),
     ...formatNodeFailureCosts(all),
     ...(pairsLeftOut === null ? [] : [`${pairsLeftOut}\n`]),
     ...(failoverProblems.length === 0
       ? []
-      : [`guests that may not start on another node:\n${formatFixes(failoverProblems)}\n`]),
-    ...(linkFailures.length === 0 ? [] : [`when the line between two nodes breaks:\n${formatFixes(linkFailures)}\n`]),
+      : [`guests that may fail to start on another node:\n${formatFixes(failoverProblems)}\n`]),
+    ...(linkFailures.length === 0 ? [] : [`if the link between two nodes fails:\n${formatFixes(linkFailures)}\n`]),
     `${formatSinglePointsOfFailure(fixes)}\n`,
   ].join('\n')
 }
@@ -64,7 +64,7 @@ function failureRows(all: readonly FailureImpact[]): readonly (readonly (readonl
       guestGroups.length > maxListed
         ? [...others.map(formatGroup), `${guestGroups.length} guests`]
         : first.groups.map(formatGroup)
-    const more = failures.length > maxListed ? [`and ${failures.length - 1} more like it`] : []
+    const more = failures.length > maxListed ? [`and ${failures.length - 1} similar`] : []
     return [
       [outcomeLabels[first.outcome]],
       [...failures.slice(0, more.length === 0 ? maxListed : 1).map(failureName), ...more],
@@ -82,10 +82,10 @@ function abbreviate(texts: readonly string[]): readonly string[] {
 
 /** HA fences a node and starts its guests elsewhere within 121 to 181 s (the simulator of pve-ha-manager 5.2.0). */
 const nodeFailureCosts: Readonly<Record<FailureImpact['outcome'], string>> = {
-  outage: 'an outage until it is back',
-  pause: '3 min, until its guests start elsewhere',
-  'no-margin': '0 min of waiting for a guest, as others take its work over',
-  fine: '0 min of waiting for a guest, as others take its work over',
+  outage: 'there is an outage until the node is back',
+  pause: 'its guests are down for 3 min, until they restart on another node',
+  'no-margin': 'other hosts take over without waiting for a guest to restart',
+  fine: 'other hosts take over without waiting for a guest to restart',
 }
 
 function formatNodeFailureCosts(all: readonly FailureImpact[]): readonly string[] {
@@ -95,15 +95,15 @@ function formatNodeFailureCosts(all: readonly FailureImpact[]): readonly string[
       const lost = Math.max(0, ...restarts.map(({ lossMinutes = 0 }) => lossMinutes))
       const cost =
         nodeFailureCosts[outcome !== 'outage' && restarts.some(({ runs }) => runs === 'yes') ? 'pause' : outcome]
-      return lost === 0 ? cost : `${cost}, and up to ${lost} min of data`
+      return lost === 0 ? cost : `${cost}, and up to ${lost} min of data is lost`
     },
   )
   const sentences = [...costs].map(
     ([cost, failures]) =>
-      `the death of ${failures
+      `If ${failures
         .flatMap(({ hosts }) => hosts)
         .toSorted()
-        .join(' or ')} costs ${cost}\n`,
+        .join(' or ')} fails, ${cost}.\n`,
   )
   return sentences.length === 0 ? [] : [sentences.join('')]
 }
@@ -122,25 +122,25 @@ export function groupNotableFailures<Failure extends FailureImpact>(all: readonl
 
 function describeOmittedPairs(all: readonly FailureImpact[], harmlessPairs: number): string | null {
   if (all.filter(({ kind }) => kind === 'node').length > maxNodesForAllPairs) {
-    return `of more than ${maxNodesForAllPairs} nodes, two at once are looked at only where they can bring down together what neither does alone`
+    return `with more than ${maxNodesForAllPairs} nodes, a pair of nodes is analysed only if losing both could cause an outage that losing one does not`
   }
   return harmlessPairs === 0
     ? null
-    : `${pluralize(harmlessPairs, 'more pair')} of nodes can fail together without an outage`
+    : `${pluralize(harmlessPairs, 'other pair')} of nodes can fail together without an outage`
 }
 
 /** Lists what fails over and what is reset, for example "10.0.1.1 to pve2". */
 export function describeFailovers({ kind, hosts, moves, restarts, resets }: FailureImpact): readonly string[] {
-  if (kind === 'line') return resets.length === 0 ? [] : [`${hosts.join(' or ')} is reset`]
+  if (kind === 'line') return resets.length === 0 ? [] : [`${hosts.join(' or ')} is fenced`]
   const guests = restarts.map(({ guest, to, runs, lossMinutes }) => {
     if (runs === 'no') return `${guest} stays down`
-    const loss = lossMinutes === undefined ? '' : `, without the last ${lossMinutes} min at most`
-    return `${guest} to ${to}${runs === 'yes' ? ` in 3 min${loss}` : ', if it can'}`
+    const loss = lossMinutes === undefined ? '' : `, losing up to ${lossMinutes} min of data`
+    return `${guest} to ${to}${runs === 'yes' ? ` in 3 min${loss}` : ', but it may not start'}`
   })
   return [
     ...new Set(moves.map(({ address, to }) => `${address} to ${to}`)),
     ...guests,
-    ...resets.map((name) => `${name} is reset`),
+    ...resets.map((name) => `${name} is fenced`),
   ]
 }
 
@@ -148,16 +148,16 @@ export function describeFailovers({ kind, hosts, moves, restarts, resets }: Fail
 export function formatRemainingCapacity(remainder: GroupCapacity): string {
   const { kind, before, left, needs } = remainder
   const rest = `${left} of ${before}${kind === 'quorum' ? ' votes' : ''}, needs ${needs}`
-  return recoversAfterFailover(remainder) ? `${rest}; ${remainder.later} in minutes` : rest
+  return recoversAfterFailover(remainder) ? `${rest}; ${remainder.later} after failover` : rest
 }
 
 function formatGroup(remainder: GroupCapacity): string {
   const isLost = remainder.margin < 0 && !recoversAfterFailover(remainder)
-  return `${remainder.group}: ${formatRemainingCapacity(remainder)}${isLost ? ': below minimum' : ''}`
+  return `${remainder.group}: ${formatRemainingCapacity(remainder)}${isLost ? ' (below minimum)' : ''}`
 }
 
 function formatSinglePointsOfFailure(fixes: readonly Problem[]): string {
-  if (fixes.length === 0) return 'no single point of failure: any one thing may fail, and everything goes on'
+  if (fixes.length === 0) return 'no single point of failure'
   return `${pluralize(fixes.length, 'single point')} of failure:\n${formatFixes(fixes)}`
 }
 
@@ -168,7 +168,7 @@ function formatFixes(fixes: readonly Problem[]): string {
     .flatMap((fix) => {
       const same = counts.get(fix.help) ?? []
       if (same.length > maxListed && same[0] !== fix) return []
-      const more = same.length > maxListed ? ` (and ${same.length - 1} more like it: --json has all)` : ''
+      const more = same.length > maxListed ? ` (and ${same.length - 1} similar; see --json)` : ''
       return [`  ${fix.file}:${fix.line}  ${fix.message}${more}\n    help: ${fix.help}`]
     })
     .join('\n')

@@ -60,8 +60,8 @@ const statusLabels: Readonly<Record<PinStatus, string>> = {
   pinned: 'pinned',
   new: 'not pinned',
   changed:
-    'CHANGED: the host does not show the pinned key. It was installed anew, or somebody intercepts the connection',
-  away: 'does not answer',
+    'CHANGED: the host key does not match the pinned key. Either the host was reinstalled, or the connection is being intercepted',
+  away: 'unreachable',
 }
 
 function hostLines(host: string, { standing, places, keys, outdated: old }: HostDocument): readonly string[] {
@@ -75,7 +75,8 @@ function hostLines(host: string, { standing, places, keys, outdated: old }: Host
     `${host} (${places.map(({ place }) => place).join(', ')})  ${statusLabels[standing]}`,
     ...keyLines,
     ...old.map(
-      ({ type, fingerprint, place }) => `  ${type.padEnd(width)}  ${fingerprint}  pinned for ${place}, and not shown`,
+      ({ type, fingerprint, place }) =>
+        `  ${type.padEnd(width)}  ${fingerprint}  pinned for ${place}, but not offered by the host`,
     ),
     ...places.flatMap(({ place, why }) => (why === null ? [] : [`  ${place}: ${why}`])),
   ]
@@ -89,8 +90,8 @@ function verificationAdvice(hosts: readonly (readonly [string, HostDocument])[])
   if (first === undefined) return []
   return [
     '',
-    `Only the hosts' own consoles show whether these are their keys. On the console of ${unverified.join(', ')} (your provider's web page, not SSH), run`,
+    `Verify these keys before you trust them. On the console of ${unverified.join(', ')} (for example your provider's web console, not SSH), run`,
     '  ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub',
-    `If it prints the same fingerprint as above, pin it: quorate trust ${first}=SHA256:…`,
+    `If the fingerprint matches the one above, pin it: quorate trust ${first}=SHA256:…`,
   ]
 }

@@ -13,42 +13,42 @@ import { pluralize } from '../../plural.ts'
 export function formatImportReport(report: ImportDocument, colour: boolean): string {
   const { folder, written, problems, files, disagreements, remarks, left } = report
   const parts = [
-    `${folder} now has a lab of ${pluralize(written.length, 'file')}; nothing was changed on any host\n`,
+    `imported a lab of ${pluralize(written.length, 'file')} into ${folder}; nothing was changed on any host\n`,
     // Files that are kept as found are reported below.
     formatProblems({ problems: problems.filter(({ rule }) => rule !== 'as-found'), files: written.length }, { colour }),
     report.lab === null ? fixErrorsFirstNote : formatComparison(files),
     section(
-      'The hosts disagree; the lab says what the first one says',
+      'Settings that differ between hosts (the lab uses the first value)',
       disagreements.flatMap(({ what, places }) => [
         sanitizeForDisplay(what),
         ...places.map((place) => `  ${formatLocation(place)}  ${sanitizeForDisplay(place.says)}`),
       ]),
     ),
     section(
-      'Not understood',
+      'Could not be imported',
       mergeAcrossHosts(
         remarks.map((remark) => ({ ...remark, path: formatLocation({ ...remark, host: '' }), text: remark.message })),
       ),
     ),
     section(
-      'Files that the lab does not write: they stay as they are',
+      'Files that the lab does not manage (left unchanged)',
       mergeAcrossHosts(left.map(({ host, path, why }) => ({ host, path, text: why ?? '' }))),
     ),
     formatSecrets(report.secrets),
     report.lab === null ? '' : formatSummary(report),
-    `\nNext: look at ${folder}, then run "quorate check --lab ${folder}" and "quorate deploy --lab ${folder}", which only shows what it would do\n`,
+    `\nNext: review ${folder}, then run "quorate check --lab ${folder}" and "quorate deploy --lab ${folder}", which is a dry run\n`,
   ]
   return parts.join('')
 }
 
-const fixErrorsFirstNote = '\nOnce this is fixed, "quorate deploy" shows how the lab differs from the hosts\n'
+const fixErrorsFirstNote = '\nAfter you fix these errors, "quorate deploy" shows how the lab differs from the hosts\n'
 
 const matchLabels: readonly (readonly [ImportFileComparison['same'], string])[] = [
-  ['bytes', 'the same, byte for byte'],
-  ['meaning', 'the same except for comments, order or spelling'],
-  ['found', 'kept as found, in as-found/: if you delete one there, the lab changes it like this'],
-  ['other', 'not the same: a deployment with --adopt would change them'],
-  ['absent', 'not on the hosts, which get none: take the empty one out of as-found/ to have it written'],
+  ['bytes', 'identical'],
+  ['meaning', 'identical except for comments, order or formatting'],
+  ['found', 'kept unchanged in as-found/; if you delete one there, the lab makes these changes'],
+  ['other', 'different; a deployment with --adopt would make these changes'],
+  ['absent', 'not on the hosts and will not be created; to create one, delete its empty placeholder in as-found/'],
 ]
 
 function formatComparison(files: readonly ImportFileComparison[]): string {
@@ -59,7 +59,7 @@ function formatComparison(files: readonly ImportFileComparison[]): string {
     const texts = shown.map(({ host, path, notes, changes }) => {
       const changed = [
         ...notes,
-        ...(['found', 'other'].includes(kind) ? (changes ?? ['too different to be shown']) : []),
+        ...(['found', 'other'].includes(kind) ? (changes ?? ['the diff is too large to show']) : []),
       ]
       return { host, path, text: changed.map((line) => `\n      ${sanitizeForDisplay(line)}`).join('') }
     })
@@ -68,7 +68,7 @@ function formatComparison(files: readonly ImportFileComparison[]): string {
       ...mergeAcrossHosts(texts).map(indent),
     ]
   })
-  return section('What the lab would write, compared with what the hosts have', lines)
+  return section('Generated files compared with the files on the hosts', lines)
 }
 
 interface HostLine {
@@ -92,10 +92,10 @@ function formatSecrets({ kept, unset }: ImportDocument['secrets']): string {
   return section('Secrets', [
     ...(kept.length === 0 ? [] : [`encrypted in secrets.yaml: ${kept.join(', ')}`]),
     ...reasons.flatMap((why) => [
-      `not written, because ${sanitizeForDisplay(why)}: the files with them are left to their hosts. To have the lab write them, delete the empty ones in as-found/ and run:`,
+      `not imported, because ${sanitizeForDisplay(why)}. Files that contain these secrets are not managed. To manage them, delete their empty placeholders in as-found/ and run:`,
       ...unset
         .filter((secret) => secret.why === why)
-        .map((secret) => `  ${setSecretCommand(secret.id)}   (it is in ${formatLocation(secret)})`),
+        .map((secret) => `  ${setSecretCommand(secret.id)}   (the value is in ${formatLocation(secret)})`),
     ]),
   ])
 }
@@ -105,14 +105,14 @@ function formatSummary({ files, left, remarks }: ImportDocument): string {
   const managed = files.filter(({ same }) => same === 'bytes' || same === 'meaning')
   const kept = files.filter(({ same }) => same === 'found')
   const isKept = ({ host, path }: HostFileLocation) => kept.some((file) => file.host === host && file.path === path)
-  const besides = remarks.every(isKept) ? '' : ', and what is listed under "Not understood"'
-  return section('In short', [
-    `from the lab: ${pluralize(managed.length, 'file')}${formatServices(managed)}`,
-    `as found on the hosts, until you delete them in as-found/: ${pluralize(kept.length, 'file')}${formatServices(kept)}`,
-    `left to the hosts, not looked after: ${pluralize(left.length, 'file')}${besides}`,
+  const besides = remarks.every(isKept) ? '' : ', plus the items under "Could not be imported"'
+  return section('Summary', [
+    `generated from the lab: ${pluralize(managed.length, 'file')}${formatServices(managed)}`,
+    `kept unchanged until you delete them from as-found/: ${pluralize(kept.length, 'file')}${formatServices(kept)}`,
+    `not managed: ${pluralize(left.length, 'file')}${besides}`,
     isImportDeployable({ lab: '', files })
-      ? 'the first deployment changes nothing on any host'
-      : 'the first deployment stops for the files that are not the same',
+      ? 'the first deployment will not change any host'
+      : 'the first deployment will stop, because some files differ',
   ])
 }
 

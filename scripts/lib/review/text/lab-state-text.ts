@@ -2,12 +2,12 @@
 import { sanitizeForDisplay } from '../../definition/display-value.ts'
 import type { HostDriftStatus, LabStatus } from '../../deployment/drift.ts'
 
-export const driftKindLabels = { edited: 'edited', mode: 'other mode or owner', missing: 'removed' } as const
+export const driftKindLabels = { edited: 'edited', mode: 'mode or owner changed', missing: 'removed' } as const
 
 /** Lists the hosts that have drift, have an unfinished step or are unreachable, followed by a summary line. */
 export function formatDriftReport({ hosts }: LabStatus): string {
   const lines = Object.entries(hosts).flatMap(([host, state]) => {
-    if (!state.reachable) return [`${host}  not known: ${sanitizeForDisplay(state.why ?? '')}`]
+    if (!state.reachable) return [`${host}  unknown: ${sanitizeForDisplay(state.why ?? '')}`]
     return [
       ...(state.behind === undefined ? [] : [`${host}  ${formatBehind(state)}`]),
       ...state.drift.map(({ path, kind }) => `${host}  ${path}  ${driftKindLabels[kind]}`),
@@ -18,20 +18,20 @@ export function formatDriftReport({ hosts }: LabStatus): string {
 }
 
 function formatBehind({ commit, behind = '' }: HostDriftStatus): string {
-  const has = commit === null ? 'has nothing that was deployed' : `is at ${commit.slice(0, 7)}`
-  return `is behind: it ${has}, and should be at ${behind.slice(0, 7)}. "quorate deploy --apply" brings it there`
+  const has = commit === null ? 'has never been deployed to' : `is at ${commit.slice(0, 7)}`
+  return `is behind: it ${has}, but should be at ${behind.slice(0, 7)}. Run "quorate deploy --apply" to update it`
 }
 
 function driftSummary(states: readonly HostDriftStatus[]): string {
   const drifted = states.reduce((sum, { drift }) => sum + drift.length, 0)
   const unreachable = states.filter(({ reachable }) => !reachable).length
   const unreachableNote =
-    unreachable === 0 ? '' : `, ${unreachable} ${unreachable === 1 ? 'host' : 'hosts'} did not answer`
+    unreachable === 0 ? '' : `, ${unreachable} ${unreachable === 1 ? 'host' : 'hosts'} unreachable`
   const behind = states.filter((state) => state.behind !== undefined).length
   if (drifted === 0 && behind > 0) return `${behind} ${behind === 1 ? 'host is' : 'hosts are'} behind${unreachableNote}`
   if (drifted === 0)
     return `no drift on ${states.length - unreachable} ${states.length - unreachable === 1 ? 'host' : 'hosts'}${unreachableNote}`
-  return `${drifted} ${drifted === 1 ? 'file is' : 'files are'} not as deployed${unreachableNote}`
+  return `${drifted} ${drifted === 1 ? 'file differs' : 'files differ'} from what was deployed${unreachableNote}`
 }
 
 /**
@@ -48,11 +48,11 @@ export function formatLabStatus({ hosts }: LabStatus, now: number): string {
 }
 
 function formatHostStatus(state: HostDriftStatus, now: number): string {
-  if (!state.reachable) return `not known: ${sanitizeForDisplay(state.why ?? '')}`
+  if (!state.reachable) return `unknown: ${sanitizeForDisplay(state.why ?? '')}`
   if (state.behind !== undefined) return formatBehind(state)
   const deployed =
     state.deployedAt === null
-      ? 'nothing was deployed yet'
+      ? 'nothing deployed yet'
       : `${state.commit?.slice(0, 7) ?? 'no commit'}, ${formatAge(now - Date.parse(state.deployedAt))} ago`
   const drift = state.drift.length === 0 ? 'no drift' : `${state.drift.length} drifted`
   const lease =
@@ -61,7 +61,7 @@ function formatHostStatus(state: HostDriftStatus, now: number): string {
       : [`locked by ${state.lease.owner} (${state.lease.run}), ${state.lease.leftSeconds} s left`]
   const ha = ['armed', 'disarming', 'disarmed'].includes(state.ha ?? '') ? [`HA ${state.ha}`] : []
   const other = state.otherRelease
-  const release = other === undefined ? [] : [`runs Debian ${other.runs}, and the lab says ${other.lab}`]
+  const release = other === undefined ? [] : [`runs Debian ${other.runs}, but the lab specifies ${other.lab}`]
   return sanitizeForDisplay([deployed, drift, ...release, ...state.pending, ...lease, ...ha].join(' · '))
 }
 

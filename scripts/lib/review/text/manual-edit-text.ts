@@ -6,20 +6,20 @@ import { escapeInvisibleChars } from '../escape-invisible.ts'
 const maxLines = 80
 
 const headings = {
-  deployed: 'from what was deployed (-) to what is there now (+)',
-  wanted: 'from what is there now (-) to what would be written (+); what was deployed is not kept anywhere any more',
-  foreign: 'from what is there now (-) to what would be written (+); quorate never wrote it',
+  deployed: 'deployed version (-) compared with the file on the host (+)',
+  wanted: 'file on the host (-) compared with the new version (+); the deployed version is no longer available',
+  foreign: 'file on the host (-) compared with the new version (+); quorate has never written this file',
 } as const
 
 /** Starts with a blank line and ends with a newline. */
 export function formatManualEdit({ host, path, kind, from, hunks, why }: ManualEdit): string {
   const name = `${host}:${escapeInvisibleChars(path)}`
-  if (hunks === null || from === null) return `\n${name}: ${escapeInvisibleChars(why ?? 'it differs')}\n`
+  if (hunks === null || from === null) return `\n${name}: ${escapeInvisibleChars(why ?? 'the file differs')}\n`
   const side = kind === 'foreign' ? kind : from
   const lines = (side === 'deployed' ? hunks : reverseHunks(hunks)).replace(/\n$/, '').split('\n')
   const more = lines.length - maxLines
   const shown = lines.slice(0, maxLines).map((line) => `  ${escapeInvisibleChars(line)}\n`)
-  const rest = more > 0 ? [`  … and ${more} lines more\n`] : []
+  const rest = more > 0 ? [`  … and ${more} more lines\n`] : []
   return [`\n${name}: ${headings[side]}\n`, ...shown, ...rest].join('')
 }
 

@@ -9,13 +9,14 @@ export function formatPackageOutcomes(outcomes: readonly PackagesOutcome[]): str
   return `\npackages:\n${outcomes.map((entry) => `  ${entry.host.padEnd(width)}  ${describeHostPackages(entry)}\n`).join('')}`
 }
 
-/** For example "lacks tinc: --apply installs it before the first step". */
+/** For example "missing tinc; --apply installs it before the first step". */
 export function describeHostPackages({ state, packages, off = [] }: PackagesOutcome): string {
   const names = packages.map(escapeInvisibleChars).join(', ')
   if (state === 'lacking')
-    return `lacks ${names}: --apply installs ${packages.length === 1 ? 'it' : 'them'} before the first step`
+    return `missing ${names}; --apply installs ${packages.length === 1 ? 'it' : 'them'} before the first step`
   const units = off.map(escapeInvisibleChars).join(', ')
   const are = off.length === 1 ? 'is' : 'are'
-  const rest = off.length === 0 ? '' : `; ${units} ${are} stopped and disabled, for no file of the lab is there`
-  return `${names === '' ? 'an earlier installation was finished' : `${names} installed`}${rest}`
+  const rest =
+    off.length === 0 ? '' : `; ${units} ${are} stopped and disabled, because the lab's configuration is not on the host`
+  return `${names === '' ? 'an interrupted installation was completed' : `${names} installed`}${rest}`
 }

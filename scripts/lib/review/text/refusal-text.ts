@@ -20,12 +20,7 @@ function formatRefusalGroup(refusals: readonly PlanRefusal[]): string {
   const [first, ...others] = refusals
   if (first === undefined) return ''
   const hosts = [...new Set(others.map((refusal) => refusal.host))].filter((host) => host !== first.host)
-  const also = hosts.length > 0 ? [`  the same on ${formatHostList(hosts)}, in any order`] : []
+  const also = hosts.length > 0 ? [`  the same applies to ${formatHostList(hosts)}, in any order`] : []
   const [firstRemedy, ...otherRemedies] = first.waysOut.map((text) => sanitizeForDisplay(text))
-  return `${[
-    `not safe: ${sanitizeForDisplay(first.why)}`,
-    ...also,
-    `  ways out: ${firstRemedy ?? 'none is known'}`,
-    ...otherRemedies.map((text) => `        or: ${text}`),
-  ].join('\n')}\n`
+  return `${[`not safe: ${sanitizeForDisplay(first.why)}`, ...also, `  fix: ${firstRemedy ?? 'none is known'}`, ...otherRemedies.map((text) => `   or: ${text}`)].join('\n')}\n`
 }

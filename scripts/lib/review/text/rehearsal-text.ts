@@ -11,16 +11,16 @@ export function formatRehearsalReport(report: RehearsalReport, columns: number):
     `${formatRehearsalVerdict(report)}\n`,
     steps.length === 0 ? '' : `\n${stepTable(report, columns)}`,
     list(
-      'what users noticed',
+      'impact on users',
       offers.map(
         ({ title, asked, lost, longestSeconds }) =>
-          `${title}: ${lost} of ${asked} lost${longestSeconds === 0 ? '' : `, longest outage ${formatOutageSeconds(longestSeconds)} s`}`,
+          `${title}: ${lost} of ${asked} requests lost${longestSeconds === 0 ? '' : `, longest outage ${formatOutageSeconds(longestSeconds)} s`}`,
       ),
     ),
     ...faults.map((fault) => list(formatInjectedFaultTitle(fault), describeFaultImpact(fault))),
     list('problems', violations),
     list('ran on', describeNodeImage(report)),
-    list('simulated by a stand-in', standIns),
+    list('simulated', standIns),
     list('not rehearsed', notRehearsed),
   ].join('')
 }
@@ -38,8 +38,8 @@ export function formatRehearsalVerdict({
   const votes = quorums.map(({ id, fewest, all }) => `${id} votes never below ${fewest} of ${all}`)
   const lost = offers
     .filter((offer) => offer.lost > 0)
-    .map((offer) => `${offer.title} away for ${formatOutageSeconds(offer.longestSeconds)} s`)
-  const cost = [...votes, ...(lost.length === 0 ? ['users noticed nothing'] : lost)]
+    .map((offer) => `${offer.title} down for ${formatOutageSeconds(offer.longestSeconds)} s`)
+  const cost = [...votes, ...(lost.length === 0 ? ['no impact on users'] : lost)]
   const where = `${machines.nodes} nodes and ${machines.guests} ${machines.guests === 1 ? 'guest' : 'guests'} in ${formatMinutesAndSeconds(seconds.total)}`
   return well
     ? `rehearsed on ${where}: ${cost.join(' · ')}`
@@ -72,15 +72,16 @@ export function describeFaultImpact({
   return [
     ...(rollout === null ? [] : [`the rollout ${rollout}`]),
     ...away.map(
-      ({ id, seconds, open }) => `${id} away for ${formatOutageSeconds(seconds)} s${open ? ', and not back' : ''}`,
+      ({ id, seconds, open }) =>
+        `${id} down for ${formatOutageSeconds(seconds)} s${open ? ', and did not recover' : ''}`,
     ),
     ...fewest.map(({ group, fewest: number }) => {
       const expected = predicted.find((entry) => entry.group === group)
-      return `${group}: ${number} at the lowest${expected === undefined ? '' : `, predicted ${expected.left}`}`
+      return `${group}: lowest count ${number}${expected === undefined ? '' : `, predicted ${expected.left}`}`
     }),
     wholeAfterSeconds === null
-      ? 'not complete again'
-      : `complete again ${formatOutageSeconds(wholeAfterSeconds)} s after the repair`,
+      ? 'did not fully recover'
+      : `fully recovered ${formatOutageSeconds(wholeAfterSeconds)} s after the repair`,
   ]
 }
 
@@ -91,5 +92,5 @@ function formatMinutesAndSeconds(seconds: number): string {
 /** Empty without a node image, because the list of simulated components then names the test doubles. */
 export function describeNodeImage({ nodeImage }: RehearsalReport): readonly string[] {
   if (nodeImage === undefined) return []
-  return [`the real Proxmox VE${nodeImage.version === null ? '' : ` ${nodeImage.version}`}, from ${nodeImage.path}`]
+  return [`real Proxmox VE${nodeImage.version === null ? '' : ` ${nodeImage.version}`}, from ${nodeImage.path}`]
 }

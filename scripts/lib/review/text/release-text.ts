@@ -5,8 +5,8 @@ import type { HostRelease, ReleaseOutcome } from '../../deployment/release.ts'
 const outcomeLabels: Readonly<Record<HostRelease['outcome'], string>> = {
   held: 'would be released',
   released: 'released',
-  nothing: 'has no files of quorate',
-  unknown: 'stopped answering: run again',
+  nothing: 'has no quorate files',
+  unknown: 'became unreachable; run the command again',
 }
 
 /** Shows each host with the files that remain on it, then the next steps. `nodes` names the hosts that are nodes. */
@@ -14,24 +14,24 @@ export function formatReleasedHosts({ hosts }: Pick<ReleaseOutcome, 'hosts'>, no
   const all = Object.entries(hosts)
   const lines = all.flatMap(([host, { outcome, files, kept }]) => [
     `${host}  ${outcomeLabels[outcome]}${outcome === 'nothing' ? '' : `: ${describeRemainingFiles(files.length)}`}`,
-    ...kept.map(({ path, was }) => `  kept: ${path} (${was === null ? 'a key that was made there' : `was ${was}`})`),
+    ...kept.map(({ path, was }) => `  kept: ${path} (${was === null ? 'a key generated on the host' : `was ${was}`})`),
   ])
   const isDryRun = all.some(([, { outcome }]) => outcome === 'held')
   const released = all.filter(([, { outcome }]) => outcome === 'released').map(([host]) => host)
   const rest = [
-    ...(isDryRun ? ['nothing was changed; --apply does it'] : []),
+    ...(isDryRun ? ['nothing was changed; add --apply to release'] : []),
     ...(released.length === 0 ? [] : [nextStepHint(released, nodes)]),
   ]
   return `${[...lines, ...rest].map(sanitizeForDisplay).join('\n')}\n`
 }
 
 function describeRemainingFiles(files: number): string {
-  return `${files === 1 ? '1 deployed file stays as it is' : `${files} deployed files stay as they are`}, and nothing is restarted`
+  return `${files === 1 ? '1 deployed file remains' : `${files} deployed files remain`} in place, and nothing is restarted`
 }
 
 /** A host that is still in the lab would be managed again by the next deployment. */
 function nextStepHint(hosts: readonly string[], nodes: readonly string[]): string {
   const releasedNodes = hosts.filter((host) => nodes.includes(host))
-  const without = releasedNodes.length === 0 ? '' : `, and deploy that with --without ${releasedNodes.join(' ')}`
-  return `the next deployment manages ${hosts.join(', ')} again; to prevent that, remove ${hosts.length === 1 ? 'it' : 'them'} from the lab${without}`
+  const without = releasedNodes.length === 0 ? '' : `, and deploy that change with --without ${releasedNodes.join(' ')}`
+  return `the next deployment will manage ${hosts.join(', ')} again; to prevent that, remove ${hosts.length === 1 ? 'it' : 'them'} from the lab${without}`
 }

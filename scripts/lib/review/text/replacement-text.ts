@@ -40,49 +40,35 @@ export function formatNodeReplacement(document: ReturnType<typeof nodeReplacemen
   const others = living.join(', ')
   const steps = {
     taken: [
-      `${others} still count on the old ${node}: it is taken out of their cluster`,
-      `the new ${node} joins them, and gets its services, by a deployment of the lab`,
+      `the old ${node} will be removed from the cluster, because it is still listed as a member on ${others}`,
+      `a deployment will then join the new ${node} to the cluster and configure its services`,
     ],
-    free: [`the new ${node} joins ${others}, and gets its services, by a deployment of the lab`],
-    joined: [`the new ${node} is in the cluster; a deployment of the lab brings what it lacks`],
+    free: [`a deployment will join the new ${node} to ${others} and configure its services`],
+    joined: [`the new ${node} is already in the cluster; a deployment will apply what is missing`],
   }[place]
   const plan =
-    deployment === null ? [...steps, ...(without.length === 0 ? [] : [`it does without ${without.join(', ')}`])] : []
+    deployment === null
+      ? [...steps, ...(without.length === 0 ? [] : [`the deployment will skip ${without.join(', ')}`])]
+      : []
   const guestLines = guests.map(
     ({ id, kind, name, definition, next }) =>
       `  ${kind} ${id}${name === '' ? '' : ` ${name}`}: ${next} (${definition})`,
   )
-  return `${[
-    ...plan,
-    ...(guests.length === 0 ? [`the old ${node} had no guests that are missing`] : [`guests of the old ${node}:`]),
-    ...guestLines,
-    ...(silent.length === 0 ? [] : [`there may be more backups: ${silent.join('; ')}`]),
-    ...(deployment === null
-      ? [
-          `nothing was changed: --apply does it${place === 'taken' ? ', with --off-for-good: the old server must never start again with its old disks' : ''}`,
-        ]
-      : []),
-    ...(deployment === null || deployment === 0
-      ? []
-      : [
-          `${node} is not up to date yet: do what is said above, then run quorate replace ${node} again: it goes on from there`,
-        ]),
-  ]
-    .map(sanitizeForDisplay)
-    .join('\n')}\n`
+  return `${[...plan, ...(guests.length === 0 ? [`no guests of the old ${node} are missing`] : [`guests of the old ${node}:`]), ...guestLines, ...(silent.length === 0 ? [] : [`there may be more backups: ${silent.join('; ')}`]), ...(deployment === null ? [`nothing was changed; to proceed, add --apply${place === 'taken' ? ' and --off-for-good, which confirms that the old server will never boot from its old disks again' : ''}`] : []), ...(deployment === null || deployment === 0 ? [] : [`${node} is not up to date yet; follow the instructions above, then run "quorate replace ${node}" again to resume`])].map(sanitizeForDisplay).join('\n')}\n`
 }
 
 /** Tells the user how to recover a guest. The values that come from hosts are restricted to safe characters. */
 function recoveryInstructions({ id, kind, fate, backup, to }: GuestRescue, node: string): string {
   const program = kind === 'lxc' ? 'pct' : 'qm'
-  if (fate.kind === 'whole') return `its disks are not on the old server; on ${node}: ${program} start ${id}`
-  if (fate.kind === 'copied') return `${fate.node} has a copy of its disks; on ${fate.node}: ${program} start ${id}`
+  if (fate.kind === 'whole') return `its disks are not on the old server; on ${node}, run: ${program} start ${id}`
+  if (fate.kind === 'copied')
+    return `${fate.node} has a replica of its disks; on ${fate.node}, run: ${program} start ${id}`
   if (fate.kind === 'managed') {
     const type = kind === 'lxc' ? 'ct' : 'vm'
-    return `HA starts it where it can; where its disks are lost, on ${node}: ha-manager set ${type}:${id} --state disabled; mv /etc/pve/${to} /root/; restore its backup; ha-manager set ${type}:${id} --state started`
+    return `HA starts it if possible; if its disks are lost, run on ${node}: ha-manager set ${type}:${id} --state disabled; mv /etc/pve/${to} /root/; restore its backup; ha-manager set ${type}:${id} --state started`
   }
-  if (backup === null) return 'its disks are lost, and no backup of it was found'
+  if (backup === null) return 'its disks are lost, and no backup was found'
   const storage = fate.storage === null ? '' : ` --storage ${fate.storage}`
   const restore = kind === 'lxc' ? `pct restore ${id} ${backup.volume}${storage}` : `qmrestore ${backup.volume} ${id}`
-  return `restore it, on ${backup.on ?? node}: ${restore}`
+  return `to restore it, run on ${backup.on ?? node}: ${restore}`
 }

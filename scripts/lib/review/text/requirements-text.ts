@@ -30,14 +30,12 @@ export function buildRequirementReports(
 export function formatRequirementsStatus(reports: readonly RequirementReport[]): string {
   if (reports.length === 0) return ''
   const unmetOptional = reports.filter(({ priority, kept }) => priority === 'could' && !kept)
-  const lines = unmetOptional.map(
-    ({ text, found }) => `  could be, and is not: ${text.replace(/\.$/, '')} (${found})\n`,
-  )
+  const lines = unmetOptional.map(({ text, found }) => `  optional, not met: ${text.replace(/\.$/, '')} (${found})\n`)
   return `requirements: ${formatMustsMet(reports)}\n${lines.join('')}`
 }
 
-/** For example "6 of 6 musts are met". */
+/** For example "6 of 6 mandatory met". */
 export function formatMustsMet(reports: readonly RequirementReport[]): string {
   const musts = reports.filter(({ priority }) => priority === 'must')
-  return `${musts.filter(({ kept }) => kept).length} of ${musts.length} musts are met`
+  return `${musts.filter(({ kept }) => kept).length} of ${musts.length} mandatory met`
 }

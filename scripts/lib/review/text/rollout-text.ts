@@ -37,7 +37,7 @@ function formatSteps(rollout: Rollout, options: RolloutTextOptions): string {
   const steps = rollout.waves.flat()
   const others = `${formatNewGuests(rollout)}${formatManualSteps(rollout)}`
   const lead = (options.effects ?? []).length === 0 ? 'nothing to roll out: ' : ''
-  if (steps.length === 0) return others === '' ? `${lead}no file changes on any host\n` : others
+  if (steps.length === 0) return others === '' ? `${lead}no files change on any host\n` : others
   const { heads, rows } = buildStepTable(rollout, options.lines)
   return [
     formatHeader(rollout, options),
@@ -62,18 +62,18 @@ function formatPackages({ packages = [] }: Rollout): string {
   return [...sets]
     .map(
       ([names, hosts]) =>
-        `installed first, where not there: ${names} on ${formatHostList(hosts.map(({ host }) => host))}\n`,
+        `packages to install first, if missing: ${names} on ${formatHostList(hosts.map(({ host }) => host))}\n`,
     )
     .join('')
 }
 
 function formatNewGuests({ makes: all = [], waves }: Rollout): string {
-  const when = waves.length === 0 ? 'is made' : 'is made before its first step'
+  const when = waves.length === 0 ? 'will be created' : 'will be created before its first step'
   const lines = all
     .slice(0, maxGuests)
     .map(({ host, what }) => `${sanitizeForDisplay(host)} ${when}: ${sanitizeForDisplay(what)}\n`)
   const more = all.length - lines.length
-  return `${lines.join('')}${more > 0 ? `… and ${pluralize(more, 'guest')} more: --json has all\n` : ''}`
+  return `${lines.join('')}${more > 0 ? `… and ${pluralize(more, 'more guest')} (see --json)\n` : ''}`
 }
 
 /** Lists what the operator has to do after the rollout. */
@@ -81,7 +81,7 @@ export function formatManualSteps({ byHand: all = [] }: Rollout): string {
   return all
     .map(
       ({ service, why, manual }) =>
-        `then by hand, for ${service}: ${sanitizeForDisplay(why)}\n  ${sanitizeForDisplay(manual)}\n`,
+        `manual step afterwards, for ${service}: ${sanitizeForDisplay(why)}\n  ${sanitizeForDisplay(manual)}\n`,
     )
     .join('')
 }
@@ -116,9 +116,9 @@ export function buildStepTable(
     'step',
     'host',
     'changes',
-    'then',
+    'actions',
     'interrupts',
-    'takes',
+    'time',
     ...[...quorums].map(
       ([id, { total, needs }]) =>
         `${id}, of ${total} (needs ${[...new Set([Math.min(...needs), Math.max(...needs)])].join(' to ')})`,
@@ -182,7 +182,7 @@ function formatSafety(steps: readonly Step[]): string {
       : broken.map(formatAcceptedOutage)
   const allReasons = [...new Set(steps.flatMap((step) => step.because))]
   const more =
-    allReasons.length > maxReasons ? [`… and ${allReasons.length - maxReasons} more reasons: --json has all`] : []
+    allReasons.length > maxReasons ? [`… and ${allReasons.length - maxReasons} more reasons (see --json)`] : []
   const reasons = allReasons.slice(0, maxReasons).map((reason) => `${reason}.`)
   return [...lines, ...reasons, ...more, ...describeSshAccessChanges(steps), ...describeIrreversibleSteps(steps)].join(
     '\n',
@@ -196,10 +196,12 @@ function formatZeroMarginWarning(margins: readonly (GroupMargin & { readonly id:
   const pools = zeroMargin.filter((margin) => margin.kind === 'pool' && !isRollingPool(margin))
   const names = [...new Set(pools.map((margin) => margin.group))].toSorted()
   return [
-    ...(quorum.length > 0 ? [` During ${formatStepPhrase(quorum)} one more failure would cost the quorum.`] : []),
+    ...(quorum.length > 0
+      ? [` During ${formatStepPhrase(quorum)}, the cluster loses quorum if one more vote is lost.`]
+      : []),
     ...(pools.length > 0
       ? [
-          `\nDuring ${formatStepPhrase(pools.map((margin) => margin.id))} one more failure would leave too few in ${names.join(', ')}.`,
+          `\nDuring ${formatStepPhrase(pools.map((margin) => margin.id))}, one more failure would take ${names.join(', ')} below the minimum.`,
         ]
       : []),
   ].join('')
@@ -211,7 +213,7 @@ function isRollingPool({ before, needs }: GroupMargin): boolean {
 }
 
 function formatAcceptedOutage({ id, group, before, during, needs }: GroupMargin & { readonly id: number }): string {
-  return `NOT safe, and accepted: step ${id} takes ${group} from ${before} to ${during} (needs ${needs}).`
+  return `NOT safe (outage accepted): step ${id} reduces ${group} from ${before} to ${during} (needs ${needs}).`
 }
 
 const maxIrreversibleLines = 12
@@ -224,7 +226,7 @@ function describeIrreversibleSteps(steps: readonly Step[]): readonly string[] {
   )
   const more = lines.length - maxIrreversibleLines
   return more > 0
-    ? [...lines.slice(0, maxIrreversibleLines), `… and ${more} more that cannot be undone: --json has all`]
+    ? [...lines.slice(0, maxIrreversibleLines), `… and ${more} more that cannot be undone (see --json)`]
     : lines
 }
 
@@ -236,7 +238,6 @@ function formatChangeEffects(effects: readonly LabEffect[], rollout: Rollout): s
   const lines = effects
     .slice(0, maxEffectLines)
     .map((effect) => `  ${effect.severity === 'info' ? '-' : '!'} ${sanitizeForDisplay(describeEffect(effect))}`)
-  const more =
-    effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more: --json has all`] : []
+  const more = effects.length > maxEffectLines ? [`  … and ${effects.length - maxEffectLines} more (see --json)`] : []
   return [formatEffectsHeadline(effects, rollout), ...lines, ...more, '', ''].join('\n')
 }

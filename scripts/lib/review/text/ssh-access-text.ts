@@ -9,7 +9,7 @@ import { groupByKey } from '../../rollout/group-by-key.ts'
 import type { Step } from '../../rollout/rollout.ts'
 import { formatStepPhrase } from '../step-numbers.ts'
 
-const headline = 'these steps change how quorate connects; each is confirmed only through a new connection:'
+const headline = "these steps affect quorate's SSH access, so each is confirmed over a new connection:"
 
 const maxLines = 12
 /** If more hosts keep their endpoints unchanged, they are summarized in one line. */
@@ -25,13 +25,13 @@ export function describeSshAccessChanges(steps: readonly Step[]): readonly strin
     id,
     text:
       isMany && unchangedHosts.has(way.host)
-        ? `${unchangedHosts.size} hosts, where they are reached now`
+        ? `${unchangedHosts.size} hosts, at their current addresses`
         : describeAccess(way),
   }))
   const lines = [...groupByKey(entries, ({ text }) => text)].map(
     ([text, group]) => `  ${formatStepPhrase(group.map(({ id }) => id))}: ${text}`,
   )
-  const more = lines.length > maxLines ? [`  … and ${lines.length - maxLines} more: --json has all`] : []
+  const more = lines.length > maxLines ? [`  … and ${lines.length - maxLines} more (see --json)`] : []
   return lines.length === 0 ? [] : [headline, ...lines.slice(0, maxLines), ...more]
 }
 
@@ -40,7 +40,7 @@ function describeAccess({ host, keeps, opens, closes, carriers }: SshAccessChang
   const swaps = keeps.length === 0
   const clauses = [
     `${host} at ${formatEndpoints(swaps ? closes : keeps)}${over.length > 0 ? ` over ${over.join(', ')}` : ''}`,
-    ...(opens.length > 0 ? [`from then on ${swaps ? 'only' : 'also'} at ${formatEndpoints(opens)}`] : []),
+    ...(opens.length > 0 ? [`afterwards ${swaps ? 'only' : 'also'} at ${formatEndpoints(opens)}`] : []),
     ...(closes.length > 0 && !swaps ? [`no longer at ${formatEndpoints(closes)}`] : []),
   ]
   return sanitizeForDisplay(clauses.join('; '))

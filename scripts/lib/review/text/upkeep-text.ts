@@ -26,13 +26,14 @@ export function formatUpkeepOutcome({ hosts, failure }: UpkeepOutcome): string {
   const end =
     due.length === 0 || failure !== null
       ? []
-      : [`--apply updates ${pluralize(due.length, 'host')} in this order, in ${totalTime}`]
+      : [`add --apply to update ${pluralize(due.length, 'host')} in this order, which takes ${totalTime}`]
   return [...lines, ...end, ''].map(sanitizeForDisplay).join('\n')
 }
 
 export function summarizeHostUpdate({ state, packages, seconds, held = [] }: HostUpdatePlan): string {
   const security = packages.filter((update) => update.security).length
-  const count = packages.length === 0 ? [] : [`${pluralize(packages.length, 'package')}, ${security} for security`]
+  const count =
+    packages.length === 0 ? [] : [`${pluralize(packages.length, 'package')}, ${pluralize(security, 'security update')}`]
   const except =
     held.length === 0 || !['up-to-date', 'updated'].includes(state)
       ? ''
@@ -49,7 +50,7 @@ export function formatPackageUpdates({ packages, removed, held = [] }: HostUpdat
     `${name} ${from ?? 'new'} → ${to}${security ? ' (security)' : ''}`
   return [
     ...packages.map(describe),
-    ...removed.map((name) => `${name} is removed`),
+    ...removed.map((name) => `removes ${name}`),
     ...held.map(
       (update) => `${describe(update)} is ${update.reason === 'held' ? 'held by apt-mark' : 'kept back by apt'}`,
     ),
@@ -69,9 +70,11 @@ export function formatHostUpdateNotes({
     needs === 0 ? group : `${group} ${before} → ${during}, needs ${needs}`,
   )
   return [
-    ...(restart.length === 0 ? [] : [`needs a restart: ${restart.join('; ')}`]),
+    ...(restart.length === 0 ? [] : [`needs a reboot: ${restart.join('; ')}`]),
     ...(interruptions.length === 0 ? [] : [`interrupts ${interruptions.join(' · ')}`]),
-    ...(failedKernel === undefined ? [] : [`the kernel ${failedKernel} did not boot: --retry-kernel tries it again`]),
+    ...(failedKernel === undefined
+      ? []
+      : [`kernel ${failedKernel} failed to boot; use --retry-kernel to try it again`]),
     ...keptConfigs.map((path) => `dpkg kept ${path.replace(/\.\w+-dist$/, '')}; the package's new version is ${path}`),
     ...notes,
   ]
