@@ -56,8 +56,8 @@ function refuseReorder(
     return `{ network: ${network}, number: ${number}${priority === null ? '' : `, priority: ${priority}`} }`
   })
   return {
-    why: `the links ${swapped.map((number) => describeLink(number, old)).join(' and ')} change places, and a running corosync keeps each where it is`,
-    manual: `Keep the number of each link; the order of the list does not matter then: links: [${links.join(', ')}].`,
+    why: `${swapped.map((number) => describeLink(number, old)).join(' and ')} would swap numbers, and corosync cannot renumber links while it is running`,
+    manual: `Give each link its current number, so that the order of the list does not matter: links: [${links.join(', ')}].`,
   }
 }
 
@@ -71,7 +71,7 @@ function refuseWithoutStableLink(
   const numbers = [...moved, ...gone].toSorted((a, b) => a - b)
   const description = numbers.map((number) => describeLink(number, old)).join(' and ')
   return {
-    why: `${description} ${numbers.length === 1 ? 'is the only link, and it changes' : 'change, and no link stays as it is'}: nothing would carry the cluster meanwhile`,
+    why: `${description} ${numbers.length === 1 ? 'is the only link' : 'are the only links'}, so the nodes would lose contact while ${numbers.length === 1 ? 'it changes' : 'they change'}`,
     // Changing one link at a time would temporarily put two links in the same network.
     manual:
       numbers.length === 1 || old.links.indexOf(linkNetwork(0, next)) > 0
@@ -86,13 +86,13 @@ function refuseMultipleChanges({ moved, gone, added }: LinkChanges): CorosyncCha
   const many = (removedOrMoved.length > 1 ? removedOrMoved : newLinks).toSorted((a, b) => a - b)
   const verb = removedOrMoved.length > 1 ? 'change' : 'are added'
   return {
-    why: `links ${many.join(' and ')} ${verb} in one version of services/corosync.yaml`,
+    why: `links ${many.join(' and ')} ${verb} at the same time in services/corosync.yaml`,
     manual: oneLinkAtATimeAdvice(many),
   }
 }
 
 function oneLinkAtATimeAdvice([first, ...others]: readonly number[]): string {
-  return `One link per version: change link ${first} first, run quorate deploy, then link ${others.join(', then link ')}.`
+  return `Change one link per deployment: change link ${first} and run quorate deploy, then do the same for link ${others.join(', then for link ')}.`
 }
 
 function refuseAddressChange(
@@ -104,14 +104,14 @@ function refuseAddressChange(
   if (number === undefined || next === undefined) return null
   const [first] = linkAddressChanges(number, old, next)
   const file = first === undefined ? '' : ` (nodes/${first.name}.yaml, addresses.${linkNetwork(number, next)})`
-  const why = `link ${number} gets another address on ${linkAddressChanges(number, old, next)
+  const why = `the address of link ${number} changes on ${linkAddressChanges(number, old, next)
     .map(({ name, from, to }) => `${name}: ${from} → ${to}`)
-    .join(', ')}${file}; corosync keeps the address of a link for as long as the link has its number`
+    .join(', ')}${file}; corosync cannot change the address of an existing link while it is running`
   if (number === 0) return planLinkZeroMove(why, old, after)
-  const more = gone.length + added.length > 0 ? ' Leave the other links as they are.' : ''
+  const more = gone.length + added.length > 0 ? ' Do not change the other links at the same time.' : ''
   return {
     why,
-    manual: `In services/corosync.yaml give the link another number in the same change: links: [ …, { network: ${linkNetwork(number, next)}, number: ${freeLinkNumber(old) ?? 'a free one'} } ], and let each node keep its old address behind the new one until that is deployed: ${linkNetwork(number, next)}: [NEW, OLD]. Then run quorate deploy.${more}`,
+    manual: `In the same change, give the link a new number in services/corosync.yaml: links: [ …, { network: ${linkNetwork(number, next)}, number: ${freeLinkNumber(old) ?? 'an unused number'} } ]. Until that is deployed, list each node's old address after its new one: ${linkNetwork(number, next)}: [NEW, OLD]. Then run quorate deploy.${more}`,
   }
 }
 
@@ -136,8 +136,8 @@ function refuseEarlyAddressRemoval(
     if (first === undefined) continue
     const names = affectedNodes.map(({ name, address }) => `${name} (${address})`).join(', ')
     return {
-      why: `link ${number} is taken away while ${names} gives up its address in "${network}" in the same change (nodes/${first.name}.yaml, addresses.${network})`,
-      manual: `Keep the old address behind the new one for this change, ${network}: [NEW, ${first.address}], run quorate deploy, and take it out afterwards.`,
+      why: `the same change removes both link ${number} and the address in "${network}" that it uses on ${names} (nodes/${first.name}.yaml, addresses.${network})`,
+      manual: `For this change, list the old address after the new one: ${network}: [NEW, ${first.address}]. Run quorate deploy, and remove the old address afterwards.`,
     }
   }
   return null

@@ -15,12 +15,12 @@ import type { CorosyncSettings } from './settings.ts'
  */
 export function temporaryLinkProcedure(old: CorosyncSettings, next: CorosyncSettings): string {
   const [from, to] = [linkNetwork(0, old), linkNetwork(0, next)]
-  const remainingSteps = 'quorate does the rest and prints the commands that you have to run'
+  const remainingSteps = 'quorate applies what it can and prints the commands that you have to run'
   if (from === to) {
-    return `Add a second link first: in services/corosync.yaml name one more network in which every node has an address, links: [${from}, NETWORK], and run quorate deploy. Then deploy this change with that link, and with each node’s old address behind its new one, ${from}: [NEW, OLD]: ${remainingSteps}. When they are done, the old addresses and the second link can go.`
+    return `First add a second link in services/corosync.yaml, on a network in which every node has an address: links: [${from}, NETWORK]. Run quorate deploy. Then deploy this change, keeping the second link and listing each node’s old address after its new one: ${from}: [NEW, OLD]. ${remainingSteps}. After running them, you can remove the old addresses and the second link.`
   }
   const third = `{ network: THIRD, number: ${freeLinkNumber(old) ?? 7} }`
-  return `Go by a third network in which every node has an address, in three commits, each with its quorate deploy: links: [${from}, ${third}], then links: [${to}, ${third}], for which ${remainingSteps}, and then this one. Where there is no third network, the cluster has to stop for a moment. ${fullRestartProcedure(old.platform === 'proxmox')}`
+  return `Use a temporary link on a third network in which every node has an address. This takes three commits, each followed by quorate deploy: first links: [${from}, ${third}], then links: [${to}, ${third}] (${remainingSteps}), and finally this change. Without a third network, you have to stop the cluster briefly. ${fullRestartProcedure(old.platform === 'proxmox')}`
 }
 
 /**
@@ -43,19 +43,19 @@ export function planLinkZeroMove(
   if (first !== undefined) {
     const names = affectedNodes.map(({ name }) => name).join(', ')
     const both = `${network}: [${first.to}, ${first.from}] in nodes/${first.name}.yaml`
-    const manual = `Keep the old address of ${names} behind the new one until corosync no longer uses it, ${both}, and its subnet in networks.yaml. Then run quorate deploy.`
+    const manual = `List the old address of ${names} after the new one (${both}), and keep the old subnet in networks.yaml, until corosync no longer uses that address. Then run quorate deploy.`
     return { why, manual }
   }
   const isProxmox = old.platform === 'proxmox'
   const where = isProxmox ? 'on one node, in /etc/pve' : 'on every node, in /etc/corosync'
-  const restart = `on one node after the other: systemctl restart corosync, and wait until corosync-quorumtool -s names all ${old.cluster.nodes.length} nodes again`
+  const restart = `on one node at a time: run systemctl restart corosync, and wait until corosync-quorumtool -s lists all ${old.cluster.nodes.length} nodes again`
   const [disarmHa, armHa] = isProxmox
-    ? [`${disarmHaInstruction} `, ' Arm HA again (ha-manager crm-command arm-ha).']
+    ? [`${disarmHaInstruction} `, ' Re-arm HA (ha-manager crm-command arm-ha).']
     : ['', '']
   const addresses = Object.fromEntries(moved.map(({ from, to }) => [from, to]))
   return {
     why,
-    manual: `${disarmHa}With all nodes up, ${where}: ${rewriteAddressesCommand(addresses)}; then ${restart}.${armHa} Then run quorate deploy: it sees that corosync has them, and goes on.`,
+    manual: `${disarmHa}With all nodes up, run this ${where}: ${rewriteAddressesCommand(addresses)}; then ${restart}.${armHa} Then run quorate deploy, which detects the new addresses and continues.`,
     byHand: 'goes-on',
   }
 }

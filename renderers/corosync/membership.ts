@@ -15,12 +15,15 @@ export function checkMembershipChange(
   const why = describeMembershipChange(old, next)
   if (why === null) return null
   if (!isDeepStrictEqual(old.numbers, next.numbers)) {
-    const manual = 'Change the links in a commit of their own, run quorate deploy, and then the nodes.'
-    return { why: `${why} while links come or go`, manual }
+    const manual = 'Change the links in a separate commit and run quorate deploy, then change the nodes.'
+    return { why: `${why} while links are added or removed`, manual }
   }
   if (!isProxmox || nodeNameDifference(old, next).length === 0 || nodeNameDifference(next, old).length === 0)
     return null
-  return { why, manual: 'Let nodes leave first, run quorate deploy, and bring the new ones in a commit of their own.' }
+  return {
+    why,
+    manual: 'Remove the old nodes first and run quorate deploy, then add the new nodes in a separate commit.',
+  }
 }
 
 /** Returns a phrase such as "pve4 joins the cluster", or null if the nodes are unchanged. */

@@ -23,8 +23,8 @@ export function pingIntervalAdvice(lab: Lab): readonly Finding[] {
   // With such a short token timeout, the default pings are frequent enough.
   if (link === undefined || tokenTimeoutMs(service, corosyncNodes(lab, service).length) <= 8 * fastPingIntervalMs)
     return []
-  const message = `one ping that is lost in the VPN "${link.network}" takes corosync's link down for seconds`
-  const help = `add  pingInterval: ${fastPingIntervalMs}  to this file; corosync takes it without a restart`
+  const message = `a single lost ping in the VPN "${link.network}" takes the corosync link down for several seconds`
+  const help = `add  pingInterval: ${fastPingIntervalMs}  to this file; corosync applies it without a restart`
   return [warningFinding('rare-pings', serviceLabPath('corosync', 'links'), message, help)]
 }
 
@@ -37,11 +37,13 @@ export function knetPingProblems(lab: Lab, service: CorosyncService): readonly F
   const at = serviceLabPath('corosync', pingTimeout === undefined ? 'pingInterval' : 'pingTimeout')
   // A ping is delayed until the next tick of knet's timer.
   if (timeout <= Math.ceil(interval / fastPingIntervalMs) * fastPingIntervalMs) {
-    const message = `a ping goes every ${interval} ms, and a link counts as down after ${timeout} ms without an answer: it would not stay up`
-    const help = 'leave pingInterval and pingTimeout out, or set both, the timeout to three intervals or more'
+    const message = `the link would not stay up, because corosync pings every ${interval} ms and marks a link as down after ${timeout} ms without a reply`
+    const help = 'remove pingInterval and pingTimeout, or set both, with a timeout of at least three intervals'
     return [errorFinding('pings-too-rare', at, message, help)]
   }
   if (timeout < token || service.links.length < 2) return []
-  const message = `a broken link is noticed after ${timeout} ms, and a node is given up after ${token} ms: the next link takes over too late`
-  return [warningFinding('ping-timeout-too-long', at, message, 'leave pingTimeout out: then it is half the token')]
+  const message = `failover to the next link would be too late, because corosync detects a broken link after ${timeout} ms but drops a node after ${token} ms`
+  return [
+    warningFinding('ping-timeout-too-long', at, message, 'remove pingTimeout; the default is half the token timeout'),
+  ]
 }

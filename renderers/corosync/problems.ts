@@ -46,8 +46,8 @@ function linkProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
       errorFinding(
         'link-twice',
         at,
-        `"${network}" is link ${all.indexOf(network)} already`,
-        'two links in one network fail together; name another',
+        `"${network}" is already used by link ${all.indexOf(network)}`,
+        'choose another network, because two links in the same network fail together',
       ),
     ]
   }
@@ -72,19 +72,14 @@ function linkNumberProblems(service: CorosyncService): readonly Finding[] {
   const duplicates = all.flatMap((number, index) => {
     if (all.indexOf(number) === index) return []
     const at = serviceLabPath('corosync', 'links', index)
-    const message = `number ${number} is the one of link "${corosyncLinks(service)[all.indexOf(number)]?.network}" already`
-    return [errorFinding('link-number-taken', at, message, 'give it a number that no other link has, 0–7')]
+    const message = `link number ${number} is already used by "${corosyncLinks(service)[all.indexOf(number)]?.network}"`
+    return [errorFinding('link-number-taken', at, message, 'choose an unused link number from 0 to 7')]
   })
   if (all.includes(0)) return duplicates
-  const message = 'no link has the number 0, by which corosync counts its nodes'
+  const message = 'there is no link 0, which corosync needs to count its nodes'
   return [
     ...duplicates,
-    errorFinding(
-      'no-link-zero',
-      serviceLabPath('corosync', 'links'),
-      message,
-      'leave the number of the first link out',
-    ),
+    errorFinding('no-link-zero', serviceLabPath('corosync', 'links'), message, 'remove "number" from the first link'),
   ]
 }
 
@@ -95,8 +90,8 @@ function nodeProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
   const mixed = errorFinding(
     'mixed-platforms',
     serviceLabPath('corosync', 'cluster'),
-    'some nodes of the cluster are Proxmox VE and some are not, so corosync.conf has two homes',
-    'give all nodes of the cluster the same platform',
+    'Proxmox VE and Debian nodes cannot share a cluster',
+    'use the same platform for all nodes in the cluster',
   )
   return [
     ...(platforms.size > 1 ? [mixed] : []),
@@ -107,7 +102,7 @@ function nodeProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
           keyErrorFinding(
             'link-missing',
             hostLabPath(node, 'addresses'),
-            `${node.name} has no address in "${network}", a link of corosync; every node needs one on every link`,
+            `${node.name} has no address in "${network}", but every node needs an address on every corosync link`,
             `give ${node.name} an address in "${network}"`,
           ),
         ),
@@ -116,8 +111,8 @@ function nodeProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
             errorFinding(
               'node-id-missing',
               hostLabPath(node),
-              `${node.name} has no id, which is its nodeid in corosync`,
-              'give it one, e.g. id: 1',
+              `${node.name} has no id, which corosync needs as its nodeid`,
+              'add one, for example  id: 1',
             ),
           ]
         : []),
@@ -133,15 +128,15 @@ function voteProblems(lab: Lab, service: CorosyncService): readonly Finding[] {
   const findings = unknownNodes.map((name) => unknownHostError(names, name, serviceLabPath('corosync', 'votes', name)))
   const at = serviceLabPath('corosync', service.votes === undefined ? 'cluster' : 'votes')
   if (service.twoNode === true && (cluster.length !== 2 || total !== 2)) {
-    const message = `two_node is for two nodes with a vote each; here are ${cluster.length} with ${total} votes`
-    findings.push(errorFinding('two-node', serviceLabPath('corosync', 'twoNode'), message, 'take twoNode out'))
+    const message = `two_node requires two nodes with one vote each, but the cluster has ${cluster.length} node(s) with ${total} vote(s) in total`
+    findings.push(errorFinding('two-node', serviceLabPath('corosync', 'twoNode'), message, 'remove twoNode'))
   } else if (total % 2 === 0 && service.twoNode !== true && service.device === undefined) {
     const lost = total / 2 - 1
-    const message = `the cluster has ${total} votes, an even number: it survives the loss of ${lost}, no more than ${total - 1} votes would`
+    const message = `the cluster has an even number of votes (${total}), so it can lose only ${lost}, the same as a cluster with ${total - 1}`
     const help =
       cluster.length === 2
         ? 'set twoNode: true, add a quorum device (device:), or add a node'
-        : 'add a node, or give one node another vote (votes: { NAME: 2 })'
+        : 'add a node, or give one node a second vote (votes: { NAME: 2 })'
     findings.push(warningFinding('even-votes', at, message, help))
   }
   return findings
@@ -154,8 +149,8 @@ function consensusProblems(service: CorosyncService): readonly Finding[] {
     errorFinding(
       'consensus-too-short',
       serviceLabPath('corosync', 'consensus'),
-      `consensus is ${consensus} ms; it has to be at least 1.2 times the token (${token} ms)`,
-      `set it to ${Math.ceil(token * 1.2)} or leave it out`,
+      `consensus is ${consensus} ms, but must be at least 1.2 times the token timeout (${token} ms)`,
+      `set it to ${Math.ceil(token * 1.2)}, or remove it`,
     ),
   ]
 }
@@ -169,6 +164,6 @@ function retransmitProblems(service: CorosyncService, nodeCount: number): readon
   const missing = Math.ceil(30 * (retransmits + 0.2) - 1e-6) - tokenTimeoutMs(service, nodeCount)
   if (missing <= 0) return []
   const at = serviceLabPath('corosync', service.token === undefined ? 'retransmits' : 'token')
-  const message = `corosync refuses a token of ${token} ms with ${retransmits} retransmits, because each needs 30 ms`
+  const message = `corosync rejects a token timeout of ${token} ms with ${retransmits} retransmits, because each retransmit needs 30 ms`
   return [errorFinding('token-too-short', at, message, `write  token: ${token + missing}  or more`)]
 }

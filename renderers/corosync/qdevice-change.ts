@@ -17,15 +17,15 @@ export function checkQdeviceChange(
   if (isDeepStrictEqual(old.device, next.device)) {
     if (next.device === null || isDeepStrictEqual(names(old), names(next))) return null
     return {
-      why: 'a node comes or goes while there is a quorum device',
-      manual: `Take the device out first (${removalInstructions(isProxmox)}), change the nodes, and add it again when their number is even.`,
+      why: 'a node is added or removed while the cluster has a quorum device',
+      manual: `Remove the quorum device first (${removalInstructions(isProxmox)}), change the nodes, and add the device again once the number of nodes is even.`,
     }
   }
   const why =
     old.device === null
-      ? `a quorum device comes: ${next.device?.address}`
+      ? `the quorum device ${next.device?.address} is added`
       : next.device === null
-        ? `the quorum device ${old.device.address} goes`
+        ? `the quorum device ${old.device.address} is removed`
         : `the quorum device changes: ${old.device.address} (${old.device.algorithm}, ${old.device.votes} votes, tls ${old.device.tls}) → ${next.device.address} (${next.device.algorithm}, ${next.device.votes} votes, tls ${next.device.tls})`
   const steps = [
     ...(old.device === null ? [] : [removalInstructions(isProxmox)]),
@@ -33,7 +33,7 @@ export function checkQdeviceChange(
   ]
   return {
     why,
-    manual: `With all nodes up: ${steps.join('; then ')}. Then run quorate deploy: it sees that corosync has it so, and goes on.`,
+    manual: `With all nodes up: ${steps.join('; then ')}. Then run quorate deploy, which detects the change and continues.`,
     byHand: 'waits',
   }
 }
@@ -41,7 +41,7 @@ export function checkQdeviceChange(
 function removalInstructions(isProxmox: boolean): string {
   return isProxmox
     ? 'on one node: pvecm qdevice remove'
-    : `on every node: systemctl disable --now corosync-qdevice, and take device { … } out of /etc/corosync/corosync.conf with a config_version one higher; then on one: corosync-cfgtool -R`
+    : `on every node: systemctl disable --now corosync-qdevice, remove device { … } from /etc/corosync/corosync.conf and increment config_version; then on one node: corosync-cfgtool -R`
 }
 
 function setupInstructions(cluster: CorosyncCluster, isProxmox: boolean): string {
@@ -51,5 +51,5 @@ function setupInstructions(cluster: CorosyncCluster, isProxmox: boolean): string
     return `on ${device.address}: apt-get install corosync-qnetd; on every node: apt-get install corosync-qdevice; on one node: pvecm qdevice setup ${device.address}`
   }
   const certificateStep = device.tls === 'off' ? '' : `; on one node: ${qdeviceCertutilCommand(cluster)}`
-  return `on ${device.address}: apt-get install corosync-qnetd; on every node: apt-get install corosync-qdevice${certificateStep}; on every node: put the device { … } of  quorate render  into /etc/corosync/corosync.conf with a config_version one higher; then on one: corosync-cfgtool -R; then on every node: systemctl enable --now corosync-qdevice`
+  return `on ${device.address}: apt-get install corosync-qnetd; on every node: apt-get install corosync-qdevice${certificateStep}; on every node: copy device { … } from the output of  quorate render  into /etc/corosync/corosync.conf and increment config_version; then on one node: corosync-cfgtool -R; then on every node: systemctl enable --now corosync-qdevice`
 }

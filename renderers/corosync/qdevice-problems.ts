@@ -28,8 +28,8 @@ const devicePath = (...path: readonly string[]) => serviceLabPath('corosync', 'd
 const twoNodeConflict = errorFinding(
   'device-and-two-node',
   serviceLabPath('corosync', 'twoNode'),
-  'two_node and a quorum device exclude each other: corosync does not start with both',
-  'take twoNode out: with the device two nodes can spare one',
+  'corosync does not start with both two_node and a quorum device',
+  'remove twoNode; with the quorum device, the cluster already survives the loss of one node',
 )
 
 function placementProblems(lab: Lab, device: QdeviceDefinition, nodes: readonly Host[]): readonly Finding[] {
@@ -37,8 +37,8 @@ function placementProblems(lab: Lab, device: QdeviceDefinition, nodes: readonly 
   if (lab.networks[network] === undefined) return [unknownNetworkError(lab, network, devicePath('network'))]
   const host = Object.hasOwn(lab.hosts, device.host) ? lab.hosts[device.host] : undefined
   if (host === undefined && isIP(device.host) === 0) {
-    const message = `"${device.host}" is neither a host of the lab nor a literal address`
-    const help = 'write its address (corosync must not hang on the resolution of names), or name a host of the lab'
+    const message = `"${device.host}" is neither a host in the lab nor an IP address`
+    const help = 'write its IP address (corosync must not depend on DNS), or name a host in the lab'
     return [errorFinding('device-host', devicePath('host'), message, help)]
   }
   const hostingNode = nodes.find(({ name }) => name === host?.name || name === host?.guest?.node)
@@ -51,14 +51,14 @@ function placementProblems(lab: Lab, device: QdeviceDefinition, nodes: readonly 
   if (hostingNode !== undefined || addresses.has(device.host)) {
     const description =
       hostingNode === undefined || hostingNode.name === device.host
-        ? 'a node of the cluster'
-        : `a guest on ${hostingNode.name}, a node of the cluster`
-    const help = 'put it on a machine that does not fail together with a node'
+        ? 'a cluster node'
+        : `a guest on the cluster node ${hostingNode.name}`
+    const help = 'run the quorum device on a machine that is independent of the nodes'
     findings.push(
       errorFinding(
         'device-on-node',
         devicePath('host'),
-        `the device "${device.host}" is ${description}: they fail together`,
+        `the quorum device "${device.host}" is ${description}, so it would fail together with that node`,
         help,
       ),
     )
@@ -69,15 +69,20 @@ function placementProblems(lab: Lab, device: QdeviceDefinition, nodes: readonly 
         'device-without-address',
         devicePath('network'),
         message,
-        `give ${host.name} an address there, or name another network`,
+        `give ${host.name} an address in "${network}", or choose another network`,
       ),
     )
   }
   const unconnectedNodes = nodes.filter((node) => node.addresses[network] === undefined).map(({ name }) => name)
   if (unconnectedNodes.length > 0) {
-    const message = `${unconnectedNodes.join(', ')} ${unconnectedNodes.length === 1 ? 'has' : 'have'} no address in "${network}", by which the nodes reach the device`
+    const message = `${unconnectedNodes.join(', ')} ${unconnectedNodes.length === 1 ? 'has' : 'have'} no address in "${network}", which the nodes use to reach the quorum device`
     findings.push(
-      errorFinding('device-out-of-reach', devicePath('network'), message, 'name a network that all nodes stand in'),
+      errorFinding(
+        'device-out-of-reach',
+        devicePath('network'),
+        message,
+        'choose a network in which every node has an address',
+      ),
     )
   }
   return findings
@@ -88,33 +93,33 @@ function voteProblems(lab: Lab, device: QdeviceDefinition, votes: readonly numbe
   const { algorithm, votes: deviceVotes } = resolveQdevice(lab, device, total) ?? { algorithm: 'ffsplit', votes: 1 }
   const findings: Finding[] = []
   if (algorithm === 'ffsplit' && (deviceVotes !== 1 || votes.some((count) => count !== 1))) {
-    const message = `ffsplit is for nodes with a vote each and a device with one; here are nodes with ${votes.join(', ')} and a device with ${deviceVotes}`
+    const message = `ffsplit requires one vote per node and one for the quorum device, but the nodes have ${votes.join(', ')} and the device has ${deviceVotes}`
     findings.push(
       errorFinding(
         'device-votes',
         devicePath(...(device.votes === undefined ? [] : ['votes'])),
         message,
-        'set algorithm: lms, or leave the votes out',
+        'set algorithm: lms, or remove "votes"',
       ),
     )
   } else if (deviceVotes >= total && total > 0) {
-    const message = `the device has ${deviceVotes} votes, and all nodes together have ${total}: it alone would be a quorum`
+    const message = `the quorum device has ${deviceVotes} votes, which must be fewer than the ${total} of all nodes together`
     findings.push(
-      errorFinding('device-votes', devicePath('votes'), message, `give it ${Math.max(1, total - 1)} at most`),
+      errorFinding('device-votes', devicePath('votes'), message, `write  votes: ${Math.max(1, total - 1)}  or less`),
     )
   }
   if (votes.length % 2 === 1) {
     const reason =
       algorithm === 'ffsplit'
-        ? 'ffsplit is for an even number, and with its vote the total is even'
-        : 'when the device is down, no node may fail any more'
-    const message = `the cluster has ${votes.length} nodes, an odd number, and a quorum device: ${reason}`
+        ? 'ffsplit is meant for an even number of nodes, and its vote makes the total even'
+        : 'while the device is down, the cluster cannot survive the loss of any node'
+    const message = `the cluster has a quorum device and an odd number of nodes (${votes.length}); ${reason}`
     findings.push(
       warningFinding(
         'device-beside-odd-nodes',
         devicePath(),
         message,
-        'take the device out: an odd number of nodes needs none',
+        'remove "device", because an odd number of nodes does not need one',
       ),
     )
   }

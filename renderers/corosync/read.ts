@@ -46,7 +46,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
       const found = findConfEntry(settings, key)
       return { at: found?.at ?? confLocation(host, settings), value: found?.value ?? null }
     })
-    return reconcileObservedValues(`"${key}" of corosync`, claims, disagreements) ?? null
+    return reconcileObservedValues(`the corosync setting "${key}"`, claims, disagreements) ?? null
   }
   const name = commonValue('totem.cluster_name')
   const [first] = clusters
@@ -61,7 +61,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   const links = readLinks(members, first.links, lab)
   const reason = reasonNotImported(name, members, links)
   if (reason !== null) {
-    const message = `${reason}: the lab does not have the cluster, and quorate does not look after its quorum`
+    const message = `the cluster was not imported, so quorate does not protect its quorum. Reason: ${reason}`
     return { service: null, remarks: [...remarks, { at: confLocation(first.host, first.settings), message }] }
   }
   const numbers = Object.fromEntries(
@@ -97,9 +97,9 @@ function reasonNotImported(
   links: readonly Json[],
 ) {
   const unknownNodes = members.filter(({ host }) => host === null).map((member) => member.name)
-  if (unknownNodes.length > 0) return `not all nodes were named (${unknownNodes.join(', ')})`
+  if (unknownNodes.length > 0) return `some nodes were not included in the import (${unknownNodes.join(', ')})`
   if (name === null) return 'corosync.conf has no cluster_name'
-  return links.length === 0 ? 'no address of a node is in a network of the lab' : null
+  return links.length === 0 ? "no node has a corosync address in any of the lab's networks" : null
 }
 
 /** Maps a key in lab/services/corosync.yaml to its key in the totem section. */
@@ -209,7 +209,7 @@ function isUnsupported({ key, value }: CorosyncConfEntry): boolean {
 }
 
 function unsupportedRemark({ key, at }: CorosyncConfEntry) {
-  return { at, message: `a lab has no setting for "${key}" of corosync, or not for this value` }
+  return { at, message: `quorate does not support the corosync setting "${key}", or does not support this value` }
 }
 
 function confLocation(host: string, settings: readonly CorosyncConfEntry[]) {

@@ -20,11 +20,11 @@ export function secondLinkAdvice(lab: Lab): readonly Advice[] {
     return carrier === 'physical' && nodeFamilies.size === 1 && !nodeFamilies.has(null)
   })
   const number = link.number === 0 ? 1 : 0
-  const message = `all votes depend on the VPN "${link.network}": a node whose VPN daemon stops or hangs loses the quorum`
-  const cost = `it costs UDP port ${5405 + number}, open between the nodes`
+  const message = `all votes depend on the VPN "${link.network}", so a node loses quorum if its VPN daemon stops or hangs`
+  const cost = `this needs UDP port ${5405 + number} open between the nodes`
   const help =
     physicalNetwork === undefined
-      ? `add a second VPN, and a link over it; ${cost}, and one more daemon on each`
+      ? `add a second VPN and a link over it; ${cost}, and one more daemon on each node`
       : `add a second link:  links: [{ network: ${link.network}, priority: 20 }, { network: ${physicalNetwork.name}, priority: 10 }];  ${cost} in "${physicalNetwork.name}"`
   return [{ ...warningFinding('one-link', serviceLabPath('corosync', 'links'), message, help), takesNetwork: true }]
 }

@@ -48,20 +48,23 @@ export const changeChecksByKey: Readonly<Record<keyof Required<CorosyncService>,
     old.cluster.name === next.cluster.name
       ? null
       : {
-          why: `the cluster's name changes from "${old.cluster.name}" to "${next.cluster.name}"; a running corosync keeps the old one`,
+          why: `the cluster name changes from "${old.cluster.name}" to "${next.cluster.name}", which requires a restart of corosync`,
           manual: fullRestartProcedure(isProxmox),
         },
   crypto: ({ old, next, isProxmox }) =>
     old.cluster.crypto === next.cluster.crypto
       ? null
       : {
-          why: 'encryption is switched; members with and without it do not hear each other',
+          why: 'encryption is turned on or off, and nodes with different settings cannot communicate',
           manual: fullRestartProcedure(isProxmox),
         },
   twoNode: ({ old, next, isProxmox }) =>
     old.cluster.twoNode === next.cluster.twoNode
       ? null
-      : { why: 'two_node changes, and with it what counts as a quorum', manual: manualReloadProcedure(isProxmox) },
+      : {
+          why: 'two_node changes, which affects how many votes are needed for quorum',
+          manual: manualReloadProcedure(isProxmox),
+        },
   device: ({ old, next, isProxmox }) => checkQdeviceChange(old.cluster, next.cluster, isProxmox),
   links: ({ old, after }) => checkLinkChange(old, after),
   votes: ({ old, next, isProxmox }) => {
@@ -69,7 +72,7 @@ export const changeChecksByKey: Readonly<Record<keyof Required<CorosyncService>,
     return names.length === 0
       ? null
       : {
-          why: `the votes of ${names.join(', ')} change, and with them what counts as a quorum`,
+          why: `the votes of ${names.join(', ')} change, which affects how quorum is calculated`,
           manual: manualReloadProcedure(isProxmox),
         }
   },
@@ -87,7 +90,7 @@ const checkNodeIdChange: ChangeCheck = ({ old, next, isProxmox }) => {
   return names.length === 0
     ? null
     : {
-        why: `the id or the name of ${names.join(', ')} changes; a running corosync keeps its own`,
+        why: `the id or name of ${names.join(', ')} changes, which requires a restart of corosync`,
         manual: fullRestartProcedure(isProxmox),
       }
 }

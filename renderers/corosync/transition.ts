@@ -20,13 +20,13 @@ export function corosyncTransition(
   if (next === undefined) {
     if (old === undefined) return { kind: 'rolling' }
     const manual = old.platform === 'proxmox' ? keepClusterAdvice(Object.keys(before)) : dissolveClusterAdvice
-    return refuse({ why: 'corosync leaves the lab', manual })
+    return refuse({ why: 'corosync is removed from the lab', manual })
   }
   if (old === undefined) return firstDeployment(after)
   const divergentHost = Object.keys(after).find((host) => !isDeepStrictEqual(after[host]?.cluster, next.cluster))
   if (divergentHost !== undefined) {
-    const why = `${divergentHost} would keep another corosync.conf than the others`
-    return refuse({ why, manual: 'Change all nodes in one run, without --only.' })
+    const why = `${divergentHost} would have a different corosync.conf from the other nodes`
+    return refuse({ why, manual: 'Deploy to all nodes in one run, without --only.' })
   }
   const isProxmox = Object.values({ ...before, ...after }).some(({ platform }) => platform === 'proxmox')
   // Some hosts may already have the new settings, if an earlier run was interrupted.
@@ -44,7 +44,7 @@ export function corosyncTransition(
     const membershipChange = isProxmox ? describeMembershipChange(old.cluster, next.cluster) : null
     return {
       kind: 'rolling',
-      ...(membershipChange === null ? {} : { first: `${membershipChange} right before (pvecm)` }),
+      ...(membershipChange === null ? {} : { first: `${membershipChange} just before this step (pvecm)` }),
     }
   }
   const { why, byHand: rest } = refusal
@@ -104,18 +104,20 @@ function firstDeployment(after: PerHost<CorosyncSettings>): RolloutTransition {
     kind: 'rolling',
     effects: Object.fromEntries(Object.keys(after).map((host) => [host, { corosync: noEffect }])),
     ...(isProxmox
-      ? { first: `${names} become one cluster before corosync changes, if they are none yet (pvecm create, pvecm add)` }
+      ? {
+          first: `${names} form a cluster before corosync is configured, unless they already have (pvecm create, pvecm add)`,
+        }
       : {}),
   }
 }
 
 /** Without its cluster, a node waits for quorum at every boot and starts no guests. */
 function keepClusterAdvice(nodes: readonly string[]): string {
-  return `Nodes of Proxmox VE need their cluster whenever they start. Leave corosync.yaml in the lab; or let the nodes go as they are: quorate release ${nodes.toSorted().join(' ')}`
+  return `Proxmox VE nodes need their cluster at every boot. Keep corosync.yaml in the lab, or stop managing the nodes and leave them unchanged: quorate release ${nodes.toSorted().join(' ')}`
 }
 
 const dissolveClusterAdvice =
-  'Decide what becomes of what needs the quorum first. Then, on each node: systemctl disable --now corosync; and release the host: quorate release HOST.'
+  'First decide what to do with everything that depends on quorum. Then run systemctl disable --now corosync on each node, and release it: quorate release HOST.'
 
 function refuse({ why, manual }: CorosyncChangeRefusal): RolloutTransition {
   return { kind: 'refuse', why, manual }

@@ -28,8 +28,8 @@ export const custom: Renderer<CustomSettings> = {
       .toSorted()
       .map((source) => {
         const at = { file: `files/${source}`, path: [] }
-        const help = 'name its path on the hosts in services/custom.yaml ("quorate explain custom"), or remove the file'
-        return warningFinding('source-unused', at, `no host gets lab/files/${source}`, help)
+        const help = 'list its destination path in services/custom.yaml ("quorate explain custom"), or remove the file'
+        return warningFinding('source-unused', at, `lab/files/${source} is not deployed to any host`, help)
       }),
   settings: customSettings,
   parts: (host, { kind, items }) => Object.entries(items).map(([name, item]) => itemPart(host, kind, name, item)),

@@ -98,8 +98,8 @@ function layerProblems(lab: Lab, service: CustomService): readonly Finding[] {
     )
     if (file === undefined) return []
     const at = serviceLabPath('custom', name, 'layer')
-    const message = `${file.path} decides who can connect to the host, and "${name}" has the layer "${item.layer}"`
-    const help = `write "layer: ${requiredLayer(file)}": such files go to one host first, alone, and quorate has to be able to connect again`
+    const message = `${file.path} controls access to the host, but "${name}" is in the layer "${item.layer}"`
+    const help = `write "layer: ${requiredLayer(file)}", so that quorate deploys the file to one host first and checks that SSH still works`
     return [errorFinding('access-layer', at, message, help)]
   })
 }
@@ -112,7 +112,7 @@ function keyProblems({ management: { user } }: Lab, host: Host, files: readonly 
   return files.flatMap(({ path, text, at }) => {
     const publicKeyPattern = /^[^#\n]*\b(?:ssh-|ecdsa-sha2-|sk-ssh-|sk-ecdsa-)\S+ [A-Za-z0-9+/]{40}/m
     if (path !== `${home}/.ssh/authorized_keys` || publicKeyPattern.test(text)) return []
-    const message = `with ${path}, no key may log in to ${host.name} as ${user}, and quorate logs in with one`
+    const message = `${path} contains no public key, so quorate could not log in to ${host.name} as ${user}`
     return [errorFinding('no-key', at, message, 'add the public key that quorate uses')]
   })
 }
@@ -121,7 +121,7 @@ function sshdProblems(lab: Lab, host: Host, files: readonly AccessFile[]): reado
   const lines = parseSshdConfig(files.filter(({ kind }) => kind === 'sshd'))
   return findSshdLockouts(lab, host, lines).map(
     ({ severity = 'error' as const, rule, line: { path }, what, help }) => ({
-      ...errorFinding(rule, fileLabPath(files, path), `with ${path} sshd on ${host.name} ${what}`, help),
+      ...errorFinding(rule, fileLabPath(files, path), `with ${path}, sshd on ${host.name} ${what}`, help),
       severity,
     }),
   )
@@ -137,8 +137,15 @@ function firewallProblems({ management }: Lab, host: Host, files: readonly Acces
       })
       const first = blocked[0]
       if (first === undefined) return []
-      const message = `with ${path}, ${host.name} accepts no connection on port ${first.port}, which quorate uses: "${first.rule}"`
-      return [errorFinding('firewall-port', at, message, `add before it: "tcp dport ${first.port} accept"`)]
+      const message = `the rule "${first.rule}" in ${path} blocks port ${first.port}, which quorate uses to connect to ${host.name}`
+      return [
+        errorFinding(
+          'firewall-port',
+          at,
+          message,
+          `add "tcp dport ${first.port} accept" so that it applies before that rule`,
+        ),
+      ]
     })
 }
 

@@ -67,7 +67,7 @@ function retiredFileProblems(lab: Lab, name: string, item: CustomItemDefinition)
     if (retired === undefined) return []
     const host = selectHosts(lab, item.hosts).find(({ debian = defaultDebianRelease }) => debian >= retired.since)
     if (host === undefined) return []
-    const message = `Debian ${host.debian ?? defaultDebianRelease}, which ${host.name} runs, does not read ${customFilePath(entry)} at boot`
+    const message = `${host.name} runs Debian ${host.debian ?? defaultDebianRelease}, which does not read ${customFilePath(entry)} at boot`
     return [
       warningFinding(
         'file-not-read',
@@ -89,14 +89,14 @@ function firstFileProblem(
 ): Finding | null {
   const path = customFilePath(entry)
   if (path.split('/').includes('..') || path.includes('//')) {
-    return errorFinding('path-not-plain', at, `${path} is not a plain path`, 'write it without ".." and "//"')
+    return errorFinding('path-not-plain', at, `${path} is not a normalized path`, 'write it without ".." and "//"')
   }
   if (path.startsWith('/etc/pve/')) {
     return errorFinding(
       'path-in-pmxcfs',
       at,
-      `${path} is in the cluster's file system, which the Proxmox web interface writes to as well`,
-      'leave it to Proxmox VE',
+      `${path} is in the cluster file system, which the Proxmox VE web interface also writes to`,
+      'remove the entry, and let Proxmox VE manage the file',
     )
   }
   const source = findCustomSource(lab, host, path)
@@ -106,22 +106,22 @@ function firstFileProblem(
       'secret-without-template',
       at,
       message,
-      `rename it to ${source}.njk, and print {{ secrets.NAME }}`,
+      `rename it to ${source}.njk, and write {{ secrets.NAME }} in it`,
     )
   }
   if (source === null) {
     const candidatePaths = sourceCandidates(host, path)
     const suggestedPath = candidatePaths.at(-4) ?? path
     const similar = closestMatch(suggestedPath, Object.keys(lab.files))
-    const help = `write lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar}, if that was meant`}`
-    return errorFinding('source-missing', at, `${host.name} has no source for ${path} in lab/files/`, help)
+    const help = `create lab/files/${suggestedPath}${similar === null ? '' : `, or rename lab/files/${similar} if you meant that file`}`
+    return errorFinding('source-missing', at, `lab/files/ has no source file for ${path} on ${host.name}`, help)
   }
   try {
     renderCustomFile(lab, host, item, entry)
     return null
   } catch (cause) {
     if (!(cause instanceof TemplateError)) throw cause
-    return errorFinding('template-fails', at, `${cause.message} (for ${host.name})`, 'correct the template')
+    return errorFinding('template-fails', at, `${cause.message} (for ${host.name})`, 'fix the template')
   }
 }
 
@@ -137,15 +137,15 @@ function findPlaintextSecret(lab: Lab, source: string, path: string, at: Finding
   const match = plaintextSecretPattern.exec(lab.files[source] ?? '')
   if (match === null) return null
   const line = match.input.slice(0, match.index).split('\n').length
-  const message = `line ${line} of lab/files/${source} looks like a secret in clear: git keeps it, and comparisons show it`
-  const help = `name it here, { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${source.replace(/\.njk$/, '')}.njk, and set its value: quorate secrets set custom.ITEM.password`
+  const message = `line ${line} of lab/files/${source} looks like a plaintext secret, which would be stored in git and shown in diffs`
+  const help = `declare it here as { path: ${path}, secrets: [password] }, write {{ secrets.password }} in ${source.replace(/\.njk$/, '')}.njk, and set its value: quorate secrets set custom.ITEM.password`
   return warningFinding('secret-in-file', at, message, help)
 }
 
 function findMergeConflict(lab: Lab, source: string, at: Finding['at']): Finding | null {
   if (!/^<{7} [^]*^>{7} /m.test(lab.files[source] ?? '')) return null
   const help = 'keep one side, and remove the three marker lines'
-  return warningFinding('merge-conflict', at, `git left a merge conflict in lab/files/${source}`, help)
+  return warningFinding('merge-conflict', at, `lab/files/${source} contains an unresolved merge conflict`, help)
 }
 
 /** Validates the regular expressions of checks and probes, which would otherwise only fail on the host. */
@@ -160,8 +160,8 @@ function patternProblems(name: string, item: CustomItemDefinition): readonly Fin
           errorFinding(
             'bad-pattern',
             serviceLabPath('custom', name, list, index, key),
-            `"${pattern}" is not a regular expression: ${reason}`,
-            'correct it, or put a backslash before special characters',
+            `"${pattern}" is not a valid regular expression: ${reason}`,
+            'fix the pattern, or escape special characters with a backslash',
           ),
         ]
       }),
@@ -198,7 +198,7 @@ function duplicatePathProblems(lab: Lab, service: CustomService): readonly Findi
         'file-taken',
         serviceLabPath('custom', name, 'files', index),
         `"${other.name}" already writes ${path}`,
-        'keep it in one of the two',
+        'list the file in only one of the two entries',
       ),
     ]
   })
@@ -223,12 +223,12 @@ function unusedSourceProblems(lab: Lab, service: CustomService): readonly Findin
     .filter((source) => !used.has(source) && !mayBeUsed(source))
     .toSorted()
     .map((source) => {
-      const message = `nothing uses lab/files/${source}`
+      const message = `lab/files/${source} is not used`
       return warningFinding(
         'source-unused',
         serviceLabPath('custom'),
         message,
-        'name its path in an entry, or remove the file',
+        'list its destination path in an entry, or remove the file',
       )
     })
 }

@@ -77,7 +77,9 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
   )
   const remarks = all.flatMap(({ host, path, file }): readonly ImportRemark[] => {
     const reason = reasonNotImported(file)
-    return reason === null ? [] : [{ at: { host, path, line: 0 }, message: `it stays on the host only: ${reason}` }]
+    return reason === null
+      ? []
+      : [{ at: { host, path, line: 0 }, message: `this file was not imported, because ${reason}` }]
   })
   const importable = all.filter(({ file }) => reasonNotImported(file) === null)
   const files: Record<string, string> = {}
@@ -98,7 +100,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab): ImportedService {
 function reasonNotImported({ text, mode }: RunningHostFile): string | null {
   if (text === '') return 'it is empty'
   if (!text.endsWith('\n')) return 'its last line does not end with a newline'
-  return /^0[0-7]{3}$/.test(mode) ? null : `a lab has no files with the mode ${mode}`
+  return /^0[0-7]{3}$/.test(mode) ? null : `quorate does not support the file mode ${mode}`
 }
 
 function modeAndOwner({ file }: FileOnHost): string {

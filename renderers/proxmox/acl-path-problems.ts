@@ -21,10 +21,15 @@ export function aclPathProblems(lab: Lab, { access = [] }: ProxmoxService): read
       const help =
         'write /, or a path like /nodes/pve1, /pool/desktops, /storage/local, /vms/106, /access/groups/admins'
       return [
-        errorFinding('path-of-nothing', at, `Proxmox VE has nothing at "${path}", and would give nobody a right`, help),
+        errorFinding(
+          'path-of-nothing',
+          at,
+          `"${path}" is not a valid permission path in Proxmox VE, so this entry would grant nothing`,
+          help,
+        ),
       ]
     }
-    const message = `Proxmox VE knows guests by their numbers, and would give nobody a right on "${path}"`
+    const message = `Proxmox VE identifies guests by VMID, so an entry for "${path}" would grant nothing`
     return [errorFinding('path-with-name', at, message, suggestVmidPath(lab, name))]
   })
 }
@@ -33,7 +38,7 @@ function suggestVmidPath(lab: Lab, name: string): string {
   const vmidPaths = selectGuests(lab, [name]).map(({ guest }) => `/vms/${guest.vmid}`)
   if (vmidPaths.length === 1) return `write ${vmidPaths.join('')}`
   if (vmidPaths.length > 1)
-    return `write an entry for each of ${vmidPaths.join(', ')}, or put them into a pool: /pool/NAME`
+    return `write an entry for each of ${vmidPaths.join(', ')}, or add the guests to a pool and write /pool/NAME`
   const guests = Object.values(lab.hosts).flatMap((host) => (host.guest === null ? [] : [host.name]))
-  return `write its number, like /vms/106; ${suggestValidName(name, guests, 'guest')}`
+  return `write the VMID, for example /vms/106; ${suggestValidName(name, guests, 'guest')}`
 }

@@ -35,7 +35,7 @@ function unknownCodeProblems(
     splitCode(candidate).some((segment) => splitCode(code).includes(segment)),
   )
   const help = related.length > 0 ? `write ${related.join(' or ')}` : `choose one of ${validCodes.join(', ')}`
-  const message = `Proxmox VE has no ${key} "${code}", and would leave it out`
+  const message = `Proxmox VE does not support the ${key} "${code}", and would ignore it`
   return [errorFinding(`unknown-${key}`, serviceLabPath('proxmox', 'datacenter', key), message, help)]
 }
 
@@ -54,6 +54,6 @@ function migrationProblems(lab: Lab, { datacenter }: ProxmoxService): readonly F
     .filter((node) => !hasSubnetAddress(node.name))
     .map((node) => node.name)
   if (nodesWithoutAddress.length === 0) return []
-  const message = `guests are to migrate through "${name}", and ${nodesWithoutAddress.join(', ')} ${nodesWithoutAddress.length === 1 ? 'has' : 'have'} no address in ${subnet ?? 'a subnet of it'}`
+  const message = `"${name}" is the migration network, but ${nodesWithoutAddress.join(', ')} ${nodesWithoutAddress.length === 1 ? 'has' : 'have'} no address in ${subnet ?? 'any of its subnets'}`
   return [errorFinding('migration-without-address', at, message, 'choose a network in which every node has an address')]
 }

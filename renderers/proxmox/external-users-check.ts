@@ -5,7 +5,7 @@ import type { ProxmoxService } from './schema.ts'
 export const externalUsersCheck: RequirementCheck = {
   schema: {
     title: 'Users',
-    description: 'external: Proxmox VE asks an LDAP provider who its users are (realms in services/proxmox.yaml).',
+    description: 'external: Proxmox VE authenticates users against an LDAP server (realms in services/proxmox.yaml).',
     enum: ['external'],
   },
   verdict: checkExternalUsers,
@@ -15,7 +15,7 @@ function checkExternalUsers(lab: Lab): RequirementVerdict {
   const realms = Object.keys(serviceDefinition<ProxmoxService>(lab, 'proxmox')?.realms ?? {})
   const found =
     realms.length === 0
-      ? 'Proxmox VE knows only its own realms'
-      : `Proxmox VE asks ${realms.join(', ')} who its users are`
+      ? 'Proxmox VE has only its built-in realms'
+      : `Proxmox VE authenticates users against ${realms.join(', ')}`
   return { holds: realms.length > 0, found, help: 'add a realm to services/proxmox.yaml' }
 }

@@ -13,8 +13,8 @@ export function proxmoxProblems(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
   if (service === null) return []
   if (proxmoxNodes(lab).length === 0) {
-    const help = 'set  platform: proxmox  in lab.yaml or on the nodes that run it, or remove services/proxmox.yaml'
-    return [errorFinding('no-proxmox-node', serviceLabPath('proxmox'), 'no node of the lab runs Proxmox VE', help)]
+    const help = 'set  platform: proxmox  in lab.yaml or on the Proxmox VE nodes, or remove services/proxmox.yaml'
+    return [errorFinding('no-proxmox-node', serviceLabPath('proxmox'), 'no node in the lab runs Proxmox VE', help)]
   }
   return [
     ...datacenterProblems(lab, service),

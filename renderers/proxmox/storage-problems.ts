@@ -32,11 +32,11 @@ function kindProblems(id: string, storage: StorageDefinition): readonly Finding[
   const given = kinds.filter((kind) => storage[kind] !== undefined)
   const at = serviceLabPath('proxmox', 'storage', id)
   if (given.length !== 1) {
-    const message = `the storage "${id}" ${given.length === 0 ? 'does not say where it is' : `is ${given.join(' and ')} at once`}`
-    return [errorFinding('storage-of-one-kind', at, message, `give it exactly one of ${kinds.join(', ')}`)]
+    const message = `the storage "${id}" ${given.length === 0 ? 'has no type' : `has more than one type: ${given.join(' and ')}`}`
+    return [errorFinding('storage-of-one-kind', at, message, `set exactly one of ${kinds.join(', ')}`)]
   }
   if (storage.sparse !== undefined && storage.zfspool === undefined) {
-    const message = `"sparse" is an option of zfspool, and the storage "${id}" is ${given[0]}`
+    const message = `"sparse" applies only to zfspool, but the storage "${id}" has the type ${given[0]}`
     return [
       errorFinding(
         'sparse-without-zfs',
@@ -47,7 +47,7 @@ function kindProblems(id: string, storage: StorageDefinition): readonly Finding[
     ]
   }
   if (storage.shared === undefined || (storage.dir ?? storage.lvm ?? storage.existing) !== undefined) return []
-  const message = `the storage "${id}" is not a folder, and Proxmox VE knows from its kind whether it is shared`
+  const message = `"shared" does not apply to the storage "${id}", because its type already determines whether it is shared`
   return [
     errorFinding('shared-by-kind', serviceLabPath('proxmox', 'storage', id, 'shared'), message, 'remove "shared"'),
   ]
@@ -63,15 +63,15 @@ function contentProblems(
     const other = content.findIndex((contentType) => contentType !== 'backup')
     if (other === -1) return []
     const at = serviceLabPath('proxmox', 'storage', id, 'content', other)
-    const message = `the storage "${id}" is a server for backups, and Proxmox VE would leave out "${content[other]}"`
+    const message = `the storage "${id}" is a Proxmox Backup Server, so Proxmox VE would ignore "${content[other]}"`
     return [errorFinding('content-of-backups', at, message, 'write  content: [backup]')]
   }
   return content.flatMap((contentType, index) => {
     if (diskContentTypes.includes(contentType)) return []
     const at = serviceLabPath('proxmox', 'storage', id, 'content', index)
-    const message = `the storage "${id}" holds disks only, and Proxmox VE would leave out "${contentType}"`
+    const message = `the storage "${id}" can only store disks, so Proxmox VE would ignore "${contentType}"`
     return [
-      errorFinding('content-without-files', at, message, `list "${contentType}" at a storage with  dir:  or  nfs:`),
+      errorFinding('content-without-files', at, message, `move "${contentType}" to a storage with  dir:  or  nfs:`),
     ]
   })
 }
@@ -82,7 +82,12 @@ function nodeProblems(lab: Lab, id: string, { nodes = [] }: StorageDefinition): 
     if (nodeNames.includes(name)) return []
     const at = serviceLabPath('proxmox', 'storage', id, 'nodes', index)
     return [
-      errorFinding('unknown-node', at, `no node "${name}" runs Proxmox VE`, suggestValidName(name, nodeNames, 'node')),
+      errorFinding(
+        'unknown-node',
+        at,
+        `there is no Proxmox VE node "${name}"`,
+        suggestValidName(name, nodeNames, 'node'),
+      ),
     ]
   })
 }
@@ -97,26 +102,26 @@ function nfsNetworkProblems(lab: Lab, id: string, { nfs, nodes }: StorageDefinit
     nfsServerAddresses(lab, nfs).length > 0 ||
     (isIpAddress(nfs.server) && findContainingSubnet(nfs.server, network.subnets) !== null)
   if (!isServerInNetwork) {
-    const message = `"${nfs.server}" is not a host with an address in "${name}", and not an address in its subnets`
+    const message = `"${nfs.server}" is neither a host in the network "${name}" nor an address in its subnets`
     const help = suggestValidName(
       nfs.server,
       Object.values(lab.hosts)
         .filter(({ addresses }) => addresses[name] !== undefined)
         .map((host) => host.name),
-      'host there',
+      `host in "${name}"`,
     )
     return [errorFinding('share-not-in-network', nfsPath('server'), message, help)]
   }
   const users = proxmoxNodes(lab).filter((node) => nodes === undefined || nodes.includes(node.name))
   const unconnectedNodes = users.filter(({ addresses }) => addresses[name] === undefined).map((host) => host.name)
   if (unconnectedNodes.length === 0) return []
-  const message = `${unconnectedNodes.join(', ')} ${unconnectedNodes.length === 1 ? 'uses' : 'use'} the storage "${id}" and ${unconnectedNodes.length === 1 ? 'has' : 'have'} no address in "${name}", where it is`
+  const message = `${unconnectedNodes.join(', ')} ${unconnectedNodes.length === 1 ? 'uses' : 'use'} the storage "${id}" but ${unconnectedNodes.length === 1 ? 'has' : 'have'} no address in its network "${name}"`
   return [
     errorFinding(
       'share-out-of-reach',
       nfsPath('network'),
       message,
-      `add an address in "${name}", or list the nodes that have it under "nodes"`,
+      `add an address in "${name}", or list only the nodes that have one under "nodes"`,
     ),
   ]
 }
@@ -134,7 +139,7 @@ function serverProblems(lab: Lab, id: string, storage: StorageDefinition): reado
       return [errorFinding('storage-server', at, message, 'write the name or address without a port: nas.example.org')]
     }
     if (kind !== 'nfs' || !Object.hasOwn(lab.hosts, server)) return []
-    const message = `${server} is a host of the lab, and without "network" the nodes have to resolve its name`
+    const message = `${server} is a host in the lab, but without "network" the nodes depend on name resolution to reach it`
     const help = `add  network: ${Object.keys(lab.hosts[server]?.addresses ?? {})[0]}`
     return [warningFinding('share-without-network', at, message, help)]
   })
@@ -145,13 +150,13 @@ function serverProblems(lab: Lab, id: string, storage: StorageDefinition): reado
  */
 function localStorageProblems(id: string, { dir, existing, nodes }: StorageDefinition): readonly Finding[] {
   if (id !== 'local' || ((dir === '/var/lib/vz' || existing === 'dir') && nodes === undefined)) return []
-  const message = 'Proxmox VE uses "local" for the folder /var/lib/vz on all nodes, whatever the lab says'
+  const message = 'Proxmox VE always defines "local" as the directory /var/lib/vz on all nodes, regardless of the lab'
   return [
     errorFinding(
       'local-is-fixed',
       serviceLabPath('proxmox', 'storage', id),
       message,
-      'choose another id, or write  dir: /var/lib/vz  and no "nodes"',
+      'choose another id, or write  dir: /var/lib/vz  and remove "nodes"',
     ),
   ]
 }
@@ -167,13 +172,13 @@ function duplicateStorageProblems(all: readonly (readonly [string, StorageDefini
     const other = nodes.map((node) => idsByLocation.get(`${node} ${location}`)).find((owner) => owner !== undefined)
     for (const node of nodes) idsByLocation.set(`${node} ${location}`, id)
     if (other === undefined) return []
-    const message = `the storages "${other}" and "${id}" are both ${location}, and each would treat the other's files as its own`
+    const message = `the storages "${other}" and "${id}" both use ${location}, so each would treat the other's files as its own`
     return [
       warningFinding(
         'storage-twice',
         serviceLabPath('proxmox', 'storage', id),
         message,
-        'keep one of them, and list everything that it stores under "content"',
+        'keep only one of them, and list all the content types under its "content"',
       ),
     ]
   })

@@ -16,7 +16,7 @@ export function storageTransition(
   if (written === undefined) return null
   return {
     kind: 'refuse',
-    why: `the lab has written the storage "${written.id}", and "existing" would remove its entry from storage.cfg`,
-    manual: `Keep "${written.type}:" for it in services/proxmox.yaml. Options that the lab does not name are left alone.`,
+    why: `quorate added the storage "${written.id}" to storage.cfg, so changing it to "existing" would remove that entry`,
+    manual: `Keep "${written.type}:" for this storage in services/proxmox.yaml. Options that the lab does not set are left unchanged.`,
   }
 }

@@ -44,11 +44,11 @@ function realmProblems({ realms: all = {} }: ProxmoxService): readonly Finding[]
   return [
     ...Object.entries(all).flatMap(([name, { mode, bindDn }]) => {
       if (builtinRealms.includes(name)) {
-        const message = `the realm "${name}" is Proxmox VE's own, and root@pam has to be able to log in whatever else is broken`
+        const message = `the realm "${name}" is built into Proxmox VE and cannot be redefined, because root@pam must always be able to log in`
         return [keyErrorFinding('own-realm', serviceLabPath('proxmox', 'realms', name), message, 'choose another name')]
       }
       if (mode !== 'ldap' || bindDn === undefined) return []
-      const message = `the password of ${bindDn}, and of everybody who logs in through "${name}", is sent unencrypted`
+      const message = `the passwords of ${bindDn} and of all users who log in through "${name}" are sent unencrypted`
       return [
         warningFinding(
           'password-in-clear',
@@ -64,8 +64,8 @@ function realmProblems({ realms: all = {} }: ProxmoxService): readonly Finding[]
         errorFinding(
           'two-default-realms',
           serviceLabPath('proxmox', 'realms', name, 'default'),
-          `both "${defaults[0]}" and "${name}" are the default`,
-          'make only one of them the default',
+          `both "${defaults[0]}" and "${name}" are set as the default realm`,
+          'set "default" on only one of them',
         ),
       ),
   ]
@@ -78,15 +78,15 @@ function roleProblems({ roles: all = {}, version }: ProxmoxService): readonly Fi
       keyErrorFinding(
         'own-role',
         serviceLabPath('proxmox', 'roles', name),
-        `"${name}" is, or may become, the name of a role of Proxmox VE, which cannot be changed`,
-        'choose a name that does not begin with PVE',
+        `the name "${name}" is reserved for Proxmox VE's built-in roles, which cannot be changed`,
+        'choose another name that does not start with PVE',
       ),
     )
   const unknownPrivileges = Object.entries(all).flatMap(([name, rolePrivileges]) =>
     rolePrivileges.flatMap((privilege, index) => {
       if (privilegesByVersion[version].includes(privilege)) return []
       const at = serviceLabPath('proxmox', 'roles', name, index)
-      const message = `Proxmox VE ${version} has no privilege "${privilege}", and would leave it out`
+      const message = `Proxmox VE ${version} has no privilege "${privilege}", and would ignore it`
       return [errorFinding('unknown-privilege', at, message, suggestPrivilege(privilege, privilegesByVersion[version]))]
     }),
   )
@@ -96,7 +96,7 @@ function roleProblems({ roles: all = {}, version }: ProxmoxService): readonly Fi
 /** Proxmox VE 9.0 replaced VM.Monitor with separate privileges (pve-access-control, debian/changelog). */
 function suggestPrivilege(privilege: string, known: readonly string[]): string {
   if (privilege !== 'VM.Monitor') return suggestValidName(privilege, known, 'privilege')
-  return 'remove it; for the guest agent there are VM.GuestAgent.Audit, .FileRead, .FileWrite, .FileSystemMgmt and .Unrestricted'
+  return 'remove it; for the guest agent, use VM.GuestAgent.Audit, .FileRead, .FileWrite, .FileSystemMgmt or .Unrestricted'
 }
 
 function groupProblems({ groups: all = {}, realms: labRealms = {} }: ProxmoxService): readonly Finding[] {
@@ -114,7 +114,7 @@ function unknownRealmProblems(
   return users.flatMap((user, index) => {
     const [, realm] = user.split('@')
     if (realm === undefined) {
-      const message = `"${user}" has no realm, and Proxmox VE knows users only together with theirs`
+      const message = `"${user}" has no realm, which Proxmox VE requires in every user name`
       const help = `write ${known.map((realmName) => `${user}@${realmName}`).join(' or ')}`
       return [errorFinding('user-without-realm', at(index), message, help)]
     }
@@ -139,7 +139,7 @@ function poolNameProblems({ pools: all = {} }: ProxmoxService): readonly Finding
     .filter((name) => !/^[A-Za-z]/.test(name))
     .map((name) => {
       const message = `Proxmox VE no longer creates pools whose name does not start with a letter, such as "${name}"`
-      return warningFinding('pool-name', serviceLabPath('proxmox', 'pools', name), message, `call it pool-${name}`)
+      return warningFinding('pool-name', serviceLabPath('proxmox', 'pools', name), message, `rename it to pool-${name}`)
     })
 }
 
@@ -156,7 +156,7 @@ function poolProblems(lab: Lab, { pools: all = {} }: ProxmoxService): readonly F
           errorFinding(
             'unknown-guest',
             at,
-            `there is no guest and no tag of guests "${name}"`,
+            `there is no guest or guest tag "${name}"`,
             suggestValidName(name, known, 'guest'),
           ),
         ]
@@ -166,7 +166,7 @@ function poolProblems(lab: Lab, { pools: all = {} }: ProxmoxService): readonly F
         poolByGuest.set(guest.name, other)
         if (other === pool) return []
         const message = `${guest.name} is already in the pool "${other}", and Proxmox VE would ignore it in "${pool}"`
-        return [errorFinding('guest-in-two-pools', at, message, 'put it in one of the two')]
+        return [errorFinding('guest-in-two-pools', at, message, 'list the guest in only one of the two pools')]
       })
     }),
   )
@@ -187,7 +187,7 @@ function aclProblems({
     const emptyEntryError = errorFinding(
       'access-of-nobody',
       at(),
-      'this gives roles to nobody',
+      'this entry does not assign its roles to any user or group',
       'add "groups" or "users"',
     )
     return [
@@ -223,7 +223,7 @@ function aclProblems({
               errorFinding(
                 'root-is-administrator',
                 at('users', position),
-                'root@pam may always do everything, and Proxmox VE ignores other rules for it',
+                'root@pam always has all privileges, so Proxmox VE ignores permissions set for it',
                 'remove it',
               ),
             ]

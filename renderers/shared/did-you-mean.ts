@@ -18,7 +18,7 @@ export function suggestValidName(word: string, candidates: readonly string[], ki
   if (matches.length > 0 && matches.length <= 3) return `did you mean ${formatAlternatives(matches)}?`
   if (candidates.length === 0) return `there is no ${kind} yet: add it, or remove "${truncate(word)}" here`
   const listed = [...new Set(candidates)].toSorted()
-  if (listed.length === 1) return `there is only "${listed.join('')}"`
+  if (listed.length === 1) return `the only valid value is "${listed.join('')}"`
   return `choose one of ${listed.slice(0, 12).join(', ')}${listed.length > 12 ? ', …' : ''}`
 }
 

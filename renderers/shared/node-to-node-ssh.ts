@@ -11,8 +11,12 @@ function nodeToNodeNetworks(lab: Lab): readonly (readonly [network: string, why:
     'proxmox',
   )?.datacenter?.migration?.network
   return [
-    ...(hostsNetwork === undefined ? [] : [[hostsNetwork, 'services/hosts.yaml gives it this address'] as const]),
-    ...(migration === undefined ? [] : [[migration, 'it is the migration network in services/proxmox.yaml'] as const]),
+    ...(hostsNetwork === undefined
+      ? []
+      : [[hostsNetwork, 'services/hosts.yaml maps the node name to this address'] as const]),
+    ...(migration === undefined
+      ? []
+      : [[migration, 'that is the migration network in services/proxmox.yaml'] as const]),
   ]
 }
 

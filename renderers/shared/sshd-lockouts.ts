@@ -47,8 +47,8 @@ function portLockouts({ management }: Lab, lines: readonly SshdDirective[]): rea
   const first = directives[0]
   const missingPorts = [management.port, ...(management.otherPorts ?? [])].filter((port) => !numbers.includes(port))
   if (first === undefined || numbers.length === 0 || missingPorts.length === 0) return []
-  const what = `listens on port ${[...new Set(numbers)].join(', ')}, and quorate connects to port ${missingPorts.join(', ')} (management in lab.yaml)`
-  const help = `add "Port ${missingPorts[0]}", or correct the port in lab.yaml; to change the port, list both in both places first`
+  const what = `listens on port ${[...new Set(numbers)].join(', ')}, but quorate connects to port ${missingPorts.join(', ')} (management in lab.yaml)`
+  const help = `add "Port ${missingPorts[0]}", or correct the port in lab.yaml; to change the port, first list the old and new ports in both files`
   return [lockout('sshd-port', first, what, help)]
 }
 
@@ -61,7 +61,7 @@ function addressLockouts(lab: Lab, host: Host, lines: readonly SshdDirective[]):
   const isReachable = (address: string) =>
     reachable.includes(address) || address === '0.0.0.0' || address === '::' || address === '*'
   if (listens.some(isReachable)) return []
-  const what = `listens only on ${listens.join(', ')}, and quorate connects to ${reachable.join(', ')}`
+  const what = `listens only on ${listens.join(', ')}, but quorate connects to ${reachable.join(', ')}`
   return [lockout('sshd-address', first, what, `add "ListenAddress ${reachable[0]}", or remove the line`)]
 }
 
@@ -83,7 +83,7 @@ function userLockouts({ management: { user } }: Lab, lines: readonly SshdDirecti
   )
   const isNotAllowed =
     allowed.length > 0 && !allowed.some(({ words }) => words.some((argument) => matchesUserPattern(argument, user)))
-  const refusalMessage = `does not let ${user} log in, and quorate logs in as this user`
+  const refusalMessage = `does not let ${user} log in, but quorate connects as that user`
   return [
     ...(user === 'root' && root !== null && ['no', 'forced-commands-only'].includes(root.words[0] ?? '')
       ? [
@@ -91,7 +91,7 @@ function userLockouts({ management: { user } }: Lab, lines: readonly SshdDirecti
             'sshd-user',
             root,
             refusalMessage,
-            'write "PermitRootLogin prohibit-password", or name another management.user in lab.yaml',
+            'write "PermitRootLogin prohibit-password", or set a different management.user in lab.yaml',
           ),
         ]
       : []),
@@ -104,7 +104,7 @@ function userLockouts({ management: { user } }: Lab, lines: readonly SshdDirecti
           lockout(
             'sshd-key',
             keys,
-            'accepts no keys, and quorate logs in with a key',
+            'does not allow public key authentication, which quorate uses to log in',
             'write "PubkeyAuthentication yes"',
           ),
         ]

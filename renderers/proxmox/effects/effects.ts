@@ -8,7 +8,7 @@ import { protectionEffects } from './protection-effects.ts'
 const storageAdded = defineEffect('storage-added', 'info', 'Adds the storage', 'storage')
 const storageRemoved = defineEffect('storage-removed', 'notice', 'Removes the storage', 'storage')
 const accessGranted = defineEffect('access-granted', 'info', 'Grants access to', 'account')
-const accessRevoked = defineEffect('access-revoked', 'notice', 'Revokes access of', 'account')
+const accessRevoked = defineEffect('access-revoked', 'notice', 'Revokes access for', 'account')
 const repositoryChanged = defineEffect('repository-changed', 'info', 'Switches updates to', 'repository', false)
 
 type Service = Partial<ProxmoxService>
@@ -25,7 +25,7 @@ export function proxmoxEffects(before: Lab, after: Lab): readonly LabEffect[] {
     ...protectionEffects(before, after, pairs),
     ...setDifference(storages, oldStorages).map((id) => storageAdded(id, `The storage ${id} is added.`)),
     ...setDifference(oldStorages, storages).map((id) =>
-      storageRemoved(id, `The storage ${id} is removed. Its data stays.`),
+      storageRemoved(id, `The storage ${id} is removed. Its data is not deleted.`),
     ),
     ...compareGrants(next, old).map(([account, permission]) =>
       accessGranted(account, `${account} gets ${permission}.`),

@@ -16,7 +16,7 @@ const movedOffline = defineEffect('guest-moved', 'outage', 'Moves and restarts',
 const renamed = defineEffect('guest-renamed', 'info', 'Renames', 'guest', false)
 const reused = defineEffect('guest-renamed', 'notice', 'Reuses the VMID of', 'guest', false)
 const rebooted = defineEffect('guest-rebooted', 'outage', 'Reboots', 'guest')
-const ignored = defineEffect('edit-ignored', 'notice', 'Does not apply an edit of', 'guest')
+const ignored = defineEffect('edit-ignored', 'notice', 'Ignores a change to', 'guest')
 
 const restartSeconds = 60
 
@@ -24,7 +24,7 @@ export function guestEffects(before: Lab, after: Lab, { name, old, next }: Guest
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
   if (old === undefined)
-    return [isCreated(next) ? describeNew(after, next) : listed(name, `${name} has to exist already.`)]
+    return [isCreated(next) ? describeNew(after, next) : listed(name, `${name} must already exist.`)]
   if (!isCreated(next)) return describeUnmanagedEdits(old, next)
   if (!isCreated(old)) return [listed(name, `quorate manages the settings of ${name} from now on.`)]
   const shapes = [resolveGuestSpec(before, old), resolveGuestSpec(after, next)] as const
@@ -80,17 +80,17 @@ function describeRename(old: CreatableGuest, next: CreatableGuest): readonly Lab
   const { name, guest } = next
   if (old.name === name) return []
   const rename = isDeepStrictEqual(old.addresses, next.addresses)
-    ? renamed(old.name, `${old.name} is renamed to ${name}, and has that host name from its next start.`)
+    ? renamed(old.name, `${old.name} is renamed to ${name}. The new host name takes effect at its next start.`)
     : reused(old.name, `${name} has the VMID of ${old.name}, so that guest is renamed and keeps its data.`)
   if (guest.type === 'lxc' || guest.create.restart === false) return [rename]
-  return [rename, rebooted(name, `${name} reboots for its new name, and keeps its SSH host keys.`, restartSeconds)]
+  return [rename, rebooted(name, `${name} reboots to apply its new name, and keeps its SSH host keys.`, restartSeconds)]
 }
 
 function describeMove(old: CreatableGuest, next: CreatableGuest): readonly LabEffect[] {
   const { name, guest } = next
   if (old.guest.node === guest.node) return []
   const route = `from ${old.guest.node} to ${guest.node} before the first step`
-  if (guest.type === 'vm') return [moved(name, `${name} migrates live ${route}.`)]
+  if (guest.type === 'vm') return [moved(name, `${name} is live-migrated ${route}.`)]
   if (guest.create.restart === false)
     return [ignored(name, `${name} has "restart: false", so it is not moved. Run: ${migrateCommand(next)}`)]
   return [movedOffline(name, `${name} migrates ${route}. It is down while its disks are copied.`, restartSeconds)]
@@ -115,7 +115,7 @@ function describeSettings(
   const networks = next.nics.map(({ network, at }) => `${network} (${at.join(' ').replaceAll('=', ' ')})`).join(', ')
   return [
     ...(sizes.length === 0 ? [] : [resized(name, `${name} gets ${sizes.join(' and ')}.`)]),
-    ...(disks.length === 0 ? [] : [grown(name, `${name} gets ${disks.join(' and ')}. Disks never shrink.`)]),
+    ...(disks.length === 0 ? [] : [grown(name, `${name} gets ${disks.join(' and ')}. Disks cannot be shrunk later.`)]),
     ...(isDeepStrictEqual(old.nics, next.nics) ? [] : [readdressed(name, `${name} is connected to ${networks}.`)]),
   ]
 }

@@ -62,7 +62,12 @@ function describeRetention(
   const isInUse = pairs.some((pair) => pair.old?.guest.backup !== undefined && pair.next?.guest.backup !== undefined)
   if (old === undefined || next === undefined || !isInUse) return []
   if (old.storage !== next.storage)
-    return [backupsMoved(next.storage, `New backups go to ${next.storage}. Those on ${old.storage} stay there.`)]
+    return [
+      backupsMoved(
+        next.storage,
+        `New backups are stored on ${next.storage}. Existing backups remain on ${old.storage}.`,
+      ),
+    ]
   const shorter = (['days', 'weeks', 'months', 'years'] as const).flatMap((unit) => {
     const [previous = 0, current = 0] = [old, next].map(({ keep = defaultBackupRetention }) => keep[unit])
     return current < previous ? [`${unit} ${previous} → ${current}`] : []
@@ -74,7 +79,9 @@ function describeRetention(
 function describeBackup({ name, old, next }: GuestPair): readonly LabEffect[] {
   const [previous, current] = [old?.guest.backup, next?.guest.backup]
   if (current === undefined)
-    return previous === undefined ? [] : [backupStopped(name, `${name} is no longer backed up. Its backups stay.`)]
+    return previous === undefined
+      ? []
+      : [backupStopped(name, `${name} is no longer backed up. Its existing backups are kept.`)]
   const excluded = Object.entries(next?.guest.create?.mounts ?? {}).flatMap(([folder, { backup }]) => {
     const mount = old?.guest.create?.mounts?.[folder]
     return backup === false && mount !== undefined && mount.backup !== false ? [folder] : []
@@ -82,7 +89,7 @@ function describeBackup({ name, old, next }: GuestPair): readonly LabEffect[] {
   const effect = previous === 'daily' ? backupReduced : backupStarted
   return [
     ...(previous === current ? [] : [effect(name, `${name} is backed up ${current}.`)]),
-    ...excluded.map((folder) => backupReduced(name, `${folder} of ${name} is no longer backed up.`)),
+    ...excluded.map((folder) => backupReduced(name, `${folder} in ${name} is no longer backed up.`)),
   ]
 }
 

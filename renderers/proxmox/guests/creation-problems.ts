@@ -26,7 +26,7 @@ export function guestCreationProblems(lab: Lab): readonly Finding[] {
         ...diskStorageProblems(lab, host),
         ...ineffectiveSettingProblems(lab, host),
       ]
-    const message = `${host.name} is to be made by Proxmox VE, which the lab does not run as a service`
+    const message = `${host.name} has "create", which requires the proxmox service`
     const help = 'add services/proxmox.yaml with the line  version: 9'
     return [keyErrorFinding('create-without-service', hostLabPath(host, 'create'), message, help)]
   })
@@ -36,12 +36,12 @@ function prerequisiteProblems(lab: Lab, host: GuestHost): readonly Finding[] {
   const at = hostLabPath(host, 'create')
   const node = lab.hosts[host.guest.node]
   if (node !== undefined && node.platform !== 'proxmox') {
-    const message = `${node.name} does not run Proxmox VE, and quorate makes guests only there`
-    return [keyErrorFinding('create-without-proxmox', at, message, `remove "create", and make ${host.name} yourself`)]
+    const message = `${node.name} does not run Proxmox VE, and quorate can only create guests on Proxmox VE nodes`
+    return [keyErrorFinding('create-without-proxmox', at, message, `remove "create", and create ${host.name} yourself`)]
   }
   if (lab.management.user === 'root') return []
-  const message = `a new guest knows only root, and quorate would come to it as ${lab.management.user}`
-  const help = `remove "create", and make ${host.name} yourself; or have quorate come as root (management in lab.yaml)`
+  const message = `a new guest has only the root account, but quorate would log in as ${lab.management.user}`
+  const help = `remove "create" and create ${host.name} yourself, or set management.user to root in lab.yaml`
   return [keyErrorFinding('create-for-root', at, message, help)]
 }
 
@@ -49,13 +49,13 @@ function guestTypeProblems(host: GuestHost): readonly Finding[] {
   const { type, create = {} } = host.guest
   if (type === 'lxc') {
     if (create.image === undefined) return []
-    const message = 'a container is made from a template, not from an image'
+    const message = 'a container is created from a template, not from an image'
     return [
       keyErrorFinding(
         'image-of-a-container',
         hostLabPath(host, 'create', 'image'),
         message,
-        'write "template", or nothing',
+        'use "template" instead, or remove "image"',
       ),
     ]
   }
@@ -63,7 +63,7 @@ function guestTypeProblems(host: GuestHost): readonly Finding[] {
   const missing = create.image === undefined
   return [
     ...misplaced.map((key) => {
-      const message = `only containers have "${yamlKeys[key]}", and ${host.name} is a VM`
+      const message = `"${yamlKeys[key]}" applies only to containers, and ${host.name} is a VM`
       return keyErrorFinding('container-only', hostLabPath(host, 'create', yamlKeys[key]), message, 'remove it')
     }),
     ...(missing
@@ -71,8 +71,8 @@ function guestTypeProblems(host: GuestHost): readonly Finding[] {
           keyErrorFinding(
             'vm-without-image',
             hostLabPath(host, 'create'),
-            `nothing says what the disk of ${host.name} is made from`,
-            'name a cloud image that is on a storage of its node:  image: local:import/debian-13-genericcloud-amd64.qcow2',
+            `${host.name} is a VM, so it needs an "image" to create its disk from`,
+            'name a cloud image in a storage on its node:  image: local:import/debian-13-genericcloud-amd64.qcow2',
           ),
         ]
       : []),
@@ -89,8 +89,8 @@ function diskStorageProblems(lab: Lab, host: GuestHost): readonly Finding[] {
   if (storage === undefined || canStoreContent(storage, node, content)) return []
   const at = hostLabPath(host, 'create', 'storage')
   const suitable = Object.keys(storages).filter((candidate) => canStoreContent(storages[candidate]!, node, content))
-  const message = `the storage "${id}" holds no disks of ${type === 'vm' ? 'VMs' : 'containers'} on ${node}`
-  const others = suitable.length === 0 ? '' : `name ${suitable.join(' or ')}, or `
-  const help = `${others}add ${content} to its "content" in services/proxmox.yaml`
+  const message = `the storage "${id}" cannot store ${type === 'vm' ? 'VM' : 'container'} disks on ${node}`
+  const others = suitable.length === 0 ? '' : `use ${suitable.join(' or ')}, or `
+  const help = `${others}add ${content} to the "content" of "${id}" in services/proxmox.yaml`
   return [errorFinding('storage-without-disks', at, message, help)]
 }

@@ -14,15 +14,15 @@ export function guestOptionProblems(lab: Lab, { guests = {} }: ProxmoxService): 
     const selected = selectGuests(lab, [selector])
     if (selected.length === 0) {
       const known = Object.values(lab.hosts).flatMap((host) => (host.guest === null ? [] : [host.name, ...host.tags]))
-      const message = `there is no guest and no tag of guests "${selector}"`
+      const message = `there is no guest or guest tag "${selector}"`
       return [keyErrorFinding('unknown-guest', at, message, suggestValidName(selector, known, 'guest'))]
     }
     const duplicates = selected.flatMap(({ name }) => {
       const other = selectorByGuest.get(name)
       selectorByGuest.set(name, selector)
       if (other === undefined) return []
-      const message = `"${other}" already sets ${name}`
-      return [keyErrorFinding('guest-set-twice', at, message, 'set it in one of the two')]
+      const message = `"${other}" already sets the options of ${name}`
+      return [keyErrorFinding('guest-set-twice', at, message, 'set them in only one of the two entries')]
     })
     const containers = selected.filter(({ guest }) => guest.type === 'lxc').map(({ name }) => name)
     return [...duplicates, ...displayProblems(selector, options, containers)]
@@ -34,10 +34,10 @@ function displayProblems(selector: string, options: GuestOptions, containers: re
   const optionPath = (key: string) => serviceLabPath('proxmox', 'guests', selector, key)
   const screen = firstSetOption(vmOnlyOptions)
   if (containers.length > 0 && screen !== undefined) {
-    const message = `${containers.join(', ')} ${containers.length === 1 ? 'is a container' : 'are containers'}, which have no "${screen}"`
-    return [errorFinding('container-without-screen', optionPath(screen), message, 'name VMs only')]
+    const message = `${containers.join(', ')} ${containers.length === 1 ? 'is a container' : 'are containers'}, and "${screen}" applies only to VMs`
+    return [errorFinding('container-without-screen', optionPath(screen), message, 'select only VMs')]
   }
   const spice = firstSetOption(spiceOnlyOptions)
   if (options.display === 'spice' || spice === undefined) return []
-  return [errorFinding('only-with-spice', optionPath(spice), `"${spice}" works with SPICE only`, 'add  display: spice')]
+  return [errorFinding('only-with-spice', optionPath(spice), `"${spice}" requires SPICE`, 'add  display: spice')]
 }

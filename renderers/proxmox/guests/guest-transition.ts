@@ -49,8 +49,8 @@ function refuseShrinkingDisks(previous: GuestEntry, current: GuestEntry): readon
     const oldSize = old.get(disk) ?? 0
     if (size >= oldSize) return []
     const diskName = disk === 'disk' ? 'the disk' : disk.replace('mount', 'the disk at ')
-    const why = `${diskName} of ${current.made} would shrink from ${oldSize} to ${size} GiB, and disks only grow`
-    return [{ kind: 'refuse', why, manual: `write  disk: ${oldSize}GiB  there in guests/${current.made}.yaml` }]
+    const why = `${diskName} of ${current.made} would shrink from ${oldSize} to ${size} GiB, but Proxmox VE cannot shrink disks`
+    return [{ kind: 'refuse', why, manual: `write  disk: ${oldSize}GiB  for that disk in guests/${current.made}.yaml` }]
   })
 }
 

@@ -24,7 +24,7 @@ function findBadMounts(host: GuestHost): readonly Finding[] {
   return Object.keys(host.guest.create?.mounts ?? {})
     .filter((folder) => /^\/(?:proc|sys)(?:\/|$)|^\/(?:dev|etc|usr|bin|sbin|lib)$/.test(folder))
     .map((folder) => {
-      const message = `an empty disk on ${folder} would keep the container from starting`
+      const message = `mounting an empty disk at ${folder} would prevent the container from starting`
       return keyErrorFinding(
         'mount-on-system',
         hostLabPath(host, 'create', 'mounts', folder),

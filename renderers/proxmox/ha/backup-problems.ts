@@ -19,8 +19,9 @@ export function backupProblems(lab: Lab): readonly Finding[] {
   const backedUpGuests = selectGuests(lab, Object.keys(lab.hosts)).filter(({ guest }) => guest.backup !== undefined)
   if (service?.backups === undefined) {
     return backedUpGuests.slice(0, 1).map((host) => {
-      const message = `nothing says where the backups of ${backedUpGuests.map(({ name }) => name).join(', ')} go`
-      const help = 'add to services/proxmox.yaml  backups: { storage: … }  with a storage that holds backups'
+      const message = `no backup storage is configured for ${backedUpGuests.map(({ name }) => name).join(', ')}`
+      const help =
+        'add  backups: { storage: … }  to services/proxmox.yaml, naming a storage with "backup" in its content'
       return keyErrorFinding('backup-without-storage', hostLabPath(host, 'backup'), message, help)
     })
   }
@@ -29,18 +30,13 @@ export function backupProblems(lab: Lab): readonly Finding[] {
   const target = Object.hasOwn(storage, backups.storage) ? storage[backups.storage] : undefined
   const backupStorages = Object.keys(storage).filter((id) => storage[id]?.content.includes('backup') === true)
   if (target === undefined || !backupStorages.includes(backups.storage)) {
-    const message = `there is no storage "${backups.storage}" that holds backups`
+    const message = `there is no storage "${backups.storage}" with "backup" in its content`
     return [
-      errorFinding(
-        'backups-nowhere',
-        at,
-        message,
-        suggestValidName(backups.storage, backupStorages, 'storage for backups'),
-      ),
+      errorFinding('backups-nowhere', at, message, suggestValidName(backups.storage, backupStorages, 'backup storage')),
     ]
   }
   if (isSharedStorage(target)) return []
-  const message = `each node keeps the backups of its guests itself, on "${backups.storage}", and takes them along when it dies`
+  const message = `"${backups.storage}" is local to each node, so losing a node also loses the backups of its guests`
   return [warningFinding('backups-on-the-node', at, message, 'use a storage on another machine:  pbs:  or  nfs:')]
 }
 
@@ -50,14 +46,14 @@ export function backupAdvice(lab: Lab): readonly Finding[] {
   const missingBackups = selectGuests(lab, Object.keys(lab.hosts))
     .filter(({ guest }) => guest.lossMinutes !== undefined && guest.backup === undefined)
     .map((host) => {
-      const message = `${host.name} has no backup: what is deleted in it is gone on all nodes within minutes`
+      const message = `${host.name} has no backup, and HA does not protect against deleted or damaged data`
       return warningFinding('survives-without-backup', hostLabPath(host, 'survives'), message, 'add  backup: daily')
     })
   const id = backups?.storage ?? ''
   const pbs = storage[id]?.pbs
   if (pbs === undefined || pbs.encrypted !== undefined) return missingBackups
-  const message = `the lab has no key for the backups on "${id}": they are not encrypted, or their key dies with the nodes`
-  const help = `add  encrypted: true  and keep the key as the secret proxmox.storage.${id}.key`
+  const message = `the lab has no encryption key for the backups on "${id}", so they are either unencrypted or unreadable if all nodes are lost`
+  const help = `add  encrypted: true  and store the key as the secret proxmox.storage.${id}.key`
   return [
     ...missingBackups,
     warningFinding('backups-without-key', serviceLabPath('proxmox', 'storage', id, 'pbs'), message, help),

@@ -14,14 +14,14 @@ import type { ProxmoxService } from '../schema.ts'
 import { storageType } from '../storage.ts'
 import { replicationJobs, findHaPlacement, haGuests, type HaGuest } from './replication-jobs-and-ha-guests.ts'
 
-const secondGuestHint = 'or run a second guest beside it, for what copies its data itself (DNS, LDAP, etcd, a database)'
+const secondGuestHint = 'or run a second guest if the application replicates its own data (DNS, LDAP, etcd, a database)'
 
 export function haGuestProblems(lab: Lab): readonly Finding[] {
   const service = serviceDefinition<ProxmoxService>(lab, 'proxmox')
   if (service === null) {
     return selectGuests(lab, Object.keys(lab.hosts)).flatMap((host) => {
       if (host.guest.lossMinutes === undefined) return []
-      const message = `${host.name} is to be started on another node by Proxmox VE, which the lab does not run as a service`
+      const message = `${host.name} has "survives", which requires the proxmox service for HA`
       const help = 'add services/proxmox.yaml with the line  version: 9'
       return [keyErrorFinding('survives-without-service', hostLabPath(host, 'survives'), message, help)]
     })
@@ -36,7 +36,7 @@ function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService
   const at = hostLabPath(host, 'survives')
   const placement = findHaPlacement(host.name, ha)
   if (placement !== undefined && placement.only !== true) {
-    const message = `HA may start ${host.name} on any node, also where there is no copy of its disks`
+    const message = `HA may start ${host.name} on any node, including nodes that do not have its disks`
     return [
       errorFinding('survives-anywhere', at, message, 'add  only: true  to its placement in services/proxmox.yaml'),
     ]
@@ -49,12 +49,12 @@ function failoverProblems(haGuest: HaGuest, { ha, storage = {} }: ProxmoxService
   }
   const isAvailableElsewhere = isShared || diskStorage === undefined || storageType(diskStorage) === 'zfspool'
   if (!isAvailableElsewhere) {
-    const message = `the disks of ${host.name} are on "${haGuest.storage}", and Proxmox VE copies disks to other nodes only from ZFS to ZFS`
-    const help = `put them on a storage with  zfspool:  or on one that all nodes share, ${secondGuestHint}`
+    const message = `the disks of ${host.name} are on "${haGuest.storage}", but Proxmox VE can only replicate disks on ZFS`
+    const help = `move them to a  zfspool:  storage or to shared storage, ${secondGuestHint}`
     return [errorFinding('survives-without-copies', at, message, help)]
   }
   if (nodes.length > 1) return []
-  const message = `${nodes.length === 0 ? 'no node' : `only ${nodes[0]}`} has the storage and all networks of ${host.name}, so no other can start it`
+  const message = `${nodes.length === 0 ? 'no node' : `only ${nodes[0]}`} has the storage and all the networks that ${host.name} needs, so failover is impossible`
   return [
     errorFinding(
       'survives-nowhere',
@@ -78,8 +78,9 @@ function memoryWarnings(lab: Lab, all: readonly HaGuest[]): readonly Finding[] {
       (lab.hosts[node]?.memoryMiB ?? Infinity) - proxmoxReservedMemoryMiB - (used.get(node) ?? 0)
     const full = nodes.filter((node) => node !== host.guest.node && freeMemory(node) < (host.memoryMiB ?? 0))
     if (full.length === 0) return []
-    const message = `HA may start ${host.name} on ${full.join(', ')}, where there is not enough memory left for it`
-    const help = 'make room there, or name the other nodes in a placement with  only: true  in services/proxmox.yaml'
+    const message = `HA may start ${host.name} on ${full.join(', ')}, where there is not enough free memory for it`
+    const help =
+      'free up memory there, or list the other nodes in a placement with  only: true  in services/proxmox.yaml'
     return [warningFinding('survives-without-memory', hostLabPath(host, 'survives'), message, help)]
   })
 }
@@ -89,8 +90,10 @@ function watchdogWarning(all: readonly HaGuest[]): Finding {
   const names = all.map(({ host }) => host.name).join(', ')
   const replicated = all.filter((haGuest) => replicationJobs(haGuest) !== null)
   const replicationNote =
-    replicated.length === 0 ? '' : ' The first copies may take hours, and until then a dead node takes them along.'
-  const message = `HA looks after ${names}, which turns on the watchdog: a node that runs ${all.length === 1 ? 'it' : 'one of them'} and has no quorum for a minute is reset, with all its guests`
-  const help = `give corosync two links that do not fail together. The first deployment needs 14 days in which it lost no node, or --accept-outage watchdog.${replicationNote}`
+    replicated.length === 0
+      ? ''
+      : ' The first replication may take hours. Until it finishes, losing the node loses the guest.'
+  const message = `HA manages ${names}, which enables the watchdog. If a node running ${all.length === 1 ? 'this guest' : 'one of these guests'} loses quorum for a minute, the node is reset along with all its guests`
+  const help = `give corosync two independent links. The first deployment requires that corosync has not lost a node for 14 days, or --accept-outage watchdog.${replicationNote}`
   return warningFinding('survives-by-watchdog', hostLabPath(all[0]!.host, 'survives'), message, help)
 }

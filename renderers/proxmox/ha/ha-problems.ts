@@ -29,7 +29,7 @@ export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): read
   const unknownStorages = Object.entries(ha.resources).flatMap(([name, { storage: id }]) => {
     if (id === undefined || Object.hasOwn(storage, id)) return []
     const at = serviceLabPath('proxmox', 'ha', 'resources', name, 'storage')
-    const help = suggestValidName(id, Object.keys(storage), 'storage above')
+    const help = suggestValidName(id, Object.keys(storage), 'storage in services/proxmox.yaml')
     return [errorFinding('unknown-storage', at, `there is no storage "${id}"`, help)]
   })
   const placementByGuest = new Map<string, string>()
@@ -37,7 +37,7 @@ export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): read
     ...placedGuests.flatMap((name, index) => {
       const at = serviceLabPath('proxmox', 'ha', 'placement', placementName, 'guests', index)
       if (!resources.includes(name)) {
-        const message = `HA does not manage "${name}", so it cannot be placed`
+        const message = `"${name}" is not an HA resource, so it cannot have a placement`
         return [
           errorFinding('placed-without-ha', at, message, suggestValidName(name, resources, 'guest under "resources"')),
         ]
@@ -45,8 +45,8 @@ export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): read
       const other = placementByGuest.get(name)
       placementByGuest.set(name, placementName)
       if (other === undefined) return []
-      const message = `"${other}" already places ${name}, and Proxmox VE uses only one of the two`
-      return [errorFinding('placed-twice', at, message, 'name it in one of the two')]
+      const message = `${name} is already in the placement "${other}", and Proxmox VE uses only one placement per guest`
+      return [errorFinding('placed-twice', at, message, 'list the guest in only one of the two placements')]
     }),
     ...Object.keys(nodes)
       .filter((name) => !nodeNames.includes(name))
@@ -55,7 +55,7 @@ export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): read
         return keyErrorFinding(
           'unknown-node',
           at,
-          `no node "${name}" runs Proxmox VE`,
+          `there is no Proxmox VE node "${name}"`,
           suggestValidName(name, nodeNames, 'node'),
         )
       }),
@@ -65,7 +65,7 @@ export function haProblems(lab: Lab, { ha, storage = {} }: ProxmoxService): read
 
 /** watchdog-mux stops feeding the watchdog after 60 s, and the kernel resets the node 10 s later (pve-ha-manager). */
 function watchdogWarning(resources: readonly string[]): Finding {
-  const message = `HA manages ${resources.join(', ')}, which turns on the watchdog: a node that runs ${resources.length === 1 ? 'it' : 'one of them'} and has no quorum for a minute is reset, with all its guests`
-  const help = 'give corosync two links that do not fail together; without "ha" no node is ever reset'
+  const message = `HA manages ${resources.join(', ')}, which enables the watchdog. If a node running ${resources.length === 1 ? 'this guest' : 'one of these guests'} loses quorum for a minute, the node is reset along with all its guests`
+  const help = 'give corosync two independent links; without "ha", the watchdog never resets a node'
   return warningFinding('ha-arms-watchdog', serviceLabPath('proxmox', 'ha', 'resources'), message, help)
 }

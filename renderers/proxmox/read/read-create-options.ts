@@ -25,7 +25,8 @@ export function readCreateOptions(values: ReadonlyMap<string, string>): GuestCre
   for (const [folder, mount, size] of mountPoints) {
     if ([...mount.keys()][0]?.startsWith('/') === true) return `${folder} is a bind mount or a device`
     if (size === null) return `the size of ${folder} is not a whole number of GiB`
-    if (!/^(\/[A-Za-z0-9][A-Za-z0-9._-]*)+$/.test(folder)) return `a lab cannot name the mount point "${folder}"`
+    if (!/^(\/[A-Za-z0-9][A-Za-z0-9._-]*)+$/.test(folder))
+      return `quorate does not support the mount point path "${folder}"`
   }
   const number = (key: string) => (/^\d+$/.test(values.get(key) ?? '') ? Number(values.get(key)) : undefined)
   const [cores, swapMiB] = [number('cores'), number('swap')]

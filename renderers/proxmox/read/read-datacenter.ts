@@ -13,7 +13,7 @@ export function readDatacenterOptions({ path, text }: PveConfigFile, lab: Lab): 
       const option = parseOption(key, value, lab)
       return option === null ? null : { ...service, datacenter: { ...service.datacenter, ...option } }
     }
-    return [{ path, line: index + 1, what: `the option "${key}" of the datacenter`, option: raw, into }]
+    return [{ path, line: index + 1, what: `the datacenter option "${key}"`, option: raw, into }]
   })
 }
 

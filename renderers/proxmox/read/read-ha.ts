@@ -22,7 +22,7 @@ export function readHaConfig(
   const entry: PveImportEntry = {
     path: resources.path,
     line: first.line,
-    what: 'what HA manages',
+    what: 'the HA configuration',
     sections: [...resourceSections, ...placementSections],
     into: (service) => {
       const ha = toHaDefinition(resourceSections, placementSections, lab)

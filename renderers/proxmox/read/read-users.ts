@@ -70,7 +70,7 @@ function readAcl([propagate = '', path = '', principals = '', roles = '']: reado
     ...(propagate === '0' ? { propagate: false } : {}),
   }
   return {
-    what: `who has roles on "${path}"`,
+    what: `the permission entry for "${path}"`,
     add: (service) => ({ ...service, access: [...(service.access ?? []), access] }),
   }
 }

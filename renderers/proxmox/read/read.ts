@@ -68,7 +68,7 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
   const repository = commonProxmoxRepository(sources)
   let imported: ProxmoxService = { version, ...(repository === null ? {} : { repository }) }
   for (const { host, path, repository: kind } of repository === null ? sources.flat() : []) {
-    const message = `this ${kind} repository stays as it is: the lab has no "repository", because the nodes' sources differ`
+    const message = `this ${kind} repository is left unmanaged; the lab has no "repository", because the nodes' package sources differ`
     remarks.push({ at: { host, path, line: 0 }, message })
   }
   const add = (found: PveImportEntry | undefined): boolean => {
@@ -79,9 +79,11 @@ function readService(hosts: readonly RunningHost[], lab: Lab, isValid: (service:
   }
   for (const found of readEntries(node, lab)) {
     if (add(found)) continue
-    const reason = add(found.otherwise) ? 'the lab lists it as "existing"' : 'a lab cannot describe all of it'
+    const reason = add(found.otherwise)
+      ? 'the lab lists it as "existing"'
+      : 'quorate does not support all of its settings'
     const at = { host: node.name, path: found.path, line: found.line }
-    remarks.push({ at, message: `${found.what} stays as it is: ${reason}` })
+    remarks.push({ at, message: `${found.what} is left unmanaged; ${reason}` })
   }
   // Guests with `create` also need this service.
   const isNeeded =
@@ -100,7 +102,7 @@ function findConfigConflicts(nodes: readonly RunningHost[]): readonly ImportConf
     const others = texts.filter(({ text }) => text !== texts[0]?.text)
     if (others.length === 0) return []
     const places = [texts[0]!, ...others].map(({ host }, index) => {
-      return { at: { host, path, line: 0 }, says: index === 0 ? 'one thing' : 'another' }
+      return { at: { host, path, line: 0 }, says: index === 0 ? 'one version' : 'a different version' }
     })
     return [{ what: name, places }]
   })

@@ -8,7 +8,7 @@ import type { RolloutTransition } from '../../renderer.ts'
 export function refuseVpnBridgeChange(network: string, bridge: string): RolloutTransition {
   return {
     kind: 'refuse',
-    why: `the VPN "${network}" leaves its bridge ${bridge}: from the change of a node's interfaces to that of its VPN the others would not reach it there`,
-    manual: `Keep "bridge: ${bridge}". If the bridge has to change, take the network "${network}" out of the lab and run quorate deploy; then add the network again as you want it. If the VPN may not be away meanwhile, add a second network with addresses of its own first, and take "${network}" out when nothing uses it any more.`,
+    why: `the VPN "${network}" is moved off its bridge ${bridge}, so each node would be unreachable through the VPN between the step that changes its interfaces and the step that changes its VPN`,
+    manual: `Keep "bridge: ${bridge}". If the bridge has to change, remove the network "${network}" from the lab and run quorate deploy, then add it again with the new settings. If the VPN must stay up, first add a second network with its own addresses, and remove "${network}" once nothing uses it.`,
   }
 }

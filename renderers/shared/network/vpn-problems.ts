@@ -36,7 +36,7 @@ export function vpnNetworkProblems(
 function mtuProblems({ networks }: Lab, name: string, over: string, overhead: number): readonly Finding[] {
   const [mtu, maximum] = [networks[name]?.mtu ?? 0, (networks[over]?.mtu ?? 1500) - overhead]
   if (mtu <= maximum) return []
-  const message = `packets of ${mtu} bytes do not fit through "${over}", and are fragmented or lost`
+  const message = `packets of ${mtu} bytes are too large for "${over}", and would be fragmented or dropped`
   return [warningFinding('mtu-too-large', networkLabPath(name, 'mtu'), message, `write  mtu: ${maximum}  or less`)]
 }
 
@@ -46,7 +46,7 @@ export function vpnUnderlayProblems(lab: Lab, service: string, over: string, at:
   if (network === undefined) return [unknownNetworkError(lab, over, at)]
   if (network.carrier !== service) return []
   return [
-    errorFinding('vpn-over-vpn', at, `"${over}" is itself a ${service} VPN`, 'let the VPN run over a physical network'),
+    errorFinding('vpn-over-vpn', at, `"${over}" is itself a ${service} VPN`, 'run the VPN over a physical network'),
   ]
 }
 
@@ -71,7 +71,7 @@ function unreachablePeerProblems(lab: Lab, name: string, over: string): readonly
   if (lab.networks[over] === undefined) return []
   const unreachable = listNodes(lab, name).filter((node) => (node.addresses[over]?.addresses.length ?? 0) === 0)
   return unreachable.map((node) => {
-    const message = `${node.name} is in the VPN "${name}" and has no address in "${over}", through which the others connect to it`
+    const message = `${node.name} is in the VPN "${name}" but has no address in "${over}", which the other nodes use to connect to it`
     return errorFinding(
       'no-way-to-peer',
       hostLabPath(node, 'addresses', name),
@@ -95,8 +95,8 @@ function natPairProblems(lab: Lab, name: string, over: string): readonly Finding
         otherIndex < index && !subnets[otherIndex]!.some((a) => subnets[index]!.some((b) => subnetsOverlap(a, b))),
     )
     if (other === undefined) return []
-    const message = `${node.name} and ${other.name} both have only private addresses in "${over}": neither can connect to the other in the VPN "${name}"`
-    const help = 'give one of them a public address there, for example an IPv6 address'
+    const message = `${node.name} and ${other.name} have only private addresses in "${over}", so they cannot connect directly in the VPN "${name}"`
+    const help = `give one of them a public address in "${over}", for example an IPv6 address`
     return [warningFinding('nodes-apart', hostLabPath(node, 'addresses', over), message, help)]
   })
 }
@@ -109,7 +109,7 @@ export function unconfiguredVpnProblems(lab: Lab, service: string, configured: r
   return vpnNetworkNames(lab, service)
     .filter((name) => !configured.includes(name) && !likelyIntended.includes(name))
     .map((name) => {
-      const message = `the carrier of network "${name}" is ${service}, and services/${service}.yaml does not have this network`
+      const message = `the carrier of network "${name}" is ${service}, but services/${service}.yaml does not list this network`
       const help = `add "${name}" with its own port to services/${service}.yaml`
       return errorFinding('network-not-carried', networkLabPath(name, 'carrier'), message, help)
     })

@@ -27,18 +27,19 @@ export class TemplateMisuseError extends Error {
 /** Returns the text to print for a value, or throws a TemplateMisuseError. `lineno` is 0-based, as in nunjucks. */
 export function guardPrintedValue(value: unknown, lineno: number): string {
   const line = lineno + 1
-  if (value === undefined || value === null) throw new TemplateMisuseError('the value to print does not exist', line)
+  if (value === undefined || value === null)
+    throw new TemplateMisuseError('the value to print is undefined or null', line)
   if (isPlaceholder(value)) return encodePlaceholder(value)
   if (typeof value !== 'string' && typeof value !== 'number' && typeof value !== 'boolean') {
     throw new TemplateMisuseError(
-      `${Array.isArray(value) ? 'a list' : 'a map'} cannot be printed; print what is in it`,
+      `${Array.isArray(value) ? 'a list' : 'a map'} cannot be printed; print its entries instead`,
       line,
     )
   }
   const text = String(value)
   if (unprintable.test(text) || placeholderSentinelPattern.test(text)) {
     throw new TemplateMisuseError(
-      `${JSON.stringify(text)} has a line end or another character that cannot be printed`,
+      `${JSON.stringify(text)} contains a line break or another unprintable character`,
       line,
     )
   }
@@ -50,15 +51,18 @@ export function guardMemberLookup(target: unknown, key: unknown): unknown {
   const name = String(key)
   if (target === null || typeof target !== 'object') {
     throw new TemplateMisuseError(
-      `"${name}" is looked up in ${JSON.stringify(target) ?? 'nothing'}, which has no members`,
+      `cannot look up "${name}" in ${JSON.stringify(target) ?? 'an undefined value'}, which is not a map or a list`,
       null,
       name,
     )
   }
-  if (isPlaceholder(target)) throw new TemplateMisuseError(`"${name}" is looked up in a hole`, null, name)
+  if (isPlaceholder(target))
+    throw new TemplateMisuseError(`cannot look up "${name}" in a placeholder for a secret or serial`, null, name)
   if (!Object.hasOwn(target, name)) {
-    const available = Array.isArray(target) ? `a list of ${target.length}` : formatDefinedNames(Object.keys(target))
-    throw new TemplateMisuseError(`"${name}" is not defined; there is ${available}`, null, name)
+    const available = Array.isArray(target)
+      ? `a list of length ${target.length}`
+      : formatDefinedNames(Object.keys(target))
+    throw new TemplateMisuseError(`"${name}" is not defined; available: ${available}`, null, name)
   }
   return (target as Record<string, unknown>)[name]
 }
@@ -67,12 +71,12 @@ export function guardMemberLookup(target: unknown, key: unknown): unknown {
 export function guardLoopValue(values: unknown): unknown {
   if (Array.isArray(values)) return values
   if (values === null || typeof values !== 'object' || isPlaceholder(values)) {
-    throw new TemplateMisuseError(`a loop over ${JSON.stringify(values)}, which is no list`, null)
+    throw new TemplateMisuseError(`cannot loop over ${JSON.stringify(values)}, which is not a list or a map`, null)
   }
   // A one-variable loop over a map would read `length`, get undefined and silently print nothing.
   return new Proxy(values, {
     get(target, key) {
-      if (key === 'length') throw new TemplateMisuseError('a loop with one name over a map; take two: key, value', null)
+      if (key === 'length') throw new TemplateMisuseError('a loop over a map needs two variables: key, value', null)
       return Reflect.get(target, key) as unknown
     },
   })
@@ -81,13 +85,13 @@ export function guardLoopValue(values: unknown): unknown {
 /** Throws a TemplateMisuseError for a value that a filter would drop or corrupt. */
 export function guardFilterInput(name: string, value: unknown): void {
   if (value === undefined || value === null)
-    throw new TemplateMisuseError(`nothing is given to the filter "${name}"`, null, name)
+    throw new TemplateMisuseError(`the input of the filter "${name}" is undefined or null`, null, name)
   const values: readonly unknown[] = Array.isArray(value) ? value : [value]
   for (const item of values) {
     if (isPlaceholder(item))
-      throw new TemplateMisuseError(`${describePlaceholder(item)} is given to the filter "${name}"`, null, name)
+      throw new TemplateMisuseError(`${describePlaceholder(item)} cannot be passed to the filter "${name}"`, null, name)
     if (typeof item === 'object' && name !== 'length' && name !== 'first' && name !== 'last') {
-      throw new TemplateMisuseError(`a map is given to the filter "${name}"`, null, name)
+      throw new TemplateMisuseError(`a map cannot be passed to the filter "${name}"`, null, name)
     }
   }
 }

@@ -51,7 +51,7 @@ export function inspectTemplate(root: TemplateAstNode, filters: Readonly<Record<
     const args = (node['args'] as TemplateAstNode).children ?? []
     const maxArgs = Object.hasOwn(filters, name) ? filters[name] : undefined
     if (maxArgs === undefined) {
-      faults.push({ line, problem: `there is no filter "${name}"; there is ${Object.keys(filters).join(', ')}` })
+      faults.push({ line, problem: `there is no filter "${name}"; available: ${Object.keys(filters).join(', ')}` })
     } else if (args.length > maxArgs + 1) {
       faults.push({ line, problem: `the filter "${name}" takes at most ${maxArgs} arguments` })
     }
@@ -88,7 +88,7 @@ export function inspectTemplate(root: TemplateAstNode, filters: Readonly<Record<
     },
     Set: (node, line, scope) => {
       if (node['value'] === null || node['value'] === undefined) {
-        faults.push({ line, problem: 'a block cannot be set; set a value' })
+        faults.push({ line, problem: 'the block form of "set" cannot be used; write {% set name = value %}' })
         return
       }
       visit(node['value'], scope)
@@ -117,10 +117,11 @@ const allowedNodeTypes = [
 ]
 
 function forbiddenNodeMessage(kind: string): string {
-  if (kind === 'Concat' || kind === 'Add') return '"~" and "+" cannot be used: put two {{ }} side by side'
-  if (['Sub', 'Mul', 'Div', 'FloorDiv', 'Mod', 'Pow', 'Neg', 'Pos'].includes(kind)) return 'templates do not compute'
-  if (kind === 'FunCall') return 'nothing can be called'
-  return `"${kind}" cannot be used in a template; there is {{ }}, if, for, set and a few filters`
+  if (kind === 'Concat' || kind === 'Add') return '"~" and "+" cannot be used; put two {{ }} side by side instead'
+  if (['Sub', 'Mul', 'Div', 'FloorDiv', 'Mod', 'Pow', 'Neg', 'Pos'].includes(kind))
+    return 'arithmetic cannot be used in a template'
+  if (kind === 'FunCall') return 'function calls cannot be used in a template'
+  return `"${kind}" cannot be used in a template; only {{ }}, if, for, set and a few filters are supported`
 }
 
 function isNode(value: unknown): value is TemplateAstNode {

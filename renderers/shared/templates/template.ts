@@ -67,12 +67,13 @@ export function template(file: Template, values: object): FileContent {
       throw new TemplateError(
         file.name,
         line,
-        `"${name}" is not defined; there is ${formatDefinedNames(Object.keys(values))}`,
+        `"${name}" is not defined; available: ${formatDefinedNames(Object.keys(values))}`,
       )
     }
   }
   const text = decodePlaceholders(render(file, { made: instance, found: analysis }, values))
-  if (text === null) throw new TemplateError(file.name, null, 'a hole was cut')
+  if (text === null)
+    throw new TemplateError(file.name, null, 'a placeholder for a secret or serial was only partly printed')
   const printed = new Set(text.filter((part) => typeof part !== 'string').map(encodePlaceholder))
   for (const placeholder of findPlaceholders(values)) {
     if (!printed.has(encodePlaceholder(placeholder)))
@@ -182,7 +183,7 @@ interface TranslatedTemplate {
 /** Compiles the same syntax tree that was inspected. Throws a TemplateError if the template uses forbidden syntax. */
 function translateTemplate(file: Template): TranslatedTemplate {
   if (placeholderSentinelPattern.test(file.text))
-    throw new TemplateError(file.name, null, 'it holds a character reserved for holes')
+    throw new TemplateError(file.name, null, 'the template contains a character that is reserved for placeholders')
   const tree = parse(file)
   const inspected = inspectTemplate(tree, allowedFilters)
   const violation = inspected.faults[0]

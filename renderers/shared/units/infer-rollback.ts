@@ -23,7 +23,9 @@ export function inferRollbackScope({ layer, files, acts }: PartActivation): Roll
     state: ['network', 'nftables', 'sysctl', 'wireguard'],
     ...(uncovered.length === 0 ? {} : { rerun: true }),
     irreversible: [
-      ...uncovered.map((command) => `what "${command}" changes besides kernel variables, nftables and the network`),
+      ...uncovered.map(
+        (command) => `any changes by "${command}" other than to kernel variables, nftables and the network`,
+      ),
       ...(loadsModules ? ['loaded kernel modules'] : []),
       ...findIrreversibleSysctls(files.filter(({ path }) => path.includes('sysctl'))),
     ],
