@@ -45,8 +45,10 @@ export async function runDaemonChecks(
   const [first] = runnable
   const reason = first === undefined ? null : await namespaceError()
   if (first !== undefined && reason !== null) {
-    const message = `no daemon's checker can run here: ${reason}`
-    return [createFinding('no-checkers', partLabPath(first.part), message, 'run it as root, on Linux')]
+    const message = `the daemons' configuration checks cannot run on this machine: ${reason}`
+    return [
+      createFinding('no-checkers', partLabPath(first.part), message, 'run "quorate check --daemons" as root on Linux'),
+    ]
   }
   const folder = await mkdtemp(join(tmpdir(), 'quorate-checkers-')).catch(rethrowDiskError)
   try {
@@ -78,14 +80,14 @@ function rethrowDiskError(error: unknown): never {
   if (!(error instanceof Error) || !('syscall' in error)) throw error
   throw checkFailure(
     'file-unwritable',
-    `the hosts' files cannot be laid out here: ${error.message}`,
-    `see that ${tmpdir()} has room`,
+    `cannot write the hosts' files to a temporary directory: ${error.message}`,
+    `check that ${tmpdir()} has free space`,
     error,
   )
 }
 
 function checkFailure(code: FailureCode, what: string, next: string, cause?: Error): FailureError {
-  const now = 'the files were rendered, and no checker has looked at all of them'
+  const now = 'the files were rendered, but not all of them were checked'
   return new FailureError({ code, what, where: 'check --daemons', now, next }, 4, { cause })
 }
 
@@ -182,23 +184,23 @@ async function runHostChecks(
     (checkerTimeoutSeconds + 2) * (lines.length + 1),
   )
   if (stage.exit !== 0) {
-    const what = `this machine cannot be made to look like ${host}: ${stage.stderr.trim() || `exit ${stage.exit}`}`
-    throw checkFailure('sandbox-unavailable', what, 'run "quorate check --daemons" on a machine with Debian, as root')
+    const what = `cannot simulate ${host} on this machine: ${stage.stderr.trim() || `exit ${stage.exit}`}`
+    throw checkFailure('sandbox-unavailable', what, 'run "quorate check --daemons" as root on a Debian machine')
   }
   const found = checks.map(async ({ part, probe }, index): Promise<readonly Finding[]> => {
     const read = (what: string) => readFile(join(hostFolder, `${index + 1}.${what}`), 'utf8')
     const result = { exit: Number(await read('exit')), stdout: await read('out'), stderr: await read('err') }
     const failure = describeProbeFailure(probe, result)
     if (failure === null) return []
-    const help = `look at the file (quorate render --host ${host}) and at what is said here`
-    return [errorFinding('checker-refuses', partLabPath(part), `on ${host}, not so: ${failure}`, help)]
+    const help = `compare the error with the rendered file (quorate render --host ${host})`
+    return [errorFinding('checker-refuses', partLabPath(part), `a check failed for ${host}: ${failure}`, help)]
   })
   return (await Promise.all(found)).flat()
 }
 
 async function namespaceError(): Promise<string | null> {
   const { exit, stderr } = await runInNamespaces(['-c', 'true'], 10)
-  return exit === 0 ? null : (stderr.trim().split('\n').at(-1) ?? `unshare ended with ${exit}`)
+  return exit === 0 ? null : (stderr.trim().split('\n').at(-1) ?? `unshare exited with ${exit}`)
 }
 
 /** Runs sh with `args` as root in new namespaces. */
@@ -232,7 +234,7 @@ function missingCheckerFindings(all: readonly DaemonCheck[], createFinding: type
     }),
   )
   return [...labPaths].map(([name, at]) => {
-    const message = `${name} is not installed here, so nobody checked the files for it`
+    const message = `${name} is not installed on this machine, so its files were not checked`
     return createFinding('checker-missing', at, message, `apt-get install ${name}`)
   })
 }

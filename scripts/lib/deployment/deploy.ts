@@ -56,7 +56,7 @@ async function deployRun(run: DeploymentRun, timing: ReturnType<typeof trackRunT
       await refuseIfCheckFails('access', { run, state: earlyPlan })
       for (const relocation of apply ? [] : await planGuestRelocations(run, initialFacts))
         recordGuestRelocation(run, relocation)
-      if (apply) report({ kind: 'done', detail: 'nothing has to be done, and nothing was written' })
+      if (apply) report({ kind: 'done', detail: 'nothing to do, so nothing was written' })
       return buildDeploymentOutcome(run, apply ? manualWorkExitInfo(earlyPlan.rollout) : null)
     }
     await run.begins?.()
@@ -129,6 +129,6 @@ function warnIfRunAffectsItself({ own = [], report }: DeploymentRun, rollout: Ro
   const affectingSteps = rollout.waves.flat().filter(({ affects }) => affects.some((host) => own.includes(host)))
   if (affectingSteps.length === 0) return
   const steps = `${affectingSteps.length === 1 ? 'step' : 'steps'} ${affectingSteps.map(({ id }) => id).join(', ')}`
-  const detail = `this run is on ${own.join(', ')}, or goes out through it, and ${steps} may end it: that counts as a kill, the step takes itself back in time, and "quorate deploy" goes on from there`
+  const detail = `this run is running on or connected through ${own.join(', ')}, so ${steps} may kill it. If that happens, the rollback timer rolls the step back, and "quorate deploy" resumes from there`
   report({ kind: 'waiting', detail })
 }

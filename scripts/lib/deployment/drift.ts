@@ -97,11 +97,13 @@ function toHostStatus(
   const fact = facts.get(host)
   if (fact === undefined) {
     const unknown = { commit: null, deployedAt: null, drift: [], pending: [], lease: null, ha: null, generations: [] }
-    return { reachable: false, why: unreachable.get(host) ?? 'no answer', ...unknown }
+    return { reachable: false, why: unreachable.get(host) ?? 'no response', ...unknown }
   }
   const owner = fact.manifest?.lab ?? rendering.lab
   const foreign =
-    owner === rendering.lab ? [] : [`it belongs to the lab "${owner}", and was compared with what that lab deployed`]
+    owner === rendering.lab
+      ? []
+      : [`this host belongs to the lab "${owner}" and was compared with what that lab deployed`]
   const troubles = [...foreign, ...(fact.troubles ?? [])]
   const other = findReleaseMismatch(fact, bundle)
   return {
@@ -128,15 +130,15 @@ function toHostStatus(
 function describeRemovedGuests({ host, guests = [] }: HostFacts, { hosts }: Rendering): readonly string[] {
   return guests.flatMap(({ vmid, recordedName, node, tool }) => {
     if (recordedName === null || tool === null || node !== host || Object.hasOwn(hosts, recordedName)) return []
-    const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is not in the lab any more, and keeps running`
-    return [`${what}: rm /etc/pve/quorate/guests/${vmid} ends this note, and ${tool} destroy ${vmid} the guest`]
+    const what = `${recordedName} (${formatGuestLabel({ tool, vmid })}) is no longer in the lab but keeps running`
+    return [
+      `${what}. Run "rm /etc/pve/quorate/guests/${vmid}" to dismiss this note, and "${tool} destroy ${vmid}" to delete the guest`,
+    ]
   })
 }
 
 function describePendingFiles({ host, managed }: HostFacts): readonly string[] {
   const paths = managed.filter(({ intact }) => intact === 'pending').map(({ path }) => path)
   if (paths.length === 0) return []
-  return [
-    `${host}: ${abbreviateHostList(paths)} put there by a step that is not over: "quorate deploy --apply" finishes it`,
-  ]
+  return [`${host}: an unfinished step wrote ${abbreviateHostList(paths)}; run "quorate deploy --apply" to finish it`]
 }

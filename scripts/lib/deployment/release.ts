@@ -84,7 +84,7 @@ export async function releaseHosts(request: ReleaseRequest): Promise<ReleaseOutc
     await refuseIfCheckFails('ownership', {
       request: ownership,
       facts: new Map(notInHistory.map(({ host, fact }) => [host, fact])),
-      pullAdvice: '"git pull", then run again',
+      pullAdvice: 'run "git pull" and try again',
     })
     const previews = new Map(
       await mapConcurrently(hosts, async (host) => [host, await previewHostRelease(session, host, facts)] as const),
@@ -116,7 +116,10 @@ async function releaseUnderLease(
   const holder: LeaseHolder = { owner, run, token, seconds: leaseSeconds }
   const lease = await takeLease(session, nodes, holder)
   if (lease.kind === 'wait')
-    throw unfinishedStepError(`a timer on ${lease.host} may still take a step back in ${lease.seconds} s`, lease.host)
+    throw unfinishedStepError(
+      `the rollback timer on ${lease.host} may still roll back a step in ${lease.seconds} s`,
+      lease.host,
+    )
   session.setFence(lease.fence)
   const results = new Map(previews)
   let leased = lease.hosts
@@ -161,7 +164,7 @@ function nodeNames({ hosts }: Rendering): readonly string[] {
 function refuseUnreachable(hosts: readonly string[], away: ReadonlyMap<string, string>): void {
   const reasons = hosts.flatMap((host) => away.get(host) ?? [])
   if (reasons.length === 0) return
-  const next = 'bring it back; a host that is lost for good needs no release, only to leave the lab'
+  const next = 'bring the host back online; if it is permanently lost, just remove it from the lab without releasing it'
   throw new FailureError(
     { code: 'host-unreachable', what: reasons.join('; '), where: 'inspect', now: nothingChanged, next },
     4,
@@ -178,14 +181,14 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
   const leased = facts.find(({ lease }) => lease !== null)
   if (leased?.lease === undefined || leased.lease === null) return
   const { owner, run, leftSeconds } = leased.lease
-  const what = `${owner} is deploying, and holds the lease on ${leased.host} (${run}) for ${leftSeconds} s more`
+  const what = `${owner} is deploying and holds the lock on ${leased.host} (${run}) for another ${leftSeconds} s`
   throw new FailureError(
     {
       code: 'lease-held',
       what,
       where: leased.host,
       now: nothingChanged,
-      next: 'wait for that run to end, and run again',
+      next: 'wait for that run to finish and run again',
     },
     5,
   )
@@ -193,9 +196,9 @@ function refuseUnfinished(facts: readonly HostFacts[]): void {
 
 function unfinishedStepError(what: string, where: string): FailureError {
   const next =
-    'let the run that is at work come to its end; if it was killed, "quorate deploy --apply" finishes or reverts what it left'
+    'wait for the active run to finish; if it was killed, "quorate deploy --apply" finishes or rolls back its work'
   return new FailureError(
-    { code: 'step-pending', what: `a step is not over: ${what}`, where, now: nothingChanged, next },
+    { code: 'step-pending', what: `a step is unfinished: ${what}`, where, now: nothingChanged, next },
     5,
   )
 }
@@ -214,10 +217,10 @@ function refuseFenceLoss(nodes: readonly string[], statelessNodes: readonly stri
   throw new FailureError(
     {
       code: 'lease-no-majority',
-      what: `without ${leaving.join(', ')} only ${remaining.length} of ${nodes.length} nodes would know which run came last, and a run could begin without asking ${remaining.join(' or ')}`,
+      what: `without ${leaving.join(', ')}, only ${remaining.length} of ${nodes.length} nodes would know which run was the latest, and a new run could start without contacting ${remaining.join(' or ')}`,
       where: hosts.join(', '),
       now: nothingChanged,
-      next: `take nodes that were released before out of the lab first, or release all at once: quorate release ${nodes.join(' ')}`,
+      next: `first remove previously released nodes from the lab, or release all nodes at once: quorate release ${nodes.join(' ')}`,
     },
     4,
   )

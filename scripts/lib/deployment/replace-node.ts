@@ -49,7 +49,7 @@ export async function planNodeReplacement(request: ReplaceRequest): Promise<Repl
     await refuseUnreachable(session, node)
     const without = [...new Set([...request.without, ...(await findUnreachableGuests(session, request))])]
     const facts = await inspectBeforeLease({ ...run, without })
-    await refuseIfCheckFails('ownership', { request, facts, pullAdvice: '"git pull", then run again' })
+    await refuseIfCheckFails('ownership', { request, facts, pullAdvice: 'run "git pull" and try again' })
     const found = await inspectReplacement(session, node, facts, request)
     if (apply && found.vacancy.place === 'taken' && !isOff) throw notConfirmedOffError(node)
     return { ...found, without, otherKeys: findChangedKeyPairs(node, run, facts) }
@@ -78,7 +78,7 @@ export async function prepareNodeReplacement(
       await copyDeviceCertificates(session, vacancy)
       await rescueStrandedGuests(session, vacancy, guests)
       if (vacancy.place !== 'taken') return
-      const detail = `${vacancy.onlineNodes[0]} takes the old ${vacancy.node} out of the cluster`
+      const detail = `${vacancy.onlineNodes[0]} is removing the old ${vacancy.node} from the cluster`
       request.report({ kind: 'waiting', detail })
       await removeOldNode(run, vacancy)
     } finally {
@@ -117,10 +117,10 @@ async function removeOldNode(run: DeploymentRun, { node, onlineNodes }: NodeRepl
   throw new FailureError(
     {
       code: 'cluster-not-quorate',
-      what: `${node} is out of the cluster, and ${onlineNodes.join(', ')} did not become quorate without it within ${quorumTimeoutMs / 1000} s: ${reason}`,
+      what: `${node} was removed from the cluster, but ${onlineNodes.join(', ')} did not reach quorum within ${quorumTimeoutMs / 1000} s: ${reason}`,
       where: onlineNodes.join(', '),
-      now: 'no new server was let in',
-      next: 'see on each: corosync-cfgtool -s and journalctl -u corosync; when all see each other, run quorate replace again: it goes on from here',
+      now: 'the new server has not joined',
+      next: 'check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate replace again to resume',
     },
     4,
   )
@@ -174,10 +174,10 @@ async function refuseUnreachable(session: Session, node: string): Promise<void> 
     throw new FailureError(
       {
         code: error.failure.code,
-        what: `the new server for ${node} cannot be asked: ${error.failure.what}`,
+        what: `the new server for ${node} cannot be inspected: ${error.failure.what}`,
         where: node,
         now: nothingChanged,
-        next: `install Proxmox VE on it with the host name ${node}, write its address into nodes/${node}.yaml, pin its key (quorate trust ${node}=SHA256:… --replace ${node}), and run again`,
+        next: `install Proxmox VE on it with the host name ${node}, write its address in nodes/${node}.yaml, pin its host key (quorate trust ${node}=SHA256:… --replace ${node}), and run again`,
       },
       4,
       { cause: error },
@@ -188,8 +188,8 @@ async function refuseUnreachable(session: Session, node: string): Promise<void> 
 function notConfirmedOffError(node: string): FailureError {
   return runRefusedError(
     'replace-unconfirmed',
-    `nobody has said that the old ${node} is off for good: if it ever started again with its old disks, it could tear the cluster apart`,
+    `you have not confirmed that the old ${node} is permanently off; if it ever booted from its old disks again, it could break the cluster`,
     node,
-    `switch it off where it is rented or stands, see to it that it stays off, and run again with --off-for-good`,
+    "power it off (on site or in your provider's console), make sure that it stays off, and run again with --off-for-good",
   )
 }

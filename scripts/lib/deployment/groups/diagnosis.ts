@@ -62,10 +62,11 @@ function listGroupFailures(
 function summarizeCauses(roots: readonly string[], unhealthyGroups: readonly Id[]): string {
   const causes = unique(roots)
   const shown = causes.slice(0, 3).join('; ')
-  const rest = causes.length > 3 ? `; and ${causes.length - 3} faults more` : ''
+  const rest =
+    causes.length > 3 ? `; and ${causes.length - 3} more ${causes.length === 4 ? 'problem' : 'problems'}` : ''
   return unhealthyGroups.length === 0
     ? `${shown}${rest}`
-    : `${shown}${rest}; and ${unhealthyGroups.length} more: ${unhealthyGroups.join(', ')} not healthy`
+    : `${shown}${rest}; also unhealthy: ${unhealthyGroups.join(', ')}`
 }
 
 function unique(texts: readonly string[]): readonly string[] {

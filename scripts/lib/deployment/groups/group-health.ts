@@ -140,7 +140,7 @@ export async function checkGroupHealth(
   const results = await Promise.all(
     members.map(async (member) => {
       const agreements = agreementChecks(member)
-      if (lost.has(member.host)) return { member, fault: 'counted as lost', picks: null }
+      if (lost.has(member.host)) return { member, fault: 'assumed to be down', picks: null }
       try {
         const outputs = await runBatchedCommands(
           member.host,
@@ -211,7 +211,7 @@ export function checkGroupMinimum(view: GroupView, health: GroupHealth, interrup
   const count =
     view.group.kind === 'quorum' ? remaining.reduce((sum, member) => sum + member.votes, 0) : remaining.length
   if (count >= view.group.minimum) return null
-  return `${view.group.id} would be left with ${count}, and needs ${view.group.minimum}`
+  return `${view.group.id} would drop to ${count}, below its minimum of ${view.group.minimum}`
 }
 
 /** Returns an empty string if the pattern does not match or times out. */
@@ -229,9 +229,9 @@ function describeDisagreement(
   if (agreement.across === 'one') {
     return picks.filter(({ picked }) => picked !== '').length === 1
       ? null
-      : `${agreement.title}: not exactly one (${list})`
+      : `${agreement.title}: expected on exactly one host (${list})`
   }
   return picks.every(({ picked }) => picked === picks[0]?.picked && picked !== '')
     ? null
-    : `${agreement.title}: not the same everywhere (${list})`
+    : `${agreement.title}: not the same on all hosts (${list})`
 }

@@ -67,7 +67,7 @@ function unitNotFailedProbe(unit: string): Probe {
  */
 function unitNotExitedProbe(unit: string): Probe {
   return {
-    title: `${unit} has not ended`,
+    title: `${unit} has not exited`,
     run: systemctlShowCommand(unit),
     exit: [0],
     stdout: '^ActiveState=(?!inactive$)|(?=[^]*^ActiveState=inactive$)(?=[^]*^(ConditionResult=no|Type=oneshot)$)',
@@ -79,7 +79,7 @@ function unitNotExitedProbe(unit: string): Probe {
 /** Any restart, automatic or manual, changes the invocation ID. */
 function sameInvocationCheck(unit: string): AgreementCheck {
   return {
-    title: `the run of ${unit}`,
+    title: `the invocation of ${unit}`,
     run: systemctlShowCommand(unit),
     pick: '^(?:InvocationID|Type)=.*$',
     across: 'same',

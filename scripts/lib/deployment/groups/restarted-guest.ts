@@ -11,6 +11,6 @@ const bootSeconds = { pct: 60, qm: 300 } as const
 
 /** `deployed` is the guest's current bundle, or null if nothing has been deployed to it yet. */
 export function buildRestartedGuestView(guest: string, tool: 'pct' | 'qm', deployed: Bundle | null): GroupView {
-  const reachableProbe = { title: `${guest} answers`, run: ['true'], exit: [0], withinSeconds: bootSeconds[tool] }
+  const reachableProbe = { title: `${guest} is reachable`, run: ['true'], exit: [0], withinSeconds: bootSeconds[tool] }
   return buildHostHealthView(guest, [reachableProbe, ...(deployed?.parts.flatMap(({ probe }) => probe) ?? [])])
 }

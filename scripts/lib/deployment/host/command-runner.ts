@@ -37,7 +37,7 @@ export function createCommandRunner(session: Session, clock: Clock, onPoll: () =
         if (error instanceof HostRefusal || !(error instanceof FailureError)) throw error
       })
       const end = await waitForHostTask(session, clock, onPoll, host, name)
-      if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command has not come to its end')
+      if (end === undefined) throw unfinishedTaskError('command-unfinished', host, 'a command did not finish')
       return end
     },
   }
@@ -67,7 +67,7 @@ export async function waitForHostTask(
     await onPoll()
     await clock.sleep(pause)
   }
-  throw unfinishedTaskError('command-timeout', host, 'a command has been at work for 12 hours')
+  throw unfinishedTaskError('command-timeout', host, 'a command has been running for 12 hours')
 }
 
 /**
@@ -79,12 +79,17 @@ export function requireCommandSuccess(host: string, what: string, { exit, stdout
   const last = (stderr.trim() || stdout.trim()).split('\n').slice(-4).join(' | ')
   const failure = { what: `${what} failed (exit ${exit}): ${truncateOutput(last, 500)}`, where: host }
   throw new FailureError(
-    { code: 'command-failed', ...failure, now: 'the run stopped there', next: 'fix what it says, and run again' },
+    {
+      code: 'command-failed',
+      ...failure,
+      now: 'the run stopped at this command',
+      next: 'fix the reported error and run again',
+    },
     4,
   )
 }
 
 function unfinishedTaskError(code: FailureCode, host: string, what: string): FailureError {
-  const next = 'see /var/lib/quorate/task/log there, and run again'
-  return new FailureError({ code, what, where: host, now: 'how far it got is not known', next }, 4)
+  const next = `check /var/lib/quorate/task/log on ${host} and run again`
+  return new FailureError({ code, what, where: host, now: 'it is not known how far the command got', next }, 4)
 }

@@ -27,8 +27,10 @@ export function hostRefusal(host: string, purpose: string, refused: ScriptRefusa
     code: isFenced ? 'lease-lost' : 'host-refused',
     what: `${host} refuses to ${purpose}: ${refused.text}`,
     where: host,
-    now: `the host side changed nothing after that (${refused.code})`,
-    next: isFenced ? 'see with "quorate status" which run holds the lease' : 'fix what it says, and deploy again',
+    now: `the host script made no further changes (${refused.code})`,
+    next: isFenced
+      ? 'run "quorate status" to see which run holds the lock'
+      : 'fix the reported problem and deploy again',
   }
   return new HostRefusal(refused, failure, isFenced ? 5 : 4)
 }

@@ -7,10 +7,10 @@ export function malformedReply(host: string, what: string, cause?: unknown, next
   return new MalformedReplyError(
     {
       code: 'malformed-reply',
-      what: `the answer of ${host} cannot be understood: ${what}`,
+      what: `cannot parse the response from ${host}: ${what}`,
       where: host,
-      now: 'what the host is in is not known',
-      next: next ?? `see on ${host} that /, /run and /var/lib/quorate are not full`,
+      now: 'the state of the host is unknown',
+      next: next ?? `check that /, /run and /var/lib/quorate are not full on ${host}`,
     },
     4,
     { cause },

@@ -19,19 +19,18 @@ export function describeProbeFailure(
   command = probe.run.join(' '),
 ): string | null {
   const { title, stdout, stderrNot } = probe
-  if (result.exit === 124 || result.exit === 137)
-    return `${title}: no answer from ${command} within ${probeTimeoutSeconds} s`
+  if (result.exit === 124 || result.exit === 137) return `${title}: ${command} timed out after ${probeTimeoutSeconds} s`
   if (!probe.exit.includes(result.exit))
     return `${title}: ${command} exited with ${result.exit}${outputExcerpt(probe, result)}`
   const hasExpectedOutput = stdout === undefined || matchWithTimeout(stdout, 'm', result.stdout, isMatch)
   if (hasExpectedOutput === null) return describeSlowPattern(title, command, stdout)
   if (!hasExpectedOutput) {
-    const mismatch = probe.quote === undefined ? `did not print /${stdout}/` : 'says that this is not so'
+    const mismatch = probe.quote === undefined ? `did not print /${stdout}/` : 'reports otherwise'
     return `${title}: ${command} ${mismatch}${outputExcerpt(probe, result)}`
   }
   const hasForbiddenOutput = stderrNot !== undefined && matchWithTimeout(stderrNot, 'mi', result.stderr, isMatch)
   if (hasForbiddenOutput === null) return describeSlowPattern(title, command, stderrNot)
-  return hasForbiddenOutput ? `${title}: ${command} complains${outputExcerpt(probe, result)}` : null
+  return hasForbiddenOutput ? `${title}: ${command} reported a problem${outputExcerpt(probe, result)}` : null
 }
 
 function isMatch(expression: RegExp, text: string): boolean {
@@ -39,7 +38,7 @@ function isMatch(expression: RegExp, text: string): boolean {
 }
 
 function describeSlowPattern(title: string, command: string, pattern: string | undefined): string {
-  return `${title}: comparing what ${command} printed with /${pattern}/ takes more than a second: write the pattern without repetitions in one another`
+  return `${title}: matching the output of ${command} against /${pattern}/ takes more than a second; rewrite the pattern without nested repetition`
 }
 
 /** The relevant output in parentheses, or an empty string if there is none. */

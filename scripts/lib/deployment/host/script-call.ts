@@ -45,10 +45,10 @@ export async function callHostScript(
     throw new FailureError(
       {
         code: 'reply-truncated',
-        what: `the answer of ${host} to "${verb}" broke off (exit ${result.exit ?? 'by a signal'}): ${stderrExcerpt(result.stderr)}`,
+        what: `the response from ${host} to "${verb}" was cut off (${result.exit === null ? 'killed by a signal' : `exit ${result.exit}`}): ${stderrExcerpt(result.stderr)}`,
         where: host,
-        now: 'how far it got is not known',
-        next: `run again: what was begun is finished or taken back first`,
+        now: 'it is not known how far the command got',
+        next: 'run again; quorate first finishes or rolls back any interrupted work',
       },
       4,
     )
@@ -64,7 +64,7 @@ export async function callHostScript(
 /** The shell text that follows the script and passes it the call and its input. */
 export function formatScriptCall(verb: string, args: LineFields, input: readonly LineFields[]): string {
   for (const word of [verb, ...args]) {
-    if (!/^[a-z0-9-]+$/.test(word)) throw new Error(`"${word}" is no word for the host side`)
+    if (!/^[a-z0-9-]+$/.test(word)) throw new Error(`"${word}" is not a valid argument for the host script`)
   }
   const lines = input.map((fields) => fields.map(validateField).join('\t'))
   const call = [[verb, ...args].join(' '), ...lines, endMarker].join('\n')
@@ -80,7 +80,7 @@ function validateField(value: string): string {
   // An input line cannot be mistaken for the end marker, because its first field is always one of our keywords.
   if (value === '' || /[\u0000-\u001f\u007f]/.test(value)) {
     throw new Error(
-      `${JSON.stringify(value.slice(0, 60))} cannot be sent to a host: it is empty or holds a control character`,
+      `${JSON.stringify(value.slice(0, 60))} cannot be sent to a host because it is empty or contains a control character`,
     )
   }
   return value
@@ -88,5 +88,5 @@ function validateField(value: string): string {
 
 function stderrExcerpt(stderr: string): string {
   const last = stderr.trim().split('\n').slice(-3).join(' | ')
-  return last === '' ? 'it said nothing' : truncateOutput(last, 400)
+  return last === '' ? 'no error output' : truncateOutput(last, 400)
 }

@@ -61,7 +61,7 @@ export function openSession(
     const lastFailure = unreachable.get(host)
     if (lastFailure !== undefined && clock.now() < lastFailure.until) return Promise.reject(lastFailure.error)
     const route = routes[host]
-    if (route === undefined) return Promise.reject(new Error(`no way to ${host} is known`))
+    if (route === undefined) return Promise.reject(new Error(`no SSH route to ${host} is known`))
     const fresh = connect(host, preferEndpoints(route, preferred.get(host) ?? []))
     open.set(host, fresh)
     fresh.then(
@@ -133,7 +133,7 @@ export function openSession(
     reconnect,
     async testLogin(host, entry) {
       const route = routes[host]
-      if (route === undefined) throw new Error(`no way to ${host} is known`)
+      if (route === undefined) throw new Error(`no SSH route to ${host} is known`)
       try {
         const connection = await connect(host, { ...route, entries: [entry] })
         connection.close()

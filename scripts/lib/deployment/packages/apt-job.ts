@@ -79,10 +79,10 @@ function isWorthReporting(line: string): boolean {
 function hostUnreachableError(host: string, cause: FailureError): FailureError {
   const failure: Failure = {
     code: 'host-unreachable',
-    what: `${host} does not answer any more while it is at work on packages: ${cause.failure.what}`,
+    what: `${host} stopped responding while apt was running: ${cause.failure.what}`,
     where: host,
-    now: 'it goes on with that by itself; no file was changed on any host',
-    next: `see that ${host} can be reached, and deploy again: what was begun there is finished first`,
+    now: 'apt continues in the background; no file was changed on any host',
+    next: `check that ${host} is reachable and deploy again; quorate first finishes the interrupted job`,
   }
   return new FailureError(failure, 4, { cause })
 }

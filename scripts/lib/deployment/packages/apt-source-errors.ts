@@ -13,19 +13,19 @@ export function describeAptSourceErrors(output: string): { readonly what: string
   const source = files === '' ? 'a package source' : `the package source in ${files}`
   if (failed.some((line) => /\b401\b/.test(line))) {
     return {
-      what: `${source} answers 401, because it needs a subscription`,
+      what: `${source} returns 401 because it requires a subscription`,
       next: 'add a subscription key; or, on Proxmox VE, write  repository: no-subscription  in services/proxmox.yaml and deploy; or add "Enabled: no" to that source',
     }
   }
   if (first.startsWith('Could not get lock'))
     return {
       what: `apt's package lists are locked: ${truncateOutput(first, 200)}`,
-      next: 'wait until the other apt has ended',
+      next: 'wait for the other apt process to finish',
     }
   // Strip credentials, because a URL may contain a password.
   const message = truncateOutput(first.replaceAll(/(?<=:\/\/)[^/@\s]*@/g, ''), 300)
   return {
     what: `${source} cannot be read: ${message}`,
-    next: 'see that the host reaches it, or correct it in /etc/apt',
+    next: 'check that the host can reach the source, or correct the source in /etc/apt',
   }
 }

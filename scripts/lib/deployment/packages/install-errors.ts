@@ -9,13 +9,13 @@ const updateFailedMarker = 'W: some package lists could not be updated'
 
 /** `objection` describes what the installation would do, for example "would remove exim4". */
 export function installRefusedError(host: string, wanted: readonly string[], objection: string): FailureError {
-  const what = `${host} lacks ${wanted.join(', ')}, and installing ${wanted.length === 1 ? 'it' : 'them'} ${objection}`
+  const what = `${host} needs ${wanted.join(', ')}, but installing ${wanted.length === 1 ? 'it' : 'them'} ${objection}`
   return installError(
     'package-plan-refused',
     host,
     what,
-    'nothing was installed there',
-    `look at that yourself: ${manualInstallCommand(host, wanted)}`,
+    'nothing was installed on this host',
+    `review the installation by running it manually ${manualInstallCommand(host, wanted)}`,
   )
 }
 
@@ -23,19 +23,19 @@ export function installRefusedError(host: string, wanted: readonly string[], obj
 export function installFailedError(host: string, wanted: readonly string[], log: readonly string[]): FailureError {
   const errors = log.filter((line) => /^(?:E|Err|dpkg): ?/.test(line))
   const aptErrors = truncateOutput([...new Set(errors)].slice(-3).join(' | '), 600)
-  const names = wanted.join(', ') || 'what an earlier run began'
-  const now = 'what was begun there is finished by the next deployment'
+  const names = wanted.join(', ') || 'the packages of an earlier run'
+  const now = 'the next deployment finishes any partial installation'
   const sources = log.includes(updateFailedMarker)
     ? describeAptSourceErrors(log.slice(0, log.indexOf(updateFailedMarker)).join('\n'))
     : null
   if (sources !== null) {
-    const what = `${names} cannot be installed on ${host}, where "apt-get update" failed: ${sources.what}; ${truncateOutput(errors.at(-1) ?? '', 200)}`
+    const what = `${names} cannot be installed on ${host} because "apt-get update" failed: ${sources.what}; ${truncateOutput(errors.at(-1) ?? '', 200)}`
     return installError('package-sources-failed', host, what, now, sources.next)
   }
   return installError(
     'package-install-failed',
     host,
-    `${names} cannot be installed on ${host}: ${aptErrors === '' ? 'it was broken off' : aptErrors}`,
+    `${names} cannot be installed on ${host}: ${aptErrors === '' ? 'the installation was interrupted' : aptErrors}`,
     now,
     suggestFix(host, wanted, aptErrors),
   )
@@ -44,27 +44,27 @@ export function installFailedError(host: string, wanted: readonly string[], log:
 /** For packages that apt reports as installed although the program that the lab needs is missing. */
 export function packageFilesMissingError(host: string, missing: readonly string[]): FailureError {
   const names = missing.join(' ')
-  const what = `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} installed on ${host}, without the program that the lab needs of ${missing.length === 1 ? 'it' : 'them'}`
+  const what = `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} installed on ${host}, but ${missing.length === 1 ? 'the program that the lab needs from it is' : 'the programs that the lab needs from them are'} missing`
   return installError(
     'prerequisite-missing',
     host,
     what,
-    'nothing more was done there',
+    'nothing else was done on this host',
     `on ${host}: apt-get install --reinstall ${names}`,
   )
 }
 
 function suggestFix(host: string, wanted: readonly string[], aptErrors: string): string {
   if (/Could not get lock|lock was locked|lock is locked/.test(aptErrors))
-    return `wait until the other installation on ${host} is over`
+    return `wait for the other installation on ${host} to finish`
   if (/Failed to fetch|Could not resolve|Could not connect|Temporary failure/.test(aptErrors))
-    return `see that ${host} reaches its sources of packages`
+    return `check that ${host} can reach its package sources`
   if (/Unable to locate package|has no installation candidate/.test(aptErrors))
-    return `see that /etc/apt on ${host} names a source that has it`
+    return `check that /etc/apt on ${host} lists a source that provides the package`
   if (/No space left|enough free space/.test(aptErrors)) return `free some space on ${host}`
   return wanted.length === 0
     ? `on ${host}: dpkg --configure -a`
-    : `see what it says: ${manualInstallCommand(host, wanted)}`
+    : `to see the full error, run ${manualInstallCommand(host, wanted)}`
 }
 
 function manualInstallCommand(host: string, wanted: readonly string[]): string {
@@ -72,6 +72,6 @@ function manualInstallCommand(host: string, wanted: readonly string[]): string {
 }
 
 function installError(code: FailureCode, host: string, what: string, hostState: string, next: string): FailureError {
-  const now = `${hostState}; no file of the lab was changed on any host`
+  const now = `${hostState}; no managed file was changed on any host`
   return new FailureError({ code, what, where: host, now, next: `${next}; then deploy again` }, 4)
 }

@@ -27,16 +27,16 @@ export function findInstallRisk(
   const lost = removed.filter((name) => !replaced.includes(name))
   if (lost.length > 0) return `would remove ${formatNames(lost)}`
   const network = installed.filter((name) => networkPackages.test(name))
-  if (network.length > 0) return `would change what the host's network hangs on (${formatNames(network)})`
+  if (network.length > 0) return `would change packages that the host's network depends on (${formatNames(network)})`
   const disturbed = upgraded.filter((name) => running.includes(name) || platformPackages.test(name))
-  if (disturbed.length > 0) return `would also bring another version of ${formatNames(disturbed)}, which runs there`
+  if (disturbed.length > 0) return `would also upgrade ${formatNames(disturbed)}, which the host is running`
   const notInstalled = wanted.filter((name) => !installed.includes(name))
   if (notInstalled.length > 0)
-    return `would not bring ${formatNames(notInstalled)}, but ${formatNames(installed) || 'nothing'}`
+    return `would install ${formatNames(installed) || 'nothing'} instead of ${formatNames(notInstalled)}`
   // Headroom for what dpkg and the daemons write in addition.
   const reserveKib = 64 * 1024
   if (room !== null && room.freeKib < room.neededKib + reserveKib)
-    return `would take ${kibToMib(room.neededKib)} of the ${kibToMib(room.freeKib)} MiB that are free`
+    return `would use ${kibToMib(room.neededKib)} MiB of the ${kibToMib(room.freeKib)} MiB of free disk space`
   return null
 }
 

@@ -32,8 +32,8 @@ export function checkNodeReplacement(
 ): NodeReplacement {
   const pve = facts.get(node)?.pve ?? null
   if (pve === null) {
-    const next = `install Proxmox VE there, with the host name ${node}, and run again`
-    throw runRefusedError('host-unsupported', `the server in the place of ${node} has no Proxmox VE`, node, next)
+    const next = `install Proxmox VE on it with the host name ${node} and run again`
+    throw runRefusedError('host-unsupported', `Proxmox VE is not installed on the new server for ${node}`, node, next)
   }
   const clustered = [...facts.values()].filter((each) => each.host !== node && (each.pve?.cluster ?? null) !== null)
   const onlineNodes = clustered.map(({ host }) => host)
@@ -43,14 +43,14 @@ export function checkNodeReplacement(
       'cluster-mismatch',
       'no other node is in a cluster',
       node,
-      'quorate deploy --apply makes one of all nodes',
+      'run "quorate deploy --apply" to create a cluster from all nodes',
     )
   if (new Set(clustered.map((each) => each.pve?.cluster)).size > 1)
     throw runRefusedError(
       'cluster-mismatch',
       `${names} are in different clusters`,
       names,
-      'keep one cluster, and install the nodes of the other one anew',
+      'keep one cluster and reinstall the nodes of the other',
     )
   const memberFiles = onlineNodes.map((host) => parseMembersFile(members.get(host)))
   if (!memberFiles.every(({ isQuorate }) => isQuorate))
@@ -58,43 +58,48 @@ export function checkNodeReplacement(
       'cluster-not-quorate',
       `${names} ${onlineNodes.length === 1 ? 'has' : 'have'} no quorum`,
       names,
-      'docs/quorum-lost.md of quorate says how to get one; then run again',
+      "restore the quorum as described in quorate's docs/quorum-lost.md, then run again",
     )
   if (pve.cluster !== null) {
     if (pve.cluster !== clustered[0]?.pve?.cluster)
       throw runRefusedError(
         'cluster-mismatch',
-        `the server in the place of ${node} is in another cluster`,
+        `the new server for ${node} is in another cluster`,
         node,
-        'install it anew, and run again',
+        'reinstall the server and run again',
       )
     if (isMarked) return { node, onlineNodes, place: 'joined' }
-    const next = `name the node that is gone for good; or switch ${node} off, and put a new server in its place`
+    const next = `specify the node that is permanently lost, or power off ${node} and set up a new server in its place`
     throw runRefusedError(
       'node-still-running',
-      `${node} is in the cluster, and answers: there is nobody to replace`,
+      `${node} is in the cluster and reachable, so there is nothing to replace`,
       node,
       next,
     )
   }
   if (memberFiles.some(({ online }) => online.includes(node))) {
-    const next = `switch the old server off for good, where it is rented or stands, and run again`
-    throw runRefusedError('node-still-running', `the old ${node} still runs: ${names} hear its corosync`, node, next)
+    const next = "power off the old server permanently (on site or in your provider's console) and run again"
+    throw runRefusedError(
+      'node-still-running',
+      `the old ${node} is still running: corosync on ${names} reports it as online`,
+      node,
+      next,
+    )
   }
   const { name } = parseMembersFile(members.get(node))
   if (name !== node) {
-    const next = `install it anew with the host name ${node}: Proxmox VE cannot change the name of a node`
+    const next = `reinstall the server with the host name ${node}, because Proxmox VE cannot rename a node`
     throw runRefusedError(
       'node-identity-mismatch',
-      `the server in the place of ${node} calls itself ${JSON.stringify(name)}, and would join as that`,
+      `the new server for ${node} has the host name ${JSON.stringify(name)} and would join under that name`,
       node,
       next,
     )
   }
   if (Object.keys(pve.guests).length > 0) {
     const next =
-      'back them up, remove them there, and run again: Proxmox VE takes no node into a cluster that has guests'
-    throw runRefusedError('node-has-guests', `the server in the place of ${node} has guests of its own`, node, next)
+      'back up the guests, remove them from the server and run again; Proxmox VE does not let a node with guests join a cluster'
+    throw runRefusedError('node-has-guests', `the new server for ${node} already has guests`, node, next)
   }
   const listed = new Set(clustered.flatMap((each) => each.pve?.nodes ?? []))
   if (!listed.has(node)) return { node, onlineNodes, place: 'free' }
@@ -112,8 +117,8 @@ function refuseQuorumLoss(node: string, onlineNodes: readonly string[], listed: 
   const names = onlineNodes.join(', ')
   throw runRefusedError(
     'quorum-at-risk',
-    `only ${names} of the ${listed - 1} other nodes ${onlineNodes.length === 1 ? 'is' : 'are'} there: without the old ${node} they would lose their quorum, and nobody could join`,
+    `of the ${listed - 1} other nodes, only ${names} ${onlineNodes.length === 1 ? 'is' : 'are'} online, so the cluster would lose its quorum without the old ${node} and no node could join`,
     names,
-    `bring the others back first: ${needed} have to be there`,
+    `bring the other nodes back online first; at least ${needed} must be online`,
   )
 }

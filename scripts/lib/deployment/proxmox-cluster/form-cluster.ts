@@ -27,7 +27,7 @@ export async function formCluster(
   )
   tools.begins()
   if (founder !== null) {
-    report({ kind: 'waiting', detail: `${founder.host} makes the cluster "${cluster.name}"` })
+    report({ kind: 'waiting', detail: `${founder.host} is creating the cluster "${cluster.name}"` })
     await createCluster(tools, formation)
   }
   // The first joining node logs in through the peer's authorized_keys for root, which is stored in /etc/pve.
@@ -35,7 +35,10 @@ export async function formCluster(
   const members = founder === null ? inside.map(({ host }) => host) : [founder.host]
   const otherNodeCount = cluster.nodes.length - joins.length - members.length
   for (const node of joins) {
-    report({ kind: 'waiting', detail: `${node.host} joins ${members.join(', ')} in the cluster "${cluster.name}"` })
+    report({
+      kind: 'waiting',
+      detail: `${node.host} is joining ${members.join(', ')} in the cluster "${cluster.name}"`,
+    })
     if (formation.joinPlan !== undefined) await saveSettingsBeforeJoin(session, node.host, formation.joinPlan)
     await joinCluster(tools, node, peer, members)
     members.push(node.host)
@@ -43,12 +46,12 @@ export async function formCluster(
     await mapConcurrently(members, (host) => closeClusterJob(session, host))
   }
   for (const host of leaves) {
-    report({ kind: 'waiting', detail: `${host} leaves the cluster "${cluster.name}"` })
+    report({ kind: 'waiting', detail: `${host} is leaving the cluster "${cluster.name}"` })
     await leaveCluster(tools, host, { peer: peer.host, inside: members, as: 'member' })
     await requireStableQuorum(tools, members, Math.max(0, otherNodeCount))
   }
   const are = members.length === 1 ? 'is' : 'are'
-  report({ kind: 'waiting', detail: `${members.join(', ')} ${are} one cluster, and quorate` })
+  report({ kind: 'waiting', detail: `${members.join(', ')} ${are} in the cluster, which has quorum` })
 }
 
 async function createCluster(tools: ClusterJoinContext, { cluster, peer }: ClusterMembershipPlan): Promise<void> {
@@ -66,10 +69,10 @@ async function createCluster(tools: ClusterJoinContext, { cluster, peer }: Clust
     throw new FailureError(
       {
         code: 'cluster-create-failed',
-        what: `${peer.host} did not make the cluster "${cluster.name}": ${output}`,
+        what: `${peer.host} failed to create the cluster "${cluster.name}": ${output}`,
         where: peer.host,
-        now: 'no other node was touched for it',
-        next: `fix what pvecm says on ${peer.host}, and run quorate deploy again: it goes on from here`,
+        now: 'no other node has joined',
+        next: `fix the error that pvecm reported on ${peer.host}, then run quorate deploy again to resume`,
       },
       4,
     )
@@ -96,10 +99,10 @@ async function requireWritablePmxcfs(tools: ClusterJoinContext, members: readonl
   throw new FailureError(
     {
       code: 'pmxcfs-unavailable',
-      what: [...readOnlyNodes].map(([node, reason]) => `${node} takes no change in /etc/pve: ${reason}`).join('; '),
+      what: [...readOnlyNodes].map(([node, reason]) => `/etc/pve is not writable on ${node}: ${reason}`).join('; '),
       where: [...readOnlyNodes.keys()].join(', '),
-      now: 'no further node was let in',
-      next: 'see there with "pvecm status" and "systemctl status pve-cluster corosync" what is missing, and run quorate deploy again: it goes on from here',
+      now: 'no further node was added',
+      next: 'check "pvecm status" and "systemctl status pve-cluster corosync" there, then run quorate deploy again to resume',
     },
     4,
   )
@@ -115,10 +118,10 @@ async function requireStableQuorum(
   throw new FailureError(
     {
       code: 'cluster-not-quorate',
-      what: `${members.join(', ')} are in one cluster, and did not become quorate together within ${quorumTimeoutMs / 1000} s: ${reason}`,
+      what: `${members.join(', ')} are in one cluster but did not reach quorum within ${quorumTimeoutMs / 1000} s: ${reason}`,
       where: members.join(', '),
-      now: 'no further node was let in',
-      next: 'see on each: corosync-cfgtool -s and journalctl -u corosync; when all see each other, run quorate deploy again: it goes on from here',
+      now: 'no further node was added',
+      next: 'check "corosync-cfgtool -s" and "journalctl -u corosync" on each node; once all nodes see each other, run quorate deploy again to resume',
     },
     4,
   )

@@ -35,10 +35,10 @@ export async function joinCluster(
     throw new FailureError(
       {
         code: 'cluster-join-failed',
-        what: `${node.host} did not join the cluster of ${peer.host}: ${output}`,
+        what: `${node.host} failed to join the cluster of ${peer.host}: ${output}`,
         where: node.host,
-        now: `${node.host} is in no cluster, as before; ${inside.join(', ')} ${inside.length === 1 ? 'is' : 'are'} in one`,
-        next: `fix what pvecm says on ${node.host}, and run quorate deploy again: it goes on from here`,
+        now: `${node.host} is still a standalone node; ${inside.join(', ')} ${inside.length === 1 ? 'is' : 'are'} in the cluster`,
+        next: `fix the error that pvecm reported on ${node.host}, then run quorate deploy again to resume`,
       },
       4,
     )
@@ -92,10 +92,10 @@ async function setUpRootLogin(
   throw new FailureError(
     {
       code: 'cluster-login-failed',
-      what: `root of ${node} cannot log in to ${peer} (${address}), which Proxmox VE needs to join: ${output}`,
+      what: `root on ${node} cannot log in to ${peer} (${address}), which Proxmox VE requires for joining: ${output}`,
       where: node,
-      now: `${node} is in no cluster, as before`,
-      next: `let root in on ${peer} at ${address} port 22 with a key (PermitRootLogin, AllowUsers, firewall), and run quorate deploy again`,
+      now: `${node} is still a standalone node`,
+      next: `allow root to log in to ${peer} with a key at ${address} port 22 (PermitRootLogin, AllowUsers, firewall), then run quorate deploy again`,
     },
     4,
   )
@@ -120,10 +120,10 @@ function joinTimeoutError(node: string, peer: string): FailureError {
   return new FailureError(
     {
       code: 'cluster-join-timeout',
-      what: `${node} has been joining the cluster of ${peer} for five minutes, and has not ended`,
+      what: `${node} has not finished joining the cluster of ${peer} after five minutes`,
       where: node,
-      now: `it goes on by itself on ${node} (quorate-cluster.service); until it is in, ${peer} may have no quorum`,
-      next: `see on ${node}: cat /var/lib/quorate/move.log; then run quorate deploy again: it waits for the end, or takes the join back`,
+      now: `the join continues in the background on ${node} (quorate-cluster.service); ${peer} may have no quorum until it finishes`,
+      next: `check /var/lib/quorate/move.log on ${node}, then run quorate deploy again, which waits for the join to finish or rolls it back`,
     },
     4,
   )

@@ -78,8 +78,8 @@ export function planJoinCarryOver(cluster: PveNodeSettings, joining: readonly Pv
       ...settings.files,
     ]
     if (lost.length === 0) return []
-    const what = `${node} would lose these when it joins the cluster: ${formatTruncatedList(lost, 40)}`
-    const fix = `add to the cluster what has to stay, and remove the rest on ${node}; quorate does not merge users, permissions or keys, because they would apply to the whole cluster, and it saves the node's /etc/pve in ${backupPathPattern} before the join`
+    const what = `${node} would lose these settings when it joins the cluster: ${formatTruncatedList(lost, 40)}`
+    const fix = `add what you want to keep to the cluster, and remove the rest on ${node}; quorate does not merge users, permissions or keys, because they would apply to the whole cluster, but it saves the node's /etc/pve in ${backupPathPattern} before the join`
     return [{ what, fix, accept: `settings@${node}` }]
   })
   return { carried, objections }

@@ -39,7 +39,7 @@ export async function leaveCluster(
   if (pve === null || pve.cluster !== null || pve.nodes.length > 0 || !pve.isMounted)
     await separateNode(session, node, { afterFailedJoin: as === 'joined' })
   if (peer !== null && (await isInNodeList(session, peer, node))) {
-    const now = `${node} is in no cluster, its corosync is stopped, and ${peer} still counts on it`
+    const now = `${node} is standalone and its corosync is stopped, but ${peer} still lists it as a member`
     // The remaining node has one of two votes, so /etc/pve would be read-only. With more members, lowering the expected
     // votes could turn a partition into a split brain.
     if (inside.length === 1) await runPvecmWithRetries(tools, peer, ['expected', '1'], now)
@@ -54,7 +54,7 @@ export async function leaveCluster(
  * members must be quorate without it.
  */
 export async function removeDeadNode(tools: ClusterLeaveContext, node: string, peer: string): Promise<void> {
-  await deleteNode(tools, peer, node, `the cluster of ${peer} runs on as before, and still counts on ${node}`)
+  await deleteNode(tools, peer, node, `the cluster of ${peer} is unchanged and still lists ${node} as a member`)
 }
 
 /**

@@ -37,9 +37,9 @@ export async function refuseIfOldServerRuns(
   if (first === undefined) return
   throw runRefusedError(
     'node-still-running',
-    `the old ${node} still runs: it answers ${first.peer} at ${first.address}, with its own SSH host key`,
+    `the old ${node} is still running: ${first.peer} reached it at ${first.address} and recognised its SSH host key`,
     first.address,
-    `if it can be saved, start its corosync again (on it: journalctl -u corosync); else switch it off for good, where it is rented or stands, and run again`,
+    `if the server can be repaired, start its corosync again (check "journalctl -u corosync" there); otherwise power it off permanently (on site or in your provider's console) and run again`,
   )
 }
 

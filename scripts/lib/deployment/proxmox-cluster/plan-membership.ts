@@ -67,9 +67,9 @@ export function refusePartialMembershipChange(plan: ClusterMembershipPlan | null
   const names = excluded.join(', ')
   throw runRefusedError(
     'node-excluded',
-    `${names} would join or leave the cluster, and --only leaves ${excluded.length === 1 ? 'it' : 'them'} out`,
+    `${names} would join or leave the cluster, but --only excludes ${excluded.length === 1 ? 'it' : 'them'}`,
     '--only',
-    `deploy without --only, or name ${names} too`,
+    `deploy without --only, or add ${names} to it`,
     2,
   )
 }
@@ -94,9 +94,9 @@ function findLeavingNodes(
     const names = unreachable.join(', ')
     throw runRefusedError(
       'node-excluded',
-      `${names} ${unreachable.length === 1 ? 'leaves' : 'leave'} the cluster, and cannot be asked: with its old corosync it must never come back`,
+      `${names} would leave the cluster but cannot be contacted, and a removed node must never come back online with its old corosync configuration`,
       names,
-      `when ${names} is off for good, on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')}`,
+      `after powering off ${names} permanently, run on ${peer}: ${unreachable.map((host) => `pvecm delnode ${host}`).join('; ')}; then run quorate deploy ${unreachable.map((host) => `--without ${host}`).join(' ')}`,
     )
   }
   const nodesWithGuests = removed.filter((host) => (facts.get(host)?.pve?.guests[host] ?? 0) > 0)
@@ -104,9 +104,9 @@ function findLeavingNodes(
     const names = nodesWithGuests.join(', ')
     throw runRefusedError(
       'node-has-guests',
-      `${names} ${nodesWithGuests.length === 1 ? 'leaves' : 'leave'} the cluster, and has guests: they would be in no cluster any more`,
+      `${names} would leave the cluster but still ${nodesWithGuests.length === 1 ? 'has' : 'have'} guests, which would end up outside the cluster`,
       names,
-      `move them to another node (qm migrate, pct migrate), and run quorate deploy again`,
+      'migrate the guests to another node (qm migrate, pct migrate) and run quorate deploy again',
     )
   }
   return removed
@@ -186,9 +186,9 @@ function refuseUninspectedNodes(
   const names = missing.map(({ host }) => host).join(', ')
   throw runRefusedError(
     'node-excluded',
-    `${names} ${missing.length === 1 ? 'is' : 'are'} to be in the cluster, and ${missing.length === 1 ? 'was' : 'were'} not asked, or ${missing.length === 1 ? 'has' : 'have'} no Proxmox VE`,
+    `${names} should be in the cluster, but ${missing.length === 1 ? 'was' : 'were'} not contacted or ${missing.length === 1 ? 'does' : 'do'} not run Proxmox VE`,
     names,
-    'let all nodes take part in this run, or take those that are gone out of the lab',
+    'include all nodes in this run, or remove the nodes that no longer exist from the lab',
   )
 }
 
@@ -198,7 +198,7 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], inside: readonly N
     const names = formatNodeNames(down)
     throw runRefusedError(
       'pmxcfs-unavailable',
-      `/etc/pve is not there on ${names}`,
+      `/etc/pve is not mounted on ${names}`,
       names,
       `on ${names}: systemctl start pve-cluster`,
     )
@@ -208,9 +208,9 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], inside: readonly N
     const descriptions = inside.map(({ member, nodes }) => `${member.host} with ${nodes.join(', ')}`).join('; ')
     throw runRefusedError(
       'cluster-mismatch',
-      `the nodes are in different clusters (${descriptions}), and a node cannot change its cluster`,
+      `the nodes are in different clusters (${descriptions}), and a node cannot move to another cluster`,
       formatNodeNames(inside),
-      'keep one cluster, and install the nodes of the other one anew',
+      'keep one cluster and reinstall the nodes of the other',
     )
   }
   // A corosync.conf was written by hand into the /etc/pve of a standalone node. After its next restart the node would
@@ -220,7 +220,7 @@ function refuseUnreadyNodes(nodeStates: readonly NodeState[], inside: readonly N
     const names = formatNodeNames(withStrayConf)
     throw runRefusedError(
       'cluster-mismatch',
-      `${names} ${withStrayConf.length === 1 ? 'is' : 'are'} in no cluster, and has a corosync.conf in /etc/pve that names ${withStrayConf[0]?.nodes.join(', ')}: after the next restart /etc/pve would be read-only`,
+      `${names} ${withStrayConf.length === 1 ? 'is not in a cluster but has' : 'are not in a cluster but have'} a corosync.conf in /etc/pve that lists ${withStrayConf[0]?.nodes.join(', ')}, so /etc/pve would be read-only after the next restart`,
       names,
       `on ${names}, before anything restarts there: rm /etc/pve/corosync.conf`,
     )
@@ -238,9 +238,9 @@ function refuseFencingRisk(
   if (ha === undefined || ha === 'none' || ha === 'idle' || ha === 'disarmed') return
   throw runRefusedError(
     'quorum-at-risk',
-    `HA is ${ha} on ${member.host}, which has no quorum while the second node joins: after a minute without one its watchdog would reset it`,
+    `HA is ${ha} on ${member.host}, which has no quorum while the second node joins, and the watchdog resets a node after a minute without quorum`,
     member.host,
-    `on ${member.host}: ha-manager crm-command disarm-ha freeze; and ha-manager crm-command arm-ha when the nodes are one cluster`,
+    `on ${member.host}: ha-manager crm-command disarm-ha freeze; after the nodes have joined: ha-manager crm-command arm-ha`,
   )
 }
 
@@ -255,9 +255,9 @@ function refuseQuorumLoss(inside: readonly NodeState[], joins: readonly NodeStat
   if (inside.length >= needed) return
   throw runRefusedError(
     'quorum-at-risk',
-    `${inside.length} of ${listed} nodes are there, and the cluster would have no quorum while ${joins[0]?.member.host} joins: it needs ${needed} then`,
+    `only ${inside.length} of ${listed} nodes are online, but the cluster needs ${needed} to keep its quorum while ${joins[0]?.member.host} joins`,
     formatNodeNames(inside),
-    'bring the missing nodes back first',
+    'bring the missing nodes back online first',
   )
 }
 
@@ -268,9 +268,9 @@ function refuseLongClusterName({ name }: ProxmoxCluster): void {
   if (name.length <= maxClusterNameLength) return
   throw runRefusedError(
     'cluster-name-invalid',
-    `Proxmox VE makes no cluster of the name "${name}": it has ${name.length} characters, and ${maxClusterNameLength} are the most`,
+    `the cluster name "${name}" has ${name.length} characters, but Proxmox VE allows at most ${maxClusterNameLength}`,
     'services/corosync.yaml',
-    'give it a shorter name there (cluster:)',
+    'set "cluster" to a shorter name',
   )
 }
 
@@ -279,9 +279,9 @@ function nodesHaveGuestsError(nodesWithGuests: readonly NodeState[], first: Node
   const counts = nodesWithGuests.map((node) => `${countGuests(node)} on ${node.member.host}`).join(', ')
   return runRefusedError(
     'node-has-guests',
-    `${names} cannot join the cluster of ${first.member.host}: Proxmox VE takes no node that has guests (${counts}), for it replaces all of their /etc/pve`,
+    `${names} cannot join the cluster of ${first.member.host}: Proxmox VE does not accept a node that has guests (${counts}), because joining replaces the node's /etc/pve`,
     names,
-    'back these guests up, remove them there, run quorate deploy, and restore them when the node is in the cluster',
+    'back up these guests, remove them from the node, run quorate deploy, and restore them after the node has joined',
   )
 }
 

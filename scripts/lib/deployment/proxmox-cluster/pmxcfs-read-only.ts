@@ -54,7 +54,7 @@ async function queryReadOnlyReason(session: Session, node: string): Promise<stri
  * is writable.
  */
 export function pmxcfsReadOnlyReason(text: string, isInCluster: boolean): string | null {
-  if (text === '') return 'pve-cluster.service does not run there'
-  if (/"quorate":\s*0/.test(text)) return 'it has no quorum'
-  return isInCluster && !/"quorate":\s*1/.test(text) ? 'pve-cluster.service has not found corosync there' : null
+  if (text === '') return 'pve-cluster.service is not running'
+  if (/"quorate":\s*0/.test(text)) return 'the node has no quorum'
+  return isInCluster && !/"quorate":\s*1/.test(text) ? 'pve-cluster.service has not connected to corosync' : null
 }

@@ -58,7 +58,7 @@ export async function listClusterGuests(
       (type !== 'lxc' && type !== 'qemu') ||
       !/^\d+ \w[\w.-]*$/.test(`${apiValueToString(vmid)} ${apiValueToString(node)}`)
     )
-      throw malformedReply(queriedNode, 'a guest has no number, kind or node')
+      throw malformedReply(queriedNode, 'a guest has no VMID, type or node')
     return {
       vmid: Number(vmid),
       type,

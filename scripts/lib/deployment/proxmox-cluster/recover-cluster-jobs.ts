@@ -25,7 +25,9 @@ export async function recoverClusterJobs(
 /** Describes the cluster jobs that a killed run left behind. Used by read-only runs. */
 export function describeInterruptedClusterJobs(facts: readonly HostFacts[]): readonly string[] {
   return facts.flatMap(({ host, pve }) =>
-    pve === null || pve.move === 'none' ? [] : [`${host}: it was making or joining a cluster (${pve.move})`],
+    pve === null || pve.move === 'none'
+      ? []
+      : [`${host}: an earlier run was creating or joining a cluster (${pve.move})`],
   )
 }
 
@@ -49,8 +51,8 @@ async function recoverNode(
     await closeClusterJob(session, host)
     reportRecovery(
       pve.nodes.length === 1
-        ? 'it makes a cluster, as an earlier run began'
-        : 'an earlier run began to make a cluster: nothing of that is there',
+        ? 'finished creating the cluster, which an earlier run had started'
+        : 'an earlier run started to create a cluster, but left nothing behind',
     )
     return
   }
@@ -64,8 +66,8 @@ async function recoverNode(
   else await leaveCluster(tools, host, { peer: peer?.host ?? null, inside, as: 'joined' })
   reportRecovery(
     isMember
-      ? 'it has joined the cluster, as an earlier run began'
-      : 'it did not get into the cluster, and is in none again',
+      ? 'finished joining the cluster, which an earlier run had started'
+      : 'failed to join the cluster and is a standalone node again',
   )
 }
 
@@ -73,10 +75,10 @@ function jobStillRunningError(host: string): FailureError {
   return new FailureError(
     {
       code: 'host-busy',
-      what: `${host} is still making or joining a cluster, as an earlier run began`,
+      what: `${host} is still creating or joining a cluster for an earlier run`,
       where: host,
-      now: 'it goes on by itself (quorate-cluster.service), and nothing else was changed',
-      next: `see on ${host}: cat /var/lib/quorate/move.log; systemctl stop quorate-cluster ends it, and the next run takes it back`,
+      now: 'the job continues in the background (quorate-cluster.service); nothing else was changed',
+      next: `check /var/lib/quorate/move.log on ${host}; if you stop the job with "systemctl stop quorate-cluster", the next run rolls it back`,
     },
     4,
   )

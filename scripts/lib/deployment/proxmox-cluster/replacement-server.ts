@@ -26,9 +26,9 @@ export function refuseReinstalledMember(
   const others = clustered.map(({ host }) => host)
   throw runRefusedError(
     'node-needs-replace',
-    `${others.join(', ')} ${others.length === 1 ? 'counts' : 'count'} on ${reinstalled.host}, and the server in its place is in no cluster: it is a new one, or was installed anew`,
+    `${others.join(', ')} ${others.length === 1 ? 'lists' : 'list'} ${reinstalled.host} as a member, but that server is not in a cluster, so it is new or was reinstalled`,
     reinstalled.host,
-    `where the old one is gone for good: quorate replace ${reinstalled.host}`,
+    `if the old server is permanently gone: quorate replace ${reinstalled.host}`,
   )
 }
 

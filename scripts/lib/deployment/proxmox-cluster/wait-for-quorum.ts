@@ -27,7 +27,7 @@ export async function waitForStableQuorum(
     stablePolls = problem !== null ? 0 : statuses[0]?.ring === ring ? stablePolls + 1 : 1
     ring = statuses[0]?.ring ?? ''
     if (stablePolls >= requiredStablePolls) return null
-    if (clock.now() > deadline) return problem ?? 'the ring does not hold still'
+    if (clock.now() > deadline) return problem ?? 'the corosync membership keeps changing'
     await clock.sleep(pollIntervalMs)
   }
 }
@@ -63,11 +63,11 @@ function findQuorumProblem(statuses: readonly QuorumStatus[], expectedNodes: num
   const conf = statuses[0]?.confs[0] ?? ''
   for (const { host, isQuorate, nodes, ring, confs } of statuses) {
     if (nodes !== expectedNodes)
-      return `${host} sees ${nodes} of ${expectedNodes} nodes${isQuorate ? '' : ', and has no quorum'}`
+      return `${host} sees ${nodes} of ${expectedNodes} nodes${isQuorate ? '' : ' and has no quorum'}`
     if (!isQuorate) return `${host} has no quorum`
-    if (ring !== statuses[0]?.ring) return `${host} is in another ring than ${statuses[0]?.host}`
+    if (ring !== statuses[0]?.ring) return `${host} and ${statuses[0]?.host} are in different corosync rings`
     if (conf === '' || confs.some((each) => each !== conf))
-      return `${host} has not got the corosync.conf that all share`
+      return `${host} has not received the cluster's corosync.conf`
   }
   return null
 }

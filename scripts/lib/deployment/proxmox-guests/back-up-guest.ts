@@ -17,8 +17,8 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
   const guest = (await listClusterGuests(commands, node)).find((each) => each.vmid === vmid)
   const job = (await queryPveApi(commands, node, '/cluster/backup')).find((each) => coversGuest(each, String(vmid)))
   if (guest === undefined || job === undefined) {
-    const what = `no backup job says where a backup of guest ${vmid} goes`
-    const next = "deploy  backup: daily  in the guest's file first, or do without --backup-first"
+    const what = `no backup job covers guest ${vmid}, so quorate does not know which storage to use`
+    const next = "first deploy  backup: daily  in the guest's file, or omit --backup-first"
     throw new FailureError({ code: 'backup-job-missing', what, where: node, now: 'the guest was not changed', next }, 4)
   }
   const options = ['--storage', apiValueToString(job['storage']) || 'local', '--mode', 'snapshot', '--remove', '0']
@@ -28,7 +28,7 @@ export async function backUpGuest(commands: HostCommandRunner, node: string, vmi
   if (!log.includes(`Finished Backup of VM ${vmid} `))
     requireCommandSuccess(guest.node, `the backup of guest ${vmid}`, {
       exit: 1,
-      stdout: 'vzdump did not make one',
+      stdout: 'vzdump did not create a backup',
       stderr: '',
     })
 }

@@ -48,13 +48,13 @@ export async function createAndStartGuest(
     await refuseLargeImage(commands, host, guest)
     await tools.keepLease()
   }
-  report({ kind: 'guest', host, detail: exists ? `is started on ${node}` : `is made: ${guest.title}` })
+  report({ kind: 'guest', host, detail: exists ? `starting on ${node}` : `creating ${guest.title}` })
   await startGuestCreation(session, host, guest)
   await waitForCreation(tools, host, guest)
   session.reconnect(host)
   await waitForSsh(tools, host, guest)
   if (guest.tool === 'qm') await disableHostKeyRegeneration(session, host)
-  report({ kind: 'guest', host, detail: `answers after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
+  report({ kind: 'guest', host, detail: `reachable after ${Math.round((tools.clock.now() - startedAt) / 1000)} s` })
 }
 
 /** Stops a new guest to which the run has deployed nothing. The guest is not deleted. */
@@ -65,7 +65,7 @@ export async function stopUnusedNewGuest(
 ): Promise<void> {
   const { node } = guest
   await shutDownNewGuest(session, host, guest)
-  const detail = `was made by this run, and holds nothing: it is stopped, and stays on ${node} as ${formatGuestLabel(guest)} for the next one`
+  const detail = `stopped, because this run created it but deployed nothing to it; it remains on ${node} as ${formatGuestLabel(guest)} for the next run`
   report({ kind: 'guest', host, detail })
 }
 
@@ -81,12 +81,12 @@ async function waitForCreation(
     if (state === 0) return
     if (state !== 'running') throw creationFailedError(host, guest, output.trim(), found)
     if (clock.now() > startedAt + creationTimeoutMs) {
-      const next = `see on ${node}: cat /var/lib/quorate/making/${vmid}.log; then deploy again: it waits for the end`
+      const next = `check /var/lib/quorate/making/${vmid}.log on ${node}, then deploy again; quorate waits for the creation to finish`
       throw guestError(
         'guest-create-timeout',
         host,
-        `${node} is still making ${host} after half an hour`,
-        `it goes on there by itself`,
+        `${node} is still creating ${host} after 30 minutes`,
+        'the creation continues in the background',
         next,
       )
     }
@@ -101,16 +101,16 @@ function creationFailedError(
   output: string,
   found: GuestRecord | undefined,
 ): FailureError {
-  const what = `${guest.node} did not make ${host} (${formatGuestLabel(guest)}): ${output}; ${describeGuestState(guest, found)}`
-  const next = `fix that in guests/${host}.yaml or on ${guest.node}, and deploy again`
+  const what = `${guest.node} failed to create ${host} (${formatGuestLabel(guest)}): ${output}; ${describeGuestState(guest, found)}`
+  const next = `fix the problem in guests/${host}.yaml or on ${guest.node}, then deploy again`
   return guestError('guest-create-failed', host, what, `nothing was deployed to ${host}`, next)
 }
 
 function describeGuestState(guest: GuestCreationPlan, fact: GuestRecord | undefined): string {
   if (fact === undefined)
-    return `whether ${formatGuestLabel(guest)} exists is not known, because /etc/pve is not mounted on ${guest.node}`
+    return `it is not known whether ${formatGuestLabel(guest)} exists, because /etc/pve is not mounted on ${guest.node}`
   if (fact.node === null) return `${formatGuestLabel(guest)} does not exist`
-  const lock = fact.lock === null ? '' : `, and is locked (${fact.lock})`
+  const lock = fact.lock === null ? '' : ` and is locked (${fact.lock})`
   return `${formatGuestLabel(guest)} exists on ${fact.node}${lock}`
 }
 
@@ -126,7 +126,7 @@ async function refuseLargeImage(
   if (image === undefined) return
   const gibibytes = Math.ceil((await queryImageSizeBytes(commands, node, image.volume)) / 2 ** 30)
   if (gibibytes <= image.diskGiB) return
-  const what = `the image ${image.volume} needs ${gibibytes} GiB, and the disk of ${host} has ${image.diskGiB} GiB`
+  const what = `the image ${image.volume} needs ${gibibytes} GiB, but the disk of ${host} has only ${image.diskGiB} GiB`
   throw guestError(
     'guest-create-failed',
     host,
@@ -153,9 +153,9 @@ async function refuseLeftoverVolumes(
   throw guestError(
     'guest-conflict',
     host,
-    `${host} is to have the number ${vmid}, and an earlier guest with it has left ${volumeList}`,
-    'nothing was made',
-    `give ${host} another number in guests/${host}.yaml (quorate next vmid), or restore that guest, or remove what it left: on ${node}: pvesm free VOLUME`,
+    `${host} would get VMID ${vmid}, but an earlier guest with that VMID left ${volumeList} behind`,
+    'nothing was created',
+    `give ${host} another VMID in guests/${host}.yaml (quorate next vmid), restore the earlier guest, or remove its volumes on ${node}: pvesm free VOLUME`,
   )
 }
 
@@ -175,11 +175,11 @@ async function waitForSsh(
       if (clock.now() > startedAt + bootTimeoutMs) {
         const now = `${formatGuestLabel(guest)} is running on ${guest.node}`
         const pin = guest.tool === 'qm' ? `; if its host key is not known, pin it: quorate trust ${host}=SHA256:…` : ''
-        const next = `see on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again`
+        const next = `open the guest's console on ${guest.node}: ${guest.tool} ${guest.tool === 'pct' ? 'enter' : 'terminal'} ${guest.vmid}${pin}; then deploy again`
         throw guestError(
           'guest-unreachable',
           host,
-          `${host} was made, and does not answer: ${error.failure.what}`,
+          `${host} was created but is unreachable: ${error.failure.what}`,
           now,
           next,
         )

@@ -114,14 +114,14 @@ function wasNeverCreated(host: string, vmid: number, { facts }: HostSurvey): boo
 function identityChangedError(changed: readonly DeclaredGuest[], former: PerHost<SshRoute>): FailureError {
   const messages = changed.map(({ host, guest, fact }) => {
     const previous = former[host]?.guest ?? { vmid: guest.vmid, tool: fact?.tool ?? guest.tool }
-    return `${host} is ${formatGuestLabel(previous)}, and cannot turn into ${formatGuestLabel(guest)}`
+    return `${host} is ${formatGuestLabel(previous)} and cannot be changed to ${formatGuestLabel(guest)}`
   })
   const names = changed.map(({ host }) => host).join(', ')
   return runRefusedError(
     'guest-conflict',
     messages.join('; '),
     names,
-    `leave its number and type as they were; or, for a new guest beside the old one, give the new one a name of its own`,
+    'restore the previous VMID and type, or use a different name to create a new guest alongside the old one',
   )
 }
 
@@ -141,9 +141,9 @@ function existenceUnknownError(undetermined: readonly DeclaredGuest[]): FailureE
   const names = undetermined.map(({ host }) => host).join(', ')
   return runRefusedError(
     'pmxcfs-unavailable',
-    `${names} cannot be reached, and nobody can tell whether it exists: /etc/pve is not mounted on ${nodes}`,
+    `${names} cannot be reached and may not exist; quorate cannot check, because /etc/pve is not mounted on ${nodes}`,
     nodes,
-    `on ${nodes}: systemctl status pve-cluster; when it runs again, deploy again`,
+    `on ${nodes}: systemctl status pve-cluster; once the service is running, deploy again`,
   )
 }
 
@@ -153,9 +153,9 @@ function lostGuestsError(lost: readonly DeclaredGuest[], backups: NewestBackups)
   const restore = lost.map(({ guest }) => restoreInstructions(guest, backups))
   return runRefusedError(
     'guest-missing',
-    `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} existed, and no node has ${lost.length === 1 ? 'it' : 'them'} any more: quorate does not make a guest anew and empty`,
+    `${lost.map(({ host, guest }) => `${host} (${formatGuestLabel(guest)})`).join(', ')} no longer ${lost.length === 1 ? 'exists' : 'exist'} on any node, and quorate does not replace a lost guest with an empty one`,
     names,
-    `${restore.join('; ')}; and deploy again; where a new and empty one is wanted, on any node: rm -f ${ids.map((id) => `/etc/pve/quorate/guests/${id}`).join(' ')}`,
+    `${restore.join('; ')}; then deploy again. To get a new, empty guest instead, run on any node: rm -f ${ids.map((id) => `/etc/pve/quorate/guests/${id}`).join(' ')}`,
   )
 }
 
@@ -169,12 +169,14 @@ function restoreInstructions(
 ): string {
   const backup = newest.get(String(vmid))
   const queryErrorNote =
-    queryErrors.length === 0 ? '' : ` (these could not be asked, and may have a newer one: ${queryErrors.join('; ')})`
+    queryErrors.length === 0
+      ? ''
+      : ` (these could not be queried and may have a newer backup: ${queryErrors.join('; ')})`
   if (backup === undefined)
-    return `restore its newest backup; none was found${queryErrorNote}: pvesm list STORAGE --vmid ${vmid}`
+    return `no backup was found${queryErrorNote}, so look for one and restore it: pvesm list STORAGE --vmid ${vmid}`
   const command = tool === 'pct' ? `pct restore ${vmid} ${backup.volume}` : `qmrestore ${backup.volume} ${vmid}`
   const target = storage === undefined ? '' : ` --storage ${storage}`
-  return `restore its newest backup${queryErrorNote}: on ${backup.on ?? node}: ${command}${target} && ${tool} start ${vmid}`
+  return `restore the newest backup${queryErrorNote} on ${backup.on ?? node}: ${command}${target} && ${tool} start ${vmid}`
 }
 
 /**
@@ -194,13 +196,13 @@ function vmidTakenError(taken: readonly DeclaredGuest[]): FailureError {
   const names = taken.map(({ host }) => host).join(', ')
   const messages = taken.map(
     ({ host, guest, fact }) =>
-      `${formatGuestLabel(guest)}, which ${host} is to be, is "${fact?.name ?? 'without a name'}" on ${fact?.node}`,
+      `${host} should be ${formatGuestLabel(guest)}, but that VMID belongs to ${fact?.name === undefined || fact.name === null ? 'an unnamed guest' : `"${fact.name}"`} on ${fact?.node}`,
   )
   return runRefusedError(
     'guest-conflict',
     messages.join('; '),
     names,
-    `give ${names} another number in guests/${taken[0]?.host}.yaml (quorate next vmid), or, where it is the same guest, the same name on its node`,
+    `give ${names} another VMID in guests/${taken[0]?.host}.yaml (quorate next vmid), or, if it is the same guest, rename it on its node to match the lab`,
   )
 }
 
@@ -211,9 +213,9 @@ function halfCreatedError(halfCreated: readonly DeclaredGuest[]): FailureError {
   )
   return runRefusedError(
     'guest-half-created',
-    `${names} was being made when its node went down, and is half made`,
+    `the creation of ${names} is incomplete, because the node went down in the middle of it`,
     names,
-    `remove what there is, which nobody has used yet: ${commands.join('; ')}; then deploy again`,
+    `remove the incomplete guest, which has never been used, ${commands.join('; ')}; then deploy again`,
   )
 }
 
@@ -234,9 +236,9 @@ function refuseManualPackages(uncreated: readonly DeclaredGuest[], { hosts, pack
   if (needingPackages.length === 0) return
   throw runRefusedError(
     'prerequisite-missing',
-    needingPackages.map(({ host, names }) => `${host} is to be made, and will need ${names.join(', ')}`).join('; '),
+    needingPackages.map(({ host, names }) => `${host} would be created and needs ${names.join(', ')}`).join('; '),
     needingPackages.map(({ host }) => host).join(', '),
-    'write  packages: install  in lab/lab.yaml, and deploy again',
+    'write  packages: install  in lab/lab.yaml and deploy again',
   )
 }
 

@@ -54,9 +54,9 @@ export async function planGuestRelocations(run: MaybeLockedRun, facts: AllFacts)
     if (live === undefined)
       throw runRefusedError(
         'node-excluded',
-        `${host} cannot be moved or renamed without ${node} and ${guest.node}`,
+        `${host} cannot be migrated or renamed without ${node} and ${guest.node}`,
         host,
-        'bring them back, or undo that edit',
+        'bring the nodes back online, or undo the change',
       )
     const relocation = applyRestartPolicy(run, edit, live)
     refuseOutage(run, facts, relocation)
@@ -92,7 +92,9 @@ function applyRestartPolicy(run: DeploymentRun, edit: GuestEdit, live: ClusterGu
   if (!restarts || (run.postponeRestarts !== true && guest.keepsRunning !== true)) return { ...edit, live, restarts }
   const command = guest.tool === 'pct' ? migrateCommand(edit).join(' ') : `qm reboot ${guest.vmid}`
   const what = guest.tool === 'pct' ? `stays on ${node}` : 'keeps its old host name'
-  reportWarnings(run, [`${host} is not restarted, so it ${what}. When it suits you, run on ${node}: ${command}`])
+  reportWarnings(run, [
+    `${host} will not be restarted, so it ${what}. At a convenient time, run on ${node}: ${command}`,
+  ])
   return { ...edit, live, restarts: false, needsMove: edit.needsMove && guest.tool === 'qm' }
 }
 
@@ -108,9 +110,9 @@ function refuseOutage(run: DeploymentRun, facts: AllFacts, relocation: GuestRelo
   const groups = belowMin.map(({ group }) => group).join(' ')
   throw runRefusedError(
     'group-below-minimum',
-    `the restart of ${host} would take ${groups} below its minimum`,
+    `restarting ${host} would take ${groups} below its minimum`,
     host,
-    `--accept-outage ${groups}`,
+    `to accept the outage, add --accept-outage ${groups}`,
   )
 }
 
@@ -144,7 +146,7 @@ async function refuseObstacles(
   }
   const obstacles = findMigrationObstacles(facts)
   if (obstacles.length === 0) return
-  const next = `write  node: ${node}  in guests/${host}.yaml again, fix that in a deployment of its own, and then move it`
+  const next = `restore  node: ${node}  in guests/${host}.yaml, fix the problem in a separate deployment, then migrate the guest`
   throw runRefusedError(
     'guest-migration-blocked',
     `${host} cannot migrate to ${guest.node}: ${obstacles.join('; ')}`,
@@ -189,7 +191,7 @@ export async function migrateOrRenameGuest(
     waitOrFail('guest-relocation-timeout', run, host, what, seconds, async () =>
       live.isRunning ? await createGroupHealthCheck(run.session, run.clock)(groups, run.without) : null,
     )
-  await waitForHealth(`it is not safe to move or restart ${host}`, 60)
+  await waitForHealth(`it is not safe to migrate or restart ${host}`, 60)
   run.report({ kind: 'guest', host, detail: describeRelocation(relocation) })
   const vmid = String(guest.vmid)
   if (needsRename && guest.tool === 'pct') await call('pct', 'set', vmid, '--hostname', host)
@@ -208,14 +210,14 @@ export async function migrateOrRenameGuest(
     'guest-relocation-timeout',
     run,
     host,
-    `${host} has not arrived on ${destination}`,
+    `${host} has not finished migrating to ${destination}`,
     live.ha === '' ? 120 : 3600,
     async () => {
       const now = await findClusterGuest(commands, destination, relocation)
       const isSettled = now?.lock === '' && now.isRunning === live.isRunning && !/migrate|relocate/.test(now.ha)
       return now?.node === destination && isSettled
         ? null
-        : `it is on ${now?.node ?? 'no node'}; see the task log of ${node}`
+        : `it is on ${now?.node ?? 'no node'}; check the task log of ${node}`
     },
   )
   recordGuestRelocation(run, relocation)
@@ -225,7 +227,7 @@ export async function migrateOrRenameGuest(
 }
 
 async function waitForLogin(run: DeploymentRun, commands: HostCommandRunner, host: string): Promise<void> {
-  await waitOrFail('guest-unreachable', run, host, `${host} does not answer`, 300, () =>
+  await waitOrFail('guest-unreachable', run, host, `${host} is unreachable`, 300, () =>
     commands.query(host, ['true']).then(
       () => null,
       (error: unknown) => {
@@ -250,6 +252,9 @@ async function waitOrFail(
     return await obstacle()
   })
   if (reason === null) return
-  const now = 'no step was begun, and a guest that has moved stays where it is'
-  throw new FailureError({ code, what: `${what}: ${reason}`, where: host, now, next: 'fix that, and deploy again' }, 4)
+  const now = 'no step was started; guests that have already migrated stay on their new nodes'
+  throw new FailureError(
+    { code, what: `${what}: ${reason}`, where: host, now, next: 'fix the problem and deploy again' },
+    4,
+  )
 }

@@ -101,7 +101,7 @@ function findHaObstacles({ guest, config, target }: MigrationFacts): readonly st
   // HA migrations obey only the datacenter's bandwidth limit.
   const isLimited = /^bwlimit:.*(?:default|migration)=/m.test(config['datacenter.cfg'])
   return [
-    ...conflicting.map((rule) => `the HA rule "${rule.id}" prefers another node, or moves other guests along`),
+    ...conflicting.map((rule) => `the HA rule "${rule.id}" prefers another node or would migrate other guests with it`),
     ...(isLimited ? [] : ['HA would migrate it at full speed, because datacenter.bandwidth is not deployed']),
   ]
 }

@@ -49,10 +49,10 @@ export async function findRestorableBackup(
     throw refusal(
       'backup-not-found',
       `no backup of guest ${vmid} was found, and ${offline.join(', ')} is offline`,
-      `see "pvesm status" on ${node}`,
+      `check "pvesm status" on ${node}`,
     )
   if (volume === '')
-    throw refusal('backup-not-found', `guest ${vmid} has no backup`, `make one: vzdump ${vmid} --storage STORAGE`)
+    throw refusal('backup-not-found', `guest ${vmid} has no backup`, `create one: vzdump ${vmid} --storage STORAGE`)
   const config = parseGuestConfigEntries(
     requireCommandSuccess(node, `reading ${volume}`, await commands.query(node, ['pvesm', 'extractconfig', volume])),
   )
@@ -60,8 +60,8 @@ export async function findRestorableBackup(
   if (Number.isNaN(diskBytes))
     throw refusal(
       'backup-unusable',
-      `${volume} does not say how large its disks are`,
-      'give each disk a size, and make a new backup',
+      `${volume} does not record the size of its disks`,
+      'give each disk a size and create a new backup',
     )
   const targetStorage = storages.find((each) => each['storage'] === storage) ?? {}
   const resources = [
@@ -75,8 +75,8 @@ export async function findRestorableBackup(
     )
     throw refusal(
       'restore-no-capacity',
-      `a copy needs ${neededText} ${what}, and ${node} can spare ${spareText}`,
-      'make room there, and run again',
+      `the restored guest needs ${neededText} ${what}, but ${node} can spare only ${spareText}`,
+      'free up memory or disk space on the node and run again',
     )
   }
   return { volume, config, storage, diskGiB: Math.ceil(diskBytes / gibibyte), offline }

@@ -60,7 +60,13 @@ export async function probeRestoredGuest(
     )
     if (why !== null)
       throw new FailureError(
-        { code: 'restore-unhealthy', what: why, where: `the copy of ${host.name}`, now: 'the copy was removed', next },
+        {
+          code: 'restore-unhealthy',
+          what: why,
+          where: `the guest restored from the backup of ${host.name}`,
+          now: 'the restored guest was removed',
+          next,
+        },
         4,
       )
   }
@@ -77,7 +83,7 @@ export async function probeRestoredGuest(
     return { exit: 0, stdout: '', stderr: '' }
   }
   const vmHint = 'a VM needs qemu-guest-agent and  agent: 1, or a login prompt on  serial0: socket'
-  await requireProbe(bootProbe, checkBooted, `see that the guest itself can boot; ${vmHint}`)
+  await requireProbe(bootProbe, checkBooted, `check that the original guest can boot; ${vmHint}`)
   const addresses = Object.values(host.addresses).flatMap((each) => each.addresses.map(({ ip }) => ip))
   const probes = parts.flatMap(({ probe }) => probe).filter(({ peers = [] }) => peers.length === 0)
   if (!hasAgent) return { passed: ['it boots to a login prompt'], skipped: probes.map(({ title }) => title) }
@@ -87,7 +93,7 @@ export async function probeRestoredGuest(
     await requireProbe(
       probe,
       runProbe,
-      'see that the backup has all disks that the service needs, and that it starts without a network',
+      'check that the backup includes all disks that the service needs, and that the service starts without a network',
     )
   }
   return { passed: [bootProbe, ...probes].map(({ title }) => title) }

@@ -45,16 +45,16 @@ export async function runRestoreTest(request: RestoreTestRequest, host: Host): P
     const backup = await findRestorableBackup(commands, guest)
     result = { ...result, backup: backup.volume }
     if (backup.offline.length > 0)
-      reportProgress(host.name, `${backup.offline.join(', ')} is offline, and may have a newer backup`)
+      reportProgress(host.name, `${backup.offline.join(', ')} is offline and may have a newer backup`)
     if (!request.apply) return result
     const usedVmids = new Set(clusterGuests.map(({ vmid }) => vmid))
     const testGuest = { ...guest, vmid: firstTestVmid, tag: `${restoreTestTagPrefix}${request.token}` }
     while (usedVmids.has(testGuest.vmid)) testGuest.vmid += 1
-    reportProgress(host.name, `${backup.volume} is restored as guest ${testGuest.vmid} on ${testGuest.node}`)
+    reportProgress(host.name, `restoring ${backup.volume} as guest ${testGuest.vmid} on ${testGuest.node}`)
     try {
       await restoreBackupAsTestGuest(commands, testGuest, backup)
       await isolateAndStartTestGuest(commands, testGuest)
-      reportProgress(host.name, 'its copy runs, without a network')
+      reportProgress(host.name, 'the restored guest is running without a network')
       return {
         ...result,
         ...(await probeRestoredGuest(request, testGuest, host, target.hosts[host.name]?.parts ?? [])),
@@ -72,11 +72,11 @@ function findOriginalGuest(host: Host, clusterGuests: readonly ClusterGuest[], {
   const now = 'nothing was restored'
   const leftover = clusterGuests.find(({ tags }) => tags.some((tag) => tag.startsWith(restoreTestTagPrefix)))
   if (leftover !== undefined) {
-    const next = `if nobody needs it: ${guestCliTool(leftover)} stop ${leftover.vmid}; ${guestCliTool(leftover)} destroy ${leftover.vmid}`
+    const next = `if you no longer need it: ${guestCliTool(leftover)} stop ${leftover.vmid}; ${guestCliTool(leftover)} destroy ${leftover.vmid}`
     throw new FailureError(
       {
         code: 'restore-unsafe',
-        what: `guest ${leftover.vmid} is a copy that an earlier test left`,
+        what: `guest ${leftover.vmid} is left over from an earlier restore test`,
         where: leftover.node,
         now,
         next,
@@ -89,10 +89,10 @@ function findOriginalGuest(host: Host, clusterGuests: readonly ClusterGuest[], {
   throw new FailureError(
     {
       code: 'guest-missing',
-      what: `no node of the lab has ${host.name}`,
+      what: `${host.name} does not exist on any node of the lab`,
       where: host.name,
       now,
-      next: 'see "quorate status"',
+      next: 'run "quorate status"',
     },
     4,
   )

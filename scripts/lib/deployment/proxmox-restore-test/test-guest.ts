@@ -55,7 +55,7 @@ export async function restoreBackupAsTestGuest(
   const result = await commands.run(node, args)
   if (result.exit !== 0 && !result.stdout.includes(`${vmid} already exists`))
     await removeEmptyConfig(commands, testGuest)
-  requireCommandSuccess(node, `the restore of ${volume}`, result)
+  requireCommandSuccess(node, `restoring ${volume}`, result)
 }
 
 /**
@@ -92,15 +92,19 @@ export async function isolateAndStartTestGuest(
   const pattern = `^[[:space:]]*(${['parent', ...keys].join('|').replaceAll('.', '[.]')})[[:space:]]*[:=]`
   requireCommandSuccess(
     node,
-    'isolating the copy',
+    'isolating the restored guest',
     await commands.run(node, ['sh', '-c', deleteLinesScript, 'sh', configPath(testGuest), pattern]),
   )
   const remaining = findNonIsolatedKeys(parseGuestConfigEntries(await readTaggedConfig(commands, testGuest)), vmid)
   if (remaining.length > 0)
-    throw testGuestError(testGuest, `the copy still has ${remaining.join(', ')}`, 'it was not started')
+    throw testGuestError(
+      testGuest,
+      `the restored guest is not isolated, because it still has ${remaining.join(', ')}`,
+      'the restored guest was not started',
+    )
   requireCommandSuccess(
     node,
-    'the start of the copy',
+    'starting the restored guest',
     await commands.run(node, [guestCliTool(testGuest), 'start', String(vmid)]),
   )
 }
@@ -135,11 +139,15 @@ export async function destroyTestGuest(commands: HostCommandRunner, testGuest: R
 async function readTaggedConfig(commands: HostCommandRunner, testGuest: RestoreTestGuest): Promise<string> {
   const text = requireCommandSuccess(
     testGuest.node,
-    'reading the copy',
+    "reading the restored guest's configuration",
     await commands.query(testGuest.node, ['cat', configPath(testGuest)]),
   )
   if (parseGuestConfigEntries(text).some(([key, value]) => key === 'tags' && value === testGuest.tag)) return text
-  throw testGuestError(testGuest, `guest ${testGuest.vmid} does not have the mark of this run`, 'it is left as it is')
+  throw testGuestError(
+    testGuest,
+    `guest ${testGuest.vmid} does not have this run's tag`,
+    'the guest was left unchanged',
+  )
 }
 
 function configPath({ node, type, vmid }: RestoreTestGuest): string {
@@ -153,7 +161,7 @@ function testGuestError(testGuest: RestoreTestGuest, what: string, now: string):
       what,
       where: testGuest.node,
       now,
-      next: `see who else is at work on guest ${testGuest.vmid}, and run again`,
+      next: `check whether someone else is working on guest ${testGuest.vmid}, then run again`,
     },
     4,
   )

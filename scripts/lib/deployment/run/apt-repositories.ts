@@ -36,7 +36,7 @@ export async function applyRepositoryChanges(
     report({
       kind: 'installing',
       host,
-      detail: `uses the ${repository} repositories from now on (${files.join(', ')})`,
+      detail: `switched to the ${repository} repositories (${files.join(', ')})`,
     })
   })
 }

@@ -14,7 +14,7 @@ export async function backUpGuestsBeforeDiskChanges(
   for (const [host, { node, vmid }] of Object.entries(target.guests ?? {})) {
     const exists = facts.get(node)?.guests?.some((guest) => guest.vmid === vmid && guest.tool !== null) === true
     if (!exists || diskConfigLines(before, node, vmid) === diskConfigLines(target.hosts, node, vmid)) continue
-    run.report({ kind: 'guest', host, detail: 'is backed up before its disks change' })
+    run.report({ kind: 'guest', host, detail: 'backing up before its disks are changed' })
     await backUpGuest(commands, node, vmid)
   }
 }

@@ -32,6 +32,6 @@ export function describeReleaseMismatches(
     return mismatch === null ? [] : [{ host: fact.host, ...mismatch }]
   })
   if (found.length === 0) return null
-  const list = found.map(({ host, runs, lab }) => `${host} runs Debian ${runs} (the lab: ${lab})`).join(', ')
-  return `${list}: a rehearsal tries changes on the lab's. "debian:" in lab.yaml, or in a host's own file, says what it runs`
+  const list = found.map(({ host, runs, lab }) => `${host} runs Debian ${runs} (the lab says ${lab})`).join(', ')
+  return `${list}. Rehearsals use the release that the lab specifies, so correct "debian:" in lab.yaml or in the host's own file`
 }

@@ -26,10 +26,8 @@ export function checkDeploymentCoverage(
   const reasons = [
     ...(leftOut.length === 0
       ? []
-      : [`${abbreviateHostList(leftOut)} ${leftOut.length === 1 ? 'was' : 'were'} left out`]),
-    ...(unknown.length === 0
-      ? []
-      : [`what ${abbreviateHostList(unknown)} ${unknown.length === 1 ? 'holds' : 'hold'} is not known`]),
+      : [`${abbreviateHostList(leftOut)} ${leftOut.length === 1 ? 'was' : 'were'} skipped`]),
+    ...(unknown.length === 0 ? [] : [`the state of ${abbreviateHostList(unknown)} is unknown`]),
   ]
   return reasons.length === 0 ? { kind: 'whole' } : { kind: 'partial', why: reasons.join('; ') }
 }

@@ -33,7 +33,13 @@ function stepExitInfo(
 ): RunFailure {
   const where = `${ids.length === 1 ? 'step' : 'steps'} ${ids.join(', ')}, ${parts.join(', ')} on ${writes.map(({ host }) => host).join(', ')}`
   if (result.kind === 'not-started') {
-    const failure: Failure = { code: result.code, what: result.why, where, now: 'it was not begun', next: result.next }
+    const failure: Failure = {
+      code: result.code,
+      what: result.why,
+      where,
+      now: 'the step was not started',
+      next: result.next,
+    }
     return { failure, exit: result.exit }
   }
   const isRolledBack = Object.values(result.hosts).every(({ state }) => state === 'reverted')
@@ -43,8 +49,8 @@ function stepExitInfo(
   ]
   const unresolved = Object.keys(result.hosts).filter((host) => result.hosts[host]?.state !== 'reverted')
   const next = isRolledBack
-    ? `${result.disturbed === true ? 'see who else is at work there' : 'fix what is wrong, in the lab or on the host'}, and deploy again`
-    : `look at ${unresolved.join(', ')}, then deploy again: what is pending there is finished first`
+    ? `${result.disturbed === true ? 'check who else is making changes there' : 'fix the problem in the lab or on the host'}, then deploy again`
+    : `check ${unresolved.join(', ')}, then deploy again; quorate first finishes any pending work there`
   // The code names why the step failed; the exit code says whether its rollback worked.
   return {
     failure: { code: result.code, what: result.why, where, now: now.join('; '), next },
@@ -78,7 +84,7 @@ export function manualWorkExitInfo({ byHand = [] }: Rollout): RunFailure | null 
     code: 'manual-action-needed',
     what: byHand.map(({ why }) => why).join('; '),
     where: byHand.map(({ service }) => service).join(', '),
-    now: `everything else is in place; ${byHand.map(({ service }) => service).join(', ')} is as before`,
+    now: `everything else is deployed; ${byHand.map(({ service }) => service).join(', ')} was not changed`,
     next: byHand.map(({ manual }) => manual).join('; '),
   }
   return { failure, exit: 4 }

@@ -35,7 +35,7 @@ export function formClusterOnDemand(run: LockedRun, state: RolloutState): OnDema
       return formed
     },
     rollbackBlocker: () =>
-      hasBegun ? 'nodes come into one cluster by this run, and it needs what these steps brought' : null,
+      hasBegun ? 'this run has started to form the cluster, which depends on these changes' : null,
   }
 }
 

@@ -53,7 +53,9 @@ export async function decideHold(
   if (git === null || commit === null || isExplicit) return { kind: 'free' }
   const held = await findDeploymentHold(git, commit, unfinished, since)
   if (held === null) return { kind: 'free' }
-  const fix: FixVerdict = isForAllHosts ? await findFix() : { kind: 'other', why: 'this run would not go to all hosts' }
+  const fix: FixVerdict = isForAllHosts
+    ? await findFix()
+    : { kind: 'other', why: 'this run would not include all hosts' }
   return fix.kind === 'fix' ? fix : { kind: 'held', outcome: buildHeldOutcome(rendering.lab, commit, held, fix.why) }
 }
 
@@ -106,10 +108,10 @@ async function moveDeployedRef(
   const stays = from === null ? `${deployedRef} is not set` : `${deployedRef} stays at ${from.slice(0, 7)}`
   if (arrival.kind === 'partial') return arrival.why === null ? '' : `${stays}: ${arrival.why}\n`
   const { commit } = outcome
-  if (git === null || commit === null) return `${stays}: the hosts have files that are in no commit\n`
+  if (git === null || commit === null) return `${stays}: the hosts have files that are not committed\n`
   if (commit === from) return ''
   if (await git.moveDeployed(commit, from)) {
-    return `${deployedRef} is now at ${commit.slice(0, 7)} (to tell others: git push --force origin ${deployedRef})\n`
+    return `${deployedRef} is now at ${commit.slice(0, 7)} (to share this: git push --force origin ${deployedRef})\n`
   }
-  return `${deployedRef} was not moved, because somebody else moved it during this run; see "quorate status", and deploy again\n`
+  return `${deployedRef} was not updated, because someone else moved it during this run; check "quorate status" and deploy again\n`
 }

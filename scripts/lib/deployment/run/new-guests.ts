@@ -76,7 +76,7 @@ function ignoreFailureError(error: unknown): void {
 /** If an earlier run started to create the guest on some node, that node is used. */
 function resolveGuestNode({ target, facts }: RolloutState, host: string): GuestCreationPlan {
   const guest = target.guests?.[host]
-  if (guest === undefined) throw new Error(`nothing says how ${host} is made`)
+  if (guest === undefined) throw new Error(`there is no creation plan for ${host}`)
   return { ...guest, node: findGuestNode(facts, guest) ?? guest.node }
 }
 
@@ -92,13 +92,13 @@ async function createAndInspectGuest(
   guest: GuestCreationPlan,
 ): Promise<HostFacts> {
   if (!state.facts.has(guest.node)) {
-    const next = `bring ${guest.node} back, or give ${host} another node`
+    const next = `bring ${guest.node} back online, or assign ${host} to another node`
     throw new FailureError(
       {
         code: 'node-excluded',
-        what: `${guest.node}, on which ${host} is to be made, takes no part in this run`,
+        what: `${host} should be created on ${guest.node}, which is not part of this run`,
         where: host,
-        now: 'it was not made',
+        now: 'the guest was not created',
         next,
       },
       4,

@@ -57,7 +57,7 @@ function stepOutcome(
   { id }: Step,
 ): Omit<StepOutcome, 'id'> {
   const result = stepResults.get(id)
-  if (result === undefined) return { outcome: 'not-started', detail: apply ? 'not begun' : 'would be done' }
+  if (result === undefined) return { outcome: 'not-started', detail: apply ? 'not started' : 'would run' }
   return {
     ...describeStepResult(result, rollbackResults.get(id)),
     ...(result.ha === undefined ? {} : { ha: result.ha.kind }),
@@ -77,7 +77,7 @@ function describeStepResult(
   if (rollbackResult === undefined) return { outcome: 'confirmed', detail: 'confirmed' }
   return {
     outcome: rollbackResult,
-    detail: rollbackResult === 'reverted' ? 'confirmed, and taken back later' : 'confirmed; taking it back failed',
+    detail: rollbackResult === 'reverted' ? 'confirmed, then rolled back' : 'confirmed; the rollback failed',
   }
 }
 
@@ -86,8 +86,9 @@ function hostOutcome(run: OutcomeInput, steps: readonly Step[], host: string, ou
   const relocation = run.progress.relocated?.[host]
   if (relocation === undefined) return outcome
   if (!run.apply) return { ...outcome, detail: `with --apply it ${relocation}`, behind: true }
-  if (outcome.outcome !== 'unchanged') return { ...outcome, detail: `${outcome.detail}; moved or renamed before that` }
-  return { ...outcome, outcome: 'applied', detail: 'moved or renamed' }
+  if (outcome.outcome !== 'unchanged')
+    return { ...outcome, detail: `${outcome.detail}; migrated or renamed before that` }
+  return { ...outcome, outcome: 'applied', detail: 'migrated or renamed' }
 }
 
 function hostOutcomeFromSteps(
@@ -105,20 +106,20 @@ function hostOutcomeFromSteps(
   if (stepIds('unknown').length > 0) {
     const result = progress.stepResults.get(stepIds('unknown')[0] as number)
     const reason = result?.kind === 'undone' ? result.hosts[host]?.detail : undefined
-    return { outcome: 'unknown', detail: `${list('unknown')}: ${reason ?? 'what it holds now is not known'}` }
+    return { outcome: 'unknown', detail: `${list('unknown')}: ${reason ?? 'its current state is unknown'}` }
   }
   const left = {
     ...(stepIds('none').length > 0 ? { notBegun: stepIds('none') } : {}),
     ...(outdated === null ? {} : { behind: true as const }),
   }
-  const rest = `${stepIds('none').length > 0 ? `, ${list('none')} not begun` : ''}${outdated === null ? '' : `; ${outdated}`}`
+  const rest = `${stepIds('none').length > 0 ? `, ${list('none')} not started` : ''}${outdated === null ? '' : `; ${outdated}`}`
   if (stepIds('confirmed').length > 0)
     return { outcome: 'applied', detail: `${list('confirmed')} confirmed${rest}`, ...left }
   if (stepIds('reverted').length > 0)
-    return { outcome: 'reverted', detail: `${list('reverted')} taken back${rest}`, ...left }
-  const pendingText = hostSteps.length === 0 ? null : `${list('none')} ${run.apply ? 'not begun' : 'would be done'}`
+    return { outcome: 'reverted', detail: `${list('reverted')} rolled back${rest}`, ...left }
+  const pendingText = hostSteps.length === 0 ? null : `${list('none')} ${run.apply ? 'not started' : 'would run'}`
   const detail = [pendingText, outdated].filter((item) => item !== null).join('; ') || 'up to date'
-  return { outcome: 'unchanged', detail: progress.recorded.has(host) ? `${detail}; written down` : detail, ...left }
+  return { outcome: 'unchanged', detail: progress.recorded.has(host) ? `${detail}; state recorded` : detail, ...left }
 }
 
 /** Whether the host's files depend on the step's result. One node writes a shared file on behalf of all nodes. */
@@ -151,9 +152,9 @@ function findOutdatedHosts(run: OutcomeInput): ReadonlyMap<string, string> {
     const all = byHost.get(fact.host) ?? []
     const reason = describeOutdatedHost(fact, all)
     if (rollout === null || reason === null) return reason
-    if (!isSelectedByOnly(run, fact.host)) return `left out (--only), and ${reason}`
+    if (!isSelectedByOnly(run, fact.host)) return `skipped (--only), ${reason}`
     const services = [...new Set(all.flatMap(({ service }) => service ?? []))].filter((item) => byHand.has(item))
-    return services.length === 0 ? null : `${services.join(', ')} as before, until it is done by hand`
+    return services.length === 0 ? null : `${services.join(', ')} unchanged until you make the change manually`
   }
   return new Map(
     [...facts.values()].flatMap((fact) => {
@@ -164,9 +165,9 @@ function findOutdatedHosts(run: OutcomeInput): ReadonlyMap<string, string> {
 }
 
 function uninspectedHostOutcome({ target, without }: OutcomeInput, host: string): HostOutcome {
-  if (without.includes(host)) return { outcome: 'unknown', detail: 'left out (--without)' }
+  if (without.includes(host)) return { outcome: 'unknown', detail: 'skipped (--without)' }
   if (target.hosts[host]?.parts.length === 0 && target.hosts[host]?.kind === 'guest') {
-    return { outcome: 'unchanged', detail: 'it has no files' }
+    return { outcome: 'unchanged', detail: 'no managed files' }
   }
-  return { outcome: 'unknown', detail: 'nothing was written on it; what it holds was not read' }
+  return { outcome: 'unknown', detail: 'not inspected; nothing was written to it' }
 }

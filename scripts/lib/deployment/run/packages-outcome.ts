@@ -55,6 +55,6 @@ export function mentionInstalledPackages(failure: Failure, { installed }: Pick<R
     .map(({ host }) => host)
     .toSorted()
     .join(', ')
-  const now = failure.now.replace(nothingChanged, 'no file of the lab was changed on any host')
-  return { ...failure, now: `${now}; packages were installed on ${names}, and stay` }
+  const now = failure.now.replace(nothingChanged, 'no managed file was changed on any host')
+  return { ...failure, now: `${now}; packages were installed on ${names} and remain installed` }
 }

@@ -37,12 +37,12 @@ export async function restrictToCells(
   if (deployed === null)
     throw cellsError(
       'deployed-commit-unknown',
-      `nothing says what all hosts are at: there is no ${deployedRef}`,
-      'deploy to all of them first',
+      `the deployed commit is unknown, because ${deployedRef} does not exist`,
+      'deploy to all hosts first',
       2,
     )
   if (unfinished !== null) {
-    const what = `the deployment of ${unfinished.slice(0, 7)} has not ended, and nothing says which hosts are there`
+    const what = `the deployment of ${unfinished.slice(0, 7)} is unfinished, and it is not known which hosts have that commit`
     throw cellsError('deployment-held', what, 'deploy to all hosts', 4)
   }
   const { rendering: before } = await renderRevision({ ...renderRequest, revision: deployed })
@@ -54,7 +54,7 @@ export async function restrictToCells(
     throw cellsError(
       'no-safe-order',
       `no safe order exists: ${first?.why}`,
-      'see "quorate plan", and deploy to all hosts',
+      'check "quorate plan" and deploy to all hosts',
       4,
     )
   }
@@ -65,7 +65,7 @@ export async function restrictToCells(
     throw cellsError(
       'unknown-host',
       `"${name}" is not a host of the lab`,
-      'name a cell by one of its hosts, as "quorate plan --json" does',
+      'specify a cell by one of its hosts, as shown by "quorate plan --json"',
       2,
     )
   })

@@ -32,12 +32,12 @@ export async function inspectBeforeLease(run: DeploymentRun): Promise<ReadonlyMa
   if (!apply && unfinished.length > 0)
     report({
       kind: 'waiting',
-      detail: `an earlier run left ${unfinished.join('; ')}: --apply finishes or reverts that first`,
+      detail: `an earlier run left unfinished work (${unfinished.join('; ')}); --apply finishes it or rolls it back first`,
     })
   for (const detail of [...first.values()].flatMap(({ waiting = [] }) => waiting)) report({ kind: 'waiting', detail })
   for (const { host, unavailable = [] } of apply ? [] : first.values()) {
     const names = unavailable.join(', ')
-    const detail = `${host} lacks ${names}, which no source of its packages has: see "apt-get update" and /etc/apt there`
+    const detail = `${host} needs ${names}, which none of its package sources provides; check "apt-get update" and /etc/apt there`
     if (names !== '') report({ kind: 'waiting', detail })
   }
   for (const { host, repository, files } of apply ? [] : findRepositoryChanges(first, run))
@@ -51,7 +51,7 @@ export async function inspectBeforeLease(run: DeploymentRun): Promise<ReadonlyMa
   if (!apply && activeLease !== undefined)
     report({
       kind: 'waiting',
-      detail: `${activeLease.owner} is deploying (${activeLease.run}): until that run is over --apply does not begin, and what is planned here may change`,
+      detail: `${activeLease.owner} is deploying (${activeLease.run}); --apply cannot start until that run finishes, and this plan may change`,
     })
   return first
 }
@@ -97,8 +97,8 @@ export async function lockAndStartRun(run: DeploymentRun): Promise<LockedRun> {
 function refuseBusy(facts: ReadonlyMap<string, HostFacts>): void {
   const host = [...facts.values()].find(({ isBusy }) => isBusy)?.host
   if (host === undefined) return
-  const what = `an update, a migration or a backup of an earlier run is still at work on ${host}`
-  const next = 'deploy again once it is over: /var/lib/quorate/task/log there says how far it is'
+  const what = `an update, migration or backup from an earlier run is still running on ${host}`
+  const next = `deploy again when it has finished; /var/lib/quorate/task/log on ${host} shows its progress`
   throw new FailureError({ code: 'host-busy', what, where: host, now: nothingChanged, next }, 5)
 }
 
@@ -153,7 +153,10 @@ async function acquireLease({ session, clock, report }: DeploymentRun, nodes: re
     const result = await takeLease(session, nodes, holder)
     if (result.kind === 'held') return { held: result.hosts, fence: result.fence }
     const { host, seconds } = result
-    report({ kind: 'waiting', detail: `a killed run's timer on ${host} fires within ${seconds} s` })
+    report({
+      kind: 'waiting',
+      detail: `waiting up to ${seconds} s for the rollback timer that a killed run left on ${host}`,
+    })
     await clock.sleep((seconds + 3) * 1000)
   }
 }

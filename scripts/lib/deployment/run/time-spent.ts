@@ -4,12 +4,12 @@ import type { DeployEvent, DeployEventListener } from '../event.ts'
 
 /** The activities, in the order in which they are printed. */
 const activities = [
-  'to look and plan',
+  'to inspect and plan',
   'to install packages',
-  'to make guests',
-  'to send and check files',
-  'to watch what changed',
-  'to take back',
+  'to create guests',
+  'to upload and validate files',
+  'to monitor changes',
+  'to roll back',
   'for the rest',
 ] as const
 type Activity = (typeof activities)[number]
@@ -37,13 +37,13 @@ export function trackRunTime(clock: Clock, report: DeployEventListener): RunTime
   }
   /** The activity that the time before this event is attributed to. */
   const activityBefore = (event: DeployEvent): Activity => {
-    if (hasFailed) return 'to take back'
-    if (monitoredSteps.size > 0) return 'to watch what changed'
+    if (hasFailed) return 'to roll back'
+    if (monitoredSteps.size > 0) return 'to monitor changes'
     if (event.kind === 'installing') return 'to install packages'
-    if (event.kind === 'guest') return 'to make guests'
-    if (!isPlanned) return 'to look and plan'
+    if (event.kind === 'guest') return 'to create guests'
+    if (!isPlanned) return 'to inspect and plan'
     const isStaging = event.kind === 'phase' && ['staged', 'validated'].includes(event.phase)
-    return isStaging ? 'to send and check files' : 'for the rest'
+    return isStaging ? 'to upload and validate files' : 'for the rest'
   }
   return {
     report(event) {
@@ -55,7 +55,7 @@ export function trackRunTime(clock: Clock, report: DeployEventListener): RunTime
       report(event)
     },
     text() {
-      add(hasFailed ? 'to take back' : 'for the rest')
+      add(hasFailed ? 'to roll back' : 'for the rest')
       const seconds = (ms: number) => Math.round(ms / 1000)
       const parts = activities.flatMap((activity) => {
         const took = seconds(spent.get(activity) ?? 0)

@@ -21,13 +21,13 @@ export async function decryptSecretsFile(path: string): Promise<ReadonlyMap<Id, 
   const file = parseSopsFile(await readFile(path, 'utf8'), path)
   if (file.unsupportedReason !== null) return await decryptWithSops(path, `the file ${file.unsupportedReason}`)
   if (file.recipients.length === 0)
-    return await decryptWithSops(path, `it is encrypted ${describeOtherKeys(file)}, not with age`)
+    return await decryptWithSops(path, `the file is encrypted ${describeOtherKeys(file)}, not with age`)
   const found = await findAgeIdentities()
   const { key, strangers } = await findDataKey(file.recipients, found, path)
   if (key !== null) return decryptSopsFile(file, key)
-  if (found.sopsOnly.length > 0) return await decryptWithSops(path, `only sops uses ${found.sopsOnly.join(' and ')}`)
+  if (found.sopsOnly.length > 0) return await decryptWithSops(path, `only sops can use ${found.sopsOnly.join(' and ')}`)
   if (file.otherKeys.length > 0)
-    return await decryptWithSops(path, `no age identity fits, and ${describeOtherKeys(file)} it takes sops`)
+    return await decryptWithSops(path, `no age identity matches, and only sops can decrypt ${describeOtherKeys(file)}`)
   const recipients = file.recipients.map(({ recipient }) => recipient)
   if (strangers.length === 0) throw missingAgeIdentityError(path, found.searched, recipients)
   throw notARecipientError(path, strangers, recipients)
@@ -54,7 +54,7 @@ async function findDataKey(
 }
 
 function describeOtherKeys({ otherKeys }: SopsFile): string {
-  return otherKeys.length === 0 ? 'for nobody' : `with ${otherKeys.join(' and ')}`
+  return otherKeys.length === 0 ? 'for no recipient' : `with ${otherKeys.join(' and ')}`
 }
 
 /** `reason` explains why the program is needed. */
@@ -78,13 +78,13 @@ function sopsDecryptError(
   const isSopsMissing = code === 'ENOENT'
   const excerpt = typeof stderr === 'string' ? stderr.trim().split('\n').slice(0, 3).join(' ') : ''
   const what = isSopsMissing
-    ? `it takes the program "sops" to decrypt the secrets (${reason}), and it is not installed`
+    ? `the program "sops" is needed to decrypt the secrets (${reason}), but it is not installed`
     : `sops cannot decrypt the secrets (${reason}): ${excerpt || 'it printed no JSON'}`
   const next = isSopsMissing
-    ? `${installSopsHelp} where you deploy from, or encrypt the secrets for an age recipient`
-    : `see that this works where you deploy from: sops --decrypt ${where}`
+    ? `${installSopsHelp} on the machine that you deploy from, or encrypt the secrets for an age recipient`
+    : `check that this works on the machine that you deploy from: sops --decrypt ${where}`
   return new FailureError(
-    { code: isSopsMissing ? 'sops-unavailable' : 'sops-failed', what, where, now: 'no host was touched', next },
+    { code: isSopsMissing ? 'sops-unavailable' : 'sops-failed', what, where, now: 'no host was changed', next },
     4,
   )
 }

@@ -34,21 +34,21 @@ async function readIdentityFile(path: string, place: string) {
     return { place, found: parseAgeIdentities(await readFile(path, 'utf8'), place) }
   } catch (error) {
     const { code = 'cannot be read' } = error as NodeJS.ErrnoException
-    return { place: `${place} (${code === 'ENOENT' ? 'there is no such file' : code})`, found: [] }
+    return { place: `${place} (${code === 'ENOENT' ? 'no such file' : code})`, found: [] }
   }
 }
 
 /** Like SOPS, runs the command without a shell and passes the recipient in the environment. */
 async function runKeyCommand(command: string, recipient: string): Promise<readonly AgeIdentity[]> {
   const [program, ...args] = splitCommandLine(command) ?? []
-  if (program === undefined) throw ageKeyCommandError('it is no command: a quote stays open, or nothing is in it')
+  if (program === undefined) throw ageKeyCommandError('the command is empty or has an unclosed quote')
   try {
     const env = { ...process.env, SOPS_AGE_RECIPIENT: recipient }
     const { stdout } = await promisify(execFile)(program, args, { env, timeout: 120_000 })
-    return parseAgeIdentities(stdout, 'what SOPS_AGE_KEY_CMD prints')
+    return parseAgeIdentities(stdout, 'the output of SOPS_AGE_KEY_CMD')
   } catch (error) {
     // The error omits the command and its output, because either may contain a secret.
     const { code = 'a signal' } = error as { code?: number | string }
-    throw ageKeyCommandError(code === 'ENOENT' ? 'there is no such program' : `it ended with ${code}`)
+    throw ageKeyCommandError(code === 'ENOENT' ? 'the program was not found' : `it exited with ${code}`)
   }
 }

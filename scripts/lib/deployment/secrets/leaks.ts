@@ -39,16 +39,15 @@ export function findSecretLeak(outputs: readonly RunOutput[], secrets: readonly 
   const [ids, locations] = [sortedUnique(leaks.map(({ id }) => id)), [...new Set(leaks.map(({ place }) => place))]]
   const [first, ...others] = ids
   if (first === undefined) return null
-  const more =
-    locations.length > maxListedLocations ? `, and in ${locations.length - maxListedLocations} places more` : ''
+  const more = locations.length > maxListedLocations ? `, and ${locations.length - maxListedLocations} more` : ''
   const isSingle = others.length === 0
   return new FailureError(
     {
       code: 'secret-leaked',
-      what: `${isSingle ? `the secret "${first}" is` : `${ids.length} secrets are`} in what this run wrote`,
+      what: `${isSingle ? `the secret "${first}" appears` : `${ids.length} secrets appear`} in the output of this run`,
       where: `${locations.slice(0, maxListedLocations).join(', ')}${more}`,
-      now: 'the hosts are as is said above; whoever may read these places can read the secret',
-      next: `delete them, set ${isSingle ? `a new value (quorate secrets set ${first})` : 'new values'}, deploy, and report this as a bug in quorate`,
+      now: 'the hosts are in the state shown above; anyone with access to this output can read the secret',
+      next: `delete this output, set ${isSingle ? `a new value (quorate secrets set ${first})` : 'new values'}, deploy, and report this as a bug in quorate`,
     },
     4,
   )

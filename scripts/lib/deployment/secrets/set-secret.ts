@@ -17,8 +17,9 @@ import { runSops } from './sops-program.ts'
 export function requireDeclaredSecret(id: Id, declared: DeclaredSecrets): void {
   const madeOn = Object.hasOwn(declared, id) ? declared[id]?.madeOn : undefined
   if (madeOn !== undefined) {
-    const help = 'leave it to the deployment, or say in the lab that the key is not made on its host any more'
-    const problem = `${madeOn} makes the key "${id}" by itself`
+    const help =
+      'let the deployment generate the key, or change the lab so that the key is no longer generated on its host'
+    const problem = `the key "${id}" is generated automatically on ${madeOn}`
     throw new FailureError(
       { code: 'usage', what: problem, where: 'secrets set', now: 'nothing was changed', next: help },
       2,
@@ -58,7 +59,13 @@ async function updateSecretsFile(
   const index = path.map((key) => `[${JSON.stringify(key)}]`).join('')
   const input = JSON.stringify(value)
   const { code, words } = await runSops(['set', '--value-stdin', file, index], { folder: dirname(file), input, secret })
-  if (code !== 0) throw sopsFailure('set the secret', file, words, 'sops set --value-stdin is in sops 3.11 and newer')
+  if (code !== 0)
+    throw sopsFailure(
+      'set the secret',
+      file,
+      words,
+      'check the version: "sops set --value-stdin" requires sops 3.11 or newer',
+    )
 }
 
 async function createSecretsFile(
@@ -73,7 +80,7 @@ async function createSecretsFile(
   // JSON is valid YAML.
   const input = JSON.stringify(nested)
   const { code, printed, words } = await runSops(args, { folder: dirname(file), input, secret })
-  if (code !== 0) throw sopsFailure('encrypt the secret', file, words, 'see that .sops.yaml has a rule for the file')
+  if (code !== 0) throw sopsFailure('encrypt the secret', file, words, 'check that .sops.yaml has a rule for the file')
   if (!Object.hasOwn(readSecretsMetadata(parseYaml(printed).value).fingerprints, id))
     throw plaintextError(id, file, null)
   await writeFile(file, printed, { flag: 'wx' })
@@ -83,21 +90,21 @@ async function createSecretsFile(
 function plaintextError(id: Id, where: string, unsupportedReason: string | null): FailureError {
   const what =
     unsupportedReason === null
-      ? `the rules of what is encrypted would leave the secret "${id}" in clear`
-      : `quorate cannot tell whether the secret "${id}" would be encrypted: the file ${unsupportedReason}`
-  const next = 'take the rules (encrypted_…, unencrypted_…) out of .sops.yaml and of the part "sops" of the file'
+      ? `the encryption rules would leave the secret "${id}" in plain text`
+      : `quorate cannot tell whether the secret "${id}" would be encrypted, because the file ${unsupportedReason}`
+  const next = 'remove the rules (encrypted_…, unencrypted_…) from .sops.yaml and from the "sops" section of the file'
   return new FailureError({ code: 'secret-unencrypted', what, where, now: 'nothing was changed', next }, 4)
 }
 
 function noRecipientsError(where: string): FailureError {
-  const what = 'there is no .sops.yaml that says for whom to encrypt the secrets'
+  const what = 'there is no .sops.yaml that lists the recipients of the secrets'
   const next =
-    'make a key (age-keygen), and write its public half to .sops.yaml: creation_rules: [{ path_regex: secrets.yaml, age: age1… }]'
+    'generate a key (age-keygen) and add its public key to .sops.yaml: creation_rules: [{ path_regex: secrets.yaml, age: age1… }]'
   return new FailureError({ code: 'recipients-unusable', what, where, now: 'nothing was changed', next }, 4)
 }
 
 /** `action` is a phrase such as "set the secret". `errorExcerpt` is the output of sops, with secrets masked. */
 export function sopsFailure(action: string, where: string, errorExcerpt: string, next: string): FailureError {
-  const what = `sops did not ${action}: ${errorExcerpt || 'it gave no reason'}`
-  return new FailureError({ code: 'sops-failed', what, where, now: 'the file is as it was', next }, 4)
+  const what = `sops failed to ${action}: ${errorExcerpt || 'it gave no reason'}`
+  return new FailureError({ code: 'sops-failed', what, where, now: 'the file was not changed', next }, 4)
 }

@@ -42,6 +42,6 @@ function collectStream(stream: NodeJS.ReadableStream | null): { text(): string }
 function sopsStartError({ code }: NodeJS.ErrnoException): FailureError {
   const missing = code === 'ENOENT'
   const what = missing ? 'the program "sops" is not installed' : `the program "sops" cannot be started: ${code}`
-  const next = missing ? `${installSopsHelp}, and run this again` : 'see that it is a program that you may run'
+  const next = missing ? `${installSopsHelp}, and run this again` : 'check that sops is executable by your user'
   return new FailureError({ code: 'sops-unavailable', what, where: 'sops', now: 'nothing was changed', next }, 4)
 }

@@ -127,8 +127,8 @@ function exportRsaKey(id: Id, pem: string, half: KeyHalf): string {
   } catch {
     // OpenSSL's message would not help the user, so the error below replaces it.
   }
-  const what = `the secret "${id}" is no RSA private key in PEM of 2048 bits or more; its value is not shown`
-  const next = `make a new key (openssl genrsa -traditional 2048) and set "${id}"`
+  const what = `the secret "${id}" is not an RSA private key of at least 2048 bits in PEM format; its value is not shown`
+  const next = `generate a new key (openssl genrsa -traditional 2048) and set "${id}"`
   throw new FailureError(
     { code: 'secret-invalid', what, where: `${secretsFileName}: ${id}`, now: 'no file was written with it', next },
     1,
@@ -147,5 +147,5 @@ function unsetSecretsError(ids: readonly Id[], file: string): FailureError {
   const names = ids.map((id) => `"${id}"`).join(', ')
   const what = ids.length === 1 ? `the secret ${names} has no value` : `${ids.length} secrets have no value: ${names}`
   const next = `set ${ids.length === 1 ? 'it' : 'each'}: ${setSecretCommand(ids.length === 1 ? ids[0]! : 'NAME')}`
-  return new FailureError({ code: 'secret-missing', what, where: file, now: 'no host was touched', next }, 1)
+  return new FailureError({ code: 'secret-missing', what, where: file, now: 'no host was changed', next }, 1)
 }

@@ -20,8 +20,8 @@ class UnreachableError extends FailureError {
       code,
       what: `${host} (${address}) cannot be reached: ${reason}`,
       where: `${host} (${address})`,
-      now: 'what it does now is not known',
-      next: `look whether ${host} is up and its sshd answers`,
+      now: 'the current state of the host is unknown',
+      next: `check that ${host} is up and its sshd is responding`,
     }
     super(failure, 4, cause === undefined ? undefined : { cause })
     this.#host = host
@@ -46,8 +46,8 @@ export function loginError(host: string, address: string, user: string, error: u
         code: 'ssh-login-refused',
         what: `${host} (${address}) refuses the key for ${user}`,
         where: host,
-        now: 'nothing was changed on it',
-        next: `add the public key to ~${user}/.ssh/authorized_keys on ${host}, or name another one with --identity`,
+        now: 'nothing was changed on this host',
+        next: `add the public key to ~${user}/.ssh/authorized_keys on ${host}, or specify another key with --identity`,
       },
       4,
       { cause: error, host },
@@ -57,10 +57,10 @@ export function loginError(host: string, address: string, user: string, error: u
     return new ReachableHostError(
       {
         code: 'ssh-too-many-keys',
-        what: `${host} (${address}) refuses the first keys that it was shown for ${user}, and looks at no more (MaxAuthTries in its sshd_config)`,
+        what: `${host} (${address}) rejected the first keys offered for ${user} and allows no more attempts (MaxAuthTries in its sshd_config)`,
         where: host,
-        now: 'nothing was changed on it',
-        next: 'name the key that it lets in with --identity FILE, or take others out of the ssh-agent: ssh-add -d FILE',
+        now: 'nothing was changed on this host',
+        next: 'specify the right key with --identity FILE, or remove other keys from the ssh-agent: ssh-add -d FILE',
       },
       4,
       { cause: error, host },
@@ -84,12 +84,12 @@ export function untrustedHostKeyError(
   judgement: 'known' | 'changed' | 'unknown' | 'revoked' = 'unknown',
 ): HostKeyError {
   const endpoint = knownHostsName(address, port)
-  const presented = key === null ? '' : `, it shows ${sshKeyFingerprint(key)}`
+  const presented = key === null ? '' : ` (it presents ${sshKeyFingerprint(key)})`
   const what = {
-    known: `the key of ${host} (${endpoint}) was not accepted`,
-    unknown: `the key of ${host} (${endpoint}) is not pinned${presented}`,
-    changed: `the key of ${host} (${endpoint}) is not the pinned one${presented}: it was installed anew, or somebody stands in between`,
-    revoked: `the key of ${host} (${endpoint}) is revoked${presented}`,
+    known: `the host key of ${host} (${endpoint}) was not accepted`,
+    unknown: `the host key of ${host} (${endpoint}) is not pinned${presented}`,
+    changed: `the host key of ${host} (${endpoint}) does not match the pinned key${presented}; either the host was reinstalled, or this is a man-in-the-middle attack`,
+    revoked: `the host key of ${host} (${endpoint}) is revoked${presented}`,
   }[judgement]
   return new HostKeyError(
     {
@@ -98,8 +98,8 @@ export function untrustedHostKeyError(
       // Without a pinned key the caller tries the next address. A mismatching key is attributed to the host, which
       // stops further attempts.
       where: key === null ? endpoint : host,
-      now: 'nothing was sent to it',
-      next: `compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's own console, then pin it: quorate trust ${host}=SHA256:…`,
+      now: 'nothing was sent to this host',
+      next: `compare the fingerprint with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the host's console, then pin it: quorate trust ${host}=SHA256:…`,
     },
     4,
     key === null ? undefined : { host },
@@ -130,17 +130,17 @@ export function hostUnreachableError(
   const where = `${host} (${route.addresses.join(', ')})`
   const code = causes.find((cause) => cause instanceof HostKeyError)?.failure.code
   if (code !== undefined)
-    return new HostKeyError({ code, what, where, now: 'nothing was sent to it', next: pinHostKeysHint }, 4)
+    return new HostKeyError({ code, what, where, now: 'nothing was sent to this host', next: pinHostKeysHint }, 4)
   const isThrottled = causes.some(({ failure }) => failure.code === 'ssh-throttled')
   return new FailureError(
     {
       code: isThrottled ? 'ssh-throttled' : 'host-unreachable',
       what,
       where,
-      now: 'what it does now is not known',
+      now: 'the current state of the host is unknown',
       next: isThrottled
         ? retryLaterHint
-        : `look whether ${host} is up and its sshd answers; a host that is lost for good is left out with --without ${host}`,
+        : `check that ${host} is up and its sshd is responding; if it is permanently lost, skip it with --without ${host}`,
     },
     4,
   )
@@ -148,7 +148,7 @@ export function hostUnreachableError(
 
 /** The hint for errors that concern several keys. */
 export const pinHostKeysHint =
-  'compare the keys that "quorate trust" shows with what the hosts’ own consoles say, and pin them with it'
+  'run "quorate trust", compare the fingerprints with those on the hosts’ consoles, and pin them'
 
 export function errorMessageOrCode(error: unknown): string {
   return error instanceof Error && error.message !== ''

@@ -36,7 +36,7 @@ export function wrapSshClient(
    */
   const call = async <T>(context: string, ms: number, start: () => Promise<T>): Promise<T> => {
     try {
-      return await withTimeout(Promise.race([start(), lost]), ms, () => new Error(`no answer within ${ms / 1000} s`))
+      return await withTimeout(Promise.race([start(), lost]), ms, () => new Error(`no response within ${ms / 1000} s`))
     } catch (error) {
       if (error instanceof FailureError) throw error
       throw endpointUnreachableError(host, address, `${context}: ${errorMessageOrCode(error)}`, error)
@@ -46,17 +46,17 @@ export function wrapSshClient(
     entry,
     exec: (command, stdin, ms, parts) =>
       limit(() =>
-        call('the command was cut off', ms, async () =>
+        call('the command was interrupted', ms, async () =>
           parts === undefined ? runOnChannel(await openChannel(command), stdin) : runInShell(command, stdin, parts),
         ),
       ),
     put: async (files, ms) => {
       const opened = await getUploader()
-      await call('the upload was cut off', ms, () => opened.put(files))
+      await call('the upload was interrupted', ms, () => opened.put(files))
     },
     prepareUploads: () => void getUploader().catch(() => {}),
     forward: (to, port) =>
-      call(`no way on to ${to}`, 15_000, () =>
+      call(`cannot forward the connection to ${to}`, 15_000, () =>
         callbackToPromise<ClientChannel>((done) => ssh.forwardOut('127.0.0.1', 0, to, port, done)),
       ),
     onClose: (listener) => closeListeners.push(listener),

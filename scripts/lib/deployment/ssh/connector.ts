@@ -134,12 +134,12 @@ async function withGuestHostKeys(
   if (reply.kind === 'keys') return { ...options, knownHosts: reply.knownHosts }
   const ownerRoute = options.routes[reply.node]
   if (ownerRoute === undefined)
-    throw hostUnreachableError(host, route, `${reply.node} has it, which is no node of the lab`)
+    throw hostUnreachableError(host, route, `it is on ${reply.node}, which is not a node of the lab`)
   const ownerConnection = await connectToAnyEndpoint(reply.node, ownerRoute, options.dial ?? dialTcp, options)
   try {
     const ownerReply = await queryGuestHostKeys(host, route.guest, reply.node, ownerConnection)
     if (ownerReply.kind === 'keys') return { ...options, knownHosts: ownerReply.knownHosts }
-    throw hostUnreachableError(host, route, `it is moving from ${reply.node} to ${ownerReply.node}`)
+    throw hostUnreachableError(host, route, `it is migrating from ${reply.node} to ${ownerReply.node}`)
   } finally {
     ownerConnection.close()
   }
@@ -271,7 +271,7 @@ async function logIn<T>(
   try {
     const connecting = connect(config)
     refusalReason = listenForSshdRefusal(sock)
-    const client = await withTimeout(connecting, ms, () => new Error(`no answer within ${ms / 1000} s`))
+    const client = await withTimeout(connecting, ms, () => new Error(`no response within ${ms / 1000} s`))
     return { client, hangUp: () => void sock.destroy() }
   } catch (error) {
     sock.destroy()
@@ -289,7 +289,7 @@ export function dialWithTimeout(
   dial: SocketDialer,
   ms: number,
 ): Promise<Duplex> {
-  return withTimeout(dial(address, port), ms, () => new Error(`no answer within ${ms / 1000} s`)).catch(
+  return withTimeout(dial(address, port), ms, () => new Error(`no response within ${ms / 1000} s`)).catch(
     (error: unknown) => {
       throw error instanceof FailureError
         ? error
@@ -306,7 +306,7 @@ function dialTcp(address: string, port: number): Promise<Duplex> {
       socket.removeAllListeners('error')
       resolve(socket)
     })
-    socket.once('timeout', () => socket.destroy(new Error('no answer within 15 s')))
+    socket.once('timeout', () => socket.destroy(new Error('no response within 15 s')))
     socket.once('error', reject)
   })
 }

@@ -41,7 +41,7 @@ export async function queryGuestHostKeys(
         what: `${host} does not exist yet`,
         where: host,
         now: nothingChanged,
-        next: 'quorate deploy --apply makes it',
+        next: 'run "quorate deploy --apply" to create it',
       },
       4,
       { host },
@@ -52,10 +52,10 @@ export async function queryGuestHostKeys(
   throw new FailureError(
     {
       code: 'host-key-unavailable',
-      what: `${node} cannot tell the SSH host key of ${host}: ${details.join(' ').trim() || 'it said nothing'}`,
+      what: `${node} cannot read the SSH host key of ${host}: ${details.join(' ').trim() || 'no reason given'}`,
       where: host,
-      now: 'nothing was sent to it',
-      next: `see whether ${host} is running: on ${node}, ${tool} status ${vmid}`,
+      now: 'nothing was sent to this host',
+      next: `check that ${host} is running; on ${node}: ${tool} status ${vmid}`,
     },
     4,
     { host },

@@ -85,7 +85,7 @@ export function parseKnownHostsLine(text: string, number: number): readonly Know
     throw new Error(`known_hosts line ${number}: the marker "${marker}" is unknown`)
   }
   if (patterns === undefined || type === undefined || key === undefined || !isKey(type, key)) {
-    throw new Error(`known_hosts line ${number} is not "hosts type key"`)
+    throw new Error(`known_hosts line ${number} is not in the format "hosts type key"`)
   }
   return [{ marker, patterns: patterns.split(','), type, key: Buffer.from(key, 'base64') }]
 }

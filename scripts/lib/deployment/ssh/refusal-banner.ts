@@ -4,12 +4,12 @@
  */
 import type { Duplex } from 'node:stream'
 
-export const retryLaterHint = 'wait a minute, and run again'
+export const retryLaterHint = 'wait a minute and run again'
 
 /** Observed with OpenSSH 9.2 and 10.0. The newer version sends the same text for both causes. */
 const refusalBanners = ['Not allowed at this time', 'Exceeded MaxStartups']
 
-const explanation = `its sshd lets nobody in from here at the moment, because several connections from here ended without a login (PerSourcePenalties in sshd_config), or too many are on their way in (MaxStartups): ${retryLaterHint}`
+const explanation = `its sshd is temporarily refusing connections from this machine, because several ended without a login (PerSourcePenalties in sshd_config) or too many are waiting to log in (MaxStartups); ${retryLaterHint}`
 
 /**
  * Call this in the same event loop turn in which the library starts reading the socket. The returned function gives the

@@ -29,9 +29,9 @@ function refuseOtherLabName(
   const hosts = deployed.map(({ host }) => host)
   throw runRefusedError(
     'foreign-lab',
-    `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", and this one is called "${lab}"`,
+    `${hosts.join(', ')} ${hosts.length === 1 ? 'belongs' : 'belong'} to the lab "${old}", but this lab is called "${lab}"`,
     'lab.yaml: name',
-    `if "${old}" is the old name of this lab: quorate release ${hosts.join(' ')} --apply, then quorate deploy, which takes them over as they are; if not, correct the addresses of the hosts`,
+    `if "${old}" is the old name of this lab, run quorate release ${hosts.join(' ')} --apply, then quorate deploy, which adopts the hosts as they are; otherwise, correct the hosts' addresses`,
   )
 }
 
@@ -39,9 +39,9 @@ function validateManifest(lab: string, host: string, manifest: Bundle): Bundle {
   if (manifest.format === 1 && manifest.host === host && manifest.lab === lab) return manifest
   throw runRefusedError(
     'foreign-manifest',
-    `${host} holds a manifest of host "${manifest.host}" in lab "${manifest.lab}" (format ${String(manifest.format)}), not of "${host}" in "${lab}"`,
+    `${host} has a manifest for host "${manifest.host}" in lab "${manifest.lab}" (format ${String(manifest.format)}), not for "${host}" in "${lab}"`,
     `${host}:/var/lib/quorate/manifest.json`,
-    'see whether the address leads to the right host, and whether another lab or a newer quorate deploys to it',
+    'check that the address belongs to the right host, and whether another lab or a newer version of quorate deploys to it',
   )
 }
 

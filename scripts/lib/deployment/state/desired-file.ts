@@ -42,7 +42,7 @@ export function buildDesiredFile(
     return { file, source: merged, hash: sha256Hex(merged), serial: null }
   }
   const content = rendering.contents[file.content]
-  if (content === undefined) throw new Error(`the rendering holds no content for ${file.path}`)
+  if (content === undefined) throw new Error(`the rendering has no content for ${file.path}`)
   const key = findHostGeneratedKey(content)
   if (key !== null && secrets.hashOnHost !== undefined)
     return { file, source: `keys/${key}.pem`, hash: secrets.hashOnHost(key), serial: null }
@@ -57,6 +57,6 @@ export function findFileSerial(content: FileContent): FileSerial | null {
   const before = content[index - 1]
   const prefix = typeof before === 'string' ? (before.split('\n').at(-1) ?? '') : ''
   if (prefix.trim() === '')
-    throw new Error('a serial must stand behind a word on its own line, or nobody can find it again')
+    throw new Error('a serial number must follow a word on the same line, so that it can be found again')
   return { id: (content[index] as SerialPlaceholder).serial, prefix }
 }

@@ -38,7 +38,7 @@ export async function refuseDisabledUnits(
     {
       code: 'unit-disabled',
       what: disabled
-        .map(({ host, unit }) => `${unit} is not enabled on ${host}: after a boot it would be gone`)
+        .map(({ host, unit }) => `${unit} is not enabled on ${host}, so it would not start after a reboot`)
         .join('; '),
       where: [...new Set(disabled.map(({ host }) => host))].join(', '),
       now: nothingChanged,

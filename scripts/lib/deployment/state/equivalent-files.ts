@@ -124,7 +124,7 @@ function describePermissionFix({ change: { path }, wanted: { file }, onDisk }: C
     ...(onDisk.owner === file.owner ? [] : [`chown ${file.owner} ${path}`]),
     ...(onDisk.mode === file.mode ? [] : [`chmod ${file.mode} ${path}`]),
   ]
-  return `it says what would be written, but is ${onDisk.mode} ${onDisk.owner} instead of ${file.mode} ${file.owner}; after "${access.join(' && ')}" there it is taken over as it is`
+  return `its content is equivalent, but it is ${onDisk.mode} ${onDisk.owner} instead of ${file.mode} ${file.owner}; run "${access.join(' && ')}" on the host, and quorate adopts it unchanged`
 }
 
 function toKeptFile({ wanted, onDisk }: Candidate): DesiredFile {

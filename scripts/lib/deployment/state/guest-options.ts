@@ -29,5 +29,5 @@ export function guestUpdateSeconds(files: readonly WrittenFile[]): number {
 
 export function describePendingChange({ tool, vmid, keys }: PendingGuestChange): string {
   const kind = tool === 'pct' ? 'container' : 'VM'
-  return `${kind} ${vmid} is running, and gets ${keys.replaceAll(' ', ', ')} when it is started next: ${tool} reboot ${vmid}`
+  return `${kind} ${vmid} is running, so changes to ${keys.replaceAll(' ', ', ')} take effect at its next start: ${tool} reboot ${vmid}`
 }

@@ -14,14 +14,15 @@ export function describeHostProblems(status: HostStatusReply): readonly string[]
 }
 
 const sentences = {
-  'task-running': 'an update, a migration or a backup is at work: see /var/lib/quorate/task/log',
-  'upkeep-open': 'its update is not finished: "quorate upkeep --apply" goes on with it',
-  'troubles-unknown': 'copies, backups and disks were not looked at lately: systemctl start quorate-health.service',
+  'task-running': 'an update, migration or backup is running; see /var/lib/quorate/task/log',
+  'upkeep-open': 'its update is unfinished; run "quorate upkeep --apply" to resume it',
+  'troubles-unknown':
+    'replication, backups and disks have not been checked recently; run "systemctl start quorate-health.service"',
 }
 
 function describeKernelPin(pinned: string | null, failed: string | null): string {
   const pin = `quorate has pinned ${pinned === null ? 'the old kernel' : `the kernel ${pinned}`}`
   return failed === null
-    ? `${pin} until a newer one has booted: "quorate upkeep --apply" tries it`
-    : `${pin}, because ${failed} did not boot: "quorate upkeep --apply --retry-kernel" tries it again`
+    ? `${pin} until a newer one has booted; run "quorate upkeep --apply" to try the newer one`
+    : `${pin}, because ${failed} did not boot; run "quorate upkeep --apply --retry-kernel" to try it again`
 }

@@ -11,7 +11,7 @@ export function parseKeyPairRecords(host: string, records: KeyPairRecords): Read
   return Object.fromEntries(
     existing.map(({ id, hash, publicHalf }) => {
       if (publicHalf !== null && (isX25519Key(publicHalf) || isRsa(publicHalf))) return [id, { hash, publicHalf }]
-      throw malformedReply(host, `its key "${id}" is no RSA key of 2048 bits or more`)
+      throw malformedReply(host, `its key "${id}" is not an X25519 key or an RSA key of at least 2048 bits`)
     }),
   )
 }

@@ -143,20 +143,22 @@ function reasonToHideDiff(
 ): string | null {
   if (kind === 'missing') return 'it was removed'
   const sides = [deployed, wanted].filter((file) => file !== null)
-  if (kind === 'mode') return `its bytes are as deployed, its mode and owner are not: ${describeMode(live, deployed)}`
+  if (kind === 'mode') return `its content is unchanged, but its mode or owner differs: ${describeMode(live, deployed)}`
   if (hasSecrets({ deployed, wanted })) {
     const isComparable = secretValues !== null || kind !== 'foreign'
     return isComparable
-      ? 'it differs; it holds secrets, and is not shown'
-      : 'without the secrets in it nobody can tell whether it differs'
+      ? 'it differs, but is not shown because it contains secrets'
+      : 'it cannot be compared, because the secrets in it are not available'
   }
-  if (live === null) return 'it differs; it is no regular file, or too long to be shown'
+  if (live === null) return 'it differs, but is not a regular file or is too long to show'
   const modes = sides.some(({ store }) => store === 'pmxcfs') ? [] : [live.mode, ...sides.map(({ mode }) => mode)]
   const isPrivate = modes.some((mode) => (Number.parseInt(mode, 8) & 0o004) === 0)
   if (isPrivate || sides.some(({ path }) => path.startsWith('/etc/pve/priv/')))
-    return 'it differs; not everybody may read it, and it is not shown'
-  if (live.text === null) return 'it differs; it is not text'
-  return secretValues === null ? 'it differs; without the secrets nobody can tell whether one is in it' : null
+    return 'it differs, but is not shown because it is not world-readable'
+  if (live.text === null) return 'it differs, but is not a text file'
+  return secretValues === null
+    ? 'it differs, but is not shown because the secrets are not available to be masked'
+    : null
 }
 
 function hasSecrets({ deployed, wanted }: Pick<FileSides, 'deployed' | 'wanted'>): boolean {
@@ -164,7 +166,7 @@ function hasSecrets({ deployed, wanted }: Pick<FileSides, 'deployed' | 'wanted'>
 }
 
 function describeMode(live: HostContents['live'], deployed: FileManifest | null): string {
-  const actual = live === null ? 'not known' : `${live.mode} ${live.owner}`
+  const actual = live === null ? 'unknown' : `${live.mode} ${live.owner}`
   return deployed === null ? actual : `${actual} instead of ${deployed.mode} ${deployed.owner}`
 }
 
@@ -177,7 +179,7 @@ function maskedDiff(
   const base = deployed ?? sides.wantedText
   const hunks = unifiedDiff(base, live?.text ?? null, 3)
   if (hunks === null)
-    return { from: null, hunks, why: 'it differs too much to be shown, or nobody has what was deployed' }
+    return { from: null, hunks, why: 'the diff is too large to show, or the deployed content is not available' }
   return { from: deployed === null ? 'wanted' : 'deployed', hunks: maskSecrets(hunks, values), why: null }
 }
 

@@ -8,7 +8,7 @@ import { malformedReply } from '../host/malformed-reply.ts'
  */
 export function parseStateFile(host: string, name: string, json: string): object | null {
   const next = removalHint(host, name)
-  const what = `its /var/lib/quorate/${name} is not what was written there`
+  const what = `its /var/lib/quorate/${name} is corrupt`
   let value: unknown
   try {
     value = JSON.parse(json)
@@ -20,7 +20,7 @@ export function parseStateFile(host: string, name: string, json: string): object
 }
 
 function removalHint(host: string, name: string): string {
-  return `on ${host}: rm -r /var/lib/quorate/copy /var/lib/quorate/${name}; the files that are in place there are compared anew then`
+  return `on ${host}: rm -r /var/lib/quorate/copy /var/lib/quorate/${name}; quorate then compares the host's files with the lab from scratch`
 }
 
 /**
@@ -34,7 +34,7 @@ export function parseManifest(host: string, json: string, vmid?: number): Bundle
   if (isBundle && typeof value.services === 'object') return value as Bundle
   throw malformedReply(
     host,
-    'its /var/lib/quorate/manifest.json is no bundle of this host in a format that this version knows',
+    'its /var/lib/quorate/manifest.json was deployed under another host name, or has a format that this version of quorate cannot read',
     undefined,
     removalHint(host, 'manifest.json'),
   )

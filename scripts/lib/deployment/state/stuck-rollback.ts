@@ -5,21 +5,21 @@ import type { StuckRollback } from '../host/client/generation.ts'
 
 /** For example "pve3 tries again every 10 s". */
 export function describeRollbackRetries(host: string, { retrySeconds }: StuckRollback): string {
-  if (retrySeconds === 0) return `${host} does not try it again by itself`
-  return `${host} tries again every ${retrySeconds < 120 ? `${retrySeconds} s` : `${retrySeconds / 60} min`}`
+  if (retrySeconds === 0) return `${host} does not retry automatically`
+  return `${host} retries every ${retrySeconds < 120 ? `${retrySeconds} s` : `${retrySeconds / 60} min`}`
 }
 
 export function describeStuckHost({ on }: StuckRollback): string {
-  if (on === 'state') return 'its files and units are as before, but its running state is not'
+  if (on === 'state') return 'its files and units are restored, but its runtime state is not'
   return on === 'units'
-    ? 'all its files are as before, and all other units run with them'
-    : 'not all of its files are as before'
+    ? 'all its files are restored, and all other units are running with them'
+    : 'not all of its files are restored'
 }
 
 export function stuckRollbackRemedy(host: string, { on }: StuckRollback): string {
   if (on === 'state')
-    return `on ${host}: fix each difference as named, or reboot it, or accept them all with "rm -r /run/quorate-state"; then run again`
+    return `on ${host}: fix each listed difference, reboot the host, or accept all differences with "rm -r /run/quorate-state"; then run again`
   return on === 'units'
-    ? `on ${host}: run that command, and fix what it complains of until it succeeds; then run again. A restart of ${host} ends it too: it starts with the files as before`
-    : `see on ${host} what keeps these files from being written (no quorum makes /etc/pve read-only), then run again`
+    ? `on ${host}: run that command and fix its errors until it succeeds; then run again. Rebooting ${host} also works, because it boots with the restored files`
+    : `find out why these files cannot be written on ${host} (/etc/pve is read-only without quorum), then run again`
 }

@@ -143,7 +143,7 @@ export function refuseUnreadyHosts(
       ],
       silent.length === 0
         ? ''
-        : `; --without ${silent.join(' ')} counts ${silent.length === 1 ? 'it' : 'them'} as lost, and goes on where that is safe`,
+        : `; or use --without ${silent.join(' ')} to treat ${silent.length === 1 ? 'it' : 'them'} as down and continue if that is safe`,
     )
   const waiting = [...facts.values()].filter(({ interfacesNew }) => interfacesNew).map(({ host }) => host)
   if (waiting.length > 0) {
@@ -151,10 +151,10 @@ export function refuseUnreadyHosts(
       'network-change-pending',
       waiting.map((host) => ({
         host,
-        what: `${host} has /etc/network/interfaces.new: a change from the web interface waits there, and its next reboot would put it over ours`,
+        what: `${host} has a pending network change from the web interface (/etc/network/interfaces.new), which would overwrite quorate's file at the next reboot`,
       })),
       [
-        `apply or remove that change in the web interface (Node, System, Network); on ${waiting.join(', ')}: "diff /etc/network/interfaces /etc/network/interfaces.new" shows it, "rm /etc/network/interfaces.new" drops it`,
+        `apply or revert that change in the web interface (Node, System, Network); on ${waiting.join(', ')}: "diff /etc/network/interfaces /etc/network/interfaces.new" shows it, and "rm /etc/network/interfaces.new" discards it`,
       ],
     )
   }
@@ -172,8 +172,8 @@ export function refuseUnreadyHosts(
   if (full.length > 0) {
     throw unreadyError(
       'host-disk-full',
-      full.map(({ host, freeKib }) => ({ host, what: `${host} has ${freeKib} KiB left for /var/lib/quorate` })),
-      [`free ${minFreeKib} KiB there`],
+      full.map(({ host, freeKib }) => ({ host, what: `${host} has only ${freeKib} KiB free for /var/lib/quorate` })),
+      [`make sure that at least ${minFreeKib} KiB are free`],
     )
   }
 }
@@ -184,7 +184,9 @@ function reachableHostRemedies(errors: readonly ReachableHostError[]): readonly 
   const unpinned = errors.filter((error) => error instanceof HostKeyError)
   const others = errors.filter((error) => !(error instanceof HostRefusal || error instanceof HostKeyError))
   return [
-    ...(refusing.length === 0 ? [] : [`fix what ${joinNames(refusing)} ${refusing.length === 1 ? 'says' : 'say'}`]),
+    ...(refusing.length === 0
+      ? []
+      : [`fix the ${refusing.length === 1 ? 'problem' : 'problems'} reported by ${joinNames(refusing)}`]),
     ...(unpinned.length === 0 ? [] : [pinHostKeysHint]),
     ...others.map(({ failure }) => failure.next),
   ]
@@ -197,11 +199,11 @@ function unreachableHostRemedy(hosts: readonly string[], target: Rendering): str
   const remedies = [
     ...(nodes.length === 0
       ? []
-      : [`see that ${joinNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} on and can be reached`]),
+      : [`check that ${joinNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} powered on and reachable`]),
     ...(guests.length === 0
       ? []
       : [
-          `start ${joinNames(guests)}, or create ${guests.length === 1 ? 'it' : 'what is missing'} first, with the address that the lab names`,
+          `start ${joinNames(guests)}, or first create ${guests.length === 1 ? 'it' : 'the missing guests'} with the address given in the lab`,
         ]),
   ]
   return remedies.join('; ')

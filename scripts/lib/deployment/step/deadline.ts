@@ -66,7 +66,7 @@ export function computeStepDeadline(
   const sum = `units ${step.maxSeconds} s, soak ${soak} s, confirmation ${confirmReserveSeconds} s`
   return {
     kind: 'refused',
-    why: `HA is armed on ${fencing.join(', ')}: a step that may interrupt ${names} has to be confirmed or on its way back within ${haDeadlineSeconds} s, and this one needs ${step.maxSeconds + soak + confirmReserveSeconds} s (${sum})`,
+    why: `HA is armed on ${fencing.join(', ')}, so a step that may interrupt ${names} must be confirmed or start rolling back within ${haDeadlineSeconds} s, but this step needs ${step.maxSeconds + soak + confirmReserveSeconds} s (${sum})`,
   }
 }
 

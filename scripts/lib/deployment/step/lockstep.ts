@@ -21,7 +21,7 @@ export interface LockstepRoles {
 /** If the step writes nothing to the active host, the last host is the leader. */
 export function assignLockstepRoles({ stages }: StepJob, { inCharge, isLast = false }: LockstepPlan): LockstepRoles {
   const leader = stages.find(({ host }) => host === inCharge) ?? stages.at(-1)
-  if (leader === undefined) throw new Error('a step that writes nothing has nobody who goes first')
+  if (leader === undefined) throw new Error('a step that writes nothing has no leader')
   return { leader, followers: stages.filter((stage) => stage !== leader), isLast }
 }
 

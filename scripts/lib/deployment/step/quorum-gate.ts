@@ -26,8 +26,8 @@ export class UnhealthyGroupError extends FailureError {
     super(
       gateFailure(
         'group-unhealthy',
-        `it is not safe to begin: ${text}`,
-        'get the group healthy first, and deploy again',
+        `it is not safe to start: ${text}`,
+        'restore the health of the group, then deploy again',
       ),
       4,
     )
@@ -41,7 +41,7 @@ export async function checkStepGate(context: StepContext, job: StepJob): Promise
   await refuseReadOnly(context, job)
   const below = results.flatMap(([view, health]) => recheckMinimum(view, health, job) ?? [])
   if (below.length > 0)
-    throw gateError('group-below-minimum', below.join('; '), 'bring what is missing back first, and deploy again')
+    throw gateError('group-below-minimum', below.join('; '), 'bring the missing members back online, then deploy again')
 }
 
 type GroupResults = readonly (readonly [GroupView, GroupHealth])[]
@@ -69,7 +69,8 @@ export async function requireHealthyGroups(
     const seconds = unhealthy.length === 0 ? 0 : Math.min(...unhealthy.map(([, health]) => health.pausesSeconds ?? 0))
     if (seconds === 0 || (since !== null && clock.now() >= since + seconds * 1000))
       throw new UnhealthyGroupError(problem)
-    if (since === null) report({ kind: 'waiting', detail: `up to ${seconds} s for this to pass: ${problem.text}` })
+    if (since === null)
+      report({ kind: 'waiting', detail: `waiting up to ${seconds} s for this to clear: ${problem.text}` })
     since ??= clock.now()
     await clock.sleep(pollIntervalMs)
   }
@@ -79,9 +80,9 @@ async function refuseReadOnly(context: StepContext, { nodes }: StepJob): Promise
   const faults = await findReadOnlyPmxcfsNodes(context, nodes)
   if (faults.size === 0) return
   const names = [...faults.keys()]
-  const next = `on ${names.join(', ')}: see with "pvecm status" and "systemctl status pve-cluster corosync" what is missing, and deploy again; --without ${names.join(' ')} goes on with the others, where that is safe`
-  const reasons = [...faults].map(([node, reason]) => `${node} takes no change in /etc/pve: ${reason}`)
-  throw gateError('pmxcfs-unavailable', `it is not safe to begin: ${reasons.join('; ')}`, next)
+  const next = `check "pvecm status" and "systemctl status pve-cluster corosync" on ${names.join(', ')}, then deploy again; or use --without ${names.join(' ')} to continue with the other hosts if that is safe`
+  const reasons = [...faults].map(([node, reason]) => `/etc/pve is not writable on ${node}: ${reason}`)
+  throw gateError('pmxcfs-unavailable', `it is not safe to start: ${reasons.join('; ')}`, next)
 }
 
 /** If members are missing, repeats the planner's minimum check with the members that are actually up. */
@@ -96,5 +97,5 @@ function gateError(code: FailureCode, what: string, next: string): FailureError 
 }
 
 function gateFailure(code: FailureCode, what: string, next: string): Failure {
-  return { code, what, where: 'gate', now: 'the step was not begun', next }
+  return { code, what, where: 'gate', now: 'the step was not started', next }
 }

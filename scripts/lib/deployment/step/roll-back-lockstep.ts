@@ -57,7 +57,7 @@ async function stopFollowerUnits({ session }: StepContext, stage: StageRequest):
 async function waitForRollbackTimers({ clock, report }: StepContext, at: number): Promise<void> {
   const wait = Math.max(0, at - clock.now())
   const seconds = Math.ceil(wait / 1000)
-  const detail = `not all hosts answer, and none may go back alone; their own timers take the step back together within ${seconds} s`
+  const detail = `some hosts are unreachable, and no host may roll back alone; their rollback timers will roll the step back together within ${seconds} s`
   report({ kind: 'waiting', detail })
   await clock.sleep(wait)
 }
@@ -69,7 +69,7 @@ async function confirmFollower(
 ): Promise<HostRollbackOutcome> {
   try {
     await confirmGeneration(session, stage)
-    return { state: 'confirmed', detail: `confirmed, as ${leader} is` }
+    return { state: 'confirmed', detail: `confirmed, because ${leader} is confirmed` }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
     return undecidedFollowerResult(stage, leader)
@@ -78,7 +78,9 @@ async function confirmFollower(
 
 async function checkFollower(context: StepContext, stage: StageRequest, leader: string): Promise<HostRollbackOutcome> {
   const state = await readGenerationState(context, stage)
-  return state === 'reverted' ? { state, detail: 'reverted by its own timer' } : undecidedFollowerResult(stage, leader)
+  return state === 'reverted'
+    ? { state, detail: 'rolled back by its rollback timer' }
+    : undecidedFollowerResult(stage, leader)
 }
 
 /**
@@ -87,5 +89,5 @@ async function checkFollower(context: StepContext, stage: StageRequest, leader: 
 function undecidedFollowerResult({ host, inTurn }: StageRequest, leader: string): HostRollbackOutcome {
   const isStopped = (inTurn?.first.length ?? 0) > 0
   const state = isStopped ? `the units of ${host} are stopped` : `${host} keeps its new files`
-  return { state: 'unknown', detail: `${state} until it is known what ${leader} holds: the next run finds out` }
+  return { state: 'unknown', detail: `${state} until the state of ${leader} is known; the next run checks it` }
 }

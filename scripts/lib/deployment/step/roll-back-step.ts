@@ -25,7 +25,7 @@ export interface HostRollbackOutcome {
 /** How long a timer's rollback may take, including its unit actions, before the host's state counts as unknown. */
 const graceSeconds = 30
 const pollIntervalMs = 3000
-const rolledBackByTimer: HostRollbackOutcome = { state: 'reverted', detail: 'reverted by its own timer' }
+const rolledBackByTimer: HostRollbackOutcome = { state: 'reverted', detail: 'rolled back by its rollback timer' }
 
 /**
  * Returns the outcome for each host. `until` is when the timers fire, and an unreachable host is checked again after
@@ -60,7 +60,7 @@ function resolveCopyOnlyHost(
   const isWriter = (name: string) => job.stages.some((stage) => stage.host === name && stage.record !== null)
   const areWritersRolledBack = outcomes.every(([name, { state }]) => !isWriter(name) || state === 'reverted')
   if (outcome.state !== 'confirmed' || isWriter(host) || !areWritersRolledBack) return outcome
-  return { state: 'reverted', detail: 'it has what was put back on pmxcfs' }
+  return { state: 'reverted', detail: 'has the content that was restored in /etc/pve' }
 }
 
 /** `until` is when the host's rollback timer fires. */
@@ -78,7 +78,7 @@ export async function rollBackStepOnHost(
   const seconds = Math.ceil(wait / 1000)
   report({
     kind: 'waiting',
-    detail: `${host} does not answer; its own timer takes the step back within ${seconds} s, and it is asked again then, for ${graceSeconds} s`,
+    detail: `${host} is unreachable; its rollback timer will roll the step back within ${seconds} s, and quorate then tries to reach it for ${graceSeconds} s`,
   })
   await clock.sleep(wait)
   let state: GenerationState | null = null
@@ -108,7 +108,7 @@ async function waitForHostRetries(
   const { clock, report } = context
   const { host } = stage
   const deadline = clock.now() + graceSeconds * 1000
-  const detail = `${host} cannot take the step back yet: ${stuck.problem}; ${describeRollbackRetries(host, stuck)}`
+  const detail = `${host} cannot roll back the step yet: ${stuck.problem}; ${describeRollbackRetries(host, stuck)}`
   report({ kind: 'waiting', detail })
   let isRolledBack = false
   while (!isRolledBack && clock.now() < deadline) {
@@ -117,7 +117,7 @@ async function waitForHostRetries(
   }
   // The host may stop retrying only after a later login, because it might need the rollback to become reachable.
   const last = (await requestRollback(context, stage)) ?? (isRolledBack ? rolledBackByTimer : null)
-  if (last?.state === 'reverted' && isRolledBack) return { ...last, detail: `${last.detail}, not at the first try` }
+  if (last?.state === 'reverted' && isRolledBack) return { ...last, detail: `${last.detail} after retrying` }
   if (last !== null && last.state !== 'stuck') return last
   return stuckOutcome(stage, last?.why ?? stuck)
 }
@@ -126,7 +126,7 @@ function stuckOutcome({ host, generation }: GenerationRef, why: StuckRollback): 
   return {
     state: 'unknown',
     stuck: generation,
-    detail: `cannot be taken back yet: ${why.problem}; ${describeStuckHost(why)}; ${describeRollbackRetries(host, why)}. ${stuckRollbackRemedy(host, why)}`,
+    detail: `cannot be rolled back yet: ${why.problem}; ${describeStuckHost(why)}; ${describeRollbackRetries(host, why)}. ${stuckRollbackRemedy(host, why)}`,
   }
 }
 
@@ -147,8 +147,8 @@ async function requestRollback(
       const result = await rollBackGeneration(context.session, stage)
       if (result.kind === 'stuck') return { state: 'stuck', why: result }
       const exceptions = describeIncompleteRollback(host, result)
-      if (exceptions !== null) return { state: 'unknown', detail: `reverted, but for ${exceptions}` }
-      return result.wasAlreadyDone ? rolledBackByTimer : { state: 'reverted', detail: 'reverted by the deployer' }
+      if (exceptions !== null) return { state: 'unknown', detail: `rolled back, except for ${exceptions}` }
+      return result.wasAlreadyDone ? rolledBackByTimer : { state: 'reverted', detail: 'rolled back by quorate' }
     } catch (error) {
       if (error instanceof HostRefusal) return outcomeFromGenerationState(context, stage, error)
       if (!(error instanceof FailureError)) throw error
@@ -165,12 +165,12 @@ export function describeIncompleteRollback(host: string, rollback: CompletedRoll
     ...(conflicting.length === 0
       ? []
       : [
-          `our entries in ${conflicting.join(', ')}: somebody else wrote there at the same time, and it was left as it is`,
+          `quorate's entries in ${conflicting.join(', ')}, which were left unchanged because someone else wrote there at the same time`,
         ]),
     ...(unrestorable.length === 0
       ? []
       : [
-          `${unrestorable.join(', ')}: the copy of what stood there is damaged, and the new ${unrestorable.length === 1 ? 'file stays' : 'files stay'} in place until a deployment writes ${unrestorable.length === 1 ? 'it' : 'them'} anew, with ${unrestorable.map((path) => `--override ${host}:${path}`).join(' ')}`,
+          `${unrestorable.join(', ')}: the saved previous content is damaged, so the new ${unrestorable.length === 1 ? 'file stays' : 'files stay'} in place until you deploy with ${unrestorable.map((path) => `--override ${host}:${path}`).join(' ')}`,
         ]),
   ]
   return texts.length === 0 ? null : texts.join('; ')
@@ -183,9 +183,9 @@ async function outcomeFromGenerationState(
   refusal: FailureError,
 ): Promise<HostRollbackOutcome | StuckResponse> {
   const state = await readGenerationState(context, stage)
-  if (state === 'staged' || state === 'open') return { state: 'reverted', detail: 'nothing was put in place' }
+  if (state === 'staged' || state === 'open') return { state: 'reverted', detail: 'no file was installed' }
   if (state === 'confirmed' || state === 'done')
-    return { state: 'confirmed', detail: 'confirmed before it could be taken back' }
+    return { state: 'confirmed', detail: 'confirmed before it could be rolled back' }
   if (state === 'reverted') return rolledBackByTimer
   if (state === 'reverting')
     return { state: 'stuck', why: { problem: refusal.failure.what, on: 'files', retrySeconds: 10 } }
@@ -209,7 +209,7 @@ export async function readGenerationState(
 function unknownOutcome(host: string, state: GenerationState | null): HostRollbackOutcome {
   const detail =
     state === null
-      ? 'does not answer; it takes the step back by itself, at the latest when it boots'
-      : `the step is ${state} there`
+      ? 'is unreachable; it will roll the step back automatically, at the latest when it boots'
+      : `reports the step as ${state}`
   return { state: 'unknown', detail: `${host} ${detail}` }
 }

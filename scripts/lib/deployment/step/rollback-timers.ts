@@ -31,10 +31,10 @@ export async function armLockstepTimers(
   throw new FailureError(
     {
       code: 'timer-skew',
-      what: `the hosts were armed ${elapsedSeconds.toFixed(1)} s apart, and taken back by their timers they must not be more than ${maxSeconds} s apart`,
+      what: `the hosts' rollback timers were armed ${elapsedSeconds.toFixed(1)} s apart, but the hosts must roll back within ${maxSeconds} s of each other`,
       where: 'arming',
-      now: 'nothing was put in place',
-      next: 'see why the connections are slow, and run again',
+      now: 'no file was installed',
+      next: 'find out why the connections are slow and run again',
     },
     3,
   )

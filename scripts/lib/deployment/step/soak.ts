@@ -18,7 +18,7 @@ export interface HealthFailure {
 
 /** The message for a group that was healthy and then failed. */
 export function describeRelapse(why: string): string {
-  return `did not stay well: ${why}`
+  return `did not stay healthy: ${why}`
 }
 
 /** The initial polling interval is short, because most daemons are healthy almost immediately. */
@@ -86,7 +86,7 @@ export async function waitForHealthAndSoak(
     if (clock.now() > request.until)
       return {
         code: 'group-unstable',
-        why: `did not hold still: during the soak of ${soakMs / 1000} s ${changed.join(', ')} changed`,
+        why: `not stable: ${changed.join(', ')} changed during the soak time of ${soakMs / 1000} s`,
       }
     stableSince = clock.now()
     common = snapshot.common

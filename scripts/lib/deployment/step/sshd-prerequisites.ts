@@ -51,7 +51,7 @@ export async function refuseUnpreparedSshd(
     })
   throw runRefusedError(
     'ssh-lockout',
-    `no step of this rollout changes how sshd lets quorate in; ${groupHostsByText('what').join('; ')}`,
+    `the lab changes how quorate logs in, but no step of this rollout reconfigures sshd; ${groupHostsByText('what').join('; ')}`,
     [...new Set(all.map(({ host }) => host))].join(', '),
     `${groupHostsByText('way').join('; ')}; then deploy again`,
   )
@@ -96,12 +96,13 @@ async function checkNewUser(
     if ((await session.testLogin(host, endpoint)) !== null) continue
     const loginFailure = await session.testLogin(host, { ...endpoint, user })
     if (loginFailure === null) return []
-    const sudoHint = user === 'root' ? '' : `, and "${user} ALL=(root) NOPASSWD: /bin/sh -s" in /etc/sudoers.d/quorate`
+    const sudoHint =
+      user === 'root' ? '' : `, and add "${user} ALL=(root) NOPASSWD: /bin/sh -s" to /etc/sudoers.d/quorate`
     return [
       {
         host,
-        what: `${user} is not let in with the key that lets ${before} in`,
-        way: `give ${user} the key that ${before} has in ~/.ssh/authorized_keys${sudoHint}`,
+        what: `${user} cannot log in with the key that works for ${before}`,
+        way: `copy the key from ~${before}/.ssh/authorized_keys to ~${user}/.ssh/authorized_keys${sudoHint}`,
       },
     ]
   }

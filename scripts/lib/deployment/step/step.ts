@@ -89,7 +89,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       'activated',
       disconnected.length === 0
         ? describeActions(job)
-        : `${describeActions(job)}; the connection to ${disconnected.join(', ')} broke meanwhile`,
+        : `${describeActions(job)}; the connection to ${disconnected.join(', ')} was lost in the process`,
     )
     // Reconnects, because existing connections may survive a change that blocks new ones.
     for (const host of job.step.affects) session.reconnect(host, newEndpoints(job, host))
@@ -123,7 +123,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
       else for (const item of job.stages) await confirmStepOnHost(context, item)
     } catch (error) {
       if (!(error instanceof FailureError)) throw error
-      return rollBack(error.failure.code, `it could not be confirmed: ${error.failure.what}`)
+      return rollBack(error.failure.code, `the step could not be confirmed: ${error.failure.what}`)
     }
     reportPhase(context, job, 'confirmed', '')
     return { kind: 'confirmed', generation: job.stages[0]?.generation ?? '', shared: job.shared }
@@ -152,7 +152,7 @@ async function verifyHealth(
       if (reported.has(host) || !written.has(host)) continue
       reported.add(host)
       const secondsLeft = Math.max(0, Math.ceil((until - context.clock.now()) / 1000))
-      const detail = `${host} is away; its own timer takes the step back in ${secondsLeft} s unless it answers before`
+      const detail = `${host} is unreachable; its rollback timer will roll the step back in ${secondsLeft} s unless the host responds before then`
       context.report({ kind: 'waiting', detail })
     }
   })
@@ -192,7 +192,7 @@ async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindo
   const { real } = job.checked ?? (await validateStepFiles(context, job))
   const checks = Object.values(job.checks).flat()
   if (checks.length > 0) {
-    const onCopy = real ? '' : ' (on a copy: mounts are denied there)'
+    const onCopy = real ? '' : ' (checked on a copy, because the host does not allow mounts)'
     reportPhase(context, job, 'validated', `${[...new Set(checks.map(({ title }) => title))].join(', ')}${onCopy}`)
   }
   // Runs before the gate, because an unreachable address takes long to time out and the gate's results must be fresh.
@@ -204,7 +204,7 @@ async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindo
     job,
     'gated',
     job.gateViews.length === 0
-      ? 'no group is touched'
+      ? 'no group is affected'
       : `${formatGroupNames(job.gateViews)} ${describeGateHealth(job)}`,
   )
   const time = await resolveStepTiming(context, job, ha)
@@ -219,7 +219,7 @@ function formatGroupNames(views: readonly GroupView[]): string {
 }
 
 function describeGateHealth({ step }: StepJob): string {
-  return step.missing.length === 0 ? 'healthy' : `healthy but for ${step.missing.join(', ')}`
+  return step.missing.length === 0 ? 'healthy' : `healthy except for ${step.missing.join(', ')}`
 }
 
 interface ActivationResult {
@@ -287,5 +287,5 @@ function describeActions(job: StepJob): string {
   const acts = job.stages
     .flatMap(({ acts: own, inTurn }) => [...(inTurn?.first ?? []), ...own])
     .map((act) => ('run' in act ? act.run.join(' ') : `${act.do} ${act.unit}`))
-  return acts.length === 0 ? 'in place' : [...new Set(acts)].join(', ')
+  return acts.length === 0 ? 'files installed' : [...new Set(acts)].join(', ')
 }

@@ -34,8 +34,8 @@ export async function endpointsToVerify(session: Session, { ways }: Pick<Step, '
       throw sshAccessError(
         'ssh-lockout',
         host,
-        `${describeLoginFailure(host, keeps, results)}, which is all that the step would leave`,
-        `see why ${host} does not answer there, and run again`,
+        `${describeLoginFailure(host, keeps, results)}, and the step would leave no other SSH access`,
+        `find out why ${host} is unreachable there and run again`,
       )
     return { host, entries: [...remaining, ...testableNewEndpoints(change, working)] }
   })
@@ -114,7 +114,7 @@ export async function refuseUnreachableNewEndpoints(
     const wanted = testableNewEndpoints(way, working)
     const closed = wanted.filter((endpoint) => results.get(endpoint) !== null)
     if (closed.length === 0) return
-    const next = `no step of this rollout makes ${way.host} answer there: let it do so first (sshd, firewall and interfaces), beside the old way, or put the old way back into the definition`
+    const next = `no step of this rollout sets up that SSH access to ${way.host}; first set it up alongside the old access (sshd, firewall and interfaces), or restore the old settings in the lab`
     throw sshAccessError('ssh-lockout', way.host, describeLoginFailure(way.host, closed, results), next)
   })
 }
@@ -150,9 +150,9 @@ function addressFamily({ address }: SshEndpoint): 4 | 6 {
 
 function describeLoginFailure(host: string, entries: readonly SshEndpoint[], results: LoginResults): string {
   const reasons = entries.map((endpoint) => results.get(endpoint)?.failure.what ?? '')
-  return `${host} does not let the deployer in at ${formatEndpoints(entries)} (${[...new Set(reasons)].join('; ')})`
+  return `quorate cannot log in to ${host} at ${formatEndpoints(entries)} (${[...new Set(reasons)].join('; ')})`
 }
 
 function sshAccessError(code: FailureCode, host: string, what: string, next: string): FailureError {
-  return new FailureError({ code, what, where: host, now: 'nothing was changed for it', next }, 4)
+  return new FailureError({ code, what, where: host, now: 'this change was not applied', next }, 4)
 }

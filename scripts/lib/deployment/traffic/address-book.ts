@@ -53,7 +53,7 @@ export function buildAddressBook(
       const entry = listed.get(canonicalAddressKey(ip))
       const host = entry?.host ?? reported.get(canonicalAddressKey(ip)) ?? null
       if (host === null) {
-        return entry === undefined ? null : { host, label: `the virtual address ${ip}`, sources: [ip] }
+        return entry === undefined ? null : { host, label: `the virtual IP ${ip}`, sources: [ip] }
       }
       const named = entry === undefined ? [ip] : entry.host === null ? [host, ip] : [host]
       return { host, label: `${host} (${ip})`, sources: canName(host) ? named : [ip] }

@@ -62,10 +62,10 @@ async function readKnownHosts(options: SshAccessOptions): Promise<KnownHosts> {
     throw usageError(
       isMissing ? 'known-hosts-missing' : 'known-hosts-unreadable',
       isMissing
-        ? `no host's SSH key is pinned yet: there is no ${file}`
-        : `the hosts' pinned keys cannot be read: ${errorMessage(error)}`,
+        ? `no SSH host keys are pinned yet, because ${file} does not exist`
+        : `the pinned host keys cannot be read: ${errorMessage(error)}`,
       file,
-      '"quorate trust" shows the keys of all hosts, and pins those that you have compared',
+      'run "quorate trust" to see the keys of all hosts and pin those that you have verified',
       error,
     )
   })
@@ -89,9 +89,9 @@ async function loadIdentity(
     if (agent !== undefined && agent !== '') return { agent }
     throw usageError(
       'ssh-key-missing',
-      'there is no key to log in with',
+      'there is no SSH key to log in with',
       '--identity',
-      'name a private key with --identity FILE, or start an ssh-agent',
+      'specify a private key with --identity FILE, or start an ssh-agent',
     )
   }
   const privateKey = await readFile(identity, 'utf8').catch((error: unknown) => {
@@ -99,21 +99,26 @@ async function loadIdentity(
       'ssh-key-unreadable',
       `the key cannot be read: ${errorMessage(error)}`,
       identity,
-      'name a file that you may read',
+      'specify a readable file',
       error,
     )
   })
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(privateKey)) {
     throw usageError(
       'ssh-key-invalid',
-      'this is no private key',
+      'this file is not a private key',
       identity,
-      'name the private half, not the one that ends in .pub',
+      'specify the private key, not the file that ends in .pub',
     )
   }
   if (hasPassphrase(privateKey)) {
-    const next = `let an ssh-agent ask for it (ssh-add ${identity}) and leave --identity out, or name a key without one`
-    throw usageError('ssh-key-encrypted', 'the key has a passphrase, and quorate asks for none', identity, next)
+    const next = `add the key to an ssh-agent (ssh-add ${identity}) and omit --identity, or specify a key without a passphrase`
+    throw usageError(
+      'ssh-key-encrypted',
+      'the key has a passphrase, and quorate does not prompt for passphrases',
+      identity,
+      next,
+    )
   }
   return { privateKey }
 }

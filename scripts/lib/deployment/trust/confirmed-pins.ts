@@ -38,21 +38,21 @@ function findConfirmedKey(keys: HostKeyComparison, fingerprint: string): Buffer 
     throw trustError(
       'host-unreachable',
       host,
-      `${host} shows no key (${reasons})`,
-      `see that ${host} is up and its sshd answers, and run again`,
+      `${host} presented no host key (${reasons})`,
+      `check that ${host} is up and its sshd is responding, then run again`,
     )
   const key = shown.find((candidate) => sshKeyFingerprint(candidate) === fingerprint)
   if (key === undefined) {
-    const next = `run "ssh-keygen -lf" for each /etc/ssh/ssh_host_*_key.pub on the console of ${host}: where it prints none of these, somebody else answers at its address`
+    const next = `run "ssh-keygen -lf" for each /etc/ssh/ssh_host_*_key.pub on the console of ${host}; if it prints none of these fingerprints, another machine is responding at that address`
     throw trustError(
       'fingerprint-mismatch',
       host,
-      `${host} has no key ${fingerprint}: it shows ${formatKeys(shown)}`,
+      `${host} has no host key ${fingerprint}; it presents ${formatKeys(shown)}`,
       next,
     )
   }
   if (!includesKey(revoked, key)) return key
-  const next = `make new keys on ${host} (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh), and trust those`
+  const next = `generate new keys on ${host} (rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh) and pin those`
   throw trustError('host-key-revoked', host, `the key ${fingerprint} of ${host} is revoked in known_hosts`, next)
 }
 
@@ -64,11 +64,11 @@ function refuseMismatchedEndpoints({ host, places }: HostKeyComparison, confirme
   for (const { name, shown, why } of places) {
     const missing = confirmed.filter((key) => !includesKey(shown, key))
     if (why !== null || missing.length === 0) continue
-    const next = `see in the lab whether ${name} is an address of ${host}, and who answers there`
+    const next = `check in the lab that ${name} is an address of ${host}, and find out which machine responds there`
     throw trustError(
       'host-key-changed',
       host,
-      `somebody else than ${host} answers at ${name}: there is no ${formatKeys(missing)}, but ${formatKeys(shown)}`,
+      `a machine other than ${host} responds at ${name}: it presents ${formatKeys(shown)} instead of ${formatKeys(missing)}`,
       next,
     )
   }
@@ -79,8 +79,8 @@ function changedKeyError({ host, ...keys }: HostKeyComparison, old: readonly Hos
   return trustError(
     'host-key-changed',
     host,
-    `THE KEY OF ${host} HAS CHANGED: pinned is ${pinned}, and it shows ${formatKeys(presentedKeys(keys))}: it was installed anew, or somebody stands in between`,
-    `find out why; where ${host} has new keys for a reason that you know, say so with --replace ${host}`,
+    `THE HOST KEY OF ${host} HAS CHANGED: the pinned key is ${pinned}, but the host presents ${formatKeys(presentedKeys(keys))}; either the host was reinstalled, or this is a man-in-the-middle attack`,
+    `find out why; if you know why ${host} has new keys, add --replace ${host}`,
   )
 }
 

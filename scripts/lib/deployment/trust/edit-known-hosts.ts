@@ -36,7 +36,9 @@ function removePin(text: string, number: number, { place, key }: HostKeyPin): st
   const others = line.patterns.filter((pattern) => !matchesHostPatterns([pattern], place))
   const matching = line.patterns.filter((pattern) => matchesHostPatterns([pattern], place))
   if (matching.some((pattern) => /[*?]/.test(pattern))) {
-    throw new Error(`known_hosts line ${number} pins the old key for ${place} by the pattern "${matching.join(',')}"`)
+    throw new Error(
+      `known_hosts line ${number} pins the old key for ${place} with the wildcard pattern "${matching.join(',')}"`,
+    )
   }
   return others.length === 0 ? '' : text.replace(line.patterns.join(','), () => others.join(','))
 }

@@ -13,9 +13,9 @@ export function parseFingerprint(text: string, where: string): string {
   const found = sha256Pattern.exec(text)?.[0]
   if (found !== undefined) return found
   const isMd5 = md5Pattern.test(text)
-  const what = isMd5 ? 'this is an MD5 fingerprint, which can be forged' : 'this is no fingerprint'
+  const what = isMd5 ? 'this is an MD5 fingerprint, which can be forged' : 'this is not a fingerprint'
   const keygen = `ssh-keygen ${isMd5 ? '-E sha256 ' : ''}-lf /etc/ssh/ssh_host_ed25519_key.pub`
-  const next = `copy what "${keygen}" prints on the host's own console: SHA256: and 43 characters`
+  const next = `run "${keygen}" on the host's console and copy the fingerprint ("SHA256:" followed by 43 characters)`
   throw new FailureError({ code: 'usage', what, where, now: 'no host was contacted', next }, 2)
 }
 

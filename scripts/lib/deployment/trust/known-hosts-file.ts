@@ -25,11 +25,11 @@ export async function openKnownHostsFile(path: string): Promise<KnownHostsFile> 
         if (error instanceof FailureError) throw error
         const failure: Omit<Failure, 'next'> = {
           code: 'known-hosts-unwritable',
-          what: `the pins cannot be written: ${errorMessage(error)}`,
+          what: `the pinned host keys cannot be written: ${errorMessage(error)}`,
           where: path,
-          now: 'it is as it was',
+          now: 'the file was not changed',
         }
-        throw new FailureError({ ...failure, next: 'name a file that you may write with --known-hosts' }, 4, {
+        throw new FailureError({ ...failure, next: 'specify a writable file with --known-hosts' }, 4, {
           cause: error,
         })
       }
@@ -49,9 +49,9 @@ async function replaceFile(file: string, before: string, text: string): Promise<
     await handle.sync()
     await handle.close()
     if ((await readLatin1(file)) !== before) {
-      const what = 'somebody else wrote the file at the same moment'
+      const what = 'another process wrote the file at the same time'
       throw new FailureError(
-        { code: 'concurrent-change', what, where: file, now: 'it is as they left it', next: 'run again' },
+        { code: 'concurrent-change', what, where: file, now: 'quorate did not change the file', next: 'run again' },
         4,
       )
     }
@@ -65,8 +65,8 @@ async function replaceFile(file: string, before: string, text: string): Promise<
 async function readLatin1(file: string): Promise<string> {
   return await readFile(file, 'latin1').catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return ''
-    const what = `the hosts' pinned keys cannot be read: ${errorMessage(error)}`
-    const next = 'name a file that you may read'
+    const what = `the pinned host keys cannot be read: ${errorMessage(error)}`
+    const next = 'specify a readable file'
     throw new FailureError(
       { code: 'known-hosts-unreadable', what, where: file, now: 'no host was contacted', next },
       2,

@@ -35,7 +35,7 @@ export function pinHostKeys(
     return { add, drop, text: addPins(removePins(text, drop), add) }
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error)
-    const next = 'take that line out by hand, or have it name the other hosts one by one, and run again'
+    const next = 'remove that line manually, or list the other hosts in it individually, and run again'
     throw new FailureError(
       { code: 'known-hosts-malformed', what, where: 'known_hosts', now: 'nothing was pinned for any host', next },
       4,

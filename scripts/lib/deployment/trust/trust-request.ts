@@ -50,7 +50,7 @@ export async function parseTrustRequest(given: TrustArguments, rendering: Render
       'usage',
       `no fingerprint was given for ${unconfirmed}`,
       unconfirmed,
-      `name it as ${unconfirmed}=SHA256:…, or leave ${unconfirmed} out`,
+      `write ${unconfirmed}=SHA256:…, or omit ${unconfirmed}`,
     )
   // A guest that quorate creates needs no pin, because its node reports its keys.
   const needingPins = hostsToInspect(rendering).filter((host) => rendering.hosts[host]?.way.guest === undefined)
@@ -61,13 +61,13 @@ function singleHostFingerprint(fingerprint: string, args: readonly string[]): Co
   const [host] = args
   if (host !== undefined && args.length === 1 && !host.includes('='))
     return new Map([[host, [parseFingerprint(fingerprint, '--fingerprint')]]])
-  const next = 'name that host alone; for several at once: quorate trust HOST=SHA256:… HOST=SHA256:…'
-  throw usageError('usage', 'a fingerprint is that of one host', '--fingerprint', next)
+  const next = 'specify exactly one host; for several hosts: quorate trust HOST=SHA256:… HOST=SHA256:…'
+  throw usageError('usage', '--fingerprint applies to exactly one host', '--fingerprint', next)
 }
 
 async function readTextFile(file: string): Promise<string> {
   return await readFile(file, 'latin1').catch((error: unknown) => {
     const reason = error instanceof Error ? error.message : String(error)
-    throw usageError('file-unreadable', `the file cannot be read: ${reason}`, file, 'name a file that you may read')
+    throw usageError('file-unreadable', `the file cannot be read: ${reason}`, file, 'specify a readable file')
   })
 }

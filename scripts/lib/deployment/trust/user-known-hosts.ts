@@ -25,8 +25,8 @@ export function findAlreadyTrustedKeys(
 }
 
 function keyMismatchError(host: string, endpoint: string, presented: readonly Buffer[], file: string): FailureError {
-  const what = `${file} has another key for ${host} (${endpoint}) than it shows now, which is ${presented.map(sshKeyFingerprint).join(', ')}: it was installed anew, or somebody stands in between`
-  const next = `compare with "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of ${host}, and name what it prints: quorate trust ${host}=SHA256:…`
+  const what = `${host} (${endpoint}) presents ${presented.map(sshKeyFingerprint).join(', ')}, but ${file} has a different key for it; either the host was reinstalled, or this is a man-in-the-middle attack`
+  const next = `run "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub" on the console of ${host} and pin the fingerprint that it prints: quorate trust ${host}=SHA256:…`
   return new FailureError(
     { code: 'host-key-changed', what, where: host, now: 'nothing was pinned for any host', next },
     4,

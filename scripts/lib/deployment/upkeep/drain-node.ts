@@ -28,7 +28,7 @@ export async function listGuestsToDrain(
   await waitUntilNoGuestMatches(
     request,
     node,
-    `guests of ${node} are locked, moving or in error`,
+    `guests on ${node} are locked, migrating or in an error state`,
     600,
     (guest) => guest.node === node && isBusy(guest),
   )
@@ -40,10 +40,10 @@ export async function listGuestsToDrain(
   const [{ bwlimit = '' } = {}] = await queryPveApi(request.commands, node, '/cluster/options')
   if (ids(true).length > 0 && !/default|migration/.test(JSON.stringify(bwlimit))) {
     const next =
-      'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, with the MB/s that the line can spare, and run again'
+      'deploy  datacenter: { bandwidth: 50 }  in services/proxmox.yaml, using the MB/s that the link can spare, and run again'
     throw upkeepAbortedError(
       'quorum-at-risk',
-      `HA would move the guests of ${node} at full speed, which can cost the quorum`,
+      `HA would migrate the guests on ${node} at full speed, which can cause a loss of quorum`,
       next,
     )
   }
@@ -57,7 +57,7 @@ export async function listGuestsToDrain(
  */
 async function waitForReplication(request: UpkeepRequest, node: string, managed: readonly number[]): Promise<void> {
   if (managed.length === 0) return
-  await waitOrAbortUpkeep(request, `the HA guests of ${node} cannot be moved`, 600, async () => {
+  await waitOrAbortUpkeep(request, `the HA guests on ${node} cannot be migrated`, 600, async () => {
     const jobs = await queryPveApi(request.commands, node, `/nodes/${node}/replication`)
     const unhealthyJobs = jobs.filter(
       (job) => managed.includes(Number(job['guest'])) && isActiveJob(job) && !hasReplica(job),
@@ -87,9 +87,9 @@ export async function enterHaMaintenance(
   { managed }: UnfinishedHostUpdate,
 ): Promise<void> {
   if (managed.length === 0) return
-  request.reportProgress(node, `HA moves ${managed.join(', ')} away`)
+  request.reportProgress(node, `HA is migrating ${managed.join(', ')} to other nodes`)
   await runOnNode(request, node, 'ha-manager', 'crm-command', 'node-maintenance', 'enable', node)
-  const what = `HA has not moved all guests off ${node} ("ha-manager set ID --state stopped" for one that may run nowhere else)`
+  const what = `HA has not migrated all guests off ${node} (run "ha-manager set ID --state stopped" for a guest that cannot run on another node)`
   await waitUntilNoGuestMatches(
     request,
     node,
@@ -114,7 +114,7 @@ export async function drainNode(request: UpkeepRequest, node: string, { guests }
     else await migrate(request, guest, to)
   }
   if (toShutDown.length > 0) {
-    request.reportProgress(node, `shuts down ${toShutDown.join(', ')}`)
+    request.reportProgress(node, `shutting down ${toShutDown.join(', ')}`)
     await runOnNode(
       request,
       node,
@@ -127,7 +127,7 @@ export async function drainNode(request: UpkeepRequest, node: string, { guests }
       toShutDown.join(','),
     )
   }
-  await waitUntilNoGuestMatches(request, node, `guests still run on ${node}`, 60, isStillRunningHere)
+  await waitUntilNoGuestMatches(request, node, `guests are still running on ${node}`, 60, isStillRunningHere)
 }
 
 /** Starts the guests and migrates them back. At boot, Proxmox VE starts only the guests with "onboot". */
@@ -163,7 +163,7 @@ export async function returnGuestsToNode(
   await waitUntilNoGuestMatches(
     request,
     node,
-    `guests of ${node} do not run again`,
+    `guests of ${node} are not running again`,
     managed.length > 0 ? migrationTimeoutSeconds : 300,
     isNotRunningYet,
   )
@@ -199,7 +199,7 @@ async function findMigrationTarget(
 }
 
 async function migrate(request: UpkeepRequest, { type, vmid, node }: ClusterGuest, to: string): Promise<void> {
-  request.reportProgress(node, `moves ${vmid} to ${to}`)
+  request.reportProgress(node, `migrating ${vmid} to ${to}`)
   const [tool = '', ...options] = type === 'lxc' ? ['pct', '--restart'] : ['qm', '--online', '--with-local-disks']
   await runOnNode(
     request,

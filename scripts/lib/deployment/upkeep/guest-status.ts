@@ -9,7 +9,7 @@ const maxDescribedGuests = 3
 
 /** A guest's status is "unknown" while pvestatd is stopped or hangs, for example on an NFS storage. The guest may be running. */
 export function waitForKnownGuestStatus(request: UpkeepRequest, node: string): Promise<void> {
-  const what = `Proxmox VE does not know whether guests of ${node} run (on ${node}: systemctl restart pvestatd)`
+  const what = `Proxmox VE does not know whether the guests on ${node} are running (on ${node}: systemctl restart pvestatd)`
   return waitOrAbortUpkeep(
     request,
     what,

@@ -54,9 +54,9 @@ export async function waitOrAbortUpkeep(
 export function upkeepAbortedError(
   code: FailureCode,
   what: string,
-  next = 'fix that, and run "quorate upkeep --apply" again',
+  next = 'fix the problem and run "quorate upkeep --apply" again',
 ): FailureError {
-  return new FailureError({ code, what, where: 'upkeep', now: 'the run stopped there', next }, 4)
+  return new FailureError({ code, what, where: 'upkeep', now: 'the run stopped at this point', next }, 4)
 }
 
 /**
@@ -99,5 +99,5 @@ export async function requireHostCanGoDown(request: UpkeepRequest, host: string)
   )
   if (violations.length > 0) throw upkeepAbortedError('group-below-minimum', violations.join('; '))
   const guests = Object.keys(guestNodes).filter((guest) => guestNodes[guest] === host)
-  await requireHostAndGroupsHealthy(request, host, `the others cannot do without ${host}`, [host, ...guests])
+  await requireHostAndGroupsHealthy(request, host, `it is not safe to take ${host} down`, [host, ...guests])
 }

@@ -51,7 +51,7 @@ export async function queryUpkeepStatus(
 ): Promise<HostUpkeepStatus> {
   const lines = requireCommandSuccess(
     host,
-    'looking at the host',
+    'inspecting the host',
     await commands.query(host, scriptCommand('look')),
   ).split('\n')
   const valuesOfKind = (kind: string) =>
@@ -64,7 +64,7 @@ export async function queryUpkeepStatus(
   ]
   const [runningKernel = '', newest = '', trialBootMethod] = kernel.split(' ')
   if (boot === undefined || time === undefined || trialBootMethod === undefined)
-    throw malformedReply(host, 'it does not say what it runs')
+    throw malformedReply(host, 'the boot ID, kernel or time is missing')
   const stored = parseUpkeepNote(host, noteJson)
   const note = retryKernel === true ? { ...stored, badKernel: undefined } : stored
   const [owner, method = 'none'] = valuesOfKind('pin')[0]?.split(' ') ?? []
@@ -84,7 +84,7 @@ export async function queryUpkeepStatus(
     obstacles: [
       ...valuesOfKind('obstacle'),
       ...(trialBootMethod === 'none' && owner !== 'quorate' && newest === note.badKernel && newest !== runningKernel
-        ? [`the kernel ${newest} did not boot before: remove it`]
+        ? [`the kernel ${newest} failed to boot before; remove it`]
         : []),
     ],
     refusals: valuesOfKind('refusal'),
@@ -117,17 +117,17 @@ export async function queryPendingUpdates(
 ): Promise<PendingUpdates> {
   const result = await commands.query(host, scriptCommand(`pending_${source}`))
   refuseSourceError(host, result)
-  return parsePendingUpdates(requireCommandSuccess(host, `reading the lists of packages on ${host}`, result))
+  return parsePendingUpdates(requireCommandSuccess(host, `reading the package lists on ${host}`, result))
 }
 
 const actionTitles = {
-  fetch: 'fetching packages',
+  fetch: 'downloading packages',
   install: 'the update',
-  restart: 'the restart',
+  restart: 'the reboot',
   pin: 'pinning the running kernel',
-  check_room: 'looking for room',
+  check_room: 'checking disk space',
   keep_kernel: 'making the new kernel the default',
-  forget: 'removing kept packages',
+  forget: 'removing downloaded packages',
   note: 'writing /var/lib/quorate/upkeep/note',
 }
 

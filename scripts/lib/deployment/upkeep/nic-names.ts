@@ -17,14 +17,12 @@ export async function checkNicNames(request: UpkeepRequest, host: string): Promi
   const ports = listPorts(request, host)
   if (ports.length === 0) return []
   const result = await request.commands.query(host, ['sh', '-c', script.text, 'sh', 'check', ...ports])
-  return (
-    requireCommandSuccess(host, `checking the names of the NICs of ${host}`, result).match(/(?<=^warning ).*/gm) ?? []
-  )
+  return requireCommandSuccess(host, `checking the NIC names on ${host}`, result).match(/(?<=^warning ).*/gm) ?? []
 }
 
 export async function pinNicNames(request: UpkeepRequest, host: string): Promise<void> {
   const ports = listPorts(request, host)
   if (ports.length === 0) return
   const result = await request.commands.run(host, ['sh', '-c', script.text, 'sh', 'pin', ...ports])
-  requireCommandSuccess(host, `pinning the names of the NICs of ${host}`, result)
+  requireCommandSuccess(host, `pinning the NIC names on ${host}`, result)
 }

@@ -89,11 +89,11 @@ export function findUpgradeRisks({ packages, removed }: PendingUpdates, { parts 
       )
       .map(
         ({ name, from, to }) =>
-          `${name} ${from} → ${to} is another release, which is done by hand: ${releaseUpgradeGuides.get(name)}`,
+          `${name} ${from} → ${to} is a release upgrade, which you must do manually: ${releaseUpgradeGuides.get(name)}`,
       ),
     ...removed
       .filter((name) => essentialPackages.test(name) || needed.includes(name))
-      .map((name) => `apt would remove ${name}: see its sources in /etc/apt`),
+      .map((name) => `apt would remove ${name}; check the package sources in /etc/apt`),
   ]
 }
 

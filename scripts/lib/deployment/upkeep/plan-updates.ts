@@ -93,7 +93,7 @@ export function planHostUpdate(
   const packages = [...hostSurvey.packages, ...programUpdates(request, hostSurvey)]
   const kernelUpdate =
     includesKernelUpdate(hostSurvey) && hostSurvey.pinOwner !== 'person'
-      ? { newKernel: 'that comes', restart: ['a new kernel comes', ...hostSurvey.restart] }
+      ? { newKernel: 'that comes', restart: ['the update includes a new kernel', ...hostSurvey.restart] }
       : {}
   const expected = { ...hostSurvey, ...kernelUpdate }
   const { restart } = expected
@@ -143,11 +143,11 @@ export function planHostUpdate(
       : [
           hostSurvey.trialBootMethod === null
             ? noTrialBootWarning
-            : `the new kernel is tried for one start, by ${hostSurvey.trialBootMethod}`,
+            : `the new kernel gets a single trial boot, using ${hostSurvey.trialBootMethod}`,
         ]
   const pinned =
     includesKernelUpdate(hostSurvey) && hostSurvey.pinOwner === 'person'
-      ? ['it goes on booting the kernel that a person has pinned']
+      ? ['it will keep booting the manually pinned kernel']
       : []
   const notes = [...(postponed === null ? trial : [postponed]), ...pinned, ...hostSurvey.warnings, ...caveats]
   return { ...plan, state: 'pending', notes }
@@ -161,11 +161,11 @@ export function describeGroupsBelowMinimum(
     .filter(({ group, during, needs }) => during < needs && !acceptOutage.includes(group))
     .map(
       ({ group, during, needs }) =>
-        `${group} would be left with ${during}, and needs ${needs}: --accept-outage ${group} allows that`,
+        `${group} would drop to ${during}, below its minimum of ${needs}; use --accept-outage ${group} to allow this`,
     )
 }
 
-const noTrialBootWarning = 'a power cycle would not bring the old kernel back'
+const noTrialBootWarning = 'a power cycle would not restore the old kernel'
 
 /** Returns why a needed reboot is postponed, or null if the host may reboot now. */
 export function rebootPostponedReason(
@@ -174,16 +174,16 @@ export function rebootPostponedReason(
   { obstacles, newKernel, trialBootMethod, skewSeconds }: HostUpkeepStatus,
 ): string | null {
   const { lab, unattended, own } = request
-  const postponed = (text: string) => `it is not restarted: ${text}`
+  const postponed = (text: string) => `reboot postponed: ${text}`
   if (request.postponeRestarts) return postponed('--postpone-restarts')
-  if (unattended && lab.upkeep?.restart !== 'unattended') return postponed('lab.yaml leaves that to a person')
-  if (unattended && !(skewSeconds <= 60)) return postponed(`its clock is ${Math.round(skewSeconds)} s off`)
-  if (own.includes(host)) return postponed('this run is on it; run from another machine')
+  if (unattended && lab.upkeep?.restart !== 'unattended') return postponed('lab.yaml does not allow unattended reboots')
+  if (unattended && !(skewSeconds <= 60)) return postponed(`the host's clock is off by ${Math.round(skewSeconds)} s`)
+  if (own.includes(host)) return postponed('quorate is running on this host; run it from another machine')
   if (obstacles.length > 0) return postponed(obstacles.join('; '))
   if (newKernel === null || trialBootMethod !== null || request.powerSwitchTried || lab.hosts[host]?.kind === 'guest')
     return null
   return postponed(
-    `${noTrialBootWarning}. Have you tried the provider's power switch and rescue system? Then add --power-switch-tried`,
+    `${noTrialBootWarning}. Test the provider's power switch and rescue system, then add --power-switch-tried`,
   )
 }
 
@@ -195,11 +195,12 @@ function waitReason(
 ): string | null {
   const { lab, only, unattended, programs } = request
   const { host } = hostSurvey
-  if (only.length > 0 && !only.includes(host)) return '--only does not name it'
-  if (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now)) return 'the window is over'
+  if (only.length > 0 && !only.includes(host)) return 'excluded by --only'
+  if (unattended && !isInMaintenanceWindow(lab.upkeep?.window, now)) return 'the maintenance window has ended'
   const isNode = (name: string) => lab.hosts[name]?.kind === 'node'
   const restarted = surveys.find((each) => isNode(each.host) && now - (each.note.restarted ?? 0) < 24 * hourMs)
-  if (unattended && isNode(host) && restarted !== undefined) return `${restarted.host} was restarted in this window`
+  if (unattended && isNode(host) && restarted !== undefined)
+    return `${restarted.host} was already rebooted in this maintenance window`
   for (const { name, hosts, version } of programs.filter(
     (each) => each.hosts.includes(host) && hostSurvey.versions[each.name] !== each.version,
   )) {
@@ -242,7 +243,7 @@ function findFailedKernelRefusals(
     )
     .map(
       ({ host, note }) =>
-        `the kernel ${note.badKernel} did not boot on ${host}: --fresh takes a newer one, once there is one, and --retry-kernel tries it again`,
+        `the kernel ${note.badKernel} did not boot on ${host}; use --fresh when a newer kernel is available, or --retry-kernel to try this one again`,
     )
 }
 
@@ -261,7 +262,7 @@ function findVersionMismatches(
     const other = packages.find((update) => (plannedVersions.get(packageKey(update)) ?? update.to) !== update.to)
     if (other !== undefined)
       return [
-        `it would get ${other.name} ${plannedVersions.get(packageKey(other))}, and ${host} ${other.to}: give both the same sources, or wait for their mirrors`,
+        `it would get ${other.name} ${plannedVersions.get(packageKey(other))}, but ${host} would get ${other.to}; give both the same package sources, or wait for their mirrors to sync`,
       ]
   }
   return []

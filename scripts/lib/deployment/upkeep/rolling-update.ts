@@ -56,8 +56,8 @@ export async function runUpkeep(request: UpkeepRequest): Promise<UpkeepOutcome> 
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
     const unfinishedHost = [...plans.values()].find(({ state }) => state === 'unfinished')?.host
-    const now = `the turn of ${unfinishedHost} is not finished, and its guests may be elsewhere or shut down; no other host is touched before it is`
-    const next = `${error.failure.next}; if a new version rejects a file of the lab, correct it and run "quorate deploy --apply --only ${unfinishedHost}" first`
+    const now = `the update of ${unfinishedHost} is unfinished, and its guests may be on other nodes or shut down; no other host is updated until it finishes`
+    const next = `${error.failure.next}; if a new version rejects a managed file, correct the lab and run "quorate deploy --apply --only ${unfinishedHost}" first`
     return outcome(
       unfinishedHost === undefined ? error.failure : { ...error.failure, where: unfinishedHost, now, next },
       error.exit,
@@ -74,7 +74,7 @@ async function resumeUnfinishedUpdates(request: UpkeepRequest, plans: HostPlans)
     if (note.turn === undefined) continue
     plans.set(host, { ...plan, state: 'unfinished' })
     if (!request.apply) continue
-    request.reportProgress(host, 'goes on with the turn that an earlier run began')
+    request.reportProgress(host, 'resuming the update that an earlier run started')
     if (request.fresh) {
       await runUpkeepAction(request, host, 'fetch')
       await writeUpkeepNote(request, host, { ...note, kept: request.clock.now() })
@@ -143,7 +143,7 @@ async function completeAndRecordUpdate(
   const { restart, keptConfigs, caveats } = after
   const notes = [...(postponed === null ? [] : [postponed]), ...caveats]
   plans.set(host, { ...plan, state: 'updated', restart, notes, ...(keptConfigs.length === 0 ? {} : { keptConfigs }) })
-  request.reportProgress(host, 'is updated, and all is healthy')
+  request.reportProgress(host, 'updated and healthy')
   return after
 }
 
@@ -155,7 +155,9 @@ function refuseSourceErrors(surveys: readonly HostUpdateSurvey[]): void {
   const failures = surveys.flatMap(({ sourceError }) => sourceError ?? [])
   if (failures[0] === undefined) return
   const hostsWith = (what: string) => failures.filter((each) => each.what === what).map(({ where }) => where)
-  const what = [...new Set(failures.map((each) => each.what))].map((each) => `on ${hostsWith(each).join(', ')} ${each}`)
+  const what = [...new Set(failures.map((each) => each.what))].map(
+    (each) => `on ${hostsWith(each).join(', ')}: ${each}`,
+  )
   const next = `${[...new Set(failures.map((each) => each.next))].join('; ')}; then run again`
   throw new FailureError(
     { ...failures[0], what: what.join('; '), where: failures.map(({ where }) => where).join(', '), next },
@@ -173,8 +175,8 @@ function throwIfRefused(plans: readonly HostUpdatePlan[]): void {
       code: 'upkeep-blocked',
       what,
       where,
-      now: 'nothing was installed there',
-      next: 'fix that, or name the other hosts with --only',
+      now: 'nothing was installed on these hosts',
+      next: 'fix the problem, or select the other hosts with --only',
     },
     4,
   )

@@ -97,7 +97,7 @@ export async function queryProgramVersions(
     async ({ name, ask }) =>
       [
         name,
-        requireCommandSuccess(host, `asking for the version of ${name}`, await commands.query(host, ask)).trim(),
+        requireCommandSuccess(host, `querying the version of ${name}`, await commands.query(host, ask)).trim(),
       ] as const,
   )
   return Object.fromEntries(versions)

@@ -35,14 +35,14 @@ const bootTimeoutSeconds = 900
 export async function beginHostUpdate(request: UpkeepRequest, host: string): Promise<void> {
   const guest = request.lab.hosts[host]?.guest
   if (request.backupFirst && guest?.backup !== undefined) {
-    request.reportProgress(host, 'is backed up')
+    request.reportProgress(host, 'backing up')
     await backUpGuest(request.commands, (await queryGuestNodes(request))[host] ?? guest.node, guest.vmid)
   }
   const guests = hostRunsProxmox(request, host) ? await listGuestsToDrain(request, host) : { guests: [], managed: [] }
-  await requireHostAndGroupsHealthy(request, host, `it is not safe to begin with ${host}`)
+  await requireHostAndGroupsHealthy(request, host, `it is not safe to start updating ${host}`)
   const { note, boot, failed, busy } = await queryUpkeepStatus(request, host)
   if (busy.length > 0)
-    throw upkeepAbortedError('upkeep-blocked', `it is not safe to begin with ${host}: ${busy.join('; ')}`)
+    throw upkeepAbortedError('upkeep-blocked', `it is not safe to start updating ${host}: ${busy.join('; ')}`)
   // Check the disk space before guests are migrated, and while a deployment can still free some.
   if (note.kept !== undefined) await runUpkeepAction(request, host, 'check_room')
   const programs = Object.fromEntries(request.programs.map(({ name, version }) => [name, version]))
@@ -56,7 +56,7 @@ export async function beginHostUpdate(request: UpkeepRequest, host: string): Pro
 export async function completeHostUpdate(request: UpkeepRequest, host: string): Promise<HostUpkeepStatus> {
   const { note, boot } = await queryUpkeepStatus(request, host)
   if (note.turn === undefined)
-    throw upkeepAbortedError('upkeep-state-lost', `${host} has lost /var/lib/quorate/upkeep/note`)
+    throw upkeepAbortedError('upkeep-state-lost', `/var/lib/quorate/upkeep/note is missing on ${host}`)
   // Any reboot since the update began has stopped the host's guests.
   const turn = boot === note.turn.boot ? note.turn : { ...note.turn, isCleared: true }
   const hasRestarted = turn.kernel !== undefined && boot !== turn.boot
@@ -64,7 +64,7 @@ export async function completeHostUpdate(request: UpkeepRequest, host: string): 
   await installUpdates(request, host, note, turn)
   if (!hasRestarted) await rebootWithTrialKernel(request, host, turn)
   if (hostRunsProxmox(request, host)) await returnGuestsToNode(request, host, turn)
-  await requireHostAndGroupsHealthy(request, host, `not all is healthy after the turn of ${host}`)
+  await requireHostAndGroupsHealthy(request, host, `health checks failed after the update of ${host}`)
   return await recordUpdateResult(request, host)
 }
 
@@ -85,17 +85,17 @@ async function installUpdates(
     // Check again, because HA may have needed an hour to migrate the guests.
     if (turn.managed.length > 0) await requireHostCanGoDown(request, host)
     for (const name of packagesToUpgradeFirst(pending, bundle)) {
-      request.reportProgress(host, `updates ${name}`)
+      request.reportProgress(host, `updating ${name}`)
       await runUpkeepAction(request, host, 'install', name)
       await requireHealthyAfterChange(request, host, turn, `after the update of ${name}`)
     }
-    request.reportProgress(host, 'updates its packages')
+    request.reportProgress(host, 'updating packages')
     await runUpkeepAction(request, host, 'install')
   }
   const versions = await queryProgramVersions(request, host)
   for (const { name, version, install } of request.programs) {
     if ((versions[name] ?? version) === version || turn.programs?.[name] !== version) continue
-    request.reportProgress(host, `updates ${name} to ${version}`)
+    request.reportProgress(host, `updating ${name} to ${version}`)
     requireCommandSuccess(host, `the update of ${name} on ${host}`, await request.commands.run(host, install(host)))
   }
   await requireHealthyAfterChange(request, host, turn, 'after its update')
@@ -118,17 +118,17 @@ async function rebootWithTrialKernel(
   }
   await requireHostCanGoDown(request, host)
   await writeUpkeepNote(request, host, { ...status.note, turn })
-  request.reportProgress(host, `restarts: ${status.restart.join('; ')}`)
+  request.reportProgress(host, `rebooting: ${status.restart.join('; ')}`)
   await runUpkeepAction(request, host, 'restart', turn.kernel)
-  request.reportProgress(host, `waits for it to come back, for at most ${bootTimeoutSeconds / 60} min`)
+  request.reportProgress(host, `waiting up to ${bootTimeoutSeconds / 60} min for the host to come back online`)
   const help =
     status.newKernel !== null && status.trialBootMethod !== null
-      ? `a power cycle brings ${status.runningKernel} back`
-      : 'see its console'
-  await waitOrAbortUpkeep(request, `${host} has not come back (${help})`, bootTimeoutSeconds, async () =>
-    (await queryUpkeepStatus(request, host)).boot === status.boot ? 'it has not restarted' : null,
+      ? `a power cycle boots ${status.runningKernel} again`
+      : 'check its console'
+  await waitOrAbortUpkeep(request, `${host} has not come back online (${help})`, bootTimeoutSeconds, async () =>
+    (await queryUpkeepStatus(request, host)).boot === status.boot ? 'it has not rebooted' : null,
   )
-  await requireHealthyAfterChange(request, host, turn, 'after its restart')
+  await requireHealthyAfterChange(request, host, turn, 'after its reboot')
 }
 
 /**
@@ -188,10 +188,10 @@ async function recordUpdateResult(request: UpkeepRequest, host: string): Promise
   throw new KernelBootFailedError(
     {
       code: 'kernel-boot-failed',
-      what: `${host} came back with the kernel ${status.runningKernel}, not with ${trialKernel}`,
+      what: `${host} booted the kernel ${status.runningKernel} instead of ${trialKernel}`,
       where: host,
-      now: 'it is healthy, and no other host gets that kernel',
-      next: 'once there is a newer one, run "quorate upkeep --apply --fresh"; to try this one again, add --retry-kernel',
+      now: 'the host is healthy, and no other host will get the failed kernel',
+      next: 'when a newer kernel is available, run "quorate upkeep --apply --fresh"; to try this one again, add --retry-kernel',
     },
     trialKernel,
   )

@@ -58,7 +58,7 @@ export function parseUpkeepNote(host: string, text: string): UpkeepNote {
     if (!numbers.every(Number.isFinite)) throw new Error('not a number')
     return note
   } catch (error) {
-    const next = `see that ${host} is not in maintenance and that its guests run, and remove the file`
+    const next = `check that ${host} is not in maintenance mode and that its guests are running, then remove the file`
     throw malformedReply(host, '/var/lib/quorate/upkeep/note is damaged', error, next)
   }
 }

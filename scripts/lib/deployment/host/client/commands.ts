@@ -88,9 +88,9 @@ function splitOutput(host: string, { ran, said }: VerbReply<'probe'>, count: num
     stderr: take(stderrBytes),
   }))
   if (results.length !== count)
-    throw malformedReply(host, `${count} commands were sent, and ${results.length} answers came`)
+    throw malformedReply(host, `${count} commands were sent, but ${results.length} results were returned`)
   // A background process that kept writing has shifted the rest, so the output cannot be assigned to commands.
   if (offset !== output.length)
-    throw malformedReply(host, `the commands are said to have printed ${offset} bytes, and ${output.length} came`)
+    throw malformedReply(host, `expected ${offset} bytes of command output, but received ${output.length}`)
   return results
 }

@@ -38,7 +38,7 @@ export async function previewRelease(
   session: Session,
   host: string,
 ): Promise<{ readonly hasState: boolean; readonly kept: VerbReply<'release'>['kept'] }> {
-  const overrides = { isFenced: false, purpose: 'say what it keeps' }
+  const overrides = { isFenced: false, purpose: 'list the files that would remain' }
   const { state, kept } = await call(session, host, 'release', { args: ['look'], timeoutMs: 30_000, overrides })
   return { hasState: state !== undefined, kept }
 }

@@ -39,7 +39,7 @@ export async function takeHostLease(
 }
 
 export async function renewHostLease(session: Session, host: string, holder: LeaseHolder): Promise<void> {
-  const overrides = { purpose: 'renew the lease' }
+  const overrides = { purpose: 'renew the lock' }
   await call(session, host, 'lease', { args: ['renew'], input: [leaseLine(holder)], timeoutMs, overrides })
 }
 

@@ -88,7 +88,7 @@ export async function stageGeneration(session: Session, request: StageRequest): 
   const folder = (await call(session, host, 'open', { args: [generation], timeoutMs: stageTimeoutMs })).folder.path
   const isGenerationFolder = folder.endsWith(`/var/lib/quorate/generations/${generation}`)
   if (!isGenerationFolder && folder !== `/run/quorate-upload-${generation}`) {
-    throw new Error(`${host} names "${folder}" as the folder of generation ${generation}`)
+    throw new Error(`${host} returned the unexpected folder "${folder}" for generation ${generation}`)
   }
   const { record } = request
   const written = record === null ? {} : { 'manifest.json': record.manifest, deployed: record.deployed }

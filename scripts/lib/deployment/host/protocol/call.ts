@@ -42,7 +42,7 @@ export async function tryCall<Verb extends VerbName>(
   verb: Verb,
   { args = [], input = [], timeoutMs, overrides }: CallOptions,
 ): Promise<CallResult<VerbReply<Verb>>> {
-  const { isFenced, reply, purpose = verb }: HostVerb = { ...hostVerbs[verb], ...overrides }
+  const { isFenced, reply, purpose = `run "${verb}"` }: HostVerb = { ...hostVerbs[verb], ...overrides }
   const raw = { verb, args: args.map(String), input, timeoutMs, isFenced }
   const { records, refused } = await session[sendRawCall](host, raw)
   const decoded = decodeReply(host, refused === null ? reply : allOptional(reply), records) as VerbReply<Verb>

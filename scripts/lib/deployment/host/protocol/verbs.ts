@@ -9,7 +9,7 @@ export interface HostVerb<Reply extends ReplyLayout = ReplyLayout> {
   /** The call carries the run's fencing number, and the host refuses it if a newer run has taken over. */
   readonly isFenced: boolean
   readonly reply: Reply
-  /** Completes "pve1 refuses to …". Defaults to the verb's name. */
+  /** Completes "pve1 refuses to …". Defaults to 'run "VERB"'. */
   readonly purpose?: string
 }
 
@@ -136,18 +136,18 @@ export const hostVerbs = {
   pvefirewall: unfenced('show its firewall', { output: commandOutputs }),
 
   // The lease and the fence
-  lease: unfenced('give the lease', {
+  lease: unfenced('grant the lock', {
     fence: one({ number: integer }),
     held: leaseHolder,
     pending: optional({ seconds: integer }),
   }),
-  fence: unfenced('raise the fence', { fence: one({ number: integer }), held: leaseHolder }),
+  fence: unfenced('raise the fencing number', { fence: one({ number: integer }), held: leaseHolder }),
 
   // Commands
-  probe: unfenced('probe', commandResults),
-  ask: unfenced('answer', { ended: one({ exit: exitCode, stdout: encodedText, stderr: encodedText }) }),
+  probe: unfenced('run probes', commandResults),
+  ask: unfenced('run a query', { ended: one({ exit: exitCode, stdout: encodedText, stderr: encodedText }) }),
   task: fenced({}),
-  tasked: unfenced('report on its command', {
+  tasked: unfenced('report the status of its command', {
     running: flag,
     ended: optional({ exit: exitCode, output: encodedText }),
   }),
@@ -181,7 +181,7 @@ export const hostVerbs = {
   // Packages
   repository: fenced({}),
   packages: fenced({ begun: done }),
-  installing: unfenced('report on its packages', {
+  installing: unfenced('report the status of its package installation', {
     installing: one({ state: oneOf('running', 'plan', 'install', 'lost'), exit: trailing(exitCode) }),
     log: optional({ text: encodedText }),
     plan: optional({ text: encodedText }),

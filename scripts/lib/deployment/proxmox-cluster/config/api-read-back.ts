@@ -58,9 +58,9 @@ function findIgnoredEntries(
   const expected = file === 'user.cfg' ? names.filter((name) => /^(?:group|role|pool) \S+$/.test(name)) : names
   return expected.flatMap((name) => {
     const row = listed.get(name)
-    if (row === undefined) return [`Proxmox VE does not list "${name}" of /etc/pve/${file}`]
+    if (row === undefined) return [`Proxmox VE does not list "${name}" from /etc/pve/${file}`]
     const errors = row['errors']
-    return errors === undefined ? [] : [`Proxmox VE ignores "${name}" of /etc/pve/${file}: ${JSON.stringify(errors)}`]
+    return errors === undefined ? [] : [`Proxmox VE ignores "${name}" in /etc/pve/${file}: ${JSON.stringify(errors)}`]
   })
 }
 

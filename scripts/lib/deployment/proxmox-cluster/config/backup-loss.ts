@@ -107,7 +107,7 @@ export async function listUnprotectedBackups(
       async (node) => {
         const command = ['pvesh', 'get', `/nodes/${node}/storage/${storage.id}/content`, '--content', 'backup']
         const result = await runPveQuery(session, node, [...command, '--output-format', 'json'])
-        return parseApiRows(node, requireCommandSuccess(node, `listing them on ${node}`, result))
+        return parseApiRows(node, requireCommandSuccess(node, `listing the backups on ${node}`, result))
       },
     )
     return lists
@@ -153,14 +153,14 @@ export function findBackupLoss(
   ]
   const fixes = [
     ...(keep === null ? [] : [`write  keep: ${keep}  under "backups" in services/proxmox.yaml`]),
-    'protect the backups that have to stay (Backup, Change Protection)',
+    'protect the backups that you want to keep (Backup, Change Protection)',
     'back up to another storage',
   ]
   return { what: what.join('; '), fix: fixes.join(', or '), accept: `backups@${vmid}` }
 }
 
 function describeRule({ kind, id, retention }: RetentionRule): string {
-  const subject = { lab: 'until now the lab had', job: `the job ${id} has`, storage: `the storage has` }[kind]
+  const subject = { lab: 'the lab previously had', job: `the job ${id} has`, storage: `the storage has` }[kind]
   return `${subject} ${formatRetention(retention)}`
 }
 

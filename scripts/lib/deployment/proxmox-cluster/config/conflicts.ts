@@ -56,7 +56,7 @@ function findPoolConflicts(
     .flatMap(({ pool, vmid }) => {
       const other = members.find((each) => each.vmid === vmid && each.pool !== pool)?.pool
       if (other === undefined) return []
-      const what = `guest ${vmid} is already in the pool "${other}", and cannot be in "${pool}" as well`
+      const what = `guest ${vmid} is already in the pool "${other}" and cannot also be in "${pool}"`
       return [{ what, fix: `remove it from "${other}" (Datacenter, Permissions, Pools), or from "${pool}" in the lab` }]
     })
 }
@@ -70,7 +70,7 @@ function findDefaultRealmConflicts(
   const labRealm = defaults.find(({ id }) => ours.includes(id))
   const other = defaults.find(({ id }) => !ours.includes(id))
   if (labRealm === undefined || other === undefined) return []
-  const what = `the realm "${other.id}" is already the default, and "${labRealm.id}" cannot be as well`
+  const what = `the realm "${other.id}" is already the default, so "${labRealm.id}" cannot also be the default`
   return [
     {
       what,
@@ -85,7 +85,7 @@ function findMissingGroups(config: PveConfigFiles): readonly PveConfigObjection[
   return [...parsePveSectionsById(config['ha/resources.cfg']).values()].flatMap(({ id, type, get }) => {
     const group = get('group')
     if (group === undefined || groups.has(group)) return []
-    const what = `the HA group "${group}" would not exist, and ${type}:${id} uses it`
-    return [{ what, fix: `keep the placement "${group}" in the lab, or take ${type}:${id} out of the group` }]
+    const what = `the HA group "${group}" would not exist, but ${type}:${id} uses it`
+    return [{ what, fix: `keep the placement "${group}" in the lab, or remove ${type}:${id} from the group` }]
   })
 }

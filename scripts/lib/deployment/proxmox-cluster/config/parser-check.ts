@@ -41,10 +41,10 @@ export async function checkWithPveParsers(
     .filter(({ message }) => !harmlessMessage.test(message))
     .map(({ name, message }) => ({
       what: `Proxmox VE would not accept /etc/pve/${name}: ${message}`,
-      fix: 'correct the entry in services/proxmox.yaml, or the one that it conflicts with in the web interface',
+      fix: 'correct the entry in services/proxmox.yaml, or the conflicting entry in the web interface',
     }))
   const warnings = complaints.filter(({ message }) => harmlessMessage.test(message))
-  return { objections, warnings: warnings.map(({ name, message }) => `Proxmox VE says of ${name}: ${message}`) }
+  return { objections, warnings: warnings.map(({ name, message }) => `Proxmox VE warns about ${name}: ${message}`) }
 }
 
 /**
@@ -69,15 +69,15 @@ export async function checkStoragePoolsExist(
       async (node) => (await runBatchedCommands(node, session, [command ?? []]))[0]?.exit,
     )
     const missingOn = storageNodes.filter((_, index) => exitCodes[index] !== 0)
-    const what = `the storage "${storage.id}" is on ${command?.at(-1)}, which "${command?.join(' ')}" does not find on ${missingOn.join(', ')}`
+    const what = `the storage "${storage.id}" uses ${command?.at(-1)}, which "${command?.join(' ')}" does not find on ${missingOn.join(', ')}`
     return missingOn.length === 0 ? [] : [{ what, isNowhere: missingOn.length === storageNodes.length }]
   })
-  const fix = 'create it there first, or correct its name in services/proxmox.yaml'
+  const fix = 'create the pool first, or correct its name in services/proxmox.yaml'
   return {
     objections: found.flat().flatMap(({ what, isNowhere }) => (isNowhere ? [{ what, fix }] : [])),
     warnings: found
       .flat()
-      .flatMap(({ what, isNowhere }) => (isNowhere ? [] : [`${what}; list the others under "nodes"`])),
+      .flatMap(({ what, isNowhere }) => (isNowhere ? [] : [`${what}; list the nodes that have it under "nodes"`])),
   }
 }
 

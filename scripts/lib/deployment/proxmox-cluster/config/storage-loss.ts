@@ -45,14 +45,14 @@ export function findStorageLosses(
     const broken = jobs
       .filter(({ get }) => hasNoBackups && get('storage') === id)
       .map((job) => ({
-        why: storage === undefined ? removedReason : 'hold no backups',
+        why: storage === undefined ? removedReason : 'no longer allow backups',
         user: `the backup job ${job.id}`,
       }))
     const all = [...lost, ...broken]
     if (all[0] === undefined) return []
     const users = formatTruncatedList([...new Set(all.map(({ user }) => user))], 10)
-    const what = `the storage "${id}" would ${all[0].why}, and it is used by ${users}`
-    const fix = `keep "${id}" as it was in services/proxmox.yaml, or first move what uses it to another storage`
+    const what = `the storage "${id}" would ${all[0].why}, but it is used by ${users}`
+    const fix = `leave "${id}" unchanged in services/proxmox.yaml, or first move everything that uses it to another storage`
     return [{ what, fix, accept: `storage@${id}` }]
   })
 }
@@ -66,9 +66,9 @@ function cutOffReason(
 ): string | null {
   if (storage === undefined) return removedReason
   if (storageLocation(storage) !== storageLocation(old)) return `point to ${storageLocation(storage)}`
-  if (isStorageOnNode(old, node) && !isStorageOnNode(storage, node)) return `no longer be on ${node}`
+  if (isStorageOnNode(old, node) && !isStorageOnNode(storage, node)) return `no longer be available on ${node}`
   return content !== null && allowsContent(old, content) && !allowsContent(storage, content)
-    ? `lose the content "${content}"`
+    ? `lose the content type "${content}"`
     : null
 }
 

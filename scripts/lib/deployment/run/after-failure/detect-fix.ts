@@ -33,19 +33,20 @@ export async function checkCommitFixesFailure(
     try {
       const { facts, unreachable } = await surveyHosts(session, { ...target, hosts: {} }, hostsToInspect(target))
       const [unreachableHost] = unreachable.keys()
-      if (unreachableHost !== undefined) return { kind: 'other', why: `${unreachableHost} does not say what it is at` }
+      if (unreachableHost !== undefined)
+        return { kind: 'other', why: `${unreachableHost} is unreachable, so its state is unknown` }
       return compareWithFailedRun(target, findLastFailedRun([...facts.values()]))
     } finally {
       session.close()
     }
   } catch (error) {
     if (!(error instanceof FailureError)) throw error
-    return { kind: 'other', why: `the hosts could not be asked (${error.failure.what})` }
+    return { kind: 'other', why: `the hosts could not be queried (${error.failure.what})` }
   }
 }
 
 function compareWithFailedRun(target: Rendering, failed: FailedRunRecord | null): FixVerdict {
-  if (failed === null) return { kind: 'other', why: 'the hosts do not say that it was taken back completely' }
+  if (failed === null) return { kind: 'other', why: 'the hosts have no record that it was rolled back completely' }
   const isChanged = (files: FailedRunRecord['steps'][number]) => (name: string) =>
     targetRenderHash(target, name) !== files[name]
   const changed = failed.steps.map((files) => Object.keys(files).filter(isChanged(files)))
@@ -53,7 +54,7 @@ function compareWithFailedRun(target: Rendering, failed: FailedRunRecord | null)
     .filter((_, index) => changed[index]?.length === 0)
     .flatMap((files) => Object.keys(files))
   if (unchanged.length === 0) return { kind: 'fix', commit: failed.commit, files: changed.flat() }
-  return { kind: 'other', why: `this commit does not change what failed there (${abbreviateFileList(unchanged)})` }
+  return { kind: 'other', why: `this commit does not change the files that failed (${abbreviateFileList(unchanged)})` }
 }
 
 /** `name` is "host:path". Returns null if the target has no such file. */

@@ -56,10 +56,10 @@ function decidePreparedGeneration(
   throw new FailureError(
     {
       code: 'step-undecidable',
-      what: `${host} waits for the end of a step that a killed run left, and the host that decides it is not there`,
+      what: `${host} is waiting for the result of a step from a killed run, but the host that decides the result is unavailable`,
       where: host,
-      now: `generation ${name} is prepared there, and its units are stopped`,
-      next: 'bring the host back that is missing, and run again',
+      now: `generation ${name} is prepared on ${host}, and its units are stopped`,
+      next: 'bring the missing host back online and run again',
     },
     4,
   )
@@ -68,7 +68,7 @@ function decidePreparedGeneration(
 /** Describes what a killed run left behind, for a dry run to report. */
 export function describeUnfinishedWork(facts: readonly HostFacts[]): readonly string[] {
   const steps = facts.flatMap(({ host, generations, rearm }) => [
-    ...(rearm === undefined ? [] : [`${host}: HA is disarmed, and armed again from there in ${rearm.leftSeconds} s`]),
+    ...(rearm === undefined ? [] : [`${host}: HA is disarmed, and this node will rearm it in ${rearm.leftSeconds} s`]),
     ...generations
       .filter(({ state }) => state !== 'done' && state !== 'reverted')
       .map(({ name, state, trouble }) => `${host}: generation ${name} is ${state}${formatRollbackProblem(trouble)}`),
@@ -78,7 +78,7 @@ export function describeUnfinishedWork(facts: readonly HostFacts[]): readonly st
 
 function formatRollbackProblem(trouble: HostGeneration['trouble']): string {
   if (trouble === undefined) return ''
-  return `, and cannot: ${trouble.what}${trouble.willRetry ? '' : '; it is not tried again by itself'}`
+  return `, but the rollback is stuck: ${trouble.what}${trouble.willRetry ? '' : '; it will not be retried automatically'}`
 }
 
 async function recoverGeneration(
@@ -92,7 +92,7 @@ async function recoverGeneration(
     throw new FailureError(
       {
         code: 'rollback-stuck',
-        what: `${host} cannot take back what an earlier run left: ${result.problem}`,
+        what: `${host} cannot roll back the changes of an earlier run: ${result.problem}`,
         where: host,
         now: `${describeStuckHost(result)}; ${describeRollbackRetries(host, result)}`,
         next: stuckRollbackRemedy(host, result),
@@ -100,9 +100,9 @@ async function recoverGeneration(
       4,
     )
   }
-  const actionText = { discard: 'discarded', revert: 'taken back', settle: 'finished', confirm: 'finished' }[action]
+  const actionText = { discard: 'discarded', revert: 'rolled back', settle: 'finished', confirm: 'finished' }[action]
   const exceptions = result === null ? null : describeIncompleteRollback(host, result)
-  const detail = `generation ${name} of an earlier run was ${state}: ${actionText}${exceptions === null ? '' : `, but for ${exceptions}`}`
+  const detail = `${actionText} generation ${name} of an earlier run (it was ${state})${exceptions === null ? '' : `, except for ${exceptions}`}`
   report({ kind: 'recovered', host, detail })
 }
 

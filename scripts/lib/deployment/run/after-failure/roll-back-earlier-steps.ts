@@ -39,26 +39,26 @@ export async function rollBackConfirmedSteps(
       : escalateToManualCheck(ending, failed.hold)
   const isOne = confirmed.length === 1
   const steps = `${isOne ? 'step' : 'steps'} ${confirmed.map(({ id }) => id).join(', ')}`
-  const stay = `${steps} ${isOne ? 'stays' : 'stay'}`
+  const stay = `${steps} ${isOne ? 'remains' : 'remain'} applied`
   if (failed.hold !== undefined) return escalateToManualCheck(ending, `${stay}: ${failed.hold}`)
   if (run.keep) return escalateToManualCheck(ending, `${stay} (--keep)`)
   if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result, confirmed))) {
     return escalateToManualCheck(
       ending,
-      `${stay}: while the failed step is not known to be undone, nothing else is touched`,
+      `${stay}: nothing else is changed until the failed step is known to be rolled back`,
     )
   }
   // Steps that replaced unmanaged files are not rolled back. There is no record of whether the daemon ran before or
   // with what other configuration, so a rollback could stop a service that quorate does not own.
   const unmanaged = overwrittenUnmanagedFiles(state.facts, state.target.hosts, confirmed)
   if (unmanaged.length > 0) {
-    const reason = `they replaced files that were not ours, ${unmanaged.join(', ')}, which are kept in /var/lib/quorate/adopted there`
+    const reason = `unmanaged files were replaced (${unmanaged.join(', ')}); the originals are saved in /var/lib/quorate/adopted on each host`
     return escalateToManualCheck(ending, `${stay}: ${reason}`)
   }
   const healthProblem = await waitForHealthyGroups(run, state, confirmed)
   if (healthProblem !== null)
-    return escalateToManualCheck(ending, `${stay}: it is not safe to take them back (${healthProblem.why})`)
-  run.report({ kind: 'waiting', detail: `all groups are healthy; taking back ${steps}` })
+    return escalateToManualCheck(ending, `${stay}: a rollback is not safe (${healthProblem.why})`)
+  run.report({ kind: 'waiting', detail: `all groups are healthy; rolling back ${steps}` })
   const rollback = await planRollback(run, state, confirmed)
   if (typeof rollback === 'string') return escalateToManualCheck(ending, `${stay}: ${rollback}`)
   const ends: RunProgress['stepResults'] = new Map()
@@ -73,16 +73,19 @@ export async function rollBackConfirmedSteps(
     const except = irreversible.length === 0 ? '' : `, except for ${irreversible.join('; ')}`
     const last = await retryStuckGuestRollbacks(run, state, confirmed, failed)
     if ([...progress.stepResults.values()].some((result) => mayStillBeApplied(result)))
-      return escalateToManualCheck(last.ending, `${steps} ${isOne ? 'was' : 'were'} taken back`)
-    return appendStatus(last.ending, `${steps} ${isOne ? 'was' : 'were'} taken back: all hosts are as before${except}`)
+      return escalateToManualCheck(last.ending, `${steps} ${isOne ? 'was' : 'were'} rolled back`)
+    return appendStatus(
+      last.ending,
+      `${steps} ${isOne ? 'was' : 'were'} rolled back, so all hosts are in their previous state${except}`,
+    )
   }
   if (rollbackFailure === null)
     return escalateToManualCheck(
       ending,
-      `of ${steps}, ${stuck.map(({ id }) => id).join(', ')} could not be taken back completely`,
+      `of ${steps}, ${stuck.map(({ id }) => id).join(', ')} could not be rolled back completely`,
     )
   const { what, now, next } = rollbackFailure.ending.failure
-  const reason = `taking back failed: ${what} (${now})`
+  const reason = `the rollback failed: ${what} (${now})`
   const both = { ...ending, failure: { ...ending.failure, next: `${next}; ${ending.failure.next}` } }
   return escalateToManualCheck(rollbackFailure.hold === undefined ? ending : both, reason)
 }
@@ -147,7 +150,7 @@ async function planRollback(
     postponeRestarts,
   })
   if (result.kind === 'refused')
-    return `no safe order back exists (${result.refusals.map(({ why: reason }) => reason).join('; ')})`
+    return `there is no safe order for a rollback (${result.refusals.map(({ why: reason }) => reason).join('; ')})`
   const { facts } = await surveyHosts(run.session, { ...state.target, hosts: current.hosts }, [...state.facts.keys()])
   // Discards prestaged files that could not be removed earlier because their host was unreachable.
   const leftovers = [...facts.values()].flatMap(({ host, generations }) =>

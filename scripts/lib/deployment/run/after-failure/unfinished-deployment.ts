@@ -52,7 +52,7 @@ export function wasRunRolledBack({ exit, steps }: Pick<DeployOutcome, 'exit' | '
 export function addNextCommitHint(outcome: DeployOutcome): DeployOutcome {
   const { failure, failedFiles = [] } = outcome
   if (failure === null || !isLeftUnfinished(outcome)) return outcome
-  const next = failedFiles.length === 0 ? 'to deploy another commit, name it with --at' : fixCommitHint(failedFiles)
+  const next = failedFiles.length === 0 ? 'to deploy another commit, specify it with --at' : fixCommitHint(failedFiles)
   return { ...outcome, failure: { ...failure, next: `${failure.next}; ${next}` } }
 }
 
@@ -69,11 +69,11 @@ export async function updateUnfinishedRef(
 ): Promise<string> {
   if (isFullyDeployed) {
     await git.setUnfinished(null)
-    return previous === null ? '' : `${unfinishedRef} is gone (for others: git push origin :${unfinishedRef})\n`
+    return previous === null ? '' : `${unfinishedRef} was deleted (to share this: git push origin :${unfinishedRef})\n`
   }
   if (isLeftUnfinished(outcome)) {
-    const exception = outcome.failedFiles === undefined ? '' : ', unless it changes what failed'
-    return `${unfinishedRef} is at ${shortHash(outcome.commit ?? '')}: no other commit is deployed until somebody names it with --at${exception} (for others: git push --force origin ${unfinishedRef})\n`
+    const exception = outcome.failedFiles === undefined ? '' : ' or changes the files that failed'
+    return `${unfinishedRef} is at ${shortHash(outcome.commit ?? '')}, so no other commit is deployed unless it is specified with --at${exception} (to share this: git push --force origin ${unfinishedRef})\n`
   }
   await git.setUnfinished(previous)
   return ''
@@ -85,7 +85,7 @@ export function abbreviateFileList(files: readonly string[]): string {
 }
 
 function fixCommitHint(failedFiles: readonly string[]): string {
-  return `a commit that changes what failed (${abbreviateFileList(failedFiles)}) is deployed like any other, and one that does not has to be named with --at`
+  return `a commit that changes the files that failed (${abbreviateFileList(failedFiles)}) is deployed as usual; any other commit must be specified with --at`
 }
 
 function isLeftUnfinished({ exit, steps }: DeployOutcome): boolean {
@@ -104,18 +104,18 @@ function buildHoldFailure(
   const [first] = carries
   const includedCommits =
     first === undefined
-      ? 'whatever came since'
+      ? 'all changes since then'
       : `${carries.length} ${carries.length === 1 ? 'commit' : 'commits'} of the lab (${carries
           .map(({ commit: hash }) => shortHash(hash))
           .slice(0, 5)
           .join(', ')}${carries.length > 5 ? ', …' : ''})`
-  const rollbackHint = deployed === null ? '' : `, back with --at ${shortHash(deployed)}`
+  const rollbackHint = deployed === null ? '' : `, or roll back with --at ${shortHash(deployed)}`
   return {
     code: 'deployment-held',
-    what: `the deployment of ${shortHash(unfinished)} has not ended with all hosts there, and ${reason}; this one would carry along ${includedCommits}`,
+    what: `the deployment of ${shortHash(unfinished)} did not finish on all hosts, and ${reason}; this deployment would include ${includedCommits}`,
     where: unfinishedRef,
     now: nothingChanged,
-    next: `look at what happened, then go on with "quorate deploy --apply --at ${shortHash(commit)}"${rollbackHint}; "quorate status" says what each host is at`,
+    next: `find out what happened, then continue with "quorate deploy --apply --at ${shortHash(commit)}"${rollbackHint}; "quorate status" shows each host's commit`,
   }
 }
 

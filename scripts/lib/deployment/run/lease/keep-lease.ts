@@ -68,7 +68,7 @@ export function keepLeaseAlive(
       const renewedCount = await (pendingRenewal ??= renew().finally(() => (pendingRenewal = null)))
       if (renewedCount < needed)
         throw new FailureError(
-          leaseFailure(`the lease could be renewed on ${renewedCount} of ${nodeCount} nodes only`),
+          leaseFailure(`the lock could be renewed on only ${renewedCount} of ${nodeCount} nodes`),
           4,
         )
       renewedAt = clock.now()
@@ -87,8 +87,8 @@ function leaseFailure(what: string): Failure {
   return {
     code: 'lease-lost',
     what,
-    where: 'lease',
-    now: 'no further step was begun',
-    next: 'bring the nodes back, and run again',
+    where: 'lock',
+    now: 'no further step was started',
+    next: 'bring the nodes back online and run again',
   }
 }

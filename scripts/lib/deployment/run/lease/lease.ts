@@ -63,9 +63,9 @@ export async function takeLease(
   await releaseLease(session, held, holder)
   throw runRefusedError(
     'lease-no-majority',
-    `the lease is held on ${held.length} of ${sorted.length} nodes, and ${needed} are needed (${unreachable.join('; ')})`,
-    'lease',
-    'bring the nodes back first: without a majority two deployers could be at work at once',
+    `the lock was acquired on only ${held.length} of ${sorted.length} nodes, but ${needed} are needed (${unreachable.join('; ')})`,
+    'lock',
+    'bring the nodes back online first, because without a majority two deployments could run at the same time',
   )
 }
 
@@ -139,9 +139,9 @@ function denialError(node: string, denial: Exclude<LeaseDenial, { readonly kind:
   const { owner, run, leftSeconds: seconds } = denial
   return runRefusedError(
     'lease-held',
-    `${owner} is deploying, and holds the lease on ${node} (${run}); it runs out in ${seconds} s unless that run renews it`,
+    `${owner} is deploying and holds the lock on ${node} (${run}); the lock expires in ${seconds} s unless that run renews it`,
     node,
-    `wait for that run to end; if it was killed, run again in ${seconds} s: what it left is finished or taken back first`,
+    `wait for that run to finish; if it was killed, run again in ${seconds} s, and quorate first finishes or rolls back its work`,
     5,
   )
 }

@@ -67,7 +67,7 @@ export async function withDeploymentLock<T>(
 }
 
 function unfinishedDeploymentError(host: string): FailureError {
-  const what = `a deployment has not come to its end on ${host}`
-  const next = '"quorate deploy --apply" finishes it or takes it back; then run again'
-  return new FailureError({ code: 'step-pending', what, where: host, now: 'nothing was changed there', next }, 4)
+  const what = `a deployment is unfinished on ${host}`
+  const next = 'run "quorate deploy --apply" to finish it or roll it back, then run again'
+  return new FailureError({ code: 'step-pending', what, where: host, now: 'nothing was changed on this host', next }, 4)
 }

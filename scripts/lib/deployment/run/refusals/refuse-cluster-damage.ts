@@ -109,7 +109,7 @@ async function checkBackups(run: DeploymentRun, change: PlannedConfigChange) {
         : []
     const backups = typeof listed === 'string' ? null : listed
     if (typeof listed === 'string')
-      reportWarnings(run, [`it is not known which backups on "${id}" the lab's job would prune, because ${listed}`])
+      reportWarnings(run, [`cannot determine which backups on "${id}" the lab's job would prune, because ${listed}`])
     losses.push(...changes.flatMap((item) => findBackupLoss(item, backups, clock.now()) ?? []))
     const unaccepted = changes.filter(({ vmid }) => !isAccepted(run, `backups@${vmid}`))
     if (isNew && unaccepted.length > 0) newStorages.push({ storage, nodes: change.joined, changes: unaccepted })
@@ -144,7 +144,7 @@ function toFailure(objections: readonly PveConfigObjection[], nodes: readonly st
     code: 'cluster-config-unsafe',
     what: objections.map(({ what }) => what).join('; '),
     where: [...new Set(nodes)].join(', '),
-    now: 'no step was begun',
+    now: 'no step was started',
     next: `${[...new Set(objections.map(({ fix }) => fix))].join('; ')}; then deploy again${overrideHint}`,
   }
   return new FailureError(failure, 4)

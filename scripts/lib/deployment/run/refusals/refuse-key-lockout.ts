@@ -34,9 +34,9 @@ export async function refuseSshKeyLockout(session: Session, target: Rendering, r
   const names = lost.map(({ host }) => host).join(', ')
   throw runRefusedError(
     'ssh-lockout',
-    `nobody would let quorate in to ${names} any more: its key is only in ${first.path}, and this change takes it out there`,
+    `quorate would lose SSH access to ${names}, because this change removes its key from ${first.path}, the only file that has it`,
     lost.map(({ host, path }) => `${host}:${path}`).join(', '),
-    'leave that key in the lab; to replace it, add the new one, deploy, deploy once more with "--identity NEW-KEY", and then remove the old one',
+    'keep that key in the lab; to replace it, add the new key, deploy, deploy again with "--identity NEW-KEY", and then remove the old key',
   )
 }
 

@@ -24,10 +24,10 @@ export async function refuseUnacceptedRisks(
     if (why === null) return
     const failure: Failure = {
       code: 'risk-not-accepted',
-      what: `${what}; ${host} cannot show that ${why}`,
+      what: `${what}; ${host} could not confirm that ${why}`,
       where: host,
-      now: 'no step was begun',
-      next: `deploy this once ${unless.title}; or take the risk with --accept-outage ${id}`,
+      now: 'no step was started',
+      next: `deploy this once ${unless.title}, or accept the risk with --accept-outage ${id}`,
     }
     throw new FailureError(failure, 4)
   })

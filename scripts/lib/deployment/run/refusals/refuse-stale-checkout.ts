@@ -30,7 +30,7 @@ export function describeHostsAhead(newer: readonly HostCommit[]): string {
     const hosts = newer.filter((entry) => entry.commit === commit).map(({ host }) => host)
     return `${abbreviateHostList(hosts)} ${hosts.length === 1 ? 'is' : 'are'} at ${commit?.slice(0, 7)}`
   })
-  return `${texts.join('; ')}, which is not in the history of what is checked out here`
+  return `${texts.join('; ')}, which is not in the history of this checkout`
 }
 
 /**
@@ -40,7 +40,7 @@ export function describeHostsAhead(newer: readonly HostCommit[]): string {
 export async function refuseStaleCheckout(
   facts: ReadonlyMap<string, HostFacts>,
   { target, apply, report, isInHistory }: Pick<DeployRequest, 'target' | 'apply' | 'report' | 'isInHistory'>,
-  next = '"git pull", then deploy again; to go back on purpose: quorate deploy --apply --at HEAD',
+  next = 'run "git pull" and deploy again; to roll back deliberately: quorate deploy --apply --at HEAD',
 ): Promise<void> {
   if (isInHistory === undefined) return
   const all = [...facts.values()].map((fact) => ({ host: fact.host, commit: fact.deployed?.commit ?? null, fact }))
@@ -54,5 +54,5 @@ export async function refuseStaleCheckout(
       { code: 'hosts-ahead', what, where: abbreviateHostList(where), now: nothingChanged, next },
       4,
     )
-  report({ kind: 'waiting', detail: `${what}: --apply would not begin (${next})` })
+  report({ kind: 'waiting', detail: `${what}, so --apply would refuse to start (${next})` })
 }

@@ -42,10 +42,10 @@ export async function refuseUnmanagedFiles(run: DeploymentRun, input: UnmanagedC
 export function refuseOverrideOutsideOnly(request: Pick<DeployRequest, 'override' | 'only'>): void {
   const outside = request.override.filter((name) => !isSelectedByOnly(request, parseHostPath(name).host))
   if (outside.length === 0) return
-  const next = `name ${outside.map((name) => parseHostPath(name).host).join(', ')} with --only too`
+  const next = `add ${outside.map((name) => parseHostPath(name).host).join(', ')} to --only`
   throw refusalError(
     'usage',
-    `${outside.join(', ')} is on a host that --only leaves out`,
+    `${outside.join(', ')} is on a host that --only excludes`,
     '--override',
     'nothing was changed',
     next,
@@ -86,11 +86,13 @@ function refuseNeedlessOverrides({ drifted, foreign }: ChangeAssessment, { overr
   const [first] = needless
   if (first !== undefined) {
     const defaultHint =
-      'name HOST:PATH as "quorate drift" shows it, or leave it out: a file that nobody edited is written anyway'
-    const next = foreign.includes(first) ? `quorate never wrote ${first}: --adopt takes it over` : defaultHint
+      'specify HOST:PATH as "quorate drift" shows it, or omit --override, which is needed only for edited files'
+    const next = foreign.includes(first)
+      ? `quorate does not manage ${first} yet; use --adopt to take it over`
+      : defaultHint
     throw refusalError(
       'nothing-to-override',
-      `${needless.join(', ')} was not edited by anybody`,
+      `${needless.join(', ')} ${needless.length === 1 ? 'has' : 'have'} not been edited`,
       needless.join(', '),
       nothingChanged,
       next,
@@ -132,7 +134,7 @@ async function describeUnblockedHosts(
   )
     return nothingChanged
   const names = [...blocked].toSorted().join(', ')
-  return `${nothingChanged}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, and --only ${unblocked.join(' ')} goes on without`
+  return `${nothingChanged}; only ${names} ${blocked.size === 1 ? 'is' : 'are'} blocked, so you can deploy the rest with --only ${unblocked.join(' ')}`
 }
 
 /**
@@ -158,20 +160,20 @@ function unmanagedFilesError(unmanaged: readonly ConflictingFile[], now: string)
   if (unmanaged.some(({ kind }) => kind === 'foreign')) {
     return refusalError(
       'unmanaged-files',
-      `${names.length} ${isOne ? 'file is' : 'files are'} there already, and quorate never wrote ${isOne ? 'it' : 'them'}: ${all}`,
+      `${names.length} ${isOne ? 'file already exists and is' : 'files already exist and are'} not managed by quorate: ${all}`,
       all,
       now,
-      `bring what is worth keeping into the lab; --adopt overwrites ${isOne ? 'it' : 'them'} (the old bytes stay on the host in ${backupDirectory})`,
+      `copy anything you want to keep into the lab, then use --adopt to overwrite ${isOne ? 'the file' : 'the files'} (the old content is saved on the host in ${backupDirectory})`,
       4,
     )
   }
   const overrides = names.map((name) => `--override ${name}`).join(' ')
   return refusalError(
     'files-drifted',
-    `${names.length} ${isOne ? 'file was' : 'files were'} changed on the hosts since they were deployed: ${all}`,
+    `${names.length} ${isOne ? 'file was' : 'files were'} changed on the hosts after being deployed: ${all}`,
     all,
     now,
-    `bring the change into the lab, or have it overwritten: ${overrides} (the old bytes stay on the host in ${backupDirectory})`,
+    `copy the change into the lab, or overwrite it with ${overrides} (the old content is saved on the host in ${backupDirectory})`,
     4,
   )
 }

@@ -24,8 +24,8 @@ export function refuseUnreviewed(request: DeployRequest, rollout: Rollout, input
     .map(({ id, part, writes }) => `${id} ${part} on ${writes.map(({ host }) => host).join(', ')}`)
   throw runRefusedError(
     'rollout-not-reviewed',
-    `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; it would do ${steps.join('; ') || 'nothing'}`,
+    `this is not the rollout that was reviewed: ${rollout.digest.slice(0, 12)} instead of ${reviewed.slice(0, 12)}; its steps are: ${steps.join('; ') || 'none'}`,
     '--reviewed',
-    'look at "quorate plan" again, and deploy with its digest',
+    'review "quorate plan" again and deploy with its digest',
   )
 }

@@ -15,8 +15,8 @@ export function refuseHostsWithoutSystemd(facts: ReadonlyMap<string, HostFacts>,
   const isOne = unsupported.length === 1
   throw runRefusedError(
     'host-unsupported',
-    `${names} ${isOne ? 'does' : 'do'} not run systemd, which has to take a step back when nobody is there to do it`,
+    `${names} ${isOne ? 'does' : 'do'} not run systemd, which the rollback timer requires`,
     names,
-    `start ${isOne ? 'it' : 'them'} with systemd as the first process (on Debian: apt-get install systemd-sysv, then restart the host), and deploy again`,
+    `boot ${isOne ? 'it' : 'them'} with systemd as the init system (on Debian: apt-get install systemd-sysv, then reboot) and deploy again`,
   )
 }

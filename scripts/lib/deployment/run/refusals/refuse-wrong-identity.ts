@@ -29,10 +29,13 @@ export async function refuseHostNameMismatch(
   throw runRefusedError(
     'node-identity-mismatch',
     wrong
-      .map(({ host, name }) => `${host} has the host name ${JSON.stringify(name)}, and would enter the cluster as that`)
+      .map(
+        ({ host, name }) =>
+          `${host} has the host name ${JSON.stringify(name)} and would join the cluster under that name`,
+      )
       .join('; '),
     wrong.map(({ host }) => host).join(', '),
-    "rename the node in the lab; or, on a server without guests, write the lab's name into /etc/hostname and /etc/hosts, and reboot it",
+    "rename the node in the lab, or, if the server has no guests, write the lab's name for it in /etc/hostname and /etc/hosts and reboot it",
   )
 }
 
@@ -67,15 +70,15 @@ export async function refuseNodeAddressChange(
     const keepsOldAddress =
       bundle?.way.addresses.includes(address) === true || fileText('/etc/network/interfaces').includes(` ${address}/`)
     return keepsOldAddress
-      ? [{ host, what: `/etc/hosts would give ${host} the address ${wanted}, and the cluster knows it as ${address}` }]
+      ? [{ host, what: `/etc/hosts would resolve ${host} to ${wanted}, but the cluster knows it as ${address}` }]
       : []
   })
   const moved = found.flat()
   if (moved.length === 0) return
   throw runRefusedError(
     'node-identity-mismatch',
-    `${moved.map(({ what }) => what).join('; ')}; the other nodes would only connect there after a reboot`,
+    `${moved.map(({ what }) => what).join('; ')}; the other nodes would not use the new address until after a reboot`,
     moved.map(({ host }) => host).join(', '),
-    `in services/hosts.yaml, name the network of the present addresses; or add --accept-outage ${moved.map(({ host }) => `address@${host}`).join(' ')}, and then run "systemctl restart pve-cluster" on each node`,
+    `in services/hosts.yaml, specify the network of the current addresses, or add --accept-outage ${moved.map(({ host }) => `address@${host}`).join(' ')} and then run "systemctl restart pve-cluster" on each node`,
   )
 }

@@ -49,7 +49,7 @@ export async function retryOnConcurrentWrite(
   for (let previousAttempts = 0; ; previousAttempts += 1) {
     const result = await attempt(previousAttempts)
     if (!canRetry(result) || clock.now() >= until) return result
-    report({ kind: 'waiting', detail: `${result.why}; the step is carried out again, with what is there now` })
+    report({ kind: 'waiting', detail: `${result.why}; retrying the step with the current content` })
     await clock.sleep(Math.min(firstPauseMs * 2 ** previousAttempts, maxPauseMs))
   }
 }
@@ -81,5 +81,5 @@ export async function detectOverwrittenEntries(
   const paths = changed.flat().map(({ path }) => path)
   return paths.length === 0
     ? null
-    : `somebody else has written ${paths.join(', ')} since, and our entries are not as the step left them`
+    : `someone else wrote to ${paths.join(', ')} during the step and changed quorate's entries`
 }

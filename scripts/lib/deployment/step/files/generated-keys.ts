@@ -105,8 +105,8 @@ function existingKey({ id, host, found, deployed }: RequiredKeyPair, facts: Read
   if (facts.has(host)) return found === null ? null : [[id, found] as const]
   const [half, ...more] = deployed
   if (half !== undefined && more.length === 0) return [[id, { publicHalf: half, hash: '' }] as const]
-  const what = `${host} is left out, and ${half === undefined ? 'nobody has' : 'its peers do not agree on'} the public half of its key "${id}"`
-  const next = `bring ${host} back; or, if it is lost for good, take it out of the lab`
+  const what = `${host} is skipped, and ${half === undefined ? 'no other host has' : 'its peers disagree about'} its public key "${id}"`
+  const next = `bring ${host} back online, or remove it from the lab if it is permanently lost`
   throw runRefusedError('generated-key-unknown', what, host, next, 4)
 }
 
@@ -126,7 +126,7 @@ async function generateMissingKeys(
     const generated = parseKeyPairRecords(host, await generateKeyPairs(session, host, requests))
     return ids.map((id) => {
       const key = generated[id]
-      if (key === undefined) throw new Error(`${host} does not say which key "${id}" it made`)
+      if (key === undefined) throw new Error(`${host} did not report the generated key "${id}"`)
       report({ kind: 'made', host, key: id, fingerprint: publicKeyFingerprint(key.publicHalf) })
       return [id, key] as const
     })
@@ -166,7 +166,7 @@ function addKeysToSecrets({ secrets, target }: DeployRequest, keys: ReadonlyMap<
   const labSecrets = secrets ?? unavailableSecrets
   const requireKey = (id: Id) => {
     const key = keys.get(id)
-    if (key === undefined) throw new Error(`the key "${id}" is not made yet`)
+    if (key === undefined) throw new Error(`the key "${id}" has not been generated yet`)
     return key
   }
   const isGenerated = (id: Id) => target.secrets[id]?.madeOn !== undefined
@@ -175,7 +175,7 @@ function addKeysToSecrets({ secrets, target }: DeployRequest, keys: ReadonlyMap<
       if (!isGenerated(id)) return labSecrets.value(id, kind, half)
       if (half === 'public')
         return kind === 'x25519-key-pair' ? requireKey(id).publicHalf : formatRsaPublicPem(requireKey(id).publicHalf)
-      throw new Error(`the private half of "${id}" stays on its host`)
+      throw new Error(`the private key "${id}" never leaves its host`)
     },
     usedValues: labSecrets.usedValues,
     has: (id) => (isGenerated(id) ? keys.has(id) : secrets !== null),
@@ -191,13 +191,19 @@ function formatRsaPublicPem(publicHalf: string): string {
 
 function refuseInvalidAcceptKey({ acceptKey, only }: DeployRequest, changed: readonly RequiredKeyPair[]): void {
   if (acceptKey.length > 0 && only.length > 0) {
-    const next = 'leave --only out: whoever has the public half of the old key has to get that of the new one'
-    throw runRefusedError('usage', 'another key cannot be accepted on some hosts alone', '--accept-key', next, 2)
+    const next = 'omit --only, because every host that has the old public key must get the new one'
+    throw runRefusedError('usage', 'a new key cannot be accepted on only some hosts', '--accept-key', next, 2)
   }
   const needless = acceptKey.filter((id) => !changed.some((pair) => pair.id === id))
   if (needless.length === 0) return
-  const next = 'leave it out: only a key that is another one than was deployed has to be accepted'
-  throw runRefusedError('usage', `there is no other key to accept for ${needless.join(', ')}`, '--accept-key', next, 2)
+  const next = 'omit --accept-key, which is needed only if a key differs from the deployed one'
+  throw runRefusedError(
+    'usage',
+    `there is no changed key to accept for ${needless.join(', ')}`,
+    '--accept-key',
+    next,
+    2,
+  )
 }
 
 function refuseChangedKeys(changed: readonly RequiredKeyPair[]): void {
@@ -208,11 +214,11 @@ function refuseChangedKeys(changed: readonly RequiredKeyPair[]): void {
       .map(publicKeyFingerprint)
       .join(' and ')
     if (found === null) return `${host} has lost its key "${id}", which was deployed as ${deployedFingerprints}`
-    return `${host} has another key "${id}" than was deployed: ${publicKeyFingerprint(found.publicHalf)} instead of ${deployedFingerprints}`
+    return `the key "${id}" on ${host} differs from the deployed one: ${publicKeyFingerprint(found.publicHalf)} instead of ${deployedFingerprints}`
   })
   const locations = changed.map(({ id, host }) => `${host}:/var/lib/quorate/keys/${id}.pem`)
   const accepted = changed.map(({ id }) => `--accept-key ${id}`).join(' ')
-  const next = `find out why: if the host was set up anew, or you removed the key to get another one, deploy with  ${accepted}; else somebody may stand in for the host, or a backup of the file has to be put back`
+  const next = `find out why. If the host was reinstalled, or you removed the key to get a new one, deploy with  ${accepted}; otherwise, another machine may be impersonating the host, or the file must be restored from a backup`
   throw runRefusedError('generated-key-changed', what.join('; '), locations.join(', '), next, 4)
 }
 

@@ -102,10 +102,10 @@ function copyMismatchError(host: string, path: string, shared: string): FailureE
   return new FailureError(
     {
       code: 'shared-file-differs',
-      what: `${path} on ${host} is not what ${shared} holds`,
+      what: `${path} on ${host} differs from ${shared}`,
       where: `${host}:${path}`,
-      now: 'the step was not begun',
-      next: `see on ${host} why pmxcfs has not copied it ("journalctl -u pve-cluster" tells of a newer one), make them equal, and run again`,
+      now: 'the step was not started',
+      next: `find out why pmxcfs has not copied the file on ${host} ("journalctl -u pve-cluster" reports if the local file is newer), make the two files identical, and run again`,
     },
     4,
   )

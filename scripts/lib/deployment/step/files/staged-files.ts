@@ -112,7 +112,7 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: FileFac
   }
   if (state.rollbackSources !== null) {
     const source = state.rollbackSources.get(`${host}:${path}`)
-    if (source === undefined) throw new Error(`the old bytes of ${host}:${path} are not kept`)
+    if (source === undefined) throw new Error(`the previous content of ${host}:${path} was not saved`)
     // The host increments the serial number itself and reports the resulting hash.
     const prefix = state.serialPaths[path]?.prefix
     const serial = prefix === undefined ? null : { prefix, onRevert: 0 }
@@ -131,7 +131,7 @@ function buildStagedFile(state: RolloutState, change: FileChange, fresh: FileFac
 export function changedFileManifest(state: RolloutState, { host, path, kind }: FileChange): FileManifest {
   const bundle = kind === 'removed' ? state.before[host] : state.target.hosts[host]
   const file = bundle === undefined ? null : findFileManifest(bundle, path)
-  if (file === null) throw new Error(`the rollout changes ${host}:${path}, which neither rendering holds`)
+  if (file === null) throw new Error(`the rollout changes ${host}:${path}, which is in neither rendering`)
   return file
 }
 
@@ -234,10 +234,10 @@ function concurrentChangeError(host: string, path: string): FailureError {
   return new FailureError(
     {
       code: 'concurrent-change',
-      what: `${path} on ${host} was changed by somebody while the rollout was going on`,
+      what: `someone changed ${path} on ${host} during the rollout`,
       where: `${host}:${path}`,
-      now: 'the step was not begun',
-      next: 'see with "quorate drift" what changed, and run again',
+      now: 'the step was not started',
+      next: 'run "quorate drift" to see what changed, then run again',
     },
     4,
   )

@@ -31,10 +31,10 @@ function validationError(host: string, reason: string): FailureError {
   return new FailureError(
     {
       code: 'validation-failed',
-      what: `${host} does not accept the new files: ${reason}`,
+      what: `the new files failed validation on ${host}: ${reason}`,
       where: host,
-      now: 'they were sent, but nothing was put in place',
-      next: 'fix what it says in the lab, and deploy again',
+      now: 'the files were uploaded but not installed',
+      next: 'fix the reported problem in the lab and deploy again',
     },
     3,
   )

@@ -92,9 +92,9 @@ function refuseUnknownHaState(facts: readonly HostHaState[]): void {
   if (unknown.length === 0) return
   const names = unknown.map(({ host }) => host).join(', ')
   const reasons = [...new Set(unknown.map(({ why }) => why ?? '"ha-manager status" failed or took more than 15 s'))]
-  const what = `the state of HA on ${names} could not be read (${reasons.join('; ')}), and this step is too long if HA is armed`
-  const next = `deploy again when "ha-manager status" answers on ${names}`
-  throw new FailureError({ code: 'ha-state-unknown', what, where: 'gate', now: 'the step was not begun', next }, 4)
+  const what = `the HA state on ${names} could not be read (${reasons.join('; ')}), and this step takes too long to run while HA is armed`
+  const next = `deploy again when "ha-manager status" works on ${names}`
+  throw new FailureError({ code: 'ha-state-unknown', what, where: 'gate', now: 'the step was not started', next }, 4)
 }
 
 /**
@@ -106,14 +106,14 @@ export function haLeftDisarmedExit(
   ending: RunFailure | null,
   haFailure: Failure,
 ): { readonly ending: RunFailure; readonly hold: string } {
-  const hold = 'while HA is not seen armed nothing else is touched'
+  const hold = 'nothing else is changed until HA is known to be armed'
   if (ending === null) {
     return { ending: { failure: { ...haFailure, now: `step ${id} is confirmed; ${haFailure.now}` }, exit: 4 }, hold }
   }
   const { what, where, now, next } = ending.failure
   const failure: Failure = {
     code: haFailure.code,
-    what: `${what}; and ${haFailure.what}`,
+    what: `${what}; in addition, ${haFailure.what}`,
     where,
     now: `${now}; ${haFailure.now}`,
     next: `${haFailure.next}; then: ${next}`,
@@ -179,7 +179,7 @@ function createDisarmWindow(context: StepContext, job: StepJob) {
       if (autoRearmAt !== null && clock.now() > latestStart)
         throw haArmedError(
           'step-too-long',
-          'HA was disarmed for this step too slowly: it would be armed again before the step is over',
+          'disarming HA took too long, so HA would be rearmed before this step finishes',
         )
     },
     async open(facts: readonly HostHaState[], why: string, seconds: number): Promise<void> {
@@ -190,22 +190,22 @@ function createDisarmWindow(context: StepContext, job: StepJob) {
         await scheduleRearm(totalSeconds)
       } catch (error) {
         if (!(error instanceof FailureError)) throw error
-        throw haArmedError('ha-disarm-failed', `${why}; and HA was not disarmed for it: ${error.failure.what}`)
+        throw haArmedError('ha-disarm-failed', `${why}; HA was not disarmed for the step: ${error.failure.what}`)
       }
       const failed = await disarm(totalSeconds - leadSeconds - paceAllowance + disarmTimeoutSeconds)
       if (failed !== null)
-        throw haArmedError('ha-disarm-failed', `${why}; and HA could not be disarmed for it: ${failed}`)
+        throw haArmedError('ha-disarm-failed', `${why}; HA could not be disarmed for the step: ${failed}`)
       const notDisarmed = await waitUntilDisarmed()
       if (notDisarmed.length > 0) {
         const states = notDisarmed.map(({ host, ha }) => `${ha} on ${host}`).join(', ')
         throw haArmedError(
           'ha-disarm-failed',
-          `${why}; and HA was told to disarm, but after ${disarmTimeoutSeconds} s is still ${states}`,
+          `${why}; quorate tried to disarm HA, but after ${disarmTimeoutSeconds} s it is still ${states}`,
         )
       }
       reportHa(
         'disarmed',
-        `HA disarmed for this step; ${haHosts.join(', ')} arm it again by themselves in ${totalSeconds} s`,
+        `HA disarmed for this step; ${haHosts.join(', ')} will rearm it automatically in ${totalSeconds} s`,
       )
     },
     /** Returns null if disarming was never requested. */
@@ -221,7 +221,7 @@ function createDisarmWindow(context: StepContext, job: StepJob) {
       }
       const why = await rearmHa(context, name, haHosts)
       if (why === null) {
-        reportHa('armed-again', 'HA armed again')
+        reportHa('armed-again', 'HA rearmed')
         return { kind: 'armed-again' }
       }
       const seconds = Math.max(0, Math.ceil((autoRearmAt - clock.now()) / 1000))
@@ -231,6 +231,6 @@ function createDisarmWindow(context: StepContext, job: StepJob) {
 }
 
 function haArmedError(code: FailureCode, what: string): FailureError {
-  const next = 'disarm HA first ("ha-manager crm-command disarm-ha freeze"), and arm it again afterwards'
-  return new FailureError({ code, what, where: 'gate', now: 'the step was not begun', next }, 4)
+  const next = 'disarm HA first ("ha-manager crm-command disarm-ha freeze") and rearm it afterwards'
+  return new FailureError({ code, what, where: 'gate', now: 'the step was not started', next }, 4)
 }

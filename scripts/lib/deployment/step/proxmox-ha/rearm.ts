@@ -59,10 +59,10 @@ export async function rearmHa(
 export function haStillDisarmedFailure(reason: string, hosts: readonly string[], when: string): Failure {
   return {
     code: 'ha-left-disarmed',
-    what: `HA was disarmed, and could not be armed again: ${reason}`,
+    what: `HA was disarmed and could not be rearmed: ${reason}`,
     where: hosts.join(', '),
-    now: `as long as HA is disarmed nothing is recovered and no node is fenced, in the whole cluster; ${hosts.join(', ')} will arm it by themselves, ${when}, and try every 10 s until it is armed`,
-    next: 'see with "ha-manager status" whether HA is armed; where it is not, run "ha-manager crm-command arm-ha" on a node that has quorum',
+    now: `while HA is disarmed, no guest is recovered and no node is fenced anywhere in the cluster; ${hosts.join(', ')} will rearm it automatically ${when}, retrying every 10 s until that succeeds`,
+    next: 'check "ha-manager status"; if HA is not armed, run "ha-manager crm-command arm-ha" on a node that has quorum',
   }
 }
 
@@ -84,7 +84,7 @@ export async function rearmHaAfterKilledRun(context: StepContext, facts: readonl
       context.report({
         kind: 'recovered',
         host,
-        detail: `HA was disarmed by an earlier run for its step ${step}: armed again`,
+        detail: `rearmed HA, which an earlier run had disarmed for its step ${step}`,
       })
   }
   return scheduled.length > 0

@@ -30,7 +30,7 @@ export function droppedFlowFindings(
   )
   const blocker: TrafficBlocker = {
     hosts,
-    what: `this run introduces traffic that would not arrive: ${describeDrops(blocking).join('; ')}`,
+    what: `this run introduces traffic that would be dropped: ${describeDrops(blocking).join('; ')}`,
     fix: [...additions, ...changes].join('; '),
     ids: hosts.map(outageId),
   }
